@@ -7,8 +7,8 @@ import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { type AuditFinding, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
 import { judgeLogin } from '#shared/tools/fleet/inspect/logins.ts'
 import { checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
+import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { writeReports } from '#shared/tools/fleet/reports/write.ts'
-import { formatProblem } from '#shared/tools/fleet/status/report.ts'
 import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import { connectLogin } from './adapters/cluster-login/connect.ts'
 import { findTokenEnd } from './adapters/cluster-login/end.ts'
@@ -94,7 +94,7 @@ async function sync(job: Job): Promise<'outdated' | undefined> {
   const options = {
     // It is always read again, since an outdated token would be written into the webhooks.
     token: webhookTokenEnv && (await readVariable(platform, webhookTokenEnv, signal, true)),
-    keepNewerToken: true,
+    isController: true,
     // The same bytes as `countersign sync` writes, so that neither sees drift in the other's work.
     caBundle: ca && btoa(ca.replaceAll('\r', '')),
     fetch: getFetch(platform),
@@ -104,8 +104,6 @@ async function sync(job: Job): Promise<'outdated' | undefined> {
   }
   const result = await syncCluster(deployment, cluster, client, {
     ...options,
-    obeyPause: true,
-    keepNeeded: true,
     sequence: run.sequence,
   })
   const { status, paused: isPaused, error, rollback } = result

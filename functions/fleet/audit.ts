@@ -1,172 +1,30 @@
-import pLimit from 'p-limit'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { openLive } from '#functions/adapters/live.ts'
 import { createKms, type Platform } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
-import type { KubeClient } from '#shared/cluster/kube-client.ts'
-import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
-import { toAdmissionError } from '#shared/errors.ts'
-import type { JsonObject } from '#shared/json.ts'
-import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import { AttestorTally } from '#shared/tools/fleet/audit/attestors.ts'
-import { auditCluster, type ClusterOptions } from '#shared/tools/fleet/audit/cluster.ts'
-import { listExceptions } from '#shared/tools/fleet/audit/exceptions.ts'
-import { getExitCode } from '#shared/tools/fleet/audit/exit-code.ts'
-import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
-import { describePolicy, whySkipped } from '#shared/tools/fleet/audit/policies.ts'
-import type { AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
-import {
-  createApiSource,
-  createDumpSource,
-  type ObjectSource,
-} from '#shared/tools/fleet/audit/resources.ts'
-import {
-  hasUnknownEffect,
-  ignoreBackground,
-  UNFORESEEN,
-} from '#shared/tools/fleet/audit/what-if.ts'
-import type { AppliedWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
-import { termText } from '#shared/tools/webhook/gaps.ts'
-import type { Term } from '#shared/tools/webhook/platforms.ts'
+import { type AuditOptions, type AuditTarget, auditFleet } from '#shared/tools/fleet/audit/fleet.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 
-/** Clusters that are audited at once. Each holds a page of Pods in memory. */
-const CONCURRENT_CLUSTERS = 3
-
-/** A cluster, and either the way to its API server or the objects of a dump. */
-export type AuditTarget = { cluster: ClusterConfig } & (
-  | {
-      connect: () => Promise<KubeClient>
-      /** What connecting has found out about the webhooks. */
-      getWebhooks?: () => AppliedWebhooks | undefined
-    }
-  | { objects: readonly JsonObject[] }
-)
-
-export interface AuditOptions extends Pick<ClusterOptions, 'signal' | 'onProgress'> {
+interface Options extends Omit<AuditOptions, 'live' | 'context' | 'now'> {
   platform: Platform
   /** The registry client and verifier, in place of those that the config describes. */
   live?: Live | undefined
-  /** Judge by these policies, and mark the findings that the deployment's own do not give. */
-  proposed?: readonly CompiledPolicy[] | undefined
-  /** The deployment's own policies may not be in force yet, so they excuse no denial. */
-  isUndeployed?: boolean
 }
 
-/**
- * Judges the Pods and other objects of clusters. One that cannot be read gets an `error`, and the
- * others are still audited. Throws `CONFIG_INVALID` if the config's registry logins are not set.
- */
+/** `auditFleet` with the adapters of the config. Throws `CONFIG_INVALID` if its registry logins are not set. */
 export async function auditClusters(
-  { config, policies: own }: Pick<Deployment, 'config' | 'policies'>,
-  asked: readonly AuditTarget[],
-  { platform: given, signal, live, proposed, isUndeployed, onProgress }: AuditOptions,
+  { config, policies }: Pick<Deployment, 'config' | 'policies'>,
+  targets: readonly AuditTarget[],
+  { platform: given, live, ...options }: Options,
 ): Promise<AuditReport> {
-  const targets = asked.map(
-    (target): AuditTarget =>
-      isUndeployed ? { ...target, cluster: { ...target.cluster, mode: 'audit' } } : target,
-  )
   const platform = withSecrets(config, given)
-  const { now = Date.now } = platform
-  const time = new Date(now()).toISOString()
-  const judged = proposed?.map(ignoreBackground) ?? own
-  const options: ClusterOptions = {
-    getPlan: createPlanner(judged, proposed && own.map(ignoreBackground)),
+  return auditFleet(policies, targets, {
+    ...options,
     live: deduplicateCalls(live ?? (await openLive(config, platform, createKms(platform)))),
     context: createContextPorts(config, platform),
-    tally: new AttestorTally(),
-    now,
-    signal,
-    onProgress,
-  }
-  const limit = pLimit(CONCURRENT_CLUSTERS)
-  const clusters = await Promise.all(
-    targets.map((target) => limit(auditTarget, target, own, options)),
-  )
-  const policies = judged.filter(
-    (policy) =>
-      policy.autogen === undefined &&
-      targets.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true),
-  )
-  const unenforced = targets.filter(
-    ({ cluster }, at) => !isEnforcing(cluster, clusters[at]?.webhooks),
-  )
-  const getInForce = (policy: CompiledPolicy) =>
-    unenforced.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true)
-      ? []
-      : own
-  const unknown = proposed
-    ? policies.filter((each) => hasUnknownEffect(each, getInForce(each)))
-    : []
-  const hasIdle = clusters.some(({ workloads }) => workloads.some(({ isIdle }) => isIdle))
-  return {
-    exitCode: unknown.length > 0 ? 2 : getExitCode(clusters),
-    time,
-    ...(proposed && { isWhatIf: true }),
-    ...((proposed || hasIdle) && { unforeseen: UNFORESEEN }),
-    clusters,
-    policies: policies.map((policy) => ({
-      ...describePolicy(policy),
-      ...(unknown.includes(policy) && {
-        skipped: `${whySkipped(policy)}, so what its change would deny is unknown`,
-      }),
-    })),
-    attestors: policies.flatMap((policy) =>
-      whySkipped(policy) ? [] : options.tally.count(policy),
-    ),
-    exceptions: listExceptions(
-      policies,
-      targets.map(({ cluster }) => cluster),
-      clusters,
-      now(),
-    ),
-  }
-}
-
-export async function openSource(target: AuditTarget): Promise<ObjectSource> {
-  return 'objects' in target
-    ? createDumpSource(target.objects)
-    : createApiSource(await target.connect())
-}
-
-async function auditTarget(
-  target: AuditTarget,
-  policies: readonly CompiledPolicy[],
-  options: ClusterOptions,
-): Promise<ClusterAudit> {
-  const { cluster } = target
-  try {
-    const source = await openSource(target)
-    const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
-    const applied = 'objects' in target ? undefined : target.getWebhooks?.()
-    const webhooks = applied?.state
-    const addedTerms = applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
-    const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
-    return {
-      ...(await auditCluster({ ...cluster, mode, reviewed, addedTerms }, source, options)),
-      webhooks,
-    }
-  } catch (thrown) {
-    const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
-    return { name: cluster.name, error: message, pods: 0, workloads: [] }
-  }
-}
-
-/** A policy's own term may look like a platform's, and a what-if must be able to drop it. */
-function withoutOwnTerms(terms: readonly Term[], policies: readonly CompiledPolicy[]): Term[] {
-  const own = policies.flatMap(
-    ({ matchConstraints }) => matchConstraints.namespaceSelector?.matchExpressions ?? [],
-  )
-  return terms.filter((term) => !own.some((each) => termText(each) === termText(term)))
-}
-
-/** Without webhooks a cluster denies nothing, whatever the files say. */
-function isEnforcing(
-  { mode, imageReview }: ClusterConfig,
-  webhooks: ClusterAudit['webhooks'],
-): boolean {
-  return mode !== 'audit' && (webhooks !== 'missing' || imageReview !== undefined)
+    now: platform.now ?? Date.now,
+  })
 }

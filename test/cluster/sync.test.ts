@@ -332,8 +332,9 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       metadata: { name: 'validate.countersign.dev' },
     })
     const before = await fleet.one.objects()
-    for (const remove of [false, true])
-      expect((await fleet.sync({ remove })).error).toMatch(/was not made by Countersign/)
+    expect((await fleet.sync()).error).toMatch(/was not made by Countersign/)
+    const removal = await fleet.project.shell('countersign sync --cluster one --remove')
+    expect(removal.stdout).toMatch(/was not made by Countersign/)
     expect(await fleet.one.objects()).toEqual(before)
   })
 
@@ -345,7 +346,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const rotated = await fleet.sync({ token: TOKENS.rotated })
     expect(JSON.stringify(rotated)).toMatch(/"synced".*<old-token>.*<token>/)
     expect(JSON.stringify(rotated)).not.toMatch(ANY_TOKEN)
-    const lagging = { token: TOKENS.one, keepNewerToken: true }
+    const lagging = { token: TOKENS.one, isController: true }
     expect(await fleet.sync(lagging)).toMatchObject({ status: 'unchanged' })
     fleet.write()
     expect((await fleet.sync({ token: undefined })).error).toMatch(/the applied token is revoked/)
@@ -386,7 +387,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const annotations = { 'countersign.dev/paused': 'incident 7' }
     await fleet.one.api('PATCH', VALIDATING, { metadata: { annotations } })
     fleet.write({ one: SLOWER })
-    expect(await fleet.sync({ obeyPause: true })).toMatchObject({ status: 'paused' })
+    expect(await fleet.sync({ isController: true })).toMatchObject({ status: 'paused' })
     expect(await fleet.sync({ caBundle: undefined })).toMatchObject({
       status: 'synced',
       paused: true,

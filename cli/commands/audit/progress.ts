@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Io } from '#cli/common/io.ts'
-import type { AuditOptions } from '#functions/fleet/audit.ts'
 import { counted, numberText } from '#shared/numbers.ts'
+import type { AuditOptions } from '#shared/tools/fleet/audit/fleet.ts'
 
 /** How often a busy audit redraws its progress and lets signals be handled, milliseconds. */
 const TICK_MS = 100

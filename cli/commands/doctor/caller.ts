@@ -6,7 +6,6 @@ import type { ProbeTarget } from './types.ts'
 export interface TimedResponse {
   status: number
   text: string
-  httpVersion: string
   /** The `Date` header, epoch milliseconds. */
   date: number | undefined
   ms: number
@@ -68,7 +67,7 @@ export class Caller {
     }
     return new Promise((resolve, reject) => {
       const sent = request(url, options, (received) => {
-        const { statusCode = 0, httpVersion } = received
+        const { statusCode = 0 } = received
         const date = Date.parse(received.headers.date ?? '')
         let text = ''
         received.setEncoding('utf8')
@@ -80,7 +79,6 @@ export class Caller {
           resolve({
             status: statusCode,
             text,
-            httpVersion,
             date: Number.isNaN(date) ? undefined : date,
             ms: performance.now() - started,
           }),

@@ -12,7 +12,7 @@ import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpo
 import { checkImageEvaluated, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkLogins } from './logins.ts'
-import { checkApplied, checkNames, checkUrlHashes } from './names.ts'
+import { checkApplied, checkNames, checkRoutes, checkUrlHashes } from './names.ts'
 import { checkOrder } from './order.ts'
 import { createImageReviewBody, createTestPod, getImage } from './pods.ts'
 import type { Probe } from './probe.ts'
@@ -23,7 +23,6 @@ import {
   checkOtherGroups,
   checkValidate,
 } from './reviews.ts'
-import { checkRoutes } from './routes.ts'
 import type { ProbeTarget } from './types.ts'
 
 /**
@@ -66,7 +65,7 @@ export async function runChecks(
   const caller = new Caller(target)
   try {
     await checkAccess(caller, target, { states, diagnoses })
-    await checkFunctions({ caller, target, endpoints, mutateErrors: new MutateErrors() }, image, {
+    await checkFunctions({ caller, target, mutateErrors: new MutateErrors() }, image, {
       states,
       diagnoses,
     })
@@ -215,7 +214,7 @@ async function checkAuth(
   const body =
     route === undefined ? createImageReviewBody() : createDryRunReview(createTestPod()).body
   const post = (token: string) =>
-    caller.post(buildRouteUrl({ cluster, token }, endpoint, route ?? 'image-review'), body)
+    caller.post(buildRouteUrl({ ...target, token }, route ?? 'image-review'), body)
   const wrong = await post(newToken())
   const right = await post(target.token)
   if (wrong.status !== 404) {

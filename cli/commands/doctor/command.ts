@@ -17,11 +17,11 @@ import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
-import type { AdmissionError } from '#shared/errors.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
-import { type CompiledPolicy, isImagePolicy, policyKey } from '#shared/policy/types.ts'
+import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import type { NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
 import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
+import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import { loadAppliedWebhooks } from './applied.ts'
 import { runChecks } from './checks.ts'
 import { checkLaterWebhooks } from './later-webhooks.ts'
@@ -104,7 +104,7 @@ async function toProbeTarget(
 }> {
   const calls = Number(options.calls)
   if (!Number.isInteger(calls) || calls < 1 || calls > MAX_CALLS) {
-    throw refusal(`--calls: expected a number from 1 to ${MAX_CALLS}`)
+    throw new CommandError(`--calls: expected a number from 1 to ${MAX_CALLS}`)
   }
   const { deployment } = await loadDeployment(options.config, onStderr(io, 'doctor'))
   const { config } = deployment
@@ -114,14 +114,14 @@ async function toProbeTarget(
     given === undefined
       ? await findToken(io, options, { deployment, cluster, hash: nodeHash })
       : { token: given, stored: undefined }
-  if (token === '') throw refusal(`${options.tokenFile} holds no token`)
+  if (token === '') throw new CommandError(`${options.tokenFile} holds no token`)
   const caPath = getCaFile(options, cluster)
   const ca = caPath && (await readPem(caPath))
   const bearer = options.bearerFile && (await readBearer(options.bearerFile))
   const client = await readClientIdentity(options)
   const endpoint = options.endpoint ?? getClusterEndpoint(config, cluster)
-  const { policySet, names, granted } = getClusterPolicies(deployment, cluster, nodeHash)
-  const own = deployment.policies.filter((policy) => granted.has(policyKey(policy)))
+  const { policySet, names } = getClusterPolicies(deployment, cluster, nodeHash)
+  const own = selectPolicies(deployment, cluster, nodeHash)
   const target = {
     config,
     cluster,
@@ -161,7 +161,7 @@ async function readClientIdentity({
 }: DoctorOptions): Promise<ProbeTarget['client']> {
   if (clientCert === undefined && clientKey === undefined) return undefined
   if (clientCert === undefined || clientKey === undefined) {
-    throw refusal('--client-cert and --client-key must be used together')
+    throw new CommandError('--client-cert and --client-key must be used together')
   }
   const client = { cert: await readTrimmed(clientCert), key: await readTrimmed(clientKey) }
   try {
@@ -178,17 +178,13 @@ async function readClientIdentity({
 async function readBearer(file: string): Promise<string> {
   const bearer = await readTrimmed(file)
   if (/^[\x21-\x7e]+$/.test(bearer)) return bearer
-  throw refusal(
+  throw new CommandError(
     `${file}: a bearer token must not contain spaces, line breaks or non-ASCII characters`,
   )
 }
 
 async function readTrimmed(file: string): Promise<string> {
   return (await readText(file, 'CONFIG_INVALID')).text.trim()
-}
-
-function refusal(message: string): AdmissionError {
-  return new CommandError(message)
 }
 
 const HELP = `

@@ -15,7 +15,7 @@ import type { ProbeTarget } from './types.ts'
 
 /** Checks the URLs against the API server's validation rules and the length limit. */
 export function checkUrl(target: ProbeTarget, endpoint: Endpoint): Diagnosis {
-  const urls = endpoint.routes.map((route) => buildRouteUrl(target, endpoint, route))
+  const urls = endpoint.routes.map((route) => buildRouteUrl(target, route))
   const unusable = urls.every((url) => URL.canParse(url)) ? [] : ['not a valid URL']
   const errors = [...new Set([...urls.flatMap(findUrlErrors), ...unusable])]
   if (errors.length > 0) {

@@ -1,5 +1,6 @@
-import type { EndpointName } from '#shared/deployment/endpoints.ts'
+import type { Endpoints } from '#shared/deployment/endpoints.ts'
 import { getWebhookPath, type NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
+import { grouped } from '#shared/tools/grouped.ts'
 import type { ProbeTarget } from './types.ts'
 
 /** One base URL of the endpoint, and the routes served there. */
@@ -12,37 +13,26 @@ export interface Endpoint {
 /** A function that the API server calls, named as in the URL path. */
 export type Route = 'mutate' | 'validate' | 'image-review'
 
-const ROUTES: readonly (readonly [Route, EndpointName])[] = [
-  ['mutate', 'mutate'],
-  ['validate', 'validate'],
-  ['image-review', 'imageReview'],
-]
-
 /** The distinct base URLs that this cluster calls: one for all functions, or one for each. */
 export function listEndpoints({ endpoints, cluster }: ProbeTarget): Endpoint[] {
-  const byUrl = new Map<string, Route[]>()
-  for (const [route, name] of ROUTES) {
-    const url = endpoints[name]
-    const isCalled = name !== 'imageReview' || cluster.imageReview !== undefined
-    if (url !== undefined && isCalled) byUrl.set(url, [...(byUrl.get(url) ?? []), route])
-  }
+  const routes: Route[] = ['mutate', 'validate']
+  if (cluster.imageReview !== undefined) routes.push('image-review')
+  const byUrl = grouped(routes, (route) => getBaseUrl(endpoints, route))
   return [...byUrl].map(([url, routes]) => ({ url, routes }))
 }
 
 /** The full URL of a route. Its path contains the token. */
 export function buildRouteUrl(
-  { cluster, token }: Pick<ProbeTarget, 'cluster' | 'token'>,
-  { url }: Pick<Endpoint, 'url'>,
+  { cluster, token, endpoints }: ProbeTarget,
   route: Route,
   named?: NamedPolicies,
 ): string {
+  const url = getBaseUrl(endpoints, route)
   if (route === 'image-review') return `${url}/v1/${cluster.name}/${token}/${route}`
   return url + getWebhookPath(cluster.name, token, route, named)
 }
 
-/** Finds the endpoint that serves a route. */
-export function findEndpoint(endpoints: readonly Endpoint[], route: Route): Endpoint {
-  const endpoint = endpoints.find(({ routes }) => routes.includes(route))
-  if (endpoint === undefined) throw new TypeError(`no endpoint serves ${route}`)
-  return endpoint
+/** The config has an endpoint for image reviews if a cluster asks for them. */
+function getBaseUrl(endpoints: Endpoints, route: Route): string {
+  return endpoints[route === 'image-review' ? 'imageReview' : route] ?? ''
 }

@@ -4,7 +4,7 @@ import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
 import { AUDIT_MODE, AUDIT_POLICY_SET } from '#shared/policy/decide.ts'
-import { buildRouteUrl, findEndpoint } from './endpoints.ts'
+import { buildRouteUrl } from './endpoints.ts'
 import { diagnoseFindings } from './findings.ts'
 import { readOlderFindings } from './older-problems.ts'
 import { createImageReviewBody } from './pods.ts'
@@ -25,14 +25,10 @@ export async function checkImageReview(
   probe: Probe,
   image: string | undefined,
 ): Promise<Diagnosis[]> {
-  const { caller, target, endpoints } = probe
-  const endpoint = findEndpoint(endpoints, CHECK)
+  const { caller, target } = probe
   const body = createImageReviewBody(image)
   const ask = (token: string) =>
-    caller.post(
-      askForExplanation(buildRouteUrl({ ...target, token }, endpoint, CHECK) + TIMEOUT_QUERY),
-      body,
-    )
+    caller.post(askForExplanation(buildRouteUrl({ ...target, token }, CHECK) + TIMEOUT_QUERY), body)
   const wrong = await ask(newToken())
   if (wrong.status !== 404) {
     const fix = 'the endpoint is not Countersign: check the routes of the gateway or load balancer'

@@ -1,25 +1,42 @@
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
+import type { Phase } from '#shared/admission/response.ts'
 import { AUDIT_NOT_LOADED } from '#shared/policy/decide.ts'
 import {
+  type Ask,
   findUndeployed,
   getDecidingPhase,
-  isEvaluatedAsStale,
   listNamedPolicies,
   type NamedPolicies,
+  POLICIES_UNKNOWN,
+  tryRoutes,
 } from '#shared/tools/fleet/inspect/names.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { review, withLocalHashes } from './reviews.ts'
 import type { AppliedWebhook } from './types.ts'
 
-const POLICIES_UNKNOWN = 'the validate function did not report its policies'
+/** Checks that the paths of a function's ValidatingPolicies or MutatingPolicies reach it. Silent without any. */
+export async function checkRoutes(probe: Probe, phase: Phase): Promise<Diagnosis[]> {
+  const own = listNamedPolicies(probe.target.names).filter(
+    ({ scope }) => getDecidingPhase(scope) === phase,
+  )
+  const diagnoses: Diagnosis[] = []
+  for await (const { route, problem } of tryRoutes(own, createAsk(probe)))
+    diagnoses.push(
+      problem
+        ? fail('routes', problem.message, problem.fix ?? '')
+        : ok('routes', `${route} is served`),
+    )
+  return diagnoses
+}
 
 /** Checks that the functions accept a URL with hashes. Reports only if they do not. */
 export async function checkUrlHashes(probe: Probe): Promise<Diagnosis[]> {
   if (!probe.target.hasUrlHashes) return []
   const unnamed = await withLocalHashes(probe.target, { scope: 'ivpol', names: [] })
-  const response = await ask(probe, unnamed)
-  if (response?.auditAnnotations[AUDIT_NOT_LOADED] === undefined) return []
+  const response = await createAsk(probe)('validate', unnamed)
+  if (typeof response === 'string' || response.auditAnnotations[AUDIT_NOT_LOADED] === undefined)
+    return []
   return [
     fail(
       'stale webhooks',
@@ -108,21 +125,16 @@ function findUncovered(
 
 /** The names for which the functions deny. Those that evaluate a stale webhook deny for none. */
 async function askForUndeployed(probe: Probe, groups: readonly NamedPolicies[]) {
-  let isEvaluated = false
-  const lacking = await findUndeployed(groups, async (named) => {
-    const response = await ask(probe, named)
-    isEvaluated ||= response !== undefined && isEvaluatedAsStale(response)
-    return response
-  })
+  const { lacking, isEvaluated } = await findUndeployed(groups, createAsk(probe))
   return lacking && isEvaluated ? [] : lacking
 }
 
-async function ask(probe: Probe, named: NamedPolicies) {
-  const phase = getDecidingPhase(named.scope)
-  if (phase === 'mutate' && probe.isMutateUnreachable) return undefined
-  // Without an image, so that no registry is asked.
-  const reviewed = await review(probe, phase, createTestPod(), named)
-  return reviewed.status === 'answered' ? reviewed.response : undefined
+function createAsk(probe: Probe): Ask {
+  return async (phase, named) => {
+    if (phase === 'mutate' && probe.isMutateUnreachable) return 'mutate is unreachable'
+    const reviewed = await review(probe, phase, createTestPod(), named)
+    return reviewed.status === 'answered' ? reviewed.response : reviewed.reason
+  }
 }
 
 /** Names in quotes, sorted, and cut short if they are many. */

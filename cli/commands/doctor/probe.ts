@@ -2,7 +2,6 @@ import type { MutateErrors } from '#cli/common/explanation.ts'
 import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { truncate } from '#shared/truncate.ts'
 import type { Caller, TimedResponse } from './caller.ts'
-import type { Endpoint } from './endpoints.ts'
 import type { ProbeTarget } from './types.ts'
 
 const MAX_QUOTED_CHARS = 300
@@ -11,7 +10,6 @@ const MAX_QUOTED_CHARS = 300
 export interface Probe {
   caller: Caller
   target: ProbeTarget
-  endpoints: readonly Endpoint[]
   mutateErrors: MutateErrors
   /** The endpoint of mutate has failed a check, so it must not be sent the token. */
   isMutateUnreachable?: boolean

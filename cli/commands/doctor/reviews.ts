@@ -11,11 +11,10 @@ import { POLICY_SCOPES } from '#shared/policy/types.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { CallFailure } from '#shared/tools/apiserver/webhooks/failure.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
-import type { NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
-import { withHashes } from '#shared/tools/fleet/inspect/names.ts'
+import { type NamedPolicies, withHashes } from '#shared/tools/fleet/inspect/names.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
 import type { TimedResponse } from './caller.ts'
-import { buildRouteUrl, findEndpoint } from './endpoints.ts'
+import { buildRouteUrl } from './endpoints.ts'
 import { diagnosePhase } from './phase.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe, type Reviewed } from './probe.ts'
@@ -39,7 +38,7 @@ export async function withLocalHashes(
 
 /** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */
 export async function review(
-  { caller, target, endpoints }: Probe,
+  { caller, target }: Probe,
   phase: Phase,
   object: Record<string, unknown>,
   given?: NamedPolicies,
@@ -47,7 +46,7 @@ export async function review(
   const [group] = target.groups
   const named = given ?? (group && (await withLocalHashes(target, group)))
   const { uid, body } = createDryRunReview(object, textAt(object, 'metadata', 'name'))
-  const url = `${buildRouteUrl(target, findEndpoint(endpoints, phase), phase, named)}?timeout=${getTimeout(target.cluster, phase)}s`
+  const url = `${buildRouteUrl(target, phase, named)}?timeout=${getTimeout(target.cluster, phase)}s`
   const answered = await caller.post(askForExplanation(url), body)
   if (answered.status !== 200) {
     return { status: 'unusable', reason: `HTTP ${answered.status}`, answered }

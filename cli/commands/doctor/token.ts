@@ -8,7 +8,7 @@ import { listCommands } from '#cli/common/status/commands.ts'
 import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { chooseAppliedToken, readApplied } from '#shared/tools/fleet/inspect/applied.ts'
+import { readApplied } from '#shared/tools/fleet/inspect/applied.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/installation.ts'
 import { chooseToken, rankToken, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import { describeOutdatedFile } from '#shared/tools/fleet/sync/token.ts'
@@ -73,8 +73,7 @@ async function readAppliedToken(
   if (found instanceof AdmissionError)
     return { why: `its webhooks could not be read: ${found.message}`, isUnread: true }
   if (listUrls(found.own).length === 0) return { why: 'it has no webhooks' }
-  const chosen = chooseAppliedToken(subject, found.own)
-  if (chosen !== undefined) return { token: chosen.token, stored: found.all }
+  if (found.listed !== undefined) return { token: found.listed.token, stored: found.all }
   // A saved token would pass every check, while the cluster is locked out.
   throw new CommandError(
     `the token of the webhooks of ${cluster.name} is revoked: its hash is not in the config, so functions with this config refuse the cluster. Update these files if they are outdated, or else run \`${listCommands(cluster, options).sync}\``,

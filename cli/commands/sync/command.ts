@@ -13,7 +13,8 @@ import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { createResult, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
+import { createResult } from '#shared/tools/fleet/sync/run.ts'
+import { removeWebhooks, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
 import { formatResult, formatSkipped, toData } from './report.ts'
 import { readTokens, saveChosenToken, type Tokens } from './tokens.ts'
@@ -99,24 +100,20 @@ interface Job {
 async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
   const { deployment, cluster, tokens } = job
   try {
-    const caFile = flags.remove ? undefined : getCaFile(flags, cluster)
+    const mode = (flags.check && 'check') ?? (flags.dryRun && 'dry-run') ?? 'apply'
+    const options = { mode, hash: nodeHash, signal: io.signal } as const
+    const connect = () => connectCluster(cluster, io, flags)
+    if (flags.remove) return await removeWebhooks(deployment, cluster, await connect(), options)
+    const caFile = getCaFile(flags, cluster)
     const ca = caFile === undefined ? undefined : await readCaBundle(caFile, Date.now())
-    const result = await syncCluster(
-      deployment,
-      cluster,
-      await connectCluster(cluster, io, flags),
-      {
-        mode: (flags.check && 'check') ?? (flags.dryRun && 'dry-run') ?? 'apply',
-        remove: flags.remove === true,
-        ...tokens,
-        caBundle: ca?.base64,
-        fetch: nodeFetch,
-        trustingFetch,
-        hash: nodeHash,
-        signal: io.signal,
-      },
-    )
-    if (result.status === 'synced' && !flags.remove && tokens?.token !== undefined) {
+    const result = await syncCluster(deployment, cluster, await connect(), {
+      ...options,
+      ...tokens,
+      caBundle: ca?.base64,
+      fetch: nodeFetch,
+      trustingFetch,
+    })
+    if (result.status === 'synced' && tokens?.token !== undefined) {
       await saveChosenToken(flags.config, cluster, tokens.token).catch(({ message }: Error) =>
         result.warnings.push(`the next sync may write the saved token again: ${message}`),
       )

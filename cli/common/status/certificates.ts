@@ -3,7 +3,8 @@ import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { checkTls, type TlsCheck } from '#cli/common/webhooks/tls-check.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
-import { type ClusterStatus, note } from '#shared/tools/fleet/status/report.ts'
+import { note } from '#shared/tools/fleet/inspect/problems.ts'
+import type { ClusterStatus } from '#shared/tools/fleet/status/report.ts'
 
 /**
  * Returns a function that looks at the certificates of a cluster's endpoint, with one handshake for

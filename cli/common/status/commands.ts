@@ -1,6 +1,6 @@
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
-import type { Commands } from '#shared/tools/fleet/status/webhooks.ts'
+import type { Commands } from '#shared/tools/fleet/inspect/problems.ts'
 
 /** The commands that advice names. They repeat the flags of this run, so that they can be pasted. */
 export function listCommands(

@@ -6,7 +6,7 @@ import { tryClusterLogin } from '#functions/adapters/try-logins.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { type JudgedLogin, judgeLogin } from '#shared/tools/fleet/inspect/logins.ts'
-import { note } from '#shared/tools/fleet/status/report.ts'
+import { note } from '#shared/tools/fleet/inspect/problems.ts'
 
 /** For reading the token and one request, milliseconds. */
 const TIMEOUT_MS = 10_000

@@ -9,11 +9,11 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { withOwnListeners } from '#shared/timeout.ts'
+import { note } from '#shared/tools/fleet/inspect/problems.ts'
 import {
   type ClusterStatus,
   getStatus,
   getStatusExitCode,
-  note,
   type StatusReport,
 } from '#shared/tools/fleet/status/report.ts'
 import { readStatus } from '#shared/tools/fleet/status/status.ts'

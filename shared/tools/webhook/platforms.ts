@@ -1,4 +1,5 @@
 import type { PlatformName } from '../../cluster/types.ts'
+import type { ClusterConfig } from '../../deployment/config.ts'
 import { type Labels, matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 import type { Resource } from './rules.ts'
@@ -187,13 +188,10 @@ export function explainForbiddenNamespace(
   return `${PLATFORMS[platform].title} manages namespace ${namespace} and refuses writes to it`
 }
 
-export interface NotedCluster {
-  platform?: PlatformName | undefined
-  cidrs?: unknown
-  bearer?: unknown
-  mtls?: unknown
-  imageReview?: unknown
-  pullSecrets?: unknown
+type NotedCluster = {
+  [Key in 'platform' | 'bearer' | 'mtls' | 'imageReview' | 'pullSecrets']?:
+    | ClusterConfig[Key]
+    | undefined
 }
 
 /** What an operator has to know of a cluster's platform: its egress first, then its risks. */

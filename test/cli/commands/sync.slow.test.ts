@@ -8,7 +8,8 @@ import { denied } from '#shared/admission/response.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { checkDeployment } from '#shared/tools/fleet/inspect/direct.ts'
+import { askDirectly } from '#shared/tools/fleet/inspect/direct.ts'
+import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { appWithEngine } from '#test/fakes/app.ts'
 import { ask, type Told } from '#test/fakes/ask.ts'
 import { review } from '#test/fakes/review.ts'
@@ -195,17 +196,15 @@ describe('the check of the deployment', () => {
     ],
   ])('%s', async (_, { cluster, fetch, token = TOKEN, told }, expected) => {
     const { deployment, post } = await deploy()
-    const outcome = await checkDeployment({
+    const caller = {
       deployment,
       cluster: { ...deployment.config.clusters[0]!, ...cluster },
-      token,
-      fetch: fetch ?? ((url, { body }) => post(url, body, told)),
+      fetch: fetch ?? (((url, { body }) => post(url, body, told)) satisfies FetchPort),
       hash: nodeHash,
       signal: new AbortController().signal,
-    }).then(
-      ({ warnings }) => `ok: ${warnings.join()}`,
-      (error: Error) => error.message,
-    )
+    }
+    const { problems, obstacle } = await askDirectly(caller, { token, caBundle: undefined })
+    const outcome = obstacle ? formatProblem(obstacle) : `ok: ${problems.map(formatProblem).join()}`
     expect(outcome).toMatch(expected)
   })
 })

@@ -1,9 +1,6 @@
 import { printable } from '#shared/text.ts'
-import {
-  type ClusterStatus,
-  formatProblem,
-  type StatusReport,
-} from '#shared/tools/fleet/status/report.ts'
+import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
+import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { listStatusCells, STATUS_COLUMNS } from '#shared/tools/fleet/status/table.ts'
 import { renderCard, renderFigure, renderTable } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'

@@ -113,7 +113,7 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
   // Such a login would give pull secrets to whoever has the URL token.
   const [risk] = findPlatformRisks({
     platform: cluster.platform,
-    pullSecrets: logins['pull-secrets'],
+    pullSecrets: logins['pull-secrets'] && cluster.pullSecrets,
   })
   if (risk !== undefined) throw badInput(`${risk.message}: leave pull-secrets out of --with`)
   plan.warnings.push(...findPlatformRisks(cluster).map(({ message, fix }) => `${message}: ${fix}`))

@@ -5,7 +5,6 @@ import { connectCluster } from '#cli/common/kubeconfig.ts'
 import { readFleetStatus } from '#cli/common/status/fleet.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { nodeFetch } from '#functions/adapters/network-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -14,7 +13,7 @@ import { listUrls } from '#shared/tools/fleet/inspect/installation.ts'
 import { describeObject } from '#shared/tools/fleet/inspect/objects.ts'
 import { findGitOpsOwner, findLeftovers, removeLeftovers } from '#shared/tools/fleet/leftovers.ts'
 import { describeManifest } from '#shared/tools/fleet/rbac/apply.ts'
-import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
+import { removeWebhooks } from '#shared/tools/fleet/sync/sync.ts'
 import { type CommonFlags, carryOut, noteFailure, type Plan } from '../carry-out.ts'
 import { PLACEHOLDER, preview } from '../entries.ts'
 import { listRemovals, removeEntry } from './entry.ts'
@@ -103,16 +102,16 @@ async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> 
   )
   plan.warnings.push(...leftovers.kept)
 
-  const removeWebhooks = async () => {
-    const options = { remove: true, fetch: nodeFetch, hash: nodeHash, signal: io.signal }
-    const { error } = await syncCluster(deployment, cluster, client, options)
+  const deleteWebhooks = async () => {
+    const options = { hash: nodeHash, signal: io.signal }
+    const { error } = await removeWebhooks(deployment, cluster, client, options)
     if (error !== undefined) throw badInput(error)
   }
   return async () => {
-    await removeWebhooks()
+    await deleteWebhooks()
     await removeLeftovers(client, leftovers)
     // Until it lost its rights, a controller could restore them.
-    if (cluster.controller?.sync) await removeWebhooks()
+    if (cluster.controller?.sync) await deleteWebhooks()
   }
 }
 

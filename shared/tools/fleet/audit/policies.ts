@@ -1,6 +1,7 @@
 import { ruleMismatch } from '../../../admission/rule.ts'
 import { loadRegex } from '../../../cel/regex/load.ts'
 import type { CheckedExpression } from '../../../cel/types.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { EngineCall } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { matchesPodCreation, POD_CREATION } from '../../../policy/match.ts'
@@ -13,7 +14,7 @@ import {
 } from '../../../policy/types.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
-import type { PlatformName, Term } from '../../webhook/platforms.ts'
+import type { Term } from '../../webhook/platforms.ts'
 import { groupPolicySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import { listNeeds } from '../needs.ts'
@@ -21,21 +22,15 @@ import { readsRequest } from './reads.ts'
 import type { AuditedPolicy } from './report.ts'
 
 /** The part of a cluster's config that an audit depends on. */
-export interface AuditedCluster {
-  name: string
-  pin?: string
-  mode?: string
-  /** The keys of the policies that apply. All apply if this is absent. */
-  policies?: readonly string[]
-  exceptions?: readonly string[]
+export interface AuditedCluster
+  extends Pick<
+    ClusterConfig,
+    'name' | 'pin' | 'mode' | 'policies' | 'exceptions' | 'platform' | 'webhooks'
+  > {
   /** What applies to image reviews, if the cluster has them. */
   reviewed?: Pick<AuditedCluster, 'policies' | 'exceptions'> | undefined
-  platform?: PlatformName
   /** For each applied validating webhook, the terms that a platform has added to it. */
   addedTerms?: readonly (readonly Term[])[] | undefined
-  webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'forceIgnore'> & {
-    safeSelectors?: boolean
-  }
 }
 
 /** A policy as an audit evaluates it. */

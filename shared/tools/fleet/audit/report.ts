@@ -1,4 +1,5 @@
 import { isMutatingKind, isValidatingKind } from '../../../policy/types.ts'
+import type { AppliedWebhooks } from '../inspect/other-cluster.ts'
 
 /** What `countersign audit -o json` prints. Every other format is written from it. */
 export interface AuditReport {
@@ -21,7 +22,7 @@ export interface ClusterAudit {
   /** Why the cluster could not be audited. Such a cluster is never clean. */
   error?: string | undefined
   /** Whether it stores validating webhooks of ours. Absent for a dump. */
-  webhooks?: 'present' | 'missing' | 'unknown' | undefined
+  webhooks?: AppliedWebhooks['state']
   pods: number
   /** Every top owner, those without findings too. */
   workloads: readonly AuditedWorkload[]

@@ -1,28 +1,48 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
-import { getClusterPolicies } from '../../../deployment/deployment.ts'
+import { expandEndpoint, getClusterEndpoint } from '../../../deployment/endpoints.ts'
+import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { type Change, listChanges } from '../sync/plan.ts'
-import type { Files } from './functions.ts'
+import { configurationName, DEFAULT_BASE_NAME } from '../../webhook/names.ts'
+import { parseWebhookUrl } from '../../webhook/url.ts'
+import { findUnstatedChoices } from './choices.ts'
 import {
   findInstallation,
+  type Identity,
   type Installation,
   listAdmissionObjects,
   listUrls,
   nameTaken,
 } from './installation.ts'
 import type { TokenMask } from './mask.ts'
-import { findObject, getContent } from './objects.ts'
-import { chooseToken, getIdentity, type Subject } from './wanted.ts'
+import { findObject, getContent, getKind, getWebhooks, isSameContent } from './objects.ts'
+import { chooseToken, type ListedToken, rankToken, type Subject } from './wanted.ts'
 
-// Reads what a cluster has, and compares it with the files, for sync, status and doctor.
-
-/** Stands for a token that a comparison can do without. */
-const UNKNOWN_TOKEN = '0'.repeat(40)
+// Reads what a cluster has, and compares it with the files.
 
 export interface Applied extends Installation {
   /** All objects of the kinds that a sync writes, whoever made them. */
   all: JsonObject[]
+  /** The newest token of our webhooks that the config lists. */
+  listed: ListedToken | undefined
+  /** The CA of our webhooks, as base64 of PEM. */
+  caBundle: string | undefined
+}
+
+/** One difference between what a cluster has and what it needs. */
+export interface Change {
+  action: 'create' | 'update' | 'delete'
+  kind: string
+  name: string
+  before?: JsonObject
+  after?: JsonObject
+}
+
+export interface Differences {
+  /** What a sync would change. */
+  changes: Change[]
+  /** What `findUnstatedChoices` gives. A sync stops until the config states these. */
+  unstated: string[]
 }
 
 /** Reads our objects in a cluster, and gives every token in it to the mask. Throws `CLUSTER_REFUSED`. */
@@ -33,38 +53,65 @@ export async function readApplied(
 ): Promise<Applied> {
   const all = await listAdmissionObjects(client)
   for (const { token } of listUrls(all)) mask?.add(token)
-  return { all, ...findInstallation(all, getIdentity(subject)) }
+  const { own, others } = findInstallation(all, getIdentity(subject))
+  const tokens = listUrls(own).map(({ token }) => token)
+  const caBundle = own
+    .flatMap(getWebhooks)
+    .map((webhook) => stringAt(webhook, 'clientConfig', 'caBundle'))
+    .find(Boolean)
+  return { all, own, others, listed: chooseToken(subject, tokens), caBundle }
 }
 
-/** `chooseToken` among the tokens of the stored webhooks. */
-export function chooseAppliedToken(subject: Subject, stored: readonly JsonObject[]) {
-  const tokens = listUrls(stored).map(({ token }) => token)
-  return chooseToken(subject, tokens)
+/** How to recognize this cluster's objects. */
+function getIdentity(subject: Subject): Identity {
+  const { deployment, cluster } = subject
+  const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
+  const endpoints = expandEndpoint(getClusterEndpoint(deployment.config, cluster))
+  return {
+    cluster: cluster.name,
+    clusters: deployment.config.clusters.map(({ name }) => name),
+    names: [configurationName('mutate', baseName), configurationName('validate', baseName)],
+    hasCompanion: cluster.webhooks?.companion === true,
+    isOwnDeployment: (webhook) => {
+      const url = parseWebhookUrl(webhook)
+      if (url === undefined) return false
+      const called = stringAt(webhook, 'clientConfig', 'url')
+      return rankToken(subject, url.token) >= 0 || called === endpoints[url.phase] + url.path
+    },
+  }
 }
 
-/** Returns the token to generate the webhooks with, and makes it the mask's current one. */
-export function maskToken(mask: TokenMask, known: string | undefined): string {
-  if (known !== undefined) mask.add(known)
-  mask.current = known ?? UNKNOWN_TOKEN
-  return mask.current
-}
-
-/** What a sync would change. Throws `CLUSTER_REFUSED` if somebody else's object has a wanted name. */
+/** Throws `CLUSTER_REFUSED` if somebody else's object has a wanted name. */
 export function compareObjects(
   { all, own }: Applied,
   wanted: readonly JsonObject[],
-  { platform }: ClusterConfig,
-): Change[] {
+  { platform, webhooks = {} }: ClusterConfig,
+): Differences {
   const taken = wanted.find((each) => findObject(all, each) && !findObject(own, each))
   if (taken !== undefined) throw nameTaken(taken)
-  return listChanges(
-    own.map((each) => getContent(each, { platform, wanted })),
-    wanted,
-  )
+  const contents = own.map((each) => getContent(each, { platform, wanted }))
+  return {
+    changes: listChanges(contents, wanted),
+    unstated: findUnstatedChoices(own, wanted, webhooks),
+  }
 }
 
-/** What the functions have to run for the cluster. */
-export function describeFiles({ deployment, cluster, hash }: Subject): Files {
-  const { policySet } = getClusterPolicies(deployment, cluster, hash)
-  return { cluster: cluster.name, policySet, mode: cluster.mode ?? 'enforce' }
+/** The differences between two lists of contents. */
+export function listChanges(
+  applied: readonly JsonObject[],
+  wanted: readonly JsonObject[],
+): Change[] {
+  const about = (object: JsonObject) => ({ kind: getKind(object), name: getName(object) })
+  return [
+    ...wanted.flatMap((after): Change[] => {
+      const before = findObject(applied, after)
+      if (before === undefined) return [{ action: 'create', ...about(after), after }]
+      return isSameContent(before, after)
+        ? []
+        : [{ action: 'update', ...about(after), before, after }]
+    }),
+    ...applied
+      .filter((before) => findObject(wanted, before) === undefined)
+      .map((before): Change => ({ action: 'delete', ...about(before), before })),
+  ]
 }

@@ -1,3 +1,4 @@
+import type { ClusterConfig } from '../../../deployment/config.ts'
 import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { configurationName, DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '../../webhook/names.ts'
@@ -12,7 +13,7 @@ import {
   VALIDATING,
 } from './objects.ts'
 
-type Choice = 'baseName' | 'service' | 'forceIgnore' | 'companion' | 'safeSelectors' | 'caFile'
+type Choices = NonNullable<ClusterConfig['webhooks']>
 
 /**
  * The choices that somebody made with the flags of `countersign webhooks`, and on which the config
@@ -22,7 +23,7 @@ type Choice = 'baseName' | 'service' | 'forceIgnore' | 'companion' | 'safeSelect
 export function findUnstatedChoices(
   stored: readonly JsonObject[],
   wanted: readonly JsonObject[],
-  config: Readonly<Partial<Record<Choice, unknown>>>,
+  config: Choices,
 ): string[] {
   const byHand = stored.filter((object) => !isWrittenBySync(object))
   const webhooks = byHand.flatMap(getWebhooks)
@@ -39,7 +40,7 @@ export function findUnstatedChoices(
     !webhooks.some((webhook) => hasSafeSelector(readReach(webhook).namespaceSelector))
   const hasCa = clients.some(({ caBundle }) => caBundle !== undefined)
   // Each row: the key, what was found, the value that keeps it, and the value that undoes it.
-  const found: [Choice, string | false | undefined, unknown, unknown][] = [
+  const found: [keyof Choices, string | false | undefined, unknown, unknown][] = [
     ['baseName', baseName && `have the base name ${baseName}`, baseName, DEFAULT_BASE_NAME],
     ['service', service && 'call a Service (--service)', service, false],
     ['forceIgnore', isOpen && 'all fail open (--force-ignore)', true, false],

@@ -3,69 +3,55 @@ import { findProbeReports } from '../../../admission/probe-report.ts'
 import type { Phase } from '../../../admission/response.ts'
 import { fromBase64, fromUtf8 } from '../../../bytes.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
-import { type Deployment, getClusterPolicies } from '../../../deployment/deployment.ts'
+import { type ClusterPolicies, getClusterPolicies } from '../../../deployment/deployment.ts'
 import { expandEndpoint, getClusterEndpoint } from '../../../deployment/endpoints.ts'
-import { AdmissionError, type ErrorCode } from '../../../errors.ts'
+import { AdmissionError } from '../../../errors.ts'
 import { readResponseBody } from '../../../http/body.ts'
 import { MAX_TIMEOUT_SECONDS } from '../../../limits/review.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '../../../limits/webhook.ts'
 import { AUDIT_POLICY_SET } from '../../../policy/decide.ts'
 import { isMutatingScope } from '../../../policy/types.ts'
 import { formatUrlHashes } from '../../../policy/url-hashes.ts'
-import type { FetchPort, HashPort, TrustingFetch } from '../../../ports.ts'
+import type { FetchPort, TrustingFetch } from '../../../ports.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { type AcceptedResponse, readAcceptedResponse } from '../../apiserver/webhooks/accepted.ts'
 import { createDryRunReview } from '../dry-run.ts'
-import { type Deployed, describeDeployed, refuseOlderBundle } from '../sync/order.ts'
-import type { FunctionsState } from './functions.ts'
 import {
-  describeMissingRoute,
+  type Deployed,
+  describeDeployed,
+  describeFiles,
+  type Fit,
+  type FunctionsState,
+  getFunctionsState,
+  judgeReports,
+} from './functions.ts'
+import {
+  type Ask,
   findUndeployed,
-  getDecidingPhase,
   getWebhookPath,
-  isEvaluatedAsStale,
   listNamedPolicies,
-  listRouteProbes,
   type NamedPolicies,
+  POLICIES_UNKNOWN,
+  tryRoutes,
   withHashes,
 } from './names.ts'
+import { fail, note, type Problem, unknown } from './problems.ts'
+import type { Subject } from './wanted.ts'
 
-export interface Precheck {
-  deployment: Deployment
-  cluster: ClusterConfig
-  token: string
-  /** Trusts the CAs that the webhooks will trust. */
+/** How to call the functions of a cluster from this machine. */
+export interface Caller extends Subject {
   fetch: FetchPort
-  hash: HashPort
+  trustingFetch?: TrustingFetch | undefined
   signal: AbortSignal
-  /** The sequence of the policy bundle that the policies are from. */
-  sequence?: number | undefined
 }
 
-export interface PrecheckResult {
-  warnings: string[]
-  /** What each function runs. Empty if they cannot be asked from here. */
-  deployed: Deployed[]
+/** What the webhooks call with. `caBundle` is base64 of PEM. */
+export interface Credentials {
+  token: string
+  caBundle: string | undefined
 }
 
-/** Stops a sync, and says what the functions were found to be. */
-export class PrecheckError extends AdmissionError {
-  readonly functions: FunctionsState
-
-  constructor(functions: FunctionsState, code: ErrorCode, message: string, cause?: unknown) {
-    super(code, message, { cause })
-    this.functions = functions
-  }
-}
-
-/** The fetch that trusts what the webhooks will trust. `caBundle` is base64 of PEM. */
-export async function getEndpointFetch(
-  { fetch, trustingFetch }: { fetch: FetchPort; trustingFetch?: TrustingFetch | undefined },
-  caBundle: string | undefined,
-): Promise<FetchPort> {
-  const ca = caBundle === undefined ? undefined : fromBase64(caBundle)
-  return ca && trustingFetch ? trustingFetch(fromUtf8(ca)) : fetch
-}
+type Call = Caller & Pick<Credentials, 'token'>
 
 /** Without an image, so that no registry is asked. */
 const POD = {
@@ -75,126 +61,134 @@ const POD = {
   spec: { containers: [] },
 }
 
-/**
- * Checks that the functions at the configured endpoint answer, and have the cluster's policies.
- * Throws `HTTP_UNAVAILABLE`, `CONFIG_INVALID` or `POLICY_BUNDLE_REFUSED` if webhooks must not be
- * applied.
- */
-export async function checkDeployment(check: Precheck): Promise<PrecheckResult> {
-  const { bearer, mtls, cidrs, webhooks } = check.cluster
-  const unchecked = (why: string) => ({
-    warnings: [`only the dry-run Pod can test the deployment: ${why}`],
-    deployed: [],
-  })
-  if (bearer !== undefined || mtls !== undefined)
-    return unchecked(
-      'it answers none but the API server, which has the bearer token or certificate',
-    )
-  try {
-    const { names } = getClusterPolicies(check.deployment, check.cluster, check.hash)
-    const deployed = [await readDeployed(check, 'validate')]
-    if ([names.ivpol, names.nivpol, names.mpol, names.nmpol].some(({ size }) => size > 0))
-      deployed.push(await readDeployed(check, 'mutate'))
-    refuseOlderBundle(check.sequence, deployed)
-    return { warnings: await checkPolicies(check, deployed), deployed }
-  } catch (thrown) {
-    // Such a deployment may rightly be out of this machine's reach.
-    const isPrivate = cidrs !== undefined || Boolean(webhooks?.service)
-    if (isPrivate && thrown instanceof AdmissionError && thrown.code === 'HTTP_UNAVAILABLE')
-      return unchecked(thrown.message)
-    throw thrown
-  }
-}
-
-async function checkPolicies(check: Precheck, deployed: readonly Deployed[]): Promise<string[]> {
-  const { deployment, cluster, hash } = check
-  const { policySet, names } = getClusterPolicies(deployment, cluster, hash)
-  for (const named of listRouteProbes(names)) await checkRoute(check, named)
-  const other = deployed.find((each) => each.policySet !== policySet)
-  if (other === undefined) return []
-  // The local config may say `evaluate` while the deployed one still denies.
-  let isEvaluated = false
-  const lacking = await findUndeployed(listNamedPolicies(names), async (named) => {
-    // Without hashes, a URL of MutatingPolicies is never evaluated as stale.
-    const hasHashes = isMutatingScope(named.scope) && deployment.config.staleWebhooks === 'evaluate'
-    const hashes = formatUrlHashes({ policySet, selector: '0', labelWebhooks: '0' })
-    const asked = hasHashes ? withHashes(named, hashes) : named
-    const response = await review(check, getDecidingPhase(named.scope), asked)
-    isEvaluated ||= isEvaluatedAsStale(response)
-    return response
-  })
-  if (lacking?.length === 0) {
-    const fix =
-      other.source === 'bundle'
-        ? 'publish them, or wait for the functions to refresh'
-        : 'deploy them'
-    return [`${describeDeployed(other)} is deployed, but these policies are ${policySet}: ${fix}`]
-  }
-  const found =
-    lacking === undefined
-      ? 'the validate function did not report its policies'
-      : `not deployed: ${lacking.toSorted().join(', ')}`
-  if (isEvaluated) return [`${found}; the deployed policies decide until you deploy these`]
-  const message = `${found}; webhooks that name a missing policy deny everything: deploy first, or deploy staleWebhooks: evaluate`
-  throw new PrecheckError('other-policies', 'CONFIG_INVALID', message)
-}
-
-/** The endpoint has answered on another route, so it is neither out of reach nor refusing the token. */
-async function checkRoute(check: Precheck, named: NamedPolicies): Promise<void> {
-  try {
-    await review(check, getDecidingPhase(named.scope), named)
-  } catch (thrown) {
-    if (!(thrown instanceof Error && thrown.cause instanceof HttpStatusError)) throw thrown
-    const { found, fix } = describeMissingRoute(named.scope, `HTTP ${thrown.cause.status}`)
-    throw new PrecheckError('down', 'CONFIG_INVALID', `${found}: ${fix}`)
-  }
-}
-
 /** Cloudflare's error 1042 comes with status 404, which from the functions means a refused token. */
 const NO_WORKER =
   "Cloudflare reaches no Worker there (error 1042), and a controller's Worker needs a service binding for it"
 
-class HttpStatusError extends Error {
-  readonly status: number
-
-  constructor(status: number) {
-    super(status === 404 ? 'it does not accept the token (404)' : `HTTP ${status}`)
-    this.status = status
+/** Asks the functions at the configured endpoint whether they answer, and have the cluster's policies. */
+export async function askDirectly(caller: Caller, { token, caBundle }: Credentials): Promise<Fit> {
+  const { bearer, mtls, cidrs, webhooks } = caller.cluster
+  if (bearer !== undefined || mtls !== undefined)
+    return skip('it answers none but the API server, which has the bearer token or certificate')
+  const ca = caBundle === undefined ? undefined : fromBase64(caBundle)
+  const fetch = (ca && (await caller.trustingFetch?.(fromUtf8(ca)))) ?? caller.fetch
+  const call = { ...caller, token, fetch }
+  const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
+  const reports: Deployed[] = []
+  try {
+    for (const phase of listPhases(names)) {
+      const report = await readReport(call, phase)
+      if ('problems' in report) return report
+      reports.push(report)
+    }
+    const groups = listNamedPolicies(names)
+    for await (const { problem } of tryRoutes(groups, (...route) => reviewRoute(call, ...route)))
+      if (problem !== undefined) return stop('down', problem, reports)
+    return await comparePolicies(call, groups, reports)
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError && thrown.code === 'HTTP_UNAVAILABLE')) throw thrown
+    // Such a deployment may rightly be out of this machine's reach.
+    if (cidrs !== undefined || webhooks?.service) return skip(thrown.message)
+    const type = thrown.status === 404 ? 'token' : 'functions-down'
+    return stop('down', fail(type, thrown.message), reports)
   }
 }
 
-/** True for the error of `checkDeployment` that says that the functions do not know the token. */
-export function isTokenRefusal(thrown: unknown): boolean {
-  const cause = thrown instanceof PrecheckError ? thrown.cause : undefined
-  return cause instanceof HttpStatusError && cause.status === 404
+function skip(why: string): Fit {
+  const message = `only the dry-run Pod can test the deployment: ${why}`
+  return { reports: [], problems: [note('not-tested', message)] }
 }
 
-async function readDeployed(check: Precheck, phase: Phase): Promise<Deployed> {
-  const { warnings, auditAnnotations } = await review(check, phase)
-  const path = getWebhookPath(check.cluster.name, check.token, phase)
-  const start = formatProbeAnswer(path, check.hash)
+function stop(state: FunctionsState, obstacle: Problem, reports: Deployed[] = []): Fit {
+  return { state, reports, problems: [], obstacle }
+}
+
+function listPhases({ ivpol, nivpol, mpol, nmpol }: ClusterPolicies['names']): Phase[] {
+  const mutates = [ivpol, nivpol, mpol, nmpol].some(({ size }) => size > 0)
+  return mutates ? ['validate', 'mutate'] : ['validate']
+}
+
+/** What one function runs, or else why nothing more is asked. */
+async function readReport(call: Call, phase: Phase): Promise<Deployed | Fit> {
+  const { warnings, auditAnnotations } = await review(call, phase)
+  const path = getWebhookPath(call.cluster.name, call.token, phase)
+  const start = formatProbeAnswer(path, call.hash)
   const answer = warnings.find((warning) => warning.startsWith(start))
-  if (answer === start) {
-    const [report] = findProbeReports([path], check.hash, warnings.join('\n'))
-    return report ?? { policySet: String(auditAnnotations[AUDIT_POLICY_SET]) }
+  if (answer === undefined) {
+    const message = `the ${phase} function is older than this command, so its webhooks cannot be tested`
+    return stop('unknown', unknown('functions-too-old', message, 'build and deploy'))
   }
-  const why =
-    answer === undefined
-      ? 'is older than this command, so its webhooks cannot be tested: build and deploy'
-      : `cannot evaluate${answer.slice(start.length)}: see its log`
-  const state = answer === undefined ? 'unknown' : 'down'
-  throw new PrecheckError(state, 'CONFIG_INVALID', `the ${phase} function ${why}`)
+  if (answer !== start) {
+    const message = `the ${phase} function cannot evaluate${answer.slice(start.length)}`
+    return stop('down', fail('functions-down', message, 'see its log'))
+  }
+  const [report] = findProbeReports([path], call.hash, warnings.join('\n'))
+  return report ?? { policySet: String(auditAnnotations[AUDIT_POLICY_SET]) }
 }
 
+/** Other policies are an obstacle only if the functions would deny for a name that they lack. */
+async function comparePolicies(
+  call: Call,
+  groups: readonly NamedPolicies[],
+  reports: Deployed[],
+): Promise<Fit> {
+  const files = describeFiles(call)
+  const { policySet } = files
+  const judged = judgeReports(reports, files)
+  const withProblems = (...own: Problem[]): Fit => ({
+    state: getFunctionsState(judged),
+    reports,
+    problems: [...own, ...judged.filter(({ type }) => type === 'other-mode')],
+  })
+  const other = reports.find((each) => each.policySet !== policySet)
+  if (other === undefined) return withProblems()
+  // The files may say `evaluate` while the deployed config still denies, so the functions are asked.
+  // Without hashes, they never evaluate a URL of MutatingPolicies as stale.
+  const hashes = formatUrlHashes({ policySet, selector: '0', labelWebhooks: '0' })
+  const hasHashes = call.deployment.config.staleWebhooks === 'evaluate'
+  const { lacking, isEvaluated } = await findUndeployed(
+    groups.map((each) =>
+      hasHashes && isMutatingScope(each.scope) ? withHashes(each, hashes) : each,
+    ),
+    (phase, named) => review(call, phase, named),
+  )
+  if (lacking?.length === 0) {
+    const message = `${describeDeployed(other)} is deployed, but these policies are ${policySet}`
+    const fix =
+      other.source === 'bundle'
+        ? 'publish them, or wait for the functions to refresh'
+        : 'deploy them'
+    return withProblems(fail('other-policies', message, fix))
+  }
+  const found = lacking ? `not deployed: ${lacking.toSorted().join(', ')}` : POLICIES_UNKNOWN
+  if (isEvaluated)
+    return withProblems(
+      fail('other-policies', `${found}; the deployed policies decide until you deploy these`),
+    )
+  const message = `${found}; webhooks that name a missing policy deny everything`
+  const fix = 'deploy first, or deploy staleWebhooks: evaluate'
+  return stop('other-policies', fail('other-policies', message, fix), reports)
+}
+
+/** The endpoint has answered on another route, so an HTTP error here is about the route. */
+function reviewRoute(call: Call, phase: Phase, named: NamedPolicies): ReturnType<Ask> {
+  return review(call, phase, named).catch((thrown: unknown) => {
+    if (thrown instanceof AdmissionError && thrown.status) return `HTTP ${thrown.status}`
+    throw thrown
+  })
+}
+
+/** Throws `HTTP_UNAVAILABLE`, with the `status` if the endpoint has sent another than 200. */
 async function review(
-  { deployment, cluster, token, fetch, signal: outer }: Precheck,
+  { deployment, cluster, token, fetch, signal: outer }: Call,
   phase: Phase,
   named?: NamedPolicies,
 ): Promise<AcceptedResponse> {
   const endpoint = expandEndpoint(getClusterEndpoint(deployment.config, cluster))[phase]
   const what = `the ${phase} function at ${endpoint}`
   const { uid, body } = createDryRunReview(POD, PROBE_POD)
-  const call = async (signal: AbortSignal) => {
+  let status: number | undefined
+  const send = async (signal: AbortSignal) => {
     const response = await fetch(endpoint + getWebhookPath(cluster.name, token, phase, named), {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
@@ -210,18 +204,18 @@ async function review(
     })
     const text = new TextDecoder().decode(bytes)
     if (response.status === 200) return readAcceptedResponse(text, uid, phase)
-    throw text.trim() === 'error code: 1042'
-      ? new Error(NO_WORKER)
-      : new HttpStatusError(response.status)
+    if (text.trim() === 'error code: 1042') throw new Error(NO_WORKER)
+    status = response.status
+    throw new Error(status === 404 ? 'it does not accept the token (404)' : `HTTP ${status}`)
   }
   try {
     const timedOut = () => new Error(`no response in ${MAX_TIMEOUT_SECONDS} s`)
-    return await withTimeout(outer, MAX_TIMEOUT_SECONDS * 1000, what, call, timedOut)
+    return await withTimeout(outer, MAX_TIMEOUT_SECONDS * 1000, what, send, timedOut)
   } catch (thrown) {
     if (outer.aborted) throw thrown
     const cause = thrown instanceof Error && thrown.cause instanceof Error ? thrown.cause : thrown
     const message = `${what} ${describeFailure(cause, cluster)}`
-    throw new PrecheckError('down', 'HTTP_UNAVAILABLE', message, cause)
+    throw new AdmissionError('HTTP_UNAVAILABLE', message, { status })
   }
 }
 

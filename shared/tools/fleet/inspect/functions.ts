@@ -1,39 +1,69 @@
 import { PROBE_POD } from '../../../admission/probe.ts'
 import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import { getClusterPolicies } from '../../../deployment/deployment.ts'
 import { grouped } from '../../grouped.ts'
-import { fail, getStatus, note, type Problem, unknown } from '../status/report.ts'
-import { listReports, type ProbeOutcome } from './probe.ts'
+import { listReports, type ProbeOutcome, probeGroups } from './probe.ts'
+import type { WebhookGroup } from './probe-groups.ts'
 import { PROBE_IMAGE } from './probe-pod.ts'
+import type { Namespace } from './probe-pods.ts'
+import { type Commands, DEPLOY, fail, note, type Problem, PUBLISH, unknown } from './problems.ts'
+import type { Subject } from './wanted.ts'
+
+/** `other-policies` stands for another mode too. */
+export type FunctionsState = 'current' | 'other-policies' | 'down' | 'unknown'
+
+/** What one function runs. One from before the report tells only its policy set. */
+export type Deployed = Pick<ProbeReport, 'policySet'> & Partial<ProbeReport>
+
+/** Whether the functions fit the files, whichever way they were asked. */
+export interface Fit {
+  /** Absent if they cannot be asked this way. */
+  state?: FunctionsState
+  /** What they say that they run. */
+  reports: Deployed[]
+  problems: Problem[]
+  /** Why the webhooks of the files would not work. Only a direct call can tell before they are applied. */
+  obstacle?: Problem
+}
+
+export interface ProbedFit extends Fit {
+  state: FunctionsState
+  reports: ProbeReport[]
+  outcomes: ProbeOutcome[]
+}
 
 /** What the functions have to run for one cluster. */
-export interface Files {
+interface Files {
   cluster: string
   policySet: string
   mode: string
 }
 
-/** `other-policies` stands for another mode too. */
-export type FunctionsState = 'current' | 'other-policies' | 'down' | 'unknown'
+export function describeFiles({ deployment, cluster, hash }: Subject): Files {
+  const { policySet } = getClusterPolicies(deployment, cluster, hash)
+  return { cluster: cluster.name, policySet, mode: cluster.mode ?? 'enforce' }
+}
 
-/** One from before the report tells only its policy set. */
-type Report = Pick<ProbeReport, 'policySet'> & Partial<ProbeReport>
-
-export const DEPLOY = 'build and deploy these files'
-export const PUBLISH =
-  'sign these policies with `countersign bundle --key KEY --out FILE`, and publish that file'
-
-/** Judges what came of the dry-run Pod, and what the functions told it. */
-export function judgeOutcomes(
-  outcomes: readonly ProbeOutcome[],
-  files: Files,
-  doctor = `countersign doctor --cluster ${files.cluster}`,
-): Problem[] {
-  const problems = outcomes.flatMap(
-    (outcome) => judgeOutcome(outcome, outcomes, { ...files, doctor: `run \`${doctor}\`` }) ?? [],
+/** Asks the functions by a dry-run Pod, which the API server sends to these webhooks. */
+export async function askThroughCluster(
+  subject: Subject & { client: KubeClient; commands?: Commands },
+  groups: readonly WebhookGroup[],
+  namespaces: readonly Namespace[],
+  { triesLogins = false } = {},
+): Promise<ProbedFit> {
+  const { client, cluster, commands } = subject
+  const { name, platform } = cluster
+  const outcomes = await probeGroups(groups, { client, namespaces, platform }, { triesLogins })
+  const doctor = `run \`${commands?.doctor ?? `countersign doctor --cluster ${name}`}\``
+  const failures = outcomes.flatMap(
+    (outcome) => judgeOutcome(outcome, outcomes, { cluster: name, doctor }) ?? [],
   )
   // The groups mostly share one Pod, and so its failure.
-  const distinct = new Map(problems.map((problem) => [problem.message, problem]))
-  return [...distinct.values(), ...judgeReports(listReports(outcomes), files)]
+  const distinct = new Map(failures.map((problem) => [problem.message, problem]))
+  const reports = listReports(outcomes)
+  const problems = [...distinct.values(), ...judgeReports(reports, describeFiles(subject))]
+  return { state: getFunctionsState(problems), reports, problems, outcomes }
 }
 
 function judgeOutcome(
@@ -90,7 +120,7 @@ export function describeTooOld(): Problem {
 }
 
 /** Compares what the functions run with the files. */
-export function judgeReports(reports: readonly Report[], files: Files): Problem[] {
+export function judgeReports(reports: readonly Deployed[], files: Files): Problem[] {
   const judged = reports.flatMap((report) =>
     judgeReport(report, files).map((problem) => ({ problem, phase: report.phase })),
   )
@@ -103,10 +133,8 @@ export function judgeReports(reports: readonly Report[], files: Files): Problem[
   })
 }
 
-function judgeReport(
-  { policySet, source, sequence, cluster, mode }: Report,
-  files: Files,
-): Problem[] {
+function judgeReport(report: Deployed, files: Files): Problem[] {
+  const { policySet, source, cluster, mode } = report
   if (cluster !== undefined && cluster !== files.cluster) {
     const message = `the API server calls the functions as cluster ${cluster}`
     return [unknown('other-cluster', message, 'correct clusters[].context in the config')]
@@ -122,20 +150,24 @@ function judgeReport(
     problems.push(note('bundle-not-loaded', message, `read their log, or ${PUBLISH}`))
   }
   if (policySet !== files.policySet && source !== 'none') {
-    const message = `the functions run policy set ${policySet}${sequence === undefined ? '' : ` of bundle ${sequence}`}, and the files have ${files.policySet}`
+    const message = `the functions run ${describeDeployed(report)}, and the files have ${files.policySet}`
     const isPublished = source === 'bundle' || source === 'fallback'
     problems.push(fail('other-policies', message, isPublished ? PUBLISH : DEPLOY))
   }
   return problems
 }
 
+/** `policy set 0123456789ab of bundle 7`. */
+export function describeDeployed({ policySet, sequence }: Deployed): string {
+  return `policy set ${policySet}${sequence === undefined ? '' : ` of bundle ${sequence}`}`
+}
+
 export function isAboutOtherFiles({ type }: Problem): boolean {
   return type === 'other-policies' || type === 'other-mode'
 }
 
-/** Sums up the problems of `judgeOutcomes` or `judgeReports`. */
 export function getFunctionsState(problems: readonly Problem[]): FunctionsState {
   if (problems.some(({ type }) => type === 'functions-down')) return 'down'
   if (problems.some(isAboutOtherFiles)) return 'other-policies'
-  return getStatus(problems) === 'protected' ? 'current' : 'unknown'
+  return problems.every(({ level }) => level === 'note') ? 'current' : 'unknown'
 }

@@ -8,12 +8,12 @@ import { withTimeout } from '../../../timeout.ts'
 import { explainForbiddenNamespace } from '../../webhook/platforms.ts'
 import type { WebhookReach } from '../../webhook/reach.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
-import { note, type Problem } from '../status/report.ts'
 import { getKind, getWebhooks, MUTATING, runsMutations } from './objects.ts'
 import { createAsDryRun, type ProbeOptions } from './probe.ts'
 import { groupWebhooks } from './probe-groups.ts'
 import { PROBE_IMAGE } from './probe-pod.ts'
 import { generatePods, type Namespace, readUserOnce, selectForPods } from './probe-pods.ts'
+import { note, type Problem } from './problems.ts'
 
 /** How long all dry runs may take, milliseconds. They give only notes, so they must not use up a status. */
 const SEARCH_MS = 8000

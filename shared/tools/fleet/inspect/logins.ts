@@ -1,8 +1,7 @@
 import type { LoginResult } from '../../../admission/probe-logins.ts'
 import type { ClusterApi, ClusterConfig, Config } from '../../../deployment/config.ts'
 import { listLogins, PERIODIC_TOKEN_ADVICE } from '../../../deployment/logins.ts'
-import { fail, note, type Problem, unknown } from '../status/report.ts'
-import { DEPLOY } from './functions.ts'
+import { DEPLOY, fail, note, type Problem, unknown } from './problems.ts'
 
 // Says what the result of trying a login means, for status, doctor and the controller.
 
@@ -13,7 +12,7 @@ export interface JudgedLogin {
   problem: Problem | undefined
 }
 
-interface Subject {
+interface LoginSubject {
   config: Config
   cluster: ClusterConfig
   /** Epoch milliseconds. */
@@ -33,7 +32,7 @@ export function listFunctionLogins({ kms }: Config, cluster: ClusterConfig): str
 /** Judges each login of the webhooks by the worst result that a function has given for it. */
 export function judgeFunctionLogins(
   results: readonly LoginResult[],
-  subject: Subject,
+  subject: LoginSubject,
 ): JudgedLogin[] {
   const rank = ({ state, ends }: LoginResult) =>
     state === 'ok' ? Number(!!ends) : state === 'unreachable' ? 2 : 3
@@ -48,7 +47,7 @@ export function judgeFunctionLogins(
 
 export function judgeLogin(
   { name, state, ends }: LoginResult,
-  { config, cluster, now }: Subject,
+  { config, cluster, now }: LoginSubject,
 ): Problem | undefined {
   const login = listLogins(cluster).find((each) => each.name === name)?.login
   const server = login?.server ?? config.kms.vault?.address

@@ -3,11 +3,10 @@ import { type Labels, matchesLabels } from '../../../policy/selector.ts'
 import { hasStrayLabel } from '../../webhook/platforms.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { BREAK_GLASS_LABEL } from '../../webhook/selectors.ts'
-import { fail, note, type Problem } from '../status/report.ts'
-import type { Commands } from '../status/webhooks.ts'
 import { getContent, getKind, listDenyingWebhooks, MUTATING } from './objects.ts'
 import { type Expected, listAddedTerms } from './platform-terms.ts'
 import type { Namespace } from './probe-pods.ts'
+import { type Commands, fail, note, type Problem } from './problems.ts'
 
 /** Returns a function that counts the webhooks that may deny, and select a namespace with these labels. */
 function createCounter(objects: readonly JsonObject[]): (labels: Labels) => number {

@@ -5,7 +5,6 @@ import { objectsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { Term } from '../../webhook/platforms.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
-import type { ClusterAudit } from '../audit/report.ts'
 import { runsMutations } from './objects.ts'
 import { listAddedTerms } from './platform-terms.ts'
 
@@ -16,7 +15,7 @@ const WEBHOOKS = {
 }
 
 export interface AppliedWebhooks {
-  state?: ClusterAudit['webhooks']
+  state?: 'present' | 'missing' | 'unknown' | undefined
   /** For each validating webhook, the terms that a platform has added to its namespace selector. */
   addedTerms?: readonly (readonly Term[])[] | undefined
 }

@@ -1,11 +1,12 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { findPlatformRisks, type NotedCluster, PLATFORMS } from '../../webhook/platforms.ts'
+import { findPlatformRisks, PLATFORMS } from '../../webhook/platforms.ts'
 import { listShownPlatforms } from '../recognize.ts'
-import { note, type Problem } from '../status/report.ts'
+import { note, type Problem } from './problems.ts'
 
 /** Says if a cluster shows another platform than its config names, and what cannot work on that. */
-export async function notePlatform(client: KubeClient, cluster: NotedCluster): Promise<Problem[]> {
+export async function notePlatform(client: KubeClient, cluster: ClusterConfig): Promise<Problem[]> {
   const { platform } = cluster
   const risks = findPlatformRisks(cluster).map(({ message, fix }) => note('platform', message, fix))
   // This is advice, and the requests that follow report a cluster that does not answer.

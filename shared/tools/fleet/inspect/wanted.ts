@@ -3,18 +3,15 @@ import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { Deployment } from '../../../deployment/deployment.ts'
 import { expandEndpoint, getClusterEndpoint } from '../../../deployment/endpoints.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { objectAt, objectsAt, stringAt, withMetadata } from '../../../json/fields.ts'
+import { objectAt, objectsAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { HashPort } from '../../../ports.ts'
 import { selectPolicies, toWebhookOptions } from '../../webhook/cluster-options.ts'
 import { generateCompanionPolicies } from '../../webhook/companion/generate.ts'
 import { generateWebhooks } from '../../webhook/generate.ts'
-import { CLUSTER_LABEL, configurationName, DEFAULT_BASE_NAME } from '../../webhook/names.ts'
+import { CLUSTER_LABEL } from '../../webhook/names.ts'
 import { resolveTarget } from '../../webhook/target.ts'
-import { parseWebhookUrl } from '../../webhook/url.ts'
 import { parseMinor } from '../../webhook/version.ts'
-import type { Identity } from './installation.ts'
-import { getWebhooks } from './objects.ts'
 
 /** One cluster of a deployment. */
 export interface Subject {
@@ -28,59 +25,23 @@ export function rankToken({ cluster, hash }: Subject, token: string): number {
   return cluster.tokens.indexOf(toHex(hash.sha256(utf8(token))))
 }
 
-/** How to recognize this cluster's objects. */
-export function getIdentity(subject: Subject): Identity {
-  const { deployment, cluster } = subject
-  const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
-  const endpoints = expandEndpoint(getClusterEndpoint(deployment.config, cluster))
-  return {
-    cluster: cluster.name,
-    clusters: deployment.config.clusters.map(({ name }) => name),
-    names: [configurationName('mutate', baseName), configurationName('validate', baseName)],
-    hasCompanion: cluster.webhooks?.companion === true,
-    isOwnDeployment: (webhook) => {
-      const url = parseWebhookUrl(webhook)
-      if (url === undefined) return false
-      const called = stringAt(webhook, 'clientConfig', 'url')
-      return rankToken(subject, url.token) >= 0 || called === endpoints[url.phase] + url.path
-    },
-  }
+export interface ListedToken {
+  token: string
+  /** The config lists a newer one. */
+  isSuperseded: boolean
 }
 
 /** The newest of these tokens that the config lists for the cluster, if there is one. */
 export function chooseToken(
   subject: Subject,
   candidates: readonly string[],
-): { token: string; isSuperseded: boolean } | undefined {
+): ListedToken | undefined {
   const { tokens } = subject.cluster
   const [newest] = candidates
     .map((token) => ({ token, rank: rankToken(subject, token) }))
     .filter(({ rank }) => rank >= 0)
     .sort((a, b) => b.rank - a.rank)
   return newest && { token: newest.token, isSuperseded: newest.rank < tokens.length - 1 }
-}
-
-/**
- * The `caBundle` of the webhooks. A function cannot read `webhooks.caFile`, so without `given` the
- * applied one stays. Throws `CONFIG_INVALID` if there is neither.
- */
-export function chooseCaBundle(
-  { webhooks }: ClusterConfig,
-  given: string | undefined,
-  stored: readonly JsonObject[],
-): string | undefined {
-  if (given !== undefined || !webhooks?.caFile) return given
-  const applied = findCaBundle(stored)
-  if (applied !== undefined) return applied
-  const message = 'no applied webhook has the CA of webhooks.caFile: run `countersign sync` once'
-  throw new AdmissionError('CONFIG_INVALID', message)
-}
-
-export function findCaBundle(stored: readonly JsonObject[]): string | undefined {
-  return stored
-    .flatMap(getWebhooks)
-    .map((webhook) => stringAt(webhook, 'clientConfig', 'caBundle'))
-    .find(Boolean)
 }
 
 /** The objects that the cluster needs, and their risks. Throws `CONFIG_INVALID` if it would refuse them. */

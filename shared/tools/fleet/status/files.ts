@@ -1,23 +1,15 @@
 import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
-import { DEPLOY, PUBLISH } from '../inspect/functions.ts'
+import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
 import { findUnverifiedRewrites } from '../rewrites.ts'
-import { type ClusterStatus, fail, note, type Problem } from './report.ts'
+import type { ClusterStatus } from './report.ts'
 
 /** What ends within this time gets a note: long enough to act in, short enough to matter. Milliseconds. */
 const ENDS_SOON_MS = 14 * 86_400_000
 
-/** The keys of a cluster's config that its status depends on. */
-export interface ClusterSettings {
-  mode?: string
-  notAfter?: string
-  exceptions?: readonly string[]
-  imageReview?: object
-  webhooks?: { forceIgnore?: boolean }
-}
-
 /** Sorts a cluster's policies into those that deny, and those that only audit or warn. */
-export function listActions(policies: readonly CompiledPolicy[], { mode }: ClusterSettings) {
+export function listActions(policies: readonly CompiledPolicy[], { mode }: ClusterConfig) {
   const denies = (policy: CompiledPolicy) =>
     mode !== 'audit' && policy.validationActions.includes('Deny')
   return {
@@ -29,7 +21,7 @@ export function listActions(policies: readonly CompiledPolicy[], { mode }: Clust
 /** The cluster's exceptions that end soon, the earliest first. `now` is epoch milliseconds. */
 export function listEndingExceptions(
   policies: readonly CompiledPolicy[],
-  { exceptions: enabled }: ClusterSettings,
+  { exceptions: enabled }: ClusterConfig,
   now: number,
 ): ClusterStatus['exceptions'] {
   const all = policies.flatMap(({ exceptions }) => exceptions)
@@ -46,7 +38,7 @@ export function listEndingExceptions(
 export function judgeFiles(
   { files, exceptions }: Pick<ClusterStatus, 'files' | 'exceptions'>,
   policies: readonly CompiledPolicy[],
-  { mode, notAfter, imageReview, webhooks }: ClusterSettings,
+  { mode, notAfter, imageReview, webhooks }: ClusterConfig,
   now: number,
 ): Problem[] {
   const ignoring = policyKeys(

@@ -1,5 +1,6 @@
 import type { LoginResult } from '../../../admission/probe-logins.ts'
 import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { Problem } from '../inspect/problems.ts'
 
 /** What `countersign status -o json` prints. */
 export interface StatusReport {
@@ -40,65 +41,6 @@ export type WebhooksState =
   | 'failing-open'
   | 'paused'
   | 'unknown'
-
-export type ProblemType =
-  | 'cluster-unread'
-  | 'other-cluster'
-  | 'webhooks-missing'
-  | 'webhooks-drifted'
-  | 'failing-open'
-  | 'paused'
-  | 'token'
-  | 'functions-down'
-  | 'functions-too-old'
-  | 'not-tested'
-  | 'other-policies'
-  | 'other-mode'
-  | 'other-config'
-  | 'bundle-not-loaded'
-  | 'bundle-ends'
-  | 'later-webhook'
-  | 'rewrite-not-verified'
-  | 'platform'
-  | 'platform-excludes'
-  | 'ca-file'
-  | 'break-glass'
-  | 'audit-only'
-  | 'exception-ends'
-  | 'access-ends'
-  | 'certificate'
-  | 'trusted-root'
-  | 'login-fails'
-  | 'login-ends'
-  | 'login-not-tried'
-
-export interface Problem {
-  /** `fail`: the cluster is not protected as the files say. `unknown`: that could not be told. */
-  level: 'fail' | 'unknown' | 'note'
-  type: ProblemType
-  message: string
-  /** What fixes it, with the command. */
-  fix?: string | undefined
-}
-
-/** Returns a function that makes the problems of one level. */
-function atLevel(level: Problem['level']) {
-  return (type: ProblemType, message: string, fix?: string): Problem => ({
-    level,
-    type,
-    message,
-    fix,
-  })
-}
-
-export const fail = atLevel('fail')
-export const unknown = atLevel('unknown')
-export const note = atLevel('note')
-
-/** A problem and its fix as one line. */
-export function formatProblem({ message, fix }: Problem): string {
-  return fix ? `${message}: ${fix}` : message
-}
 
 /** One known failure decides, whatever else could not be told. */
 export function getStatus(problems: readonly Problem[]): ClusterStatus['status'] {

@@ -3,21 +3,17 @@ import { hashSettings } from '../../../deployment/settings-hash.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import type { FetchPort, TrustingFetch } from '../../../ports.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
+import { type Applied, compareObjects, readApplied } from '../inspect/applied.ts'
+import { askDirectly, type Caller, type Credentials } from '../inspect/direct.ts'
 import {
-  type Applied,
-  chooseAppliedToken,
-  compareObjects,
+  askThroughCluster,
   describeFiles,
-  maskToken,
-  readApplied,
-} from '../inspect/applied.ts'
-import { findUnstatedChoices } from '../inspect/choices.ts'
-import { checkDeployment, getEndpointFetch, PrecheckError } from '../inspect/direct.ts'
-import { describeTooOld, judgeOutcomes } from '../inspect/functions.ts'
+  describeTooOld,
+  type ProbedFit,
+} from '../inspect/functions.ts'
 import { noteLaterWebhooks } from '../inspect/later-webhooks.ts'
 import { judgeFunctionLogins, listFunctionLogins } from '../inspect/logins.ts'
 import { TokenMask } from '../inspect/mask.ts'
@@ -27,10 +23,11 @@ import {
   notePlatformExclusions,
 } from '../inspect/namespaces.ts'
 import { notePlatform } from '../inspect/platform.ts'
-import { listReports, type ProbeOutcome, probeGroups } from '../inspect/probe.ts'
+import type { ProbeOutcome } from '../inspect/probe.ts'
 import { groupStaticWebhooks, groupWebhooks, type WebhookGroup } from '../inspect/probe-groups.ts'
 import { listNamespaces, type Namespace } from '../inspect/probe-pods.ts'
-import { findCaBundle, generateObjects, type Subject } from '../inspect/wanted.ts'
+import { type Commands, fail, type Problem, unknown } from '../inspect/problems.ts'
+import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import {
   judgeFiles,
@@ -39,8 +36,8 @@ import {
   listEndingExceptions,
   noteRewrites,
 } from './files.ts'
-import { type ClusterStatus, fail, getStatus, type Problem, unknown } from './report.ts'
-import { type Commands, judgeWebhooks } from './webhooks.ts'
+import { type ClusterStatus, getStatus } from './report.ts'
+import { judgeWebhooks } from './webhooks.ts'
 
 /** How long a direct call may take that only explains a failure, milliseconds. */
 const EXPLAIN_MS = 5000
@@ -48,20 +45,17 @@ const EXPLAIN_MS = 5000
 /** The first version of Kubernetes with manifest-based admission. */
 const FIRST_STATIC_MINOR = 36
 
-export interface StatusOptions extends Subject {
+export interface StatusOptions extends Caller {
   connect: (signal: AbortSignal) => Promise<KubeClient>
   /** Reads `webhooks.caFile` as base64 of PEM, if the cluster has one. */
   readCaBundle: () => Promise<string | undefined>
   commands: Commands
   /** That of this command. Only functions of the same version have comparable settings. */
   version: string
-  fetch: FetchPort
-  trustingFetch?: TrustingFetch | undefined
   /** Epoch milliseconds. */
   now: number
   /** For everything that is asked about this cluster. */
   timeoutMs: number
-  signal: AbortSignal
 }
 
 interface Run extends StatusOptions {
@@ -129,7 +123,7 @@ function describeError(
 /** Goes on with the applied CA if the file is unusable: it may have expired together with the endpoint's certificate. */
 async function getCaBundle(
   { readCaBundle, result, commands }: Run,
-  stored: readonly JsonObject[],
+  applied: Applied,
 ): Promise<string | undefined> {
   try {
     return await readCaBundle()
@@ -139,81 +133,67 @@ async function getCaBundle(
     result.problems.push(
       unknown('ca-file', why, `put a valid CA into webhooks.caFile, and run \`${commands.sync}\``),
     )
-    return findCaBundle(stored)
+    return applied.caBundle
   }
 }
 
 async function examine(run: Run): Promise<void> {
-  const { cluster, client, mask, result, commands } = run
+  const { deployment, cluster, client, hash, mask, result, commands } = run
   const { platform } = cluster
   const [applied, namespaces, notes] = await Promise.all([
     readApplied(run, client, mask),
     listNamespaces(client),
     notePlatform(client, cluster),
   ])
-  const chosen = chooseAppliedToken(run, applied.own)
   result.problems.push(...notes)
-  const caBundle = await getCaBundle(run, applied.own)
-  const { wanted } = await generateObjects(run, maskToken(mask, chosen?.token), caBundle)
+  const token = applied.listed?.token
+  const caBundle = await getCaBundle(run, applied)
+  const { wanted } = await generateObjects(run, mask.use(token), caBundle)
   result.breakGlass = listBreakGlass(namespaces, wanted)
   const breakGlass = result.breakGlass.map((name) => describeBreakGlass(name, commands))
   if (applied.own.length === 0) {
     result.problems.push(...breakGlass)
-    return probeStatic(run, { applied, wanted, namespaces })
+    return probeStatic(run, applied, wanted, namespaces)
   }
-  const { state, problems } = judgeWebhooks(
-    {
-      stored: applied.own,
-      wanted,
-      changes: compareObjects(applied, wanted, cluster),
-      unstated: findUnstatedChoices(applied.own, wanted, cluster.webhooks ?? {}),
-      token: chosen === undefined ? 'revoked' : chosen.isSuperseded ? 'superseded' : 'current',
-    },
-    commands,
-  )
+  const differences = compareObjects(applied, wanted, cluster)
+  const { state, problems } = judgeWebhooks(applied, wanted, differences, commands)
   result.webhooks = state
   result.problems.push(
     ...problems,
     ...breakGlass,
     ...notePlatformExclusions(namespaces, applied.own, { platform, wanted }),
   )
-  const outcomes = await probe(run, groupWebhooks(applied.own, run.hash), namespaces)
+  const fit = await probe(run, groupWebhooks(applied.own, hash), namespaces)
   const isTooOld =
-    chosen && outcomes.some(isUnmarked) && (await areTooOld(run, chosen.token, caBundle))
-  recordOutcomes(run, outcomes, isTooOld ? [describeTooOld()] : undefined)
+    token && fit.outcomes.some(isUnmarked) && (await areTooOld(run, { token, caBundle }))
+  recordFit(run, isTooOld ? { ...fit, state: 'unknown', problems: [describeTooOld()] } : fit)
   if (result.dryRun === 'failed') return
-  const image = pickTestImage(selectPolicies(run.deployment, cluster, run.hash))
+  const image = pickTestImage(selectPolicies(deployment, cluster, hash))
   const search = { ...run, cluster: cluster.name, namespaces, platform, image }
   result.problems.push(...(await noteLaterWebhooks(applied.all, search)))
 }
 
-function probe(
-  { client, cluster, deployment }: Run,
-  groups: readonly WebhookGroup[],
-  namespaces: readonly Namespace[],
-): Promise<ProbeOutcome[]> {
-  const triesLogins = listFunctionLogins(deployment.config, cluster).length > 0
-  return probeGroups(groups, { client, namespaces, platform: cluster.platform }, { triesLogins })
+function probe(run: Run, groups: readonly WebhookGroup[], namespaces: readonly Namespace[]) {
+  const triesLogins = listFunctionLogins(run.deployment.config, run.cluster).length > 0
+  return askThroughCluster(run, groups, namespaces, { triesLogins })
 }
 
 /** A cluster that stores no webhooks may have static ones, which only a Pod can show. */
 async function probeStatic(
   run: Run,
-  {
-    applied,
-    wanted,
-    namespaces,
-  }: { applied: Applied; wanted: JsonObject[]; namespaces: Namespace[] },
+  applied: Applied,
+  wanted: readonly JsonObject[],
+  namespaces: readonly Namespace[],
 ): Promise<void> {
   const { cluster, client, hash, result, commands } = run
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: applied.all, baseName }, hash)
-  const outcomes = await probe(run, groups, namespaces)
+  const fit = await probe(run, groups, namespaces)
   const has = (...results: ProbeOutcome['result'][]) =>
-    outcomes.some((each) => results.includes(each.result))
+    fit.outcomes.some((each) => results.includes(each.result))
   if (has('answered', 'call-failed', 'not-evaluated')) {
     result.webhooks = 'static'
-    return recordOutcomes(run, outcomes)
+    return recordFit(run, fit)
   }
   const found = 'the cluster has no webhooks of this config'
   const fix = `run \`${commands.sync}\``
@@ -228,7 +208,8 @@ async function probeStatic(
     )
     return
   }
-  const why = outcomes.find((each) => !isUnmarked(each))?.text ?? 'image reviews cannot be tested'
+  const why =
+    fit.outcomes.find((each) => !isUnmarked(each))?.text ?? 'image reviews cannot be tested'
   result.problems.push(
     unknown(
       'not-tested',
@@ -249,22 +230,17 @@ function isUnmarked({ result }: ProbeOutcome): boolean {
 }
 
 /** Through a webhook that fails open, functions from before the dry-run Pod look as if they were down. */
-async function areTooOld(run: Run, token: string, caBundle: string | undefined): Promise<boolean> {
-  const fetch = await getEndpointFetch(run, caBundle)
-  const ask = (signal: AbortSignal) => checkDeployment({ ...run, token, fetch, signal })
+function areTooOld(run: Run, credentials: Credentials): Promise<boolean> {
+  const ask = (signal: AbortSignal) => askDirectly({ ...run, signal }, credentials)
   return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).then(
+    ({ obstacle }) => obstacle?.type === 'functions-too-old',
     () => false,
-    (thrown) => thrown instanceof PrecheckError && thrown.functions === 'unknown',
   )
 }
 
-function recordOutcomes(
-  run: Run,
-  outcomes: readonly ProbeOutcome[],
-  problems: readonly Problem[] = judgeOutcomes(outcomes, describeFiles(run), run.commands.doctor),
-): void {
+function recordFit(run: Run, { state, reports, problems, outcomes }: ProbedFit): void {
   const { deployment, cluster, hash, now, result } = run
-  result.functions = listReports(outcomes)
+  result.functions = reports
   const files = {
     version: run.version,
     config: hashSettings(deployment.config, cluster, hash),
@@ -278,7 +254,7 @@ function recordOutcomes(
     result.problems.push(...judged.flatMap(({ problem }) => problem ?? []))
   }
   const isUntested = ({ type, level }: Problem) => type === 'not-tested' && level === 'unknown'
-  if (problems.some(({ type }) => type === 'functions-down')) result.dryRun = 'failed'
+  if (state === 'down') result.dryRun = 'failed'
   else if (outcomes.some((each) => each.result === 'answered') && !problems.some(isUntested))
     result.dryRun = 'answered'
 }

@@ -1,5 +1,6 @@
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import type { Applied, Change, Differences } from '../inspect/applied.ts'
 import {
   describeObject,
   getKind,
@@ -7,39 +8,21 @@ import {
   listDenyingWebhooks,
   PAUSED_ANNOTATION,
 } from '../inspect/objects.ts'
-import type { Change } from '../sync/plan.ts'
-import { fail, note, type Problem, type ProblemType, type WebhooksState } from './report.ts'
-
-/** The commands that reach one cluster. */
-export interface Commands {
-  /** `countersign sync --cluster NAME`. */
-  sync: string
-  /** `countersign doctor --cluster NAME`. */
-  doctor: string
-  /** `kubectl --context NAME`. */
-  kubectl: string
-}
-
-export interface Comparison {
-  stored: readonly JsonObject[]
-  wanted: readonly JsonObject[]
-  changes: readonly Change[]
-  /** What `findUnstatedChoices` gives. A sync stops until the config states these. */
-  unstated: readonly string[]
-  /** Whether the stored token is the config's newest, an older one of it, or neither. */
-  token: 'current' | 'superseded' | 'revoked'
-}
+import { type Commands, fail, note, type Problem, type ProblemType } from '../inspect/problems.ts'
+import type { WebhooksState } from './report.ts'
 
 /** Judges the stored webhooks of a cluster that has some. */
 export function judgeWebhooks(
-  { stored, wanted, changes, unstated, token }: Comparison,
+  { own: stored, listed }: Applied,
+  wanted: readonly JsonObject[],
+  { changes, unstated }: Differences,
   { sync, kubectl }: Commands,
 ): { state: WebhooksState; problems: Problem[] } {
   const fix = [...unstated, `run \`${sync}\``].join('; then ')
   const missing = changes.filter(({ action }) => action === 'create')
   const drifted = changes.filter(({ action }) => action !== 'create')
   const opened = findOpened(stored, wanted)
-  const isRevoked = token === 'revoked'
+  const isRevoked = listed === undefined
   const problems = [
     missing.length > 0 &&
       fail('webhooks-missing', `missing in the cluster: ${listObjects(missing)}`, fix),
@@ -59,7 +42,7 @@ export function judgeWebhooks(
         `${fix} (add --dry-run to see the difference first)`,
       ),
     ...stored.filter(isPaused).map((object) => describePause(object, kubectl)),
-    token === 'superseded' &&
+    listed?.isSuperseded === true &&
       note(
         'token',
         'the webhooks have the older token of a rotation',

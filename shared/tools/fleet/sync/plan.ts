@@ -1,10 +1,10 @@
-import { getName, stringAt } from '../../../json/fields.ts'
+import { stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { URL_HASH_SUFFIX } from '../../../policy/types.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
+import { listChanges } from '../inspect/applied.ts'
 import {
   BINDING,
-  findObject,
   getKind,
   getWebhooks,
   isSameContent,
@@ -14,38 +14,9 @@ import {
   VALIDATING,
 } from '../inspect/objects.ts'
 
-/** One difference between what a cluster has and what it needs. */
-export interface Change {
-  action: 'create' | 'update' | 'delete'
-  kind: string
-  name: string
-  before?: JsonObject
-  after?: JsonObject
-}
-
 export interface Write {
   action: 'apply' | 'delete'
   object: JsonObject
-}
-
-/** The differences between two lists of contents. */
-export function listChanges(
-  applied: readonly JsonObject[],
-  wanted: readonly JsonObject[],
-): Change[] {
-  const about = (object: JsonObject) => ({ kind: getKind(object), name: getName(object) })
-  return [
-    ...wanted.flatMap((after): Change[] => {
-      const before = findObject(applied, after)
-      if (before === undefined) return [{ action: 'create', ...about(after), after }]
-      return isSameContent(before, after)
-        ? []
-        : [{ action: 'update', ...about(after), before, after }]
-    }),
-    ...applied
-      .filter((before) => findObject(wanted, before) === undefined)
-      .map((before): Change => ({ action: 'delete', ...about(before), before })),
-  ]
 }
 
 /**

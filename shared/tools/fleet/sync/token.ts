@@ -1,11 +1,10 @@
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { AdmissionError } from '../../../errors.ts'
-import type { JsonObject } from '../../../json.ts'
 import { isUrlToken } from '../../webhook/url.ts'
-import { chooseAppliedToken } from '../inspect/applied.ts'
+import type { Applied } from '../inspect/applied.ts'
 import { listUrls } from '../inspect/installation.ts'
 import { chooseToken, rankToken, type Subject } from '../inspect/wanted.ts'
-import { areSettingsDeployed } from './functions.ts'
+import { areTokensDeployed } from './functions.ts'
 import type { SyncRun } from './types.ts'
 
 // Which token a sync writes: the given one, or else the newer of the applied and the saved one.
@@ -36,21 +35,21 @@ export function checkToken(subject: Subject, token: string, source: string): voi
 /** Adds its warnings to the result. Under `apply`, throws `CONFIG_INVALID` if there is no token. */
 export async function chooseSyncToken(
   run: SyncRun,
-  stored: readonly JsonObject[],
+  applied: Applied,
   caBundle: string | undefined,
 ): Promise<TokenChoice> {
-  const { cluster, token: given, result } = run
-  if (given === undefined) return chooseSaved(run, stored, caBundle)
-  const variable = run.keepNewerToken && cluster.controller?.webhookTokenEnv
+  const { cluster, token: given, isController, result } = run
+  if (given === undefined) return chooseSaved(run, applied, caBundle)
+  const variable = isController && cluster.controller?.webhookTokenEnv
   checkToken(run, given, variable ? `the token in ${variable}` : 'the token')
-  const applied = chooseAppliedToken(run, stored)
   if (rankToken(run, given) === cluster.tokens.length - 1) return { token: given, isCurrent: true }
-  const hasNewer = applied?.isSuperseded === false
-  if (run.keepNewerToken) {
+  const { listed } = applied
+  const hasNewer = listed?.isSuperseded === false
+  if (isController) {
     result.warnings.push(
       `${variable || 'the controller'} has the older token of a rotation: store the newer one there, before \`tokens revoke\``,
     )
-    return { token: hasNewer ? applied.token : given, isCurrent: hasNewer }
+    return { token: hasNewer ? listed.token : given, isCurrent: hasNewer }
   }
   result.warnings.push(
     'the given token counts as the older one, because the config lists its hash first, and `tokens revoke` drops that one: sync the newer token before, or list this hash last if it is the newer',
@@ -61,12 +60,11 @@ export async function chooseSyncToken(
 
 async function chooseSaved(
   run: SyncRun,
-  stored: readonly JsonObject[],
+  { own: stored, listed: applied }: Applied,
   caBundle: string | undefined,
 ): Promise<TokenChoice> {
   const { cluster, savedTokens = [], mask, result } = run
   const tokens = savedTokens.map(({ token }) => token)
-  const applied = chooseAppliedToken(run, stored)
   const saved = chooseToken(run, tokens.filter(isUrlToken))
   const hasWebhooks = listUrls(stored).length > 0
   const file = savedTokens.find(({ token }) => token === saved?.token)?.file
@@ -77,7 +75,7 @@ async function chooseSaved(
 
   if (isNewer && hasWebhooks) {
     // The order of the hashes tells nothing if these files are outdated, or not yet deployed.
-    const isDeployed = await areSettingsDeployed(run, { token: saved.token, caBundle, stored })
+    const isDeployed = await areTokensDeployed(run, { token: saved.token, caBundle }, stored)
     // A token that the config does not list may get no answer, and has to be replaced all the same.
     if (!(isDeployed ?? applied === undefined)) {
       const why = `the token in ${file} is not written, because the functions ${isDeployed === false ? 'run another config' : 'did not say which config they run'}: update these files if they are outdated, or else deploy them first. To write it all the same, give it with --token-file`

@@ -1,38 +1,35 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
-import type { FetchPort, HashPort, TrustingFetch } from '../../../ports.ts'
+import type { JsonObject } from '../../../json.ts'
+import type { HashPort } from '../../../ports.ts'
+import type { Change } from '../inspect/applied.ts'
+import type { Caller } from '../inspect/direct.ts'
 import type { FunctionsState } from '../inspect/functions.ts'
 import type { TokenMask } from '../inspect/mask.ts'
 import type { Subject } from '../inspect/wanted.ts'
-import type { Change } from './plan.ts'
 import type { Rollback } from './roll-out.ts'
 
-export interface SyncOptions {
+export interface RemovalOptions {
   /** `check` and `dry-run` write nothing. `dry-run` also warns of what would stop a sync. Defaults to `apply`. */
   mode?: 'apply' | 'dry-run' | 'check'
-  /** The cluster is to have none of our objects. */
-  remove?: boolean
-  /** Writes nothing to a paused cluster. The controller sets it; an operator's own run does not. */
-  obeyPause?: boolean
+  hash: HashPort
+  signal: AbortSignal
+  settleMs?: number
+}
+
+export interface SyncOptions extends RemovalOptions, Pick<Caller, 'fetch' | 'trustingFetch'> {
   /**
-   * Takes nothing from the webhooks while the functions may run newer policies. The controller sets
-   * it. An operator's own run only warns, since files may be synced before they are deployed.
+   * Nobody watches the controller, and its files and token may lag. So it writes nothing to a paused
+   * cluster, keeps a newer token, and takes nothing from policies that may be newer than its own.
    */
-  keepNeeded?: boolean
+  isController?: boolean
   /** The sequence of the policy bundle that the policies are from. */
   sequence?: number | undefined
   /** The token to write. Without it, the newer of the applied and the saved one is written. */
   token?: string | undefined
-  /** An applied token stays if it is newer than `token`. The controller sets it, since its variable may lag. */
-  keepNewerToken?: boolean
   /** The tokens that are saved beside the config, the latest first. */
   savedTokens?: readonly { file: string; token: string }[]
   /** `webhooks.caFile` as base64 of PEM. Without it, the applied one stays. */
   caBundle?: string | undefined
-  fetch: FetchPort
-  trustingFetch?: TrustingFetch | undefined
-  hash: HashPort
-  signal: AbortSignal
-  settleMs?: number
 }
 
 /** What came of one cluster. It contains no token. */
@@ -55,9 +52,16 @@ export interface SyncResult {
   rollback?: Rollback
 }
 
-export interface SyncRun extends Subject, SyncOptions {
+export interface Run extends Subject, RemovalOptions {
   client: KubeClient
   mask: TokenMask
   /** Filled in step by step, so that a failure reports what was found before it. */
   result: SyncResult
+}
+
+export type SyncRun = Run & SyncOptions
+
+export interface Plan {
+  stored: readonly JsonObject[]
+  wanted: readonly JsonObject[]
 }

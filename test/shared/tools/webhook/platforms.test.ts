@@ -59,11 +59,13 @@ test.each<[PlatformName | undefined, string, boolean]>([
   expect(explainForbiddenNamespace(platform, namespace) !== undefined).toBe(isForbidden)
 })
 
+const pullSecrets = { server: 'https://api.test', namespaces: ['shop'] }
+
 test.each<[Parameters<typeof listPlatformNotes>[0], RegExp[]]>([
-  [{ pullSecrets: {} }, []],
+  [{ pullSecrets }, []],
   [{ platform: 'aks' }, [/Konnectivity/]],
-  [{ platform: 'aks', pullSecrets: {} }, [/Konnectivity/, /cidrs is no second factor/]],
-  [{ platform: 'eks', pullSecrets: {} }, [/CUSTOMER_ROUTED/]],
+  [{ platform: 'aks', pullSecrets }, [/Konnectivity/, /cidrs is no second factor/]],
+  [{ platform: 'eks', pullSecrets }, [/CUSTOMER_ROUTED/]],
   [{ platform: 'gke', bearer: [] }, [/NONE/, /cannot use bearer/]],
   [{ platform: 'rancher', bearer: [] }, [/own API servers/]],
 ])('the notes on %j', (cluster, notes) => {

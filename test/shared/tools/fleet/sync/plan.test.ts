@@ -313,7 +313,6 @@ test.each([
   ['a known one anywhere', 'segment[3]: 0123456789abcdef', 'segment[3]: <token>'],
 ])('a token is hidden: %s', (_, text, expected) => {
   const mask = new TokenMask()
-  mask.current = '0123456789abcdef'
-  mask.add(mask.current)
+  mask.use('0123456789abcdef')
   expect(mask.apply(text)).toBe(expected)
 })

@@ -1,0 +1,149 @@
+import pLimit from 'p-limit'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import { toImageReviewCluster } from '../../../deployment/image-review-policies.ts'
+import { toAdmissionError } from '../../../errors.ts'
+import type { JsonObject } from '../../../json.ts'
+import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
+import { termText } from '../../webhook/gaps.ts'
+import type { Term } from '../../webhook/platforms.ts'
+import type { AppliedWebhooks } from '../inspect/other-cluster.ts'
+import { AttestorTally } from './attestors.ts'
+import { auditCluster, type ClusterOptions } from './cluster.ts'
+import { listExceptions } from './exceptions.ts'
+import { getExitCode } from './exit-code.ts'
+import { createPlanner } from './plans.ts'
+import { describePolicy, whySkipped } from './policies.ts'
+import type { AuditReport, ClusterAudit } from './report.ts'
+import { createApiSource, createDumpSource, type ObjectSource } from './resources.ts'
+import { hasUnknownEffect, ignoreBackground, UNFORESEEN } from './what-if.ts'
+
+/** Clusters that are audited at once. Each holds a page of Pods in memory. */
+const CONCURRENT_CLUSTERS = 3
+
+/** A cluster, and either the way to its API server or the objects of a dump. */
+export type AuditTarget = { cluster: ClusterConfig } & (
+  | {
+      connect: () => Promise<KubeClient>
+      /** What connecting has found out about the webhooks. */
+      getWebhooks?: () => AppliedWebhooks | undefined
+    }
+  | { objects: readonly JsonObject[] }
+)
+
+export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> {
+  /** Judge by these policies, and mark the findings that the deployment's own do not give. */
+  proposed?: readonly CompiledPolicy[] | undefined
+  /** The deployment's own policies may not be in force yet, so they excuse no denial. */
+  isUndeployed?: boolean
+}
+
+/**
+ * Judges the Pods and other objects of clusters. One that cannot be read gets an `error`, and the
+ * others are still audited.
+ */
+export async function auditFleet(
+  own: readonly CompiledPolicy[],
+  asked: readonly AuditTarget[],
+  { proposed, isUndeployed, ...ports }: AuditOptions,
+): Promise<AuditReport> {
+  const targets = asked.map(
+    (target): AuditTarget =>
+      isUndeployed ? { ...target, cluster: { ...target.cluster, mode: 'audit' } } : target,
+  )
+  const { now } = ports
+  const time = new Date(now()).toISOString()
+  const judged = proposed?.map(ignoreBackground) ?? own
+  const options: ClusterOptions = {
+    ...ports,
+    getPlan: createPlanner(judged, proposed && own.map(ignoreBackground)),
+    tally: new AttestorTally(),
+  }
+  const limit = pLimit(CONCURRENT_CLUSTERS)
+  const clusters = await Promise.all(
+    targets.map((target) => limit(auditTarget, target, own, options)),
+  )
+  const policies = judged.filter(
+    (policy) =>
+      policy.autogen === undefined &&
+      targets.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true),
+  )
+  const unenforced = targets.filter(
+    ({ cluster }, at) => !isEnforcing(cluster, clusters[at]?.webhooks),
+  )
+  const getInForce = (policy: CompiledPolicy) =>
+    unenforced.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true)
+      ? []
+      : own
+  const unknown = proposed
+    ? policies.filter((each) => hasUnknownEffect(each, getInForce(each)))
+    : []
+  const hasIdle = clusters.some(({ workloads }) => workloads.some(({ isIdle }) => isIdle))
+  return {
+    exitCode: unknown.length > 0 ? 2 : getExitCode(clusters),
+    time,
+    ...(proposed && { isWhatIf: true }),
+    ...((proposed || hasIdle) && { unforeseen: UNFORESEEN }),
+    clusters,
+    policies: policies.map((policy) => ({
+      ...describePolicy(policy),
+      ...(unknown.includes(policy) && {
+        skipped: `${whySkipped(policy)}, so what its change would deny is unknown`,
+      }),
+    })),
+    attestors: policies.flatMap((policy) =>
+      whySkipped(policy) ? [] : options.tally.count(policy),
+    ),
+    exceptions: listExceptions(
+      policies,
+      targets.map(({ cluster }) => cluster),
+      clusters,
+      now(),
+    ),
+  }
+}
+
+export async function openSource(target: AuditTarget): Promise<ObjectSource> {
+  return 'objects' in target
+    ? createDumpSource(target.objects)
+    : createApiSource(await target.connect())
+}
+
+async function auditTarget(
+  target: AuditTarget,
+  policies: readonly CompiledPolicy[],
+  options: ClusterOptions,
+): Promise<ClusterAudit> {
+  const { cluster } = target
+  try {
+    const source = await openSource(target)
+    const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
+    const applied = 'objects' in target ? undefined : target.getWebhooks?.()
+    const webhooks = applied?.state
+    const addedTerms = applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
+    const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
+    return {
+      ...(await auditCluster({ ...cluster, mode, reviewed, addedTerms }, source, options)),
+      webhooks,
+    }
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
+    return { name: cluster.name, error: message, pods: 0, workloads: [] }
+  }
+}
+
+/** A policy's own term may look like a platform's, and a what-if must be able to drop it. */
+function withoutOwnTerms(terms: readonly Term[], policies: readonly CompiledPolicy[]): Term[] {
+  const own = policies.flatMap(
+    ({ matchConstraints }) => matchConstraints.namespaceSelector?.matchExpressions ?? [],
+  )
+  return terms.filter((term) => !own.some((each) => termText(each) === termText(term)))
+}
+
+/** Without webhooks a cluster denies nothing, whatever the files say. */
+function isEnforcing(
+  { mode, imageReview }: ClusterConfig,
+  webhooks: ClusterAudit['webhooks'],
+): boolean {
+  return mode !== 'audit' && (webhooks !== 'missing' || imageReview !== undefined)
+}

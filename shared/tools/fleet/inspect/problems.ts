@@ -1,0 +1,72 @@
+export type ProblemType =
+  | 'cluster-unread'
+  | 'other-cluster'
+  | 'webhooks-missing'
+  | 'webhooks-drifted'
+  | 'failing-open'
+  | 'paused'
+  | 'token'
+  | 'functions-down'
+  | 'functions-too-old'
+  | 'not-tested'
+  | 'other-policies'
+  | 'other-mode'
+  | 'other-config'
+  | 'bundle-not-loaded'
+  | 'bundle-ends'
+  | 'later-webhook'
+  | 'rewrite-not-verified'
+  | 'platform'
+  | 'platform-excludes'
+  | 'ca-file'
+  | 'break-glass'
+  | 'audit-only'
+  | 'exception-ends'
+  | 'access-ends'
+  | 'certificate'
+  | 'trusted-root'
+  | 'login-fails'
+  | 'login-ends'
+  | 'login-not-tried'
+
+export interface Problem {
+  /** `fail`: the cluster is not protected as the files say. `unknown`: that could not be told. */
+  level: 'fail' | 'unknown' | 'note'
+  type: ProblemType
+  message: string
+  /** What fixes it, with the command. */
+  fix?: string | undefined
+}
+
+/** Returns a function that makes the problems of one level. */
+function atLevel(level: Problem['level']) {
+  return (type: ProblemType, message: string, fix?: string): Problem => ({
+    level,
+    type,
+    message,
+    fix,
+  })
+}
+
+export const fail = atLevel('fail')
+export const unknown = atLevel('unknown')
+export const note = atLevel('note')
+
+/** A problem and its fix as one line. */
+export function formatProblem({ message, fix }: Problem): string {
+  return fix ? `${message}: ${fix}` : message
+}
+
+/** The commands that reach one cluster. */
+export interface Commands {
+  /** `countersign sync --cluster NAME`. */
+  sync: string
+  /** `countersign doctor --cluster NAME`. */
+  doctor: string
+  /** `kubectl --context NAME`. */
+  kubectl: string
+}
+
+export const DEPLOY = 'build and deploy these files'
+export const PUBLISH =
+  'sign these policies with `countersign bundle --key KEY --out FILE`, and publish that file'

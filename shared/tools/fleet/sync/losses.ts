@@ -1,0 +1,102 @@
+import { KubeStatusError } from '../../../cluster/kube-client.ts'
+import { getClusterPolicies } from '../../../deployment/deployment.ts'
+import { canonicalJson, type JsonObject } from '../../../json.ts'
+import { findGaps } from '../../webhook/gaps.ts'
+import { keepsDigestsOnly } from '../../webhook/keep-digests.ts'
+import { readReach } from '../../webhook/reach.ts'
+import { type Deployed, describeDeployed } from '../inspect/functions.ts'
+import { listUncovered } from '../inspect/namespaces.ts'
+import { getContent, getWebhooks, listDenyingWebhooks } from '../inspect/objects.ts'
+import { listNamespaces } from '../inspect/probe-pods.ts'
+import { getRoute } from './plan.ts'
+import type { Plan, SyncRun } from './types.ts'
+
+// What the new webhooks take from the stored ones.
+
+/** Stands for the policies of a URL without names. */
+const ALL = '*'
+
+/** Says what the wanted webhooks take from policies that the functions may enforce, if anything. */
+export function describeLoss(
+  { deployment, cluster, hash, sequence }: SyncRun,
+  { stored, wanted }: Plan,
+  deployed: readonly Deployed[],
+): string | undefined {
+  const { policySet } = getClusterPolicies(deployment, cluster, hash)
+  const why = explainMayBeNewer({ policySet, sequence }, deployed)
+  const applied = stored.map((each) => getContent(each, { platform: cluster.platform, wanted }))
+  const losing = why === undefined ? [] : findLosingPolicies(applied, wanted)
+  if (losing.length === 0) return undefined
+  return `the new webhooks enforce less for ${losing.join(', ')}, and ${why}`
+}
+
+/** Why the functions may run newer policies than the synced ones. Undefined if they do not. */
+function explainMayBeNewer(
+  { policySet, sequence }: Deployed,
+  deployed: readonly Deployed[],
+): string | undefined {
+  if (deployed.length === 0)
+    return 'the functions did not say which policies they run, directly or to a dry-run Pod'
+  // Such an instance says nothing of the others, which may have any bundle.
+  if (deployed.some(({ source }) => source === 'fallback' || source === 'none'))
+    return 'a function has not loaded its policy bundle'
+  const isOlder = (each: Deployed) =>
+    sequence !== undefined && each.sequence !== undefined && each.sequence < sequence
+  const other = deployed.find((each) => each.policySet !== policySet && !isOlder(each))
+  return other && `the functions run ${describeDeployed(other)}, which may be newer`
+}
+
+/**
+ * The policies that the wanted webhooks send fewer requests than the applied ones, or enforce less
+ * strictly. Webhooks do not say which of their rules a policy needs, so each is taken to need all.
+ */
+export function findLosingPolicies(
+  applied: readonly JsonObject[],
+  wanted: readonly JsonObject[],
+): string[] {
+  const replacements = readWebhooks(wanted)
+  const losing = readWebhooks(applied).flatMap(({ route, names, reach }) =>
+    (names.length === 0 ? [ALL] : names).filter((name) => {
+      const calling = replacements
+        .filter((each) => each.route === route && (name === ALL || each.names.includes(name)))
+        .map((each) => each.reach)
+      const { unsent, weaker } = findGaps(reach, calling)
+      return unsent.length + weaker.length > 0
+    }),
+  )
+  return [...new Set(losing)].sort()
+}
+
+function readWebhooks(objects: readonly JsonObject[]) {
+  return objects.flatMap(getWebhooks).flatMap((webhook) => {
+    const [scope, phase, ...names] = getRoute(webhook)
+    const reach = readReach(webhook)
+    if (scope === undefined || keepsDigestsOnly(reach)) return []
+    return [{ route: `${scope}/${phase}`, names, reach }]
+  })
+}
+
+/** Names the namespaces that the change takes out of the webhooks. */
+export async function warnOfUncovered(
+  { client, result }: SyncRun,
+  { stored, wanted }: Plan,
+): Promise<void> {
+  const kept = listSelectors(wanted)
+  if (result.changes.length === 0 || listSelectors(stored).every((each) => kept.includes(each)))
+    return
+  try {
+    const names = listUncovered(await listNamespaces(client), stored, wanted)
+    if (names.length > 0)
+      result.warnings.push(`the change stops covering these namespaces: ${names.join(', ')}`)
+  } catch (thrown) {
+    // A login for `--check` alone need not have the right to list namespaces.
+    if (!(thrown instanceof KubeStatusError && thrown.status === 403)) throw thrown
+    result.warnings.push(
+      'the namespace selectors change, and this login may not list namespaces to see which that stops covering',
+    )
+  }
+}
+
+function listSelectors(objects: readonly JsonObject[]): string[] {
+  return listDenyingWebhooks(objects).map((each) => canonicalJson(each.namespaceSelector ?? {}))
+}
