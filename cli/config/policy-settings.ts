@@ -3,6 +3,7 @@ import type { Config } from '#shared/deployment/config.ts'
 import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { OPT_IN_KEYS } from '#shared/policy/types.ts'
 import { parseConfig } from './parse.ts'
 import { getKnownRegistries } from './registry-credentials.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
@@ -26,8 +27,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
     ...(config.revocation !== undefined && { notaryRevocation: config.revocation.mode }),
     ...(config.exceptions !== undefined && { exceptions: config.exceptions }),
     ignoreOtherKinds: config.ignoreOtherKinds ?? false,
-    ignoreValidatingPolicies: config.ignoreOtherKinds === true && !config.validatingPolicies,
-    ignoreMutatingPolicies: config.ignoreOtherKinds === true && !config.mutatingPolicies,
+    missingOptIns: OPT_IN_KEYS.filter((key) => config.ignoreOtherKinds && !config[key]),
     httpInNamespacedPolicies: config.http?.namespacedPolicies ?? false,
     isForImageReviews: (key) =>
       config.clusters.some(
@@ -42,8 +42,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
 const SECTIONS = [
   'policies',
   'ignoreOtherKinds',
-  'validatingPolicies',
-  'mutatingPolicies',
+  ...OPT_IN_KEYS,
   'exceptions',
   'kms',
   'registries',

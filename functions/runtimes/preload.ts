@@ -4,7 +4,13 @@ import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { getPinScope } from '#shared/engine/types.ts'
 import { loadRuntime } from '#shared/policy/prepare.ts'
-import { type CompiledPolicy, isImagePolicy, isValidatingKind } from '#shared/policy/types.ts'
+import {
+  type CompiledPolicy,
+  getClusterScope,
+  isImagePolicy,
+  isValidatingKind,
+  POLICY_KINDS,
+} from '#shared/policy/types.ts'
 import { asksAwsSigner } from '#shared/signature/notary/asks-aws-signer.ts'
 
 /** Whether a chunk is wanted, and how to load it. */
@@ -79,7 +85,9 @@ export function preload(
   return Promise.all([
     ...chunks.map(([isWanted, load]) => isWanted && load()),
     ...policies
-      .filter((each) => isImagePolicy(each) || phases[each.mutations ? 'mutate' : 'validate'])
+      .filter(
+        (each) => isImagePolicy(each) || phases[POLICY_KINDS[getClusterScope(each)].decidingPhase],
+      )
       .map(loadRuntime),
   ])
 }

@@ -1,7 +1,7 @@
 import { toHex, utf8 } from '../bytes.ts'
 import type { EngineCall } from '../engine/types.ts'
 import { type JsonValue, parseJson, stringifyJson } from '../json.ts'
-import { type CompiledPolicy, type PolicyKind, policyId, policyKey } from '../policy/types.ts'
+import { type CompiledPolicy, POLICY_SCOPES, policyId, policyKey } from '../policy/types.ts'
 import type { HashPort } from '../ports.ts'
 import type { AttestorDraft } from '../signature/types.ts'
 import type { ClusterConfig, Config } from './config.ts'
@@ -120,20 +120,15 @@ export function getClusterPolicies(
 ): ClusterPolicies {
   const listed = cluster.policies && new Set(cluster.policies)
   const policies = deployment.policies.filter((policy) => listed?.has(policyKey(policy)) ?? true)
-  const named = (kind: PolicyKind) =>
-    new Set(policies.filter((policy) => policy.kind === kind).map(({ name }) => name))
+  const names = Object.entries(POLICY_SCOPES).map(([kind, scope]) => [
+    scope,
+    new Set(policies.filter((policy) => policy.kind === kind).map(({ name }) => name)),
+  ])
   return {
     granted: new Set(policies.map(policyKey)),
     ...(cluster.exceptions && { exceptions: new Set(cluster.exceptions) }),
     policySet: hashPolicySet(policies, cluster, hash),
-    names: {
-      ivpol: named('ImageValidatingPolicy'),
-      nivpol: named('NamespacedImageValidatingPolicy'),
-      vpol: named('ValidatingPolicy'),
-      nvpol: named('NamespacedValidatingPolicy'),
-      mpol: named('MutatingPolicy'),
-      nmpol: named('NamespacedMutatingPolicy'),
-    },
+    names: Object.fromEntries(names),
   }
 }
 

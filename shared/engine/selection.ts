@@ -5,9 +5,9 @@ import { matchesNamespace, onlyName, selectorKey } from '../policy/selector.ts'
 import {
   type CompiledPolicy,
   compareTexts,
+  getClusterScope,
   isMutatingScope,
   isNamespacedScope,
-  POLICY_SCOPES,
   policyKey,
   toClusterScope,
 } from '../policy/types.ts'
@@ -24,7 +24,7 @@ export function createPolicySelector(
   policies: readonly CompiledPolicy[],
 ): (request: AdmissionRequest, call: EngineCall) => Promise<PreparedPolicy[]> {
   const group = (scope: string) =>
-    grouped(policies.filter(({ kind }) => toClusterScope(POLICY_SCOPES[kind]) === scope))
+    grouped(policies.filter((each) => getClusterScope(each) === scope))
   const kinds = { ivpol: group('ivpol'), vpol: group('vpol'), mpol: group('mpol') }
   const prepared = new Map<CompiledPolicy, PreparedPolicy>()
 

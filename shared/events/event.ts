@@ -9,7 +9,7 @@ import {
   MAX_RECORDED,
   MAX_RECORDED_CHARS,
 } from '../limits/events.ts'
-import { isMutatingKind, POLICY_SCOPES, toClusterScope } from '../policy/types.ts'
+import { getClusterScope, isMutatingKind } from '../policy/types.ts'
 import { truncate } from '../truncate.ts'
 
 /**
@@ -180,7 +180,7 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
   const { phase, mode } = common
   const { policy, autogen, status, message, images, exceptions } = applied
   // A stale webhook gets both an image policy and a ValidatingPolicy of one name.
-  const scope = toClusterScope(POLICY_SCOPES[applied.kind])
+  const scope = getClusterScope(applied)
   const variant = `${autogen === undefined ? '' : `:${autogen}`}${scope === 'ivpol' ? '' : `:${scope}`}`
   const omitted = new Set(images).size - MAX_RECORDED
   const reasons = status === 'pass' || status === 'skip' ? undefined : applied.reasons

@@ -1,3 +1,4 @@
+import type { Phase } from '../admission/response.ts'
 import type { Faulted } from '../cel/fault.ts'
 import type { Program } from '../cel/run/program.ts'
 import type { CheckedExpression } from '../cel/types.ts'
@@ -45,23 +46,79 @@ export type PatchType = 'ApplyConfiguration' | 'JSONPatch'
 
 export type ValidationAction = 'Deny' | 'Audit' | 'Warn'
 
-/** The kinds of policy, each with the segment of a webhook's URL that selects it. */
-export const POLICY_SCOPES = {
-  ImageValidatingPolicy: 'ivpol',
-  NamespacedImageValidatingPolicy: 'nivpol',
-  ValidatingPolicy: 'vpol',
-  NamespacedValidatingPolicy: 'nvpol',
-  MutatingPolicy: 'mpol',
-  NamespacedMutatingPolicy: 'nmpol',
+/**
+ * The kinds of policy, by the segment of a webhook's URL that selects each. Every kind has a
+ * namespaced one, with `Namespaced` before its name and `n` before its scope.
+ * - `phases`: the functions that its webhooks call.
+ * - `decidingPhase`: the function that denies for it, and so tells which policies it lacks.
+ * - `optIn`: the config key that turns it on under `ignoreOtherKinds`.
+ */
+export const POLICY_KINDS = {
+  ivpol: {
+    kind: 'ImageValidatingPolicy',
+    phases: ['mutate', 'validate'],
+    decidingPhase: 'validate',
+    optIn: undefined,
+  },
+  vpol: {
+    kind: 'ValidatingPolicy',
+    phases: ['validate'],
+    decidingPhase: 'validate',
+    optIn: 'validatingPolicies',
+  },
+  mpol: {
+    kind: 'MutatingPolicy',
+    phases: ['mutate'],
+    decidingPhase: 'mutate',
+    optIn: 'mutatingPolicies',
+  },
 } as const
 
-export type PolicyKind = keyof typeof POLICY_SCOPES
+export type ClusterScope = keyof typeof POLICY_KINDS
+export type PolicyScope = `${'' | 'n'}${ClusterScope}`
+export type PolicyKind = `${'' | 'Namespaced'}${(typeof POLICY_KINDS)[ClusterScope]['kind']}`
 
-export type PolicyScope = (typeof POLICY_SCOPES)[PolicyKind]
+export const POLICY_SCOPES = Object.fromEntries(
+  Object.entries(POLICY_KINDS).flatMap(([scope, { kind }]) => [
+    [kind, scope],
+    [`Namespaced${kind}`, `n${scope}`],
+  ]),
+) as Readonly<Record<PolicyKind, PolicyScope>>
+
+export const OPT_IN_KEYS = Object.values(POLICY_KINDS).flatMap(({ optIn }) => optIn ?? [])
+
+export function isNamespacedScope(scope: PolicyScope): boolean {
+  return scope.startsWith('n')
+}
+
+/** The scope of the cluster-wide kind, which stands for the namespaced kind too. */
+export function toClusterScope(scope: PolicyScope): ClusterScope {
+  return (isNamespacedScope(scope) ? scope.slice(1) : scope) as ClusterScope
+}
+
+export function getClusterScope({ kind }: { kind: PolicyKind }): ClusterScope {
+  return toClusterScope(POLICY_SCOPES[kind])
+}
+
+export function isNamespacedKind(kind: PolicyKind): boolean {
+  return isNamespacedScope(POLICY_SCOPES[kind])
+}
+
+export function getPhases(scope: PolicyScope): readonly Phase[] {
+  return POLICY_KINDS[toClusterScope(scope)].phases
+}
+
+export function isImageScope(scope: PolicyScope): boolean {
+  return toClusterScope(scope) === 'ivpol'
+}
+
+export function isMutatingScope(scope: PolicyScope): boolean {
+  return toClusterScope(scope) === 'mpol'
+}
 
 /** False for the validating and the mutating kinds, which have no images and no seal. */
-export function isImagePolicy({ kind }: { kind: PolicyKind }): boolean {
-  return isImageScope(POLICY_SCOPES[kind])
+export function isImagePolicy(policy: { kind: PolicyKind }): boolean {
+  return getClusterScope(policy) === 'ivpol'
 }
 
 /** True for the two kinds of ValidatingPolicy. Takes the kind of any object, or of an event that has none. */
@@ -72,24 +129,6 @@ export function isValidatingKind(kind: string | undefined): boolean {
 /** The same for the two kinds of MutatingPolicy. */
 export function isMutatingKind(kind: string | undefined): boolean {
   return kind === 'MutatingPolicy' || kind === 'NamespacedMutatingPolicy'
-}
-
-export function isMutatingScope(scope: PolicyScope): boolean {
-  return scope === 'mpol' || scope === 'nmpol'
-}
-
-/** The scope of the cluster-wide kind, which stands for the namespaced kind too. */
-export function toClusterScope(scope: PolicyScope): 'ivpol' | 'vpol' | 'mpol' {
-  if (isImageScope(scope)) return 'ivpol'
-  return isMutatingScope(scope) ? 'mpol' : 'vpol'
-}
-
-export function isImageScope(scope: PolicyScope): boolean {
-  return scope === 'ivpol' || scope === 'nivpol'
-}
-
-export function isNamespacedScope(scope: PolicyScope): boolean {
-  return scope !== toClusterScope(scope)
 }
 
 /**
@@ -240,7 +279,7 @@ export function policyKey({ name, namespace }: Pick<CompiledPolicy, 'name' | 'na
 
 /** A policy's identifier in a deployment: its key, after `vpol:` or `mpol:` unless it is an image policy. */
 export function policyId(policy: Pick<CompiledPolicy, 'kind' | 'name' | 'namespace'>): string {
-  const scope = toClusterScope(POLICY_SCOPES[policy.kind])
+  const scope = getClusterScope(policy)
   return scope === 'ivpol' ? policyKey(policy) : `${scope}:${policyKey(policy)}`
 }
 

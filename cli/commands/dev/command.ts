@@ -23,8 +23,7 @@ import { createDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import {
   type CompiledPolicy,
-  isImageScope,
-  isMutatingScope,
+  getPhases,
   POLICY_SCOPES,
   type PolicyScope,
   policyKey,
@@ -187,12 +186,9 @@ function formatBanner(
     const granted = files.deployment.policies.filter(
       (policy) => policies?.includes(policyKey(policy)) ?? true,
     )
-    const lines = listScopes(granted).flatMap((scope) => [
-      ...(isImageScope(scope) || isMutatingScope(scope)
-        ? [`  mutate    ${base}/${scope}/mutate`]
-        : []),
-      ...(isMutatingScope(scope) ? [] : [`  validate  ${base}/${scope}/validate`]),
-    ])
+    const lines = listScopes(granted).flatMap((scope) =>
+      getPhases(scope).map((phase) => `  ${phase.padEnd(10)}${base}/${scope}/${phase}`),
+    )
     const reviews = imageReview === undefined ? [] : [`  images    ${base}/image-review`]
     return [bold(`cluster ${name}`), ...lines, ...reviews]
   })

@@ -9,6 +9,7 @@ import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { labelsIn, matchesNamespace } from '#shared/policy/selector.ts'
 import {
+  type ClusterScope,
   type CompiledPolicy,
   isImagePolicy,
   POLICY_SCOPES,
@@ -24,7 +25,7 @@ export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 interface JudgeOptions {
   operation: TestOperation
   /** The kind of the policies. */
-  scope: 'ivpol' | 'vpol' | 'mpol'
+  scope: ClusterScope
   /** The test's MutatingPolicies. As in a cluster, the other kinds judge their result. */
   mutating: readonly CompiledPolicy[]
   options: TestEngineOptions

@@ -12,16 +12,15 @@ import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import { findMissingOptIn, isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import {
   type CompiledPolicy,
+  getClusterScope,
   isMutatingKind,
-  POLICY_SCOPES,
   policyKeys,
-  toClusterScope,
 } from '#shared/policy/types.ts'
 import { judgeAll, type TestEngineOptions } from './evaluate.ts'
 import { type Inputs, readInputs } from './inputs.ts'
@@ -99,7 +98,7 @@ async function evaluateTest(
   const options = withRecordedAnswers(await engine(test, inputs), test, inputs)
   const all = await loadTestPolicies(inputs, { ...load, now: options.now() })
   const families = FAMILIES.map((family) => {
-    const policies = all.filter(({ kind }) => toClusterScope(POLICY_SCOPES[kind]) === family.scope)
+    const policies = all.filter((each) => getClusterScope(each) === family.scope)
     const keys = policyKeys(policies)
     const judged = new Map<TestOperation, JudgedResource[]>()
     return { ...family, policies, keys, judged }
@@ -108,7 +107,7 @@ async function evaluateTest(
   const rows: Row[] = []
   let others = 0
   for (const result of test.results ?? []) {
-    const isIgnored = load.ignoreMutatingPolicies && result.isMutatingPolicy
+    const isIgnored = findMissingOptIn('MutatingPolicy', load) && result.isMutatingPolicy
     if (isIgnored) warn(NOT_OPTED_IN)
     const meant = isIgnored ? [] : selectFamilies(result, families, found.others)
     if (meant.length === 0) others++
@@ -188,7 +187,8 @@ function classifyPolicies({ policies }: Inputs, load: LoadOptions) {
         if (key === undefined) continue
         const isImage = String(own(value, 'kind')).endsWith('ImageValidatingPolicy')
         const isMutating = isMutatingKind(String(own(value, 'kind')))
-        if (!isOurs(value) || (isMutating && load.ignoreMutatingPolicies)) others.add(key)
+        if (!isOurs(value) || (isMutating && findMissingOptIn('MutatingPolicy', load)))
+          others.add(key)
         else if (!isMutating && !isScored(value))
           unscored[isImage ? 'image' : 'validating'].add(key)
       }

@@ -23,9 +23,8 @@ import {
   compareTexts,
   type ExceptionOptions,
   isImagePolicy,
-  isNamespacedScope,
+  isNamespacedKind,
   type LoadedPolicies,
-  POLICY_SCOPES,
   type PolicyError,
   type PolicyKind,
   policyId,
@@ -161,7 +160,7 @@ class Loader {
     source: string,
     found: { errors: Diagnostics; notes: Diagnostics },
   ): Promise<void> {
-    const named = nameOf(object.value, isNamespacedScope(POLICY_SCOPES[kind]), this.#options)
+    const named = nameOf(object.value, isNamespacedKind(kind), this.#options)
     if (named !== undefined) {
       this.#named.push({ kind, ...named })
       this.#claimName(

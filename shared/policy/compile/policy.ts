@@ -15,9 +15,8 @@ import {
   type CompiledPolicy,
   isImagePolicy,
   isMutatingKind,
-  isNamespacedScope,
+  isNamespacedKind,
   isValidatingKind,
-  POLICY_SCOPES,
   type PolicyKind,
 } from '../types.ts'
 import { assemble } from './assemble.ts'
@@ -140,7 +139,7 @@ function compileOptionsFor(
   kind: PolicyKind,
   { httpInNamespacedPolicies = false }: LoadOptions,
 ): ExpressionOptions {
-  const isNamespaced = isNamespacedScope(POLICY_SCOPES[kind])
+  const isNamespaced = isNamespacedKind(kind)
   const isRestricted = isNamespaced && !httpInNamespacedPolicies
   return {
     isJson: isJsonMode(value),

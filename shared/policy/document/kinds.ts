@@ -1,5 +1,12 @@
 import { editDistance } from '../../edit-distance.ts'
-import { isMutatingKind, isValidatingKind, type PolicyKind } from '../types.ts'
+import {
+  getClusterScope,
+  isMutatingKind,
+  isNamespacedKind,
+  POLICY_KINDS,
+  POLICY_SCOPES,
+  type PolicyKind,
+} from '../types.ts'
 import { migrateAdvice } from './foreign.ts'
 import type { LoadOptions } from './options.ts'
 import { addNote, type Diagnostics, own, type Path, unsupportedValue } from './shape.ts'
@@ -10,18 +17,12 @@ export const POLICY_GROUP = 'policies.kyverno.io'
 /** The kinds that can be loaded. */
 export type DocumentKind = PolicyKind | 'PolicyException'
 
-/** The versions that Kyverno serves. All versions of a kind are equivalent. */
-const VERSIONS: Readonly<Record<DocumentKind, readonly string[]>> = {
-  ImageValidatingPolicy: ['v1', 'v1beta1', 'v1alpha1'],
-  NamespacedImageValidatingPolicy: ['v1', 'v1beta1'],
-  ValidatingPolicy: ['v1', 'v1beta1', 'v1alpha1'],
-  NamespacedValidatingPolicy: ['v1', 'v1beta1'],
-  MutatingPolicy: ['v1', 'v1beta1', 'v1alpha1'],
-  NamespacedMutatingPolicy: ['v1', 'v1beta1'],
-  PolicyException: ['v1', 'v1beta1', 'v1alpha1'],
-}
+const KINDS = [...Object.keys(POLICY_SCOPES), 'PolicyException']
 
-const KINDS = Object.keys(VERSIONS)
+/** The versions that Kyverno serves. All versions of a kind are equivalent. */
+function listVersions(kind: DocumentKind): string[] {
+  return ['v1', 'v1beta1', ...(isPolicyKind(kind) && isNamespacedKind(kind) ? [] : ['v1alpha1'])]
+}
 
 /** The group of Kyverno's legacy PolicyException, which is a real kind rather than a typo. */
 const OLD_GROUP = 'kyverno.io'
@@ -53,8 +54,8 @@ export function readKind(
     return undefined
   }
   if (isDocumentKind(kind) && group === POLICY_GROUP) {
-    if (VERSIONS[kind].includes(version)) return kind
-    const served = VERSIONS[kind].map((each) => `${POLICY_GROUP}/${each}`)
+    if (listVersions(kind).includes(version)) return kind
+    const served = listVersions(kind).map((each) => `${POLICY_GROUP}/${each}`)
     const message = unsupportedValue(apiVersion, served)
     return errors.add([...path, 'apiVersion'], message, 'POLICY_UNSUPPORTED')
   }
@@ -76,12 +77,12 @@ export function readKind(
 
 /** The key of the config that would turn this kind on, if `ignoreOtherKinds` leaves it out. */
 export function findMissingOptIn(kind: string, options: LoadOptions): string | undefined {
-  if (options.ignoreValidatingPolicies && isValidatingKind(kind)) return 'validatingPolicies'
-  return options.ignoreMutatingPolicies && isMutatingKind(kind) ? 'mutatingPolicies' : undefined
+  const optIn = isPolicyKind(kind) ? POLICY_KINDS[getClusterScope({ kind })].optIn : undefined
+  return options.missingOptIns?.find((key) => key === optIn)
 }
 
 function isDocumentKind(kind: string): kind is DocumentKind {
-  return Object.hasOwn(VERSIONS, kind)
+  return KINDS.includes(kind)
 }
 
 /** True for a loadable kind that is misspelt, in the wrong case, or in the wrong group. */
@@ -102,5 +103,5 @@ function isNear(a: string, b: string): boolean {
 
 /** True for a kind of policy that can be loaded. */
 export function isPolicyKind(kind: string): kind is PolicyKind {
-  return kind !== 'PolicyException' && isDocumentKind(kind)
+  return Object.hasOwn(POLICY_SCOPES, kind)
 }

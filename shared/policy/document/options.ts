@@ -44,10 +44,8 @@ export interface LoadOptions {
   exceptions?: ExceptionOptions
   /** Objects that are neither policies nor exceptions are left out with a warning. Without it each of them is an error. */
   ignoreOtherKinds?: boolean
-  /** ValidatingPolicies and their namespaced kind are left out with a warning. */
-  ignoreValidatingPolicies?: boolean
-  /** The same for MutatingPolicies. */
-  ignoreMutatingPolicies?: boolean
+  /** The `optIn` keys that the config needs and lacks. Their kinds are left out with a warning. */
+  missingOptIns?: readonly string[]
   /** CRDs that MutatingPolicies may use, beside those in the files. */
   definitions?: readonly JsonObject[]
   /**

@@ -2,10 +2,10 @@ import { isRecord } from '../../json.ts'
 import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
 import { compileGlob } from '../glob.ts'
 import {
-  isNamespacedScope,
-  POLICY_SCOPES,
+  type ClusterScope,
+  getClusterScope,
+  isNamespacedKind,
   type PolicyKind,
-  toClusterScope,
   type ValidationAction,
 } from '../types.ts'
 import { type AttestationFields, attestation } from './attestations.ts'
@@ -209,10 +209,7 @@ function withoutImages(
   }
 }
 
-const SPECS: Record<
-  ReturnType<typeof toClusterScope>,
-  Record<'request' | 'json', Shape<PolicySpec>>
-> = {
+const SPECS: Record<ClusterScope, Record<'request' | 'json', Shape<PolicySpec>>> = {
   ivpol: { request: object(specFields), json: object({ ...specFields, ...JSON_FIELDS }) },
   vpol: {
     request: withoutImages(object(validatingFields)),
@@ -270,10 +267,8 @@ export function readPolicy(
     name: string
     namespace?: string | undefined
     annotations?: Record<string, string> | undefined
-  }> = isNamespacedScope(POLICY_SCOPES[kind])
-    ? namespacedMetadata(kind, defaultNamespace)
-    : unscoped
-  const specs = SPECS[toClusterScope(POLICY_SCOPES[kind])]
+  }> = isNamespacedKind(kind) ? namespacedMetadata(kind, defaultNamespace) : unscoped
+  const specs = SPECS[getClusterScope({ kind })]
   const read = documentOf(metadata, isJson && jsonMode ? specs.json : specs.request)(
     value,
     path,

@@ -50,12 +50,7 @@ export async function loadScanProject(io: Io, options: ScanProjectOptions): Prom
       const ownNames = new Set(own.map((each) => nameIn(each, namespace)))
       const added = documents.filter((each) => !ownNames.has(nameIn(each, namespace)))
       const judge = await createKyvernoJudge(documents, {
-        load: {
-          ...load,
-          defaultNamespace: namespace,
-          ignoreValidatingPolicies: false,
-          ignoreMutatingPolicies: false,
-        },
+        load: { ...load, defaultNamespace: namespace, missingOptIns: [] },
         choice,
         now: Date.now(),
         cluster: withGrants(added, cluster, namespace),

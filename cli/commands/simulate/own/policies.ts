@@ -2,7 +2,7 @@ import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { isDefinition } from '#shared/policy/compile/definitions.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import { type CompiledPolicy, POLICY_SCOPES, toClusterScope } from '#shared/policy/types.ts'
+import { type CompiledPolicy, getClusterScope } from '#shared/policy/types.ts'
 import { getIdentity } from '#shared/tools/apiserver/input/cluster.ts'
 import { compileKyvernoPolicies } from '#shared/tools/apiserver/input/kyverno-policies.ts'
 import { isKyvernoDocument, readObjects } from '#shared/tools/apiserver/input/objects.ts'
@@ -52,7 +52,7 @@ export function withPolicyPlaces(
     if (step.place !== undefined || !step.stage.endsWith('webhook')) return step
     const [, scope = 'ivpol'] = /(?:^|\.)n?([vm]pol)[-.]/.exec(step.name) ?? []
     const policy = inScope
-      .filter(({ kind }) => toClusterScope(POLICY_SCOPES[kind]) === scope)
+      .filter((each) => getClusterScope(each) === scope)
       .find(
         ({ name }) =>
           [' ', ':'].some((end) => step.reason.includes(`Policy ${name}${end}`)) ||

@@ -3,7 +3,7 @@ import { stringifyJson } from '../../../json.ts'
 import { loadPolicies } from '../../../policy/compile/load.ts'
 import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
-import { type CompiledPolicy, isNamespacedScope, POLICY_SCOPES } from '../../../policy/types.ts'
+import { type CompiledPolicy, isNamespacedKind } from '../../../policy/types.ts'
 import type { InputError, InputObject } from '../source.ts'
 
 export function isException({ object }: InputObject): boolean {
@@ -13,7 +13,7 @@ export function isException({ object }: InputObject): boolean {
 /** How a config names a policy or an exception: `name` or `namespace/name`. */
 export function kyvernoPolicyKey({ object }: InputObject, namespace = 'default'): string {
   const kind = stringAt(object, 'kind')
-  if (isPolicyKind(kind) && !isNamespacedScope(POLICY_SCOPES[kind])) return getName(object)
+  if (isPolicyKind(kind) && !isNamespacedKind(kind)) return getName(object)
   return `${stringAt(object, 'metadata', 'namespace') || namespace}/${getName(object)}`
 }
 

@@ -2,7 +2,13 @@ import type { Phase } from '../../../admission/response.ts'
 import type { ClusterPolicies } from '../../../deployment/deployment.ts'
 import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '../../../policy/decide.ts'
 import { withUrlRange } from '../../../policy/mutation/url-range.ts'
-import { isImageScope, isMutatingScope, POLICY_SCOPES } from '../../../policy/types.ts'
+import {
+  isImageScope,
+  isMutatingScope,
+  POLICY_KINDS,
+  POLICY_SCOPES,
+  toClusterScope,
+} from '../../../policy/types.ts'
 import type { AcceptedResponse } from '../../apiserver/webhooks/accepted.ts'
 import { fail, type Problem } from './problems.ts'
 
@@ -25,7 +31,7 @@ export function listNamedPolicies(names: ClusterPolicies['names']): NamedPolicie
 
 /** The function that denies for the policies of a scope, and so tells which of them it lacks. */
 export function getDecidingPhase(scope: NamedPolicies['scope']): Phase {
-  return isMutatingScope(scope) ? 'mutate' : 'validate'
+  return POLICY_KINDS[toClusterScope(scope)].decidingPhase
 }
 
 /** Adds the URL's last segment. MutatingPolicies get the range of a webhook that is their only one. */

@@ -1,7 +1,7 @@
 import { getName, objectAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { isPolicyKind } from '#shared/policy/document/kinds.ts'
-import { isNamespacedScope, POLICY_SCOPES } from '#shared/policy/types.ts'
+import { isNamespacedKind } from '#shared/policy/types.ts'
 import { isKyvernoDocument } from '#shared/tools/apiserver/input/objects.ts'
 import type { Rendering, ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
@@ -62,7 +62,7 @@ function toInstalled(object: JsonObject, { namespace, metadata = {} }: Install):
   const placed = stringAt(object, 'metadata', 'namespace') || namespace
   // Kyverno's policies are shared too, and their loader refuses a namespace on a cluster-wide one.
   if (isKyvernoDocument({ object })) {
-    const isClusterWide = isPolicyKind(kind) && !isNamespacedScope(POLICY_SCOPES[kind])
+    const isClusterWide = isPolicyKind(kind) && !isNamespacedKind(kind)
     return withMetadata(object, { namespace: isClusterWide ? undefined : placed })
   }
   const added = Object.keys(metadata).map((field) => [
