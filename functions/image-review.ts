@@ -18,10 +18,11 @@ import { type AuthenticateVariables, authenticate } from './middleware/authentic
 import type { Body } from './middleware/body.ts'
 import { concurrency } from './middleware/concurrency.ts'
 import { deadline } from './middleware/deadline.ts'
+import { denyUnchecked, finalizeDecision } from './middleware/decision.ts'
 import { formatResponse } from './middleware/explanation.ts'
 import { type Env, jsonReply, NOT_FOUND, respond } from './middleware/http.ts'
 import { log } from './middleware/log.ts'
-import { denyUnchecked, finalizeDecision, perCluster, readReviewBody } from './middleware/review.ts'
+import { perCluster, readReviewBody } from './middleware/review.ts'
 
 /**
  * The backend of Kubernetes' ImagePolicyWebhook. Malformed, oversized and late reviews are denied

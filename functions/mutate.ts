@@ -9,9 +9,10 @@ import type { Services } from './app.ts'
 import { authenticate } from './middleware/authenticate.ts'
 import { concurrency } from './middleware/concurrency.ts'
 import { deadline } from './middleware/deadline.ts'
+import { evaluate, reportStaleWebhook, respondWithReview } from './middleware/decision.ts'
 import type { Env } from './middleware/http.ts'
 import { log } from './middleware/log.ts'
-import { evaluate, reportStaleWebhook, respondWithReview, review } from './middleware/review.ts'
+import { review } from './middleware/review.ts'
 
 const loadMutating = lazy(() => import('./middleware/mutating.ts'))
 

@@ -5,15 +5,15 @@ import type { Services } from './app.ts'
 import { authenticate } from './middleware/authenticate.ts'
 import { concurrency } from './middleware/concurrency.ts'
 import { deadline } from './middleware/deadline.ts'
-import type { Env } from './middleware/http.ts'
-import { log } from './middleware/log.ts'
 import {
   denyUnchecked,
   evaluate,
   reportStaleWebhook,
   respondWithReview,
-  review,
-} from './middleware/review.ts'
+} from './middleware/decision.ts'
+import type { Env } from './middleware/http.ts'
+import { log } from './middleware/log.ts'
+import { review } from './middleware/review.ts'
 
 /** The validating webhook. It allows or denies the final object, using the facts in its seal. */
 export function createValidateApp(

@@ -5,16 +5,15 @@ import type { Engine, StaleWebhook } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { describeNames, parseUrlRange } from '#shared/policy/mutation/url-range.ts'
 import { POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
-import { EXPLAIN_PARAMETER } from './explanation.ts'
 import {
   denyUnchecked,
   evaluate,
-  parseWebhookPath,
   type ReviewContext,
-  type ReviewOptions,
   reportStaleWebhook,
   respondWithReview,
-} from './review.ts'
+} from './decision.ts'
+import { EXPLAIN_PARAMETER } from './explanation.ts'
+import { parseWebhookPath, type ReviewOptions } from './review.ts'
 
 /** Answers the routes of MutatingPolicies. A function that is never called there does not load this. */
 export async function answerMutating(

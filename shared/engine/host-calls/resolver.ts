@@ -3,28 +3,16 @@ import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { pinnedDigest } from '../../image/pin.ts'
 import { parseReference } from '../../image/reference.ts'
 import type { JsonValue } from '../../json.ts'
-import { lazy } from '../../lazy.ts'
 import { BREAKER_OPEN_MS } from '../../limits/registry.ts'
-import { markIfCounted } from '../../policy/prepare.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { UnresponsiveTarget } from '../../registry/circuit-breaker.ts'
-import { startResolving } from '../../registry/resolve.ts'
 import type { RegistrySession, ResolvedImage, ResolvePurpose } from '../../registry/types.ts'
-import type {
-  Attestation,
-  AttestationVerification,
-  Attestor,
-  Verification,
-  Verifier,
-} from '../../signature/types.ts'
+import type { Verifier } from '../../signature/types.ts'
 import type { CallCache } from './call-cache.ts'
 import { valueKey } from './call-parts.ts'
-import type { Settled, VerificationQuery } from './settled.ts'
 import type { Live, PullSecrets, Question, ResolverOptions, ValueQuestion } from './types.ts'
-
-const loadAttestors = lazy(() => import('./resolve-attestor.ts'))
-const loadPayloads = lazy(() => import('./fetch-payload.ts'))
+import { loadAttestors, Verifications } from './verifications.ts'
 
 /**
  * One request's access to registries, key services and the cluster. It answers the call cache's
@@ -33,16 +21,14 @@ const loadPayloads = lazy(() => import('./fetch-payload.ts'))
  */
 export class Resolver {
   readonly #options: ResolverOptions
+  readonly #verifications: Verifications
   #unresponsiveInSeal: readonly UnresponsiveTarget[] = []
   #session: RegistrySession | undefined
   #sessionWithoutRetries: RegistrySession | undefined
   #verifier: Verifier | undefined
   #kmsCallsBefore = 0
-  readonly #found = new Map<string, Promise<Verification | AttestationVerification>>()
   /** Match conditions and validations have call caches of their own, and must see the same. */
   readonly #contextValues = new Map<string, Promise<JsonValue | AdmissionError>>()
-  readonly #cached = new Set<unknown>()
-  #cacheHits = 0
   #isInconclusive = false
   #context: ContextSession | undefined
   #opening: Promise<PullSecrets | undefined> | undefined
@@ -51,6 +37,11 @@ export class Resolver {
 
   constructor(options: ResolverOptions) {
     this.#options = options
+    this.#verifications = new Verifications(options, {
+      live: () => this.#live(),
+      open: (policy) => this.#open(policy),
+      getScope: (policy) => this.#getScope(policy),
+    })
   }
 
   /** Repositories and registries that did not answer this request. */
@@ -75,7 +66,7 @@ export class Resolver {
     return {
       registry: (this.#session?.calls ?? 0) + (this.#sessionWithoutRetries?.calls ?? 0),
       kms: (this.#verifier?.kmsCalls ?? 0) - this.#kmsCallsBefore,
-      cacheHits: this.#cacheHits,
+      cacheHits: this.#verifications.cacheHits,
       ...this.#context?.calls,
     }
   }
@@ -87,7 +78,7 @@ export class Resolver {
 
   /** True for a verdict that came from the cache. */
   isCached(settled: unknown): boolean {
-    return this.#cached.has(settled)
+    return this.#verifications.cached.has(settled)
   }
 
   /** Resolves an image once per request, with the policy's credentials. Throws AdmissionError. */
@@ -134,7 +125,7 @@ export class Resolver {
           const { hashTexts } = await loadAttestors()
           callCache.settleInputs(question.texts, await hashTexts(question.texts))
         } else if (question.kind === 'signature' || question.kind === 'attestation') {
-          const settled = await this.#verify(question)
+          const settled = await this.#verifications.verify(question)
           if (settled.status === 'inconclusive') this.#noteError(settled.error)
           callCache.settle(question, settled)
         } else {
@@ -152,91 +143,13 @@ export class Resolver {
   }
 
   #readValue(question: ValueQuestion): Promise<JsonValue | AdmissionError> {
-    if (question.kind === 'payload') return this.#payload(question)
+    if (question.kind === 'payload') return this.#verifications.readPayload(question)
     if (question.kind === 'tag') return this.#isCurrentTag(question)
     if (question.kind === 'data') return this.#data(question)
     const key = valueKey(question)
     const value = this.#contextValues.get(key) ?? this.#callContext(question)
     this.#contextValues.set(key, value)
     return value
-  }
-
-  /** Identical verifications within one scope run once, whichever policy asks. */
-  async #verify(
-    query: VerificationQuery,
-  ): Promise<Exclude<Settled, { status: 'sealed' | 'uncovered' }>> {
-    const { policy, image } = query
-    let attestor: Attestor
-    try {
-      attestor = await this.#loadAttestor(query)
-    } catch (thrown) {
-      return { status: 'unusable', error: toAdmissionError(thrown, 'reading an attestor') }
-    }
-    try {
-      let attestation = requireAttestation(query)
-      if (attestation && (await this.#live()).verifier.hasMirrors) {
-        attestation = markIfCounted(policy, attestation)
-      }
-      const requested = attestation && { ...attestation, name: '' }
-      const id = JSON.stringify([policy.credentials, image, attestor.hash, requested])
-      const found = this.#found.get(id) ?? this.#verifyOnce(policy, image, attestor, attestation)
-      this.#found.set(id, found)
-      return await found
-    } catch (thrown) {
-      // Includes an image that is hidden from us: the cluster may pull it with another login.
-      const error = toAdmissionError(thrown, `verifying ${image}`)
-      return { status: 'inconclusive', error, candidates: [] }
-    }
-  }
-
-  async #verifyOnce(
-    policy: CompiledPolicy,
-    image: string,
-    attestor: Attestor,
-    attestation: Attestation | undefined,
-  ): Promise<Verification | AttestationVerification> {
-    const { signal } = this.#options
-    const { verifier } = await this.#live()
-    const cluster = this.#getScope(policy)
-    const reference = parseReference(image)
-    const known =
-      attestation === undefined
-        ? verifier.recall(reference, attestor, cluster)
-        : verifier.recallAttestation(reference, attestation, attestor, cluster)
-    if (known !== undefined) {
-      this.#cacheHits++
-      this.#cached.add(known)
-      return known
-    }
-    const registry = await this.#open(policy)
-    const located =
-      verifier.locate(reference, attestor) ?? (await startResolving(registry, reference))
-    const context = { cluster, registry, signal }
-    const verifying =
-      attestation === undefined
-        ? verifier.verifyImage(located, attestor, context)
-        : verifier.verifyAttestation(located, attestation, attestor, context)
-    await located.resolving
-    return verifying
-  }
-
-  async #payload(question: Question & { kind: 'payload' }): Promise<JsonValue | AdmissionError> {
-    const { policy } = question
-    try {
-      const { fetchPayload } = await loadPayloads()
-      return await fetchPayload(question, {
-        attestor: await this.#loadAttestor(question),
-        attestation: requireAttestation(question),
-        live: await this.#live(),
-        scope: this.#getScope(policy),
-        memory: this.#options.memory,
-        open: () => this.#open(policy),
-        onCacheHit: () => this.#cacheHits++,
-      })
-    } catch (thrown) {
-      const { code, message } = toAdmissionError(thrown, 'reading a payload')
-      return new AdmissionError(code, `failed to get payload: ${message}`)
-    }
   }
 
   async #data({ image, policy }: Question & { kind: 'data' }): Promise<JsonValue | AdmissionError> {
@@ -308,15 +221,6 @@ export class Resolver {
     }
   }
 
-  async #loadAttestor({ policy, attestor: name, inputs }: VerificationQuery): Promise<Attestor> {
-    const known = policy.attestors.find((attestor) => attestor.name === name)
-    if (known === undefined) throw new TypeError(`policy ${policy.name} has no attestor ${name}`)
-    if (known.kind !== 'unresolved') return known
-    if (inputs === undefined) throw new TypeError(`attestor ${name} without its texts`)
-    const { resolved } = await loadAttestors()
-    return resolved(policy, known, inputs, this.#options.resolved)
-  }
-
   async #live(): Promise<Live> {
     const live = await this.#options.live()
     if (this.#verifier === undefined) {
@@ -349,14 +253,4 @@ export class Resolver {
     const cluster = this.#pullSecrets?.scope ?? this.#options.cluster
     return credentials === undefined ? cluster : JSON.stringify([cluster, credentials])
   }
-}
-
-/** The attestation that a question names, if it names one. */
-function requireAttestation({
-  policy,
-  attestation: name,
-}: VerificationQuery): Attestation | undefined {
-  const attestation = policy.attestations.find((each) => each.name === name)
-  if (name === attestation?.name) return attestation
-  throw new TypeError(`policy ${policy.name} has no attestation ${name}`)
 }
