@@ -1,6 +1,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
+import { counted } from '#shared/numbers.ts'
 import { lookalikeInName } from '#shared/yaml/lookalikes.ts'
 import { withLineFeeds } from '#shared/yaml/parts.ts'
 import { decodeText } from './encoding.ts'
@@ -64,5 +65,5 @@ export async function readBytesIfThere(file: string): Promise<Uint8Array | undef
 
 /** `1 error`, `2 errors`. */
 export function countErrors({ length }: readonly unknown[]): string {
-  return length === 1 ? '1 error' : `${length} errors`
+  return counted(length, 'error')
 }

@@ -3,6 +3,7 @@ import type { ExitCode, Format, Io } from '#cli/common/io.ts'
 import { confirm } from '#cli/common/output/confirm.ts'
 import { joinField, print } from '#cli/common/output/print.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { counted } from '#shared/numbers.ts'
 
 export interface CommonFlags {
   config: string
@@ -45,7 +46,7 @@ export async function carryOut(
   const shown = plans.map((plan) => formatPlan(io, plan)).join('')
   if (isText) print(io, 'text', plans, () => shown)
   else if (asks) print({ ...io, out: io.err }, 'text', plans, () => shown)
-  const count = `${pending.length} cluster${pending.length === 1 ? '' : 's'}`
+  const count = counted(pending.length, 'cluster')
   const answer = asks ? await confirm(io, `\n${words.ask(count)}`) : true
   if (!answer)
     throw new CommandError(

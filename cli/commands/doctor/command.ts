@@ -17,6 +17,7 @@ import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
+import { counted } from '#shared/numbers.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import type { NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
@@ -283,6 +284,6 @@ function verdict(cluster: string, diagnoses: readonly Diagnosis[]): string {
   const [failed, warned] = [count('fail'), count('warn')]
   if (failed > 0) return `${cluster}: ${failed} of ${diagnoses.length} checks failed`
   return warned > 0
-    ? `${cluster}: no checks failed, ${warned} ${warned === 1 ? 'warning' : 'warnings'}`
+    ? `${cluster}: no checks failed, ${counted(warned, 'warning')}`
     : `${cluster}: all checks passed`
 }

@@ -2,6 +2,7 @@ import { type MutateErrors, readExplanation } from '#cli/common/explanation.ts'
 import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import type { Explanation } from '#functions/middleware/explanation.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { counted } from '#shared/numbers.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { diagnoseFindings } from './findings.ts'
@@ -24,7 +25,7 @@ export function diagnosePhase(
   const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
   const code = Number(status?.code ?? 0)
   const message = excerpt(String(status?.message ?? ''))
-  const changes = phase === 'mutate' ? `, ${patch.length} changes` : ''
+  const changes = phase === 'mutate' ? `, ${counted(patch.length, 'change')}` : ''
   const found = allowed ? `allowed${changes}` : `denied (${code}): ${message}`
   const error = auditAnnotations['mutate-error']
   if (error !== undefined || code >= 429) {

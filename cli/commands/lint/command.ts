@@ -100,7 +100,7 @@ function lines(io: Io, diagnostics: readonly LintDiagnostic[], result: LintResul
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const verdict = errors === 0 ? green('no errors') : red(counted(errors, 'error'))
   const { files, policies } = getSummary(result)
-  const looked = `${counted(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
+  const looked = `${counted(files, 'file')}, ${counted(policies, 'policy', 'policies')}`
   return `${texts.join('')}${looked}: ${verdict}, ${counted(diagnostics.length - errors, 'warning')}\n`
 }
 

@@ -7,6 +7,7 @@ import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
+import { counted } from '#shared/numbers.ts'
 import { type FoldOptions, matchesFilters } from './fold.ts'
 import { OlderEvents } from './older-events.ts'
 import { type LogSink, readLog } from './read.ts'
@@ -115,6 +116,6 @@ export function describeGaps({ events, unreadable, errors }: Reading): string[] 
   const hint =
     'functions log them unless their config says events: {log: false}, and a query must return @message'
   const none = unreadable > 0 ? 'no event found' : `no event found: ${hint}`
-  const count = `${unreadable} ${unreadable === 1 ? 'line or event' : 'lines or events'} could not be read`
+  const count = `${counted(unreadable, 'line or event', 'lines or events')} could not be read`
   return [...(events === 0 ? [none] : []), ...(unreadable > 0 ? [count] : []), ...errors]
 }

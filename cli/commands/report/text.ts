@@ -1,4 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
+import { counted } from '#shared/numbers.ts'
 import { jsonText, printable } from '#shared/text.ts'
 import { getResourceName, isFinding, type Result, summarize } from './fold.ts'
 import { findReasons } from './reasons.ts'
@@ -27,7 +28,7 @@ export function* renderText(io: Io, results: readonly Result[]): Generator<strin
   }
   const summary = summarize(results)
   const counts = Object.entries(summary).map(([status, count]) => `${count} ${status}`)
-  yield `${results.length} results: ${counts.join(', ')}\n`
+  yield `${counted(results.length, 'result')}: ${counts.join(', ')}\n`
 }
 
 /** JSON: the summary and every result as the event it comes from. */

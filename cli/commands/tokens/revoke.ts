@@ -11,6 +11,7 @@ import { checkConfig } from '#cli/config/files.ts'
 import { parseYaml, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
+import { counted } from '#shared/numbers.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/installation.ts'
 import {
   formatCommand,
@@ -69,7 +70,7 @@ export async function revoke(io: Io, options: TokenOptions): Promise<void> {
     io,
     options.output,
     data,
-    () => `${yaml.file}: ${revoked} token(s) of ${name} revoked.\n${next}`,
+    () => `${yaml.file}: ${counted(revoked, 'token')} of ${name} revoked.\n${next}`,
   )
 }
 

@@ -44,7 +44,7 @@ describe('the reason of a denial', () => {
       app:1
         attestor release: signature is not by this key
       sidecar:1  verified by release
-1 results`)
+1 result`)
   })
 
   test('of the wrong type makes the event unreadable', async () => {

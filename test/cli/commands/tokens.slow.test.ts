@@ -307,7 +307,7 @@ describe('tokens', () => {
     const hashes = await hashesOf('busy')
     expect(hashes).toEqual([expect.stringMatching(/^[0-9a-f]{64}$/)])
     expect([OLD, OLDER]).not.toContain(hashes[0])
-    expect(out).toContain('2 token(s) of busy revoked')
+    expect(out).toContain('2 tokens of busy revoked')
     expect((await tokens('rotate', '--cluster', 'busy')).code).toBe(0)
   })
 

@@ -84,7 +84,7 @@ export function describeCoverage(
   const images = owners.flatMap((each) => each.images)
   const left = images.filter((each) => !isTrusted(each))
   return [
-    `${policies.length === 1 ? '1 policy' : `${policies.length} policies`} for ${images.length - left.length} of ${counted(images.length, 'image')}`,
+    `${counted(policies.length, 'policy', 'policies')} for ${images.length - left.length} of ${counted(images.length, 'image')}`,
     ...left.map((each) => {
       const fate = others.has(each) ? 'is not known to pass its policy' : 'has no policy'
       return `${each.image} ${fate}: ${describeStatus(each)}`

@@ -8,6 +8,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { counted } from '#shared/numbers.ts'
 import { readApplied } from '#shared/tools/fleet/inspect/applied.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/installation.ts'
 import { describeObject } from '#shared/tools/fleet/inspect/objects.ts'
@@ -96,9 +97,7 @@ async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> 
   plan.changes.push(
     ...applied.own.map((each) => `delete ${describeObject(each)}`),
     ...leftovers.objects.map((each) => `delete ${describeManifest(each)}`),
-    ...(leftovers.reports === 0
-      ? []
-      : [`delete ${leftovers.reports} report${leftovers.reports === 1 ? '' : 's'}`]),
+    ...(leftovers.reports === 0 ? [] : [`delete ${counted(leftovers.reports, 'report')}`]),
   )
   plan.warnings.push(...leftovers.kept)
 
