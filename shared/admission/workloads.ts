@@ -41,6 +41,10 @@ export const TEMPLATE_PATHS = [...new Set(POD_KINDS.map(({ template }) => templa
 /** The lists of a Pod spec that hold containers. They also name the built-in image extractors. */
 export const CONTAINER_LISTS = ['containers', 'initContainers', 'ephemeralContainers'] as const
 
+export function toApiVersion(group: string): string {
+  return group === '' ? 'v1' : `${group}/v1`
+}
+
 export function findPodKind(group: string, resource: string): PodKind | undefined {
   return POD_KINDS.find((each) => each.group === group && each.resource === resource)
 }

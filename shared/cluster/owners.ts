@@ -1,5 +1,5 @@
 import { findController, type Owner } from '../admission/owner.ts'
-import { WORKLOADS } from '../admission/workloads.ts'
+import { toApiVersion, WORKLOADS } from '../admission/workloads.ts'
 import { fieldAt } from '../json/fields.ts'
 import type { KubeClient } from './kube-client.ts'
 
@@ -7,10 +7,9 @@ import type { KubeClient } from './kube-client.ts'
 export type StoredOwner = Owner & { uid: string }
 
 /** Pods, and the kinds of Kubernetes that own them. */
-export const POD_OWNERS = WORKLOADS.map(({ group, kind, resource }) => ({
-  apiVersion: group ? `${group}/v1` : 'v1',
-  kind,
-  resource,
+export const POD_OWNERS = WORKLOADS.map((each) => ({
+  ...each,
+  apiVersion: toApiVersion(each.group),
 }))
 
 /** The resource name of a kind in `POD_OWNERS`. */

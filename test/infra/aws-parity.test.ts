@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { getPhases, POLICY_SCOPES } from '#shared/policy/types.ts'
 import {
   API_FLAGS,
   formatDimensions,
@@ -89,4 +90,12 @@ describe.skipIf(withoutTools)(suite('serverless.yml and the stack'), () => {
     const templates = await Promise.all(files.map((file) => readTemplate(`${folder}/${file}`)))
     expect(formatParity(templates.flatMap(listLines))).toBe(readFileSync(PARITY_FILE, 'utf8'))
   }, 300_000)
+})
+
+test('the templates route every kind of policy to the function of each of its phases', () => {
+  const routes = Object.values(POLICY_SCOPES).flatMap((scope) =>
+    getPhases(scope).map((phase) => `${scope}/${phase} | countersign-prod-${phase}`),
+  )
+  const deployed = readFileSync(PARITY_FILE, 'utf8').match(/(?<=\{token\}\/)\w+\/\w+ \| .*/g)
+  expect(deployed).toEqual(routes.sort())
 })

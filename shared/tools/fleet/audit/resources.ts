@@ -1,3 +1,4 @@
+import { toApiVersion } from '../../../admission/workloads.ts'
 import type { KubeClient, ListOptions } from '../../../cluster/kube-client.ts'
 import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
@@ -89,8 +90,4 @@ function findResource(kind: AuditedKind) {
 /** A resource as kubectl names it. */
 export function formatResource(group: string, resource: string): string {
   return group === '' || group === '*' ? resource : `${resource}.${group}`
-}
-
-export function toApiVersion(group: string): string {
-  return group === '' ? 'v1' : `${group}/v1`
 }

@@ -2,6 +2,7 @@ import { hashProbePath } from '../../../admission/probe.ts'
 import { hashCaller } from '../../../admission/probe-report.ts'
 import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { compareTexts, POLICY_KINDS, toClusterScope } from '../../../policy/types.ts'
 import type { HashPort } from '../../../ports.ts'
 import { parseWebhookUrl, type WebhookUrl } from '../../webhook/url.ts'
 import { listUrls } from './installation.ts'
@@ -20,21 +21,21 @@ export interface WebhookGroup extends Pick<WebhookUrl, 'phase'> {
   isOurWebhook: (name: string) => boolean
 }
 
-const GROUPS: readonly (Pick<WebhookGroup, 'name' | 'phase'> & { scopes: readonly string[] })[] = [
-  { name: 'MutatingPolicy', phase: 'mutate', scopes: ['mpol', 'nmpol'] },
-  { name: 'mutate', phase: 'mutate', scopes: ['ivpol', 'nivpol'] },
-  { name: 'validate', phase: 'validate', scopes: ['ivpol', 'nivpol'] },
-  { name: 'ValidatingPolicy', phase: 'validate', scopes: ['vpol', 'nvpol'] },
-]
+/** In the order of their calls: what denies in the mutate phase comes before images are pinned. */
+const GROUPS = Object.entries(POLICY_KINDS)
+  .toSorted(([, a], [, b]) => compareTexts(a.decidingPhase, b.decidingPhase))
+  .flatMap(([scope, { kind, phases }]) =>
+    phases.map((phase) => ({ name: phases.length > 1 ? phase : kind, phase, scope })),
+  )
 
 /** Groups the webhooks of a cluster's stored configurations. */
 export function groupWebhooks(stored: readonly JsonObject[], hash: HashPort): WebhookGroup[] {
   const callers = new Set(listUrls(stored).map(({ path }) => hashCaller(path, hash)))
   const names = listNames(stored)
-  return GROUPS.flatMap(({ name, phase, scopes }) => {
+  return GROUPS.flatMap(({ name, phase, scope }) => {
     const webhooks = stored.flatMap(getWebhooks).filter((webhook) => {
       const url = parseWebhookUrl(webhook)
-      return url?.phase === phase && scopes.includes(url.scope)
+      return url?.phase === phase && toClusterScope(url.scope) === scope
     })
     const answers = new Set(listUrls([{ webhooks }]).map(({ path }) => hashProbePath(path, hash)))
     if (webhooks.length === 0) return []

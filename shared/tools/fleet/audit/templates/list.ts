@@ -1,4 +1,5 @@
 import { findController, type Owner, toOwner } from '../../../../admission/owner.ts'
+import { toApiVersion } from '../../../../admission/workloads.ts'
 import { KubeStatusError } from '../../../../cluster/kube-client.ts'
 import { isBelowTop } from '../../../../cluster/owners.ts'
 import { toAdmissionError } from '../../../../errors.ts'
@@ -11,7 +12,7 @@ import { hasJobEnded } from '../objects/stored.ts'
 import { getOwnerKey } from '../owners.ts'
 import type { ListedPod } from '../pod-groups.ts'
 import type { UnlistedResource } from '../report.ts'
-import { formatResource, toApiVersion, WORKLOAD_RESOURCES } from '../resources.ts'
+import { formatResource, WORKLOAD_RESOURCES } from '../resources.ts'
 import type { SharedSource } from '../shared-source.ts'
 
 /** What a controller adds to the template that it copies from its owner. */
