@@ -13,7 +13,7 @@ describe("a ValidatingPolicy gives Kyverno's verdict and message", () => {
     [
       'for an error, whatever the failurePolicy',
       { ...checks(BROKEN), failurePolicy: 'Ignore' },
-      `${ERROR} error: no such key: missing`,
+      `${ERROR} no such key: missing`,
     ],
     [
       'for a condition that fails',
@@ -49,7 +49,7 @@ describe("a ValidatingPolicy gives Kyverno's verdict and message", () => {
     [
       'for orValue on an error',
       checks('object.missing.orValue(1) == 1'),
-      `${ERROR} error: no such key: missing`,
+      `${ERROR} no such key: missing`,
     ],
     ['under Audit', { ...checks('false'), validationActions: ['Audit'] }, 'admitted'],
   ])('%s', async (_, spec, expected) => {
