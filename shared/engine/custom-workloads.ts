@@ -5,7 +5,7 @@ import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { policyId } from '../policy/types.ts'
 import { applyPolicies } from './apply-policies.ts'
-import type { Finding } from './evaluation.ts'
+import { type Finding, finding } from './evaluation.ts'
 import type { EngineRun } from './instance.ts'
 import type { EngineCall } from './types.ts'
 
@@ -14,21 +14,20 @@ const MAX_POD_TEMPLATES = 64
 
 /** A custom workload as the Pods of its templates. */
 export interface CustomWorkload {
-  /** The policies whose autogen names the workload. */
-  policies: readonly PreparedPolicy[]
-  /** The call that selects those policies for the Pods. */
+  /** The call that selects, for the Pods, the policies whose autogen names the workload. */
   call: EngineCall
   /** By the path of their template. */
   pods: ReadonlyMap<string, AdmissionRequest>
-  /** Why the workload cannot be judged. */
-  refusal?: string
+  /** The errors of those policies if the workload cannot be judged. It has no Pods then. */
+  refused: readonly Finding[]
 }
 
 /** Takes a request apart as Kyverno's autogen does. Undefined if no policy has to judge it so. */
 export async function readCustomWorkload(
-  request: AdmissionRequest,
+  view: RequestView,
   run: EngineRun,
 ): Promise<CustomWorkload | undefined> {
+  const { request } = view
   // Where a cluster leaves the tags of workloads as written, it judges them as if they were pinned.
   const call: EngineCall = { ...run.call, workload: request, pin: run.call.pin && 'nothing' }
   const policies = await run.instance.select(request, call)
@@ -41,12 +40,13 @@ export async function readCustomWorkload(
       ([path, template]) =>
         [path, toPodRequest(request, isDelete ? undefined : template, before.get(path))] as const,
     )
-    return { policies, call, pods: new Map(pods) }
+    return { call, pods: new Map(pods), refused: [] }
   }
   // A workload that is older than the policy must still be able to lose its finalizers.
   const isSame = equals([...before], [...templates])
   if (request.operation === 'UPDATE' && isSame && !call.judgesEveryUpdate) return undefined
-  return { policies, call, pods: new Map(), refusal: describeCount(templates.size, request) }
+  const refused = await refuse(policies, view, run, describeCount(templates.size, request))
+  return { call, pods: new Map(), refused }
 }
 
 /** Kyverno's words for where in a custom workload a policy failed. */
@@ -78,10 +78,9 @@ async function judgeInScope(
   run: EngineRun,
   judgePod: JudgePod,
 ): Promise<Finding[]> {
-  const workload = await readCustomWorkload(view.request, run)
+  const workload = await readCustomWorkload(view, run)
   if (workload === undefined) return []
-  const { policies, call, pods, refusal } = workload
-  if (refusal !== undefined) return refuse(policies, view, run, refusal)
+  const { call, pods, refused } = workload
   const judged = await Promise.all(
     [...pods].map(async ([path, pod]) => {
       const findings = await judgePod(createView(pod, view), { ...run, call })
@@ -90,7 +89,7 @@ async function judgeInScope(
       )
     }),
   )
-  const all = judged.flat()
+  const all = [...refused, ...judged.flat()]
   return [...new Set(all.map(({ prepared }) => policyId(prepared.policy)))].flatMap((id) =>
     combine(all.filter(({ prepared }) => policyId(prepared.policy) === id)),
   )
@@ -104,7 +103,7 @@ function describeCount(count: number, { kind }: AdmissionRequest): string {
 }
 
 /** An error for each policy that selects the namespace. Conditions are about Pods, so none runs. */
-export async function refuse(
+async function refuse(
   policies: readonly PreparedPolicy[],
   view: RequestView,
   run: EngineRun,
@@ -112,16 +111,7 @@ export async function refuse(
 ): Promise<Finding[]> {
   const bare = policies.map(({ exceptions, ...rest }) => ({ ...rest, matchConditions: [] }))
   const applied = await applyPolicies(bare, view, run)
-  const errors = applied.policies.map(
-    (prepared): Finding => ({
-      prepared,
-      status: 'error',
-      message: reason,
-      auditAnnotations: {},
-      images: [],
-      reasons: [],
-    }),
-  )
+  const errors = applied.policies.map((prepared) => finding(prepared, 'error', reason))
   return [...applied.findings, ...errors]
 }
 

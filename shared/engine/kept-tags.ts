@@ -73,18 +73,13 @@ export async function evaluateAsPinned(
 ): Promise<{ findings: Finding[]; view: RequestView }> {
   const { policies, exemptions } = applied
   const { resolver } = run
-  const keeping = await selectKeepingTags(policies, view, run)
-  const pins = planPins({ policies: keeping, exemptions }, view, keeping)
   const sealed = readSealedDigests(seal.facts)
-  const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const hasSeal = seal.opened !== undefined && canCarrySeal(view.request)
-  const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
-  const open = [...unsealed, ...elsewhere]
+  const { pins, open, demanding } = await planKeptTags(applied, view, run, { sealed, hasSeal })
   const { digests, failures } = run.call.standsInForMutate
     ? await resolveAsWritten(open, { applied, view, resolver, callCache })
     : await resolvePins(open, resolver)
   const pinnedView = patchView(view, pinPatches(pins, new Map([...sealed, ...digests])))
-  const demanding = selectDemandingDigests(policies, keeping)
   const others = policies.filter((each) => !demanding.includes(each))
   const options = { callCache, resolver, exemptions }
   const findings = [
@@ -92,6 +87,32 @@ export async function evaluateAsPinned(
     ...(await evaluateAll(demanding, view, options)),
   ]
   return { findings, view: pinnedView }
+}
+
+interface KeptTags {
+  pins: Pin[]
+  /** The pins to resolve: no seal has their digests. */
+  open: Pin[]
+  /**
+   * The policies that have to see the object as it is stored: they demand digests and will not
+   * judge its Pods, so a digest that is not written proves nothing to them about what will run.
+   */
+  demanding: PreparedPolicy[]
+}
+
+/** Finds the tags that stay as written, and are judged by their digests. */
+export async function planKeptTags(
+  { policies, exemptions }: Pick<Applied, 'policies' | 'exemptions'>,
+  view: RequestView,
+  run: EngineRun,
+  { sealed, hasSeal } = { sealed: new Map<string, string>(), hasSeal: false },
+): Promise<KeptTags> {
+  const keeping = await selectKeepingTags(policies, view, run)
+  const pins = planPins({ policies: keeping, exemptions }, view, keeping)
+  const unsealed = pins.filter(({ image }) => !sealed.has(image))
+  const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
+  const demanding = policies.filter((each) => each.policy.verifyDigest && !keeping.includes(each))
+  return { pins, open: [...unsealed, ...elsewhere], demanding }
 }
 
 /** Resolves tags as mutate does where it writes their digests, which lets mirrors answer. */
@@ -122,15 +143,4 @@ async function planPinsOfOtherWebhooks(
   const pinning = all.filter(({ policy }) => policy.mutateDigest)
   const applied = await applyPolicies(pinning, view, run)
   return planPins(applied, view, applied.policies).filter(({ image }) => tags.has(image))
-}
-
-/**
- * Selects the policies that have to see the object as it is stored: they demand digests and will
- * not judge its Pods, so a digest that is not written proves nothing to them about what will run.
- */
-export function selectDemandingDigests(
-  policies: readonly PreparedPolicy[],
-  keeping: readonly PreparedPolicy[],
-): PreparedPolicy[] {
-  return policies.filter((each) => each.policy.verifyDigest && !keeping.includes(each))
 }

@@ -37,7 +37,7 @@ import {
   selectKeepingTags,
   writePins,
 } from './pinning.ts'
-import { requireEvidence, verifyExemptImages } from './required.ts'
+import { requireEvidence, selectExempting } from './required.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
 
@@ -163,7 +163,12 @@ async function evaluatePolicies(
 ): Promise<Evaluation> {
   const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
   const all = [...settled, ...evaluated]
-  const ofExempt = await verifyExemptImages(all, view, { callCache, resolver })
+  const exempting = selectExempting(all, view, callCache)
+  const ofExempt = await evaluateAll(exempting, view, {
+    callCache,
+    resolver,
+    exemptions: new Map(),
+  })
   const found = requireEvidence(all, view, callCache)
   const explained = withPinningFailures(
     withDecidingReasons(found, { view, callCache, exemptions }),

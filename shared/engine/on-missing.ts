@@ -6,7 +6,7 @@ import type { RequestView } from '../policy/request-view.ts'
 import { policyKey } from '../policy/types.ts'
 import { getAnnotation, hasAnnotations, OUTCOMES_ANNOTATION } from '../seal/annotation.ts'
 import type { FactSet } from '../seal/facts.ts'
-import type { Finding } from './evaluation.ts'
+import { type Finding, finding } from './evaluation.ts'
 
 // The rules of `outcomes.onMissing: deny`, under which validate trusts the seal and verifies
 // nothing.
@@ -44,13 +44,5 @@ export function checkOutcomesAnnotation(
 export function failUnevaluated(policies: readonly PreparedPolicy[], facts: FactSet): Finding[] {
   return policies
     .filter(({ policy }) => !facts.covers(policyKey(policy), policy.hash))
-    .map((prepared) => ({
-      prepared,
-      status: 'fail',
-      message: 'policy not evaluated',
-      isMissing: true,
-      auditAnnotations: {},
-      images: [],
-      reasons: [],
-    }))
+    .map((prepared) => ({ ...finding(prepared, 'fail', 'policy not evaluated'), isMissing: true }))
 }

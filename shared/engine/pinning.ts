@@ -109,7 +109,10 @@ export function groupByTag(pins: readonly Pin[]): Map<string, CompiledPolicy[]> 
 }
 
 /** Resolves each tag that a policy with `mutateDigest` pins to its current digest. */
-export async function resolvePins(pins: readonly Pin[], resolver: Resolver): Promise<Pinning> {
+export async function resolvePins(
+  pins: readonly Pin[],
+  resolver: Resolver,
+): Promise<Pinning & { errors: Failure[] }> {
   const requested = groupByTag(pins)
   const digests = new Map<string, string>()
   const failures = new Map<string, Failure>()
@@ -122,7 +125,7 @@ export async function resolvePins(pins: readonly Pin[], resolver: Resolver): Pro
       }
     }),
   )
-  return { digests, failures: byPolicy(requested, failures) }
+  return { digests, failures: byPolicy(requested, failures), errors: [...failures.values()] }
 }
 
 /** Why an image has no digest. */
@@ -154,7 +157,7 @@ function byPolicy(
  * resolved again by the node, which may not see what the mirror has. An exempt tag is
  * compared with the origin's later.
  */
-export function getPurpose(image: string, pins: readonly Pin[]): ResolvePurpose {
+function getPurpose(image: string, pins: readonly Pin[]): ResolvePurpose {
   const needsOrigin = (pin: Pin) => pin.image === image && (!pin.isWritten || pin.isExemptByTag)
   return pins.some(needsOrigin) ? 'pin' : 'write'
 }

@@ -1,29 +1,45 @@
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
+import { isPatchableIfUnowned } from '../admission/patchable.ts'
 import { lazy } from '../lazy.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
+import { bringsImages } from '../policy/update/new-images.ts'
 import type { EngineRun } from './instance.ts'
 
 const loadControlled = lazy(() => import('./existing/controlled.ts'))
 const loadAffected = lazy(() => import('../policy/update/affected.ts'))
 
+/** The policies whose constraints match a request, and how they judge it. */
+export interface Selection {
+  concerned: readonly PreparedPolicy[]
+  /** These do not have to judge the request. */
+  skipped: readonly PreparedPolicy[]
+  /** The request brings in an image. Otherwise a failure of the old object excuses it. */
+  isNew: boolean
+  /** Mutate may have left tags as written, which are judged by their digests. */
+  keepsTags: boolean
+}
+
 /**
- * The matching policies that have to judge the request. A workload that a controller owns and a
- * ReplicaSet without replicas are left to the judgement of their Pods, and an update without a new
- * image to the policies that read what it changes.
+ * Selects the image policies of a call. A workload that a controller owns and a ReplicaSet without
+ * replicas are left to the judgement of their Pods, and an update without a new image to the
+ * policies that read what it changes.
  */
-export async function policiesToJudge(
-  selected: readonly PreparedPolicy[],
-  view: RequestView,
-  isNew: boolean,
-  run: EngineRun,
-): Promise<readonly PreparedPolicy[]> {
-  let concerned = selected
-  if (isControllerOwned(view.request) || isEmptyReplicaSet(view.request)) {
+export async function selectImagePolicies(view: RequestView, run: EngineRun): Promise<Selection> {
+  const { request } = view
+  const selected = await run.instance.select(request, run.call)
+  const isNew = await bringsImages(selected, view)
+  let concerned: readonly PreparedPolicy[] = selected
+  if (isControllerOwned(request) || isEmptyReplicaSet(request)) {
     const { withoutJudgedPods } = await loadControlled()
     concerned = await withoutJudgedPods(selected, view, run)
   }
-  if (isNew || concerned.length === 0) return concerned
-  const { isAffected } = await loadAffected()
-  return concerned.filter((each) => isAffected(each, view))
+  if (!isNew && concerned.length > 0) {
+    const { isAffected } = await loadAffected()
+    concerned = concerned.filter((each) => isAffected(each, view))
+  }
+  const skipped = selected.filter((each) => !concerned.includes(each))
+  const leavesTags = run.call.pin !== undefined || isControllerOwned(request)
+  const keepsTags = leavesTags && isNew && isPatchableIfUnowned(request)
+  return { concerned, skipped, isNew, keepsTags }
 }

@@ -1,8 +1,7 @@
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
-import { evaluateAll, type Finding } from './evaluation.ts'
+import type { Finding } from './evaluation.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
-import type { Resolver } from './host-calls/resolver.ts'
 
 /**
  * Enforces `validationConfigurations.required`: every matched image of a passing policy must have
@@ -26,33 +25,51 @@ export function requireEvidence(
 }
 
 /** True if the policy has `required` and one of its images is not verified yet. */
-export function lacksEvidence({ prepared, images }: Finding, callCache: CallCache): boolean {
+function lacksEvidence({ prepared, images }: Finding, callCache: CallCache): boolean {
   return (
     prepared.policy.required &&
     images.some((image) => callCache.evidence(prepared.policy, image) !== 'verified')
   )
 }
 
-/**
- * Runs the policies from which an exception has exempted images as if it had not, where another
- * policy relies on their evidence. An exception would otherwise deny a signed image. Their
- * findings decide nothing.
- */
-export async function verifyExemptImages(
-  findings: readonly Finding[],
-  view: RequestView,
-  options: { callCache: CallCache; resolver: Resolver },
-): Promise<Finding[]> {
-  const exempting = findings.filter(({ exempt, exempted }) => exempt || exempted?.size)
-  const relies = (each: Finding) => each.status === 'pass' && lacksEvidence(each, options.callCache)
-  if (exempting.length === 0 || !runsImages(view) || !findings.some(relies)) return []
-  const policies = exempting.map(({ prepared }) => forEvidenceOnly(prepared))
-  return evaluateAll(policies, view, { ...options, exemptions: new Map() })
+/** Two ways to run policies, whose verifications end up in `callCache`. */
+interface EvidenceSources {
+  callCache: CallCache
+  /** With their match conditions and exceptions. */
+  judge(policies: readonly PreparedPolicy[]): Promise<unknown>
+  /** Without them. */
+  evaluate(policies: readonly PreparedPolicy[]): Promise<unknown>
 }
 
-/** An exempt tag may be unpinned, which must not end the policy before it verifies. */
-export function forEvidenceOnly(prepared: PreparedPolicy): PreparedPolicy {
-  return { ...prepared, policy: { ...prepared.policy, verifyDigest: false } }
+/** Runs the policies that decide nothing about a request, if others require their evidence. */
+export async function gatherEvidence(
+  findings: readonly Finding[],
+  skipped: readonly PreparedPolicy[],
+  view: RequestView,
+  { callCache, judge, evaluate }: EvidenceSources,
+): Promise<void> {
+  if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, callCache)))
+    await judge(skipped)
+  await evaluate(selectExempting(findings, view, callCache))
+}
+
+/**
+ * The policies from which an exception has exempted images, where another policy relies on their
+ * evidence. They run as if it had not, since an exception would otherwise deny a signed image.
+ */
+export function selectExempting(
+  findings: readonly Finding[],
+  view: RequestView,
+  callCache: CallCache,
+): PreparedPolicy[] {
+  const exempting = findings.filter(({ exempt, exempted }) => exempt || exempted?.size)
+  const relies = (each: Finding) => each.status === 'pass' && lacksEvidence(each, callCache)
+  if (exempting.length === 0 || !runsImages(view) || !findings.some(relies)) return []
+  // An exempt tag may be unpinned, which must not end the policy before it verifies.
+  return exempting.map(({ prepared }) => ({
+    ...prepared,
+    policy: { ...prepared.policy, verifyDigest: false },
+  }))
 }
 
 function missingEvidence(image: string, isAttempted: boolean): string {

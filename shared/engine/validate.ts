@@ -1,16 +1,14 @@
 import { isControllerOwned } from '../admission/owner.ts'
-import { isMirrorPod, isPatchableIfUnowned } from '../admission/patchable.ts'
 import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
 import { lazy } from '../lazy.ts'
 import { getImages } from '../policy/images.ts'
-import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isImageScope, isValidatingKind, type PolicyScope } from '../policy/types.ts'
-import { bringsImages } from '../policy/update/new-images.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
+import { excuseFailures, isPass } from './excuses.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
 import {
@@ -19,8 +17,8 @@ import {
   checkOutcomesAnnotation,
   failUnevaluated,
 } from './on-missing.ts'
-import { policiesToJudge } from './policies-to-judge.ts'
-import { lacksEvidence, requireEvidence, verifyExemptImages } from './required.ts'
+import { type Selection, selectImagePolicies } from './policies-to-judge.ts'
+import { gatherEvidence, requireEvidence } from './required.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
@@ -34,14 +32,8 @@ async function validateImages(
   const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.policies)
   if (refusal) return denied(refusal)
   const seal = await openSeal(matched, view, run)
-  const evaluation = await evaluatePolicies(matched, view, seal, run)
-  const explained = await explainFailures(evaluation, view, seal, run)
-  const findings = matched.isNew ? explained.findings : await excuseOldFailures(explained, run)
-  const decision = toDecision(
-    excuseMirrorPod([...findings, ...others], view),
-    run.resolver,
-    seal.use,
-  )
+  const findings = await judgeMatched(matched, view, seal, run)
+  const decision = toDecision([...findings, ...others], run.resolver, seal.use)
   const warnings = warnOfSkipped(matched, view)
   return warnings.length === 0
     ? decision
@@ -88,7 +80,7 @@ async function validateOthers(
 ): Promise<EngineDecision> {
   const { judgeValidating } = await loadValidating()
   const findings = [...(await judgeValidating(view, run)), ...custom]
-  return toDecision(excuseMirrorPod(findings, view), run.resolver, { status: 'unused' })
+  return toDecision(findings, run.resolver, { status: 'unused' })
 }
 
 /** A stale webhook may be the only one that sends the request, so it gets the policies of every kind. */
@@ -108,31 +100,34 @@ async function validateStale(
 async function judgeTemplate(pod: RequestView, run: EngineRun): Promise<readonly Finding[]> {
   if (!isImageScope(run.call.scope)) return (await loadValidating()).judgeValidating(pod, run)
   const matched = { ...(await matchPolicies(pod, run)), needsSeal: false }
-  const seal = emptySeal({ status: 'unused' })
-  const evaluated = await evaluatePolicies(matched, pod, seal, run)
-  const evaluation = await explainFailures(evaluated, pod, seal, run)
-  return matched.isNew ? evaluation.findings : excuseOldFailures(evaluation, run)
+  return judgeMatched(matched, pod, emptySeal({ status: 'unused' }), run)
 }
 
-interface Matched extends Applied {
-  /** The policies whose constraints match, but which do not have to judge this request. */
-  skipped: readonly PreparedPolicy[]
-  /** The request brings in an image. */
-  isNew: boolean
+async function judgeMatched(
+  matched: Matched,
+  view: RequestView,
+  seal: IncomingSeal,
+  run: EngineRun,
+): Promise<readonly Finding[]> {
+  const evaluation = await evaluatePolicies(matched, view, seal, run)
+  if (evaluation.findings.every(isPass)) return evaluation.findings
+  const { explain } = await import('./messages/explain.ts')
+  const { request } = view
+  const findings = await explain(evaluation.findings, { ...run, ...evaluation, request, seal })
+  return excuseFailures(findings, { ...evaluation, isNew: matched.isNew }, run)
+}
+
+interface Matched extends Applied, Selection {
   /** Only the seal may vouch for its images (`onMissing: deny`). */
   needsSeal: boolean
 }
 
 async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched> {
-  const { call, instance } = run
-  const selected = await instance.select(view.request, call)
-  const isNew = await bringsImages(selected, view)
-  const concerned = await policiesToJudge(selected, view, isNew, run)
-  const { policies, exemptions, findings } = await applyPolicies(concerned, view, run)
-  const skipped = selected.filter((each) => !concerned.includes(each))
-  const needsSeal =
-    instance.options.outcomes.onMissing === 'deny' && isNew && canCarrySeal(view.request)
-  return { policies, exemptions, findings, skipped, isNew, needsSeal }
+  const selection = await selectImagePolicies(view, run)
+  const applied = await applyPolicies(selection.concerned, view, run)
+  const { onMissing } = run.instance.options.outcomes
+  const needsSeal = onMissing === 'deny' && selection.isNew && canCarrySeal(view.request)
+  return { ...selection, ...applied, needsSeal }
 }
 
 async function openSeal(
@@ -157,19 +152,17 @@ interface Evaluation {
 const loadKeptTags = lazy(() => import('./kept-tags.ts'))
 
 async function evaluatePolicies(
-  { policies, exemptions, findings: settled, skipped, isNew, needsSeal }: Matched,
+  { policies, exemptions, findings: settled, skipped, keepsTags, needsSeal }: Matched,
   sent: RequestView,
   seal: IncomingSeal,
   run: EngineRun,
 ): Promise<Evaluation> {
-  const { call, resolver } = run
+  const { resolver } = run
   const callCache = new CallCache(seal.facts, {
     isSealed: (image) => needsSeal && canBeSealed(image, sent),
   })
-  const leavesTags = call.pin !== undefined || isControllerOwned(sent.request)
-  const mayKeepTags = leavesTags && isNew && isPatchableIfUnowned(sent.request)
   const evaluate = async (some: Pick<Applied, 'policies' | 'exemptions'>) => {
-    if (mayKeepTags)
+    if (keepsTags)
       return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { seal, callCache })
     const options = { callCache, resolver, exemptions: some.exemptions }
     return { findings: await evaluateAll(some.policies, sent, options), view: sent }
@@ -177,53 +170,14 @@ async function evaluatePolicies(
   const missing = needsSeal ? failUnevaluated(policies, seal.facts) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
   const { findings, view } = await evaluate({ policies: covered, exemptions })
-  if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, callCache))) {
-    // Policies that do not judge this request may still supply evidence that others require.
-    await evaluate(await applyPolicies(skipped, sent, run))
-  }
   const found = [...settled, ...missing, ...findings]
-  await verifyExemptImages(found, view, { callCache, resolver })
+  await gatherEvidence(found, skipped, view, {
+    callCache,
+    judge: async (some) => evaluate(await applyPolicies(some, sent, run)),
+    evaluate: (some) => evaluateAll(some, view, { callCache, resolver, exemptions: new Map() }),
+  })
   const all = requireEvidence(found, view, callCache)
   return { findings: all, view, callCache, exemptions }
-}
-
-async function explainFailures(
-  evaluation: Evaluation,
-  { request }: RequestView,
-  seal: IncomingSeal,
-  run: EngineRun,
-): Promise<Evaluation> {
-  const { findings } = evaluation
-  if (findings.every(isPass)) return evaluation
-  const { explain } = await import('./messages/explain.ts')
-  return {
-    ...evaluation,
-    findings: await explain(findings, { ...run, ...evaluation, request, seal }),
-  }
-}
-
-/** An update without a new image is not denied for what the old object failed too. */
-async function excuseOldFailures(
-  { findings, view, callCache }: Evaluation,
-  { call, instance, resolver }: EngineRun,
-): Promise<readonly Finding[]> {
-  if (findings.every(isPass)) return findings
-  const { markPreexisting } = await import('./existing/preexisting.ts')
-  const options = { callCache, resolver, now: instance.options.now, enabled: call.exceptions }
-  return markPreexisting(findings, view, options)
-}
-
-/** An admitted mirror Pod shows in `kubectl get pods` and in an audit. */
-function excuseMirrorPod(
-  findings: readonly Finding[],
-  { request }: RequestView,
-): readonly Finding[] {
-  if (!isMirrorPod(request)) return findings
-  return findings.map((each) => (isPass(each) ? each : { ...each, excuse: 'mirror-pod' }))
-}
-
-function isPass({ status }: Finding): boolean {
-  return status === 'pass'
 }
 
 /** Warns that the images of a ReplicaSet without replicas were not checked. A policy that only audits never warns. */

@@ -52,8 +52,15 @@ export interface PolicyResult {
 export function sentence(result: PolicyResult): string {
   if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
   const verb = result.status === 'error' ? 'error' : 'failed'
-  const remarks = [...(result.ended ?? []), ...(result.excuse ? [EXCUSES[result.excuse]] : [])]
-  return `Policy ${result.policy} ${verb}: ${withRemarks(result.message, remarks)}`
+  return `Policy ${result.policy} ${verb}: ${withRemarks(result.message, listRemarks(result))}`
+}
+
+/** The exceptions that have ended, and why the failure does not deny. */
+export function listRemarks({
+  ended = [],
+  excuse,
+}: Pick<PolicyResult, 'ended' | 'excuse'>): string[] {
+  return [...ended, ...(excuse ? [EXCUSES[excuse]] : [])]
 }
 
 export function withRemarks(message: string, remarks: readonly string[] = []): string {

@@ -1,6 +1,7 @@
 import { evaluateAll, type Finding } from '../../../engine/evaluation.ts'
 import { parseAttestors } from '../../../engine/host-calls/call-parts.ts'
 import { withoutDigests } from '../../../engine/messages/reporting.ts'
+import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { describeFailedValidation } from '../../../policy/evaluate.ts'
 import type { PartialExemption } from '../../../policy/exemption.ts'
 import { hasDigest } from '../../../policy/images.ts'
@@ -8,7 +9,6 @@ import type { PreparedPolicy } from '../../../policy/prepare.ts'
 import type { RequestView } from '../../../policy/request-view.ts'
 import { isNewImage } from '../../../policy/update/new-images.ts'
 import { withOneImage } from './fields.ts'
-import type { PinnedRequest } from './pinning.ts'
 import { findImagesRead, getSource, mayCompareDigests } from './sources.ts'
 import type { PolicyCheck, ScanRun } from './types.ts'
 import { isAboutImage, type ScanCallCache, type UnknownReason, type Watched } from './unknown.ts'
@@ -20,7 +20,7 @@ import { isAboutImage, type ScanCallCache, type UnknownReason, type Watched } fr
 const MAX_PROBED_IMAGES = 24
 
 /** One call of the validating webhook. */
-export interface Examination extends ScanRun, Pick<PinnedRequest, 'missing'> {
+export interface Examination extends ScanRun {
   view: RequestView
   callCache: ScanCallCache
 }
@@ -29,6 +29,13 @@ export interface Examination extends ScanRun, Pick<PinnedRequest, 'missing'> {
 export interface MatchedPolicy {
   prepared: PreparedPolicy
   exemption: PartialExemption | undefined
+}
+
+/** A policy after the one evaluation that a cluster gives it. */
+export interface Evaluated extends MatchedPolicy {
+  result: Watched<Finding>
+  /** With the object as this policy has seen it. */
+  exam: Examination
 }
 
 /** Evaluates one policy with the engine. */
@@ -52,9 +59,14 @@ export function toChecks(
   const open =
     value.status === 'error' ? unknownReasons : unknownReasons.filter(({ isGuess }) => isGuess)
   if (open.length > 0) return toUnknownChecks(check, open)
-  return value.status === 'pass'
-    ? []
-    : [{ check, status: 'failed', message: value.message, fault: value.fault, images: [] }]
+  return value.status === 'pass' ? [] : [toCheck(check, value)]
+}
+
+/** Converts a failure, or an error that `failurePolicy` ignores. */
+export function toCheck(check: string, found: Finding): PolicyCheck {
+  const status = found.failedOpen || found.excuse ? 'tolerated' : 'failed'
+  const message = withRemarks(found.message, listRemarks(found))
+  return { check, status, message, fault: found.fault, images: [] }
 }
 
 /**
@@ -69,10 +81,7 @@ export function getValidationMessage(
 }
 
 /** One check for each distinct cause. */
-export function toUnknownChecks(
-  check: string,
-  unknownReasons: readonly UnknownReason[],
-): PolicyCheck[] {
+function toUnknownChecks(check: string, unknownReasons: readonly UnknownReason[]): PolicyCheck[] {
   return [...new Set(unknownReasons.map(({ message }) => message))].map((message) => {
     const images = unknownReasons.flatMap((each) => (each.message === message && each.image) || [])
     return { check, status: 'unknown', message, images: [...new Set(images)] }
@@ -80,21 +89,39 @@ export function toUnknownChecks(
 }
 
 /** Returns an unknown reason for each of these images that has a placeholder digest. */
-export function findUnknownDigests(
+function findUnknownDigests(
   images: readonly string[],
-  { callCache }: Examination,
+  { unresolved }: Examination,
 ): UnknownReason[] {
   return images.flatMap((image) => {
-    const message = callCache.unresolved.get(image)
+    const message = unresolved.get(image)
     return message === undefined ? [] : [{ message, image }]
   })
 }
 
-/** The engine stops at the first check that does not pass, so this gives it one at a time. */
-export async function runAllChecks(
-  applied: MatchedPolicy,
-  exam: Examination,
+/** The checks of an image policy that do not pass, with those of `required`. */
+export async function checkImages(
+  policy: Evaluated,
+  required: readonly PolicyCheck[],
 ): Promise<PolicyCheck[]> {
+  const { result, exam } = policy
+  const { stage, status, images } = result.value
+  const whole = toChecks(stage === 'auditAnnotations' ? stage : 'validations', result)
+  const single = whole.length === 0 ? [] : await runAllChecks(policy, exam)
+  // The cost limit and the audit annotations can fail a policy although no single check does.
+  const checks = [...(single.length === 0 && status !== 'pass' ? whole : single), ...required]
+  const { mutateDigest, verifyDigest } = policy.prepared.policy
+  if (checks.some(isUnknown) || !(mutateDigest || verifyDigest)) return checks
+  const unknown = findUnknownDigests(images, exam)
+  return [...checks, ...toUnknownChecks('validationConfigurations.mutateDigest', unknown)]
+}
+
+export function isUnknown({ status }: PolicyCheck): boolean {
+  return status === 'unknown'
+}
+
+/** The engine stops at the first check that does not pass, so this gives it one at a time. */
+async function runAllChecks(applied: MatchedPolicy, exam: Examination): Promise<PolicyCheck[]> {
   const bare = { ...applied.prepared, validations: [], auditAnnotations: [] }
   const start = await evaluateChecks({ ...applied, prepared: bare }, exam)
   if (start.value.status === 'error' || start.unknownReasons.length > 0)
@@ -169,7 +196,7 @@ async function validationChecks(
     ...Object.values(alone.exemption?.variable ?? {}).flat(),
   ]
   const isOpen = unknownReasons.length > 0 && mayCompareDigests(source, exam.view, given)
-  const certain = isOpen ? images.filter((image) => !exam.callCache.unresolved.has(image)) : images
+  const certain = isOpen ? images.filter((image) => !exam.unresolved.has(image)) : images
   const message = getValidationMessage(result.value, index)
   const found = { ...failed, message: message + formatReasons(result, certain), images: certain }
   if (!isOpen) return [found]

@@ -1,36 +1,38 @@
-import type { AdmissionRequest } from '../../../admission/types.ts'
-import { atTemplate, readCustomWorkload, refuse } from '../../../engine/custom-workloads.ts'
-import type { EngineRun } from '../../../engine/instance.ts'
+import { atTemplate, readCustomWorkload } from '../../../engine/custom-workloads.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Examination } from './checks.ts'
-import type { PolicyCheck, PolicyOutcome } from './types.ts'
+import { getOutcome } from './match.ts'
+import type { Outcomes, PolicyCheck, PolicyOutcome } from './types.ts'
 
-type Outcomes = Iterable<readonly [CompiledPolicy, PolicyOutcome]>
+export interface WebhookCall {
+  exam: Examination
+  fixed: PolicyOutcome | undefined
+}
 
 /** The policies whose constraints match, with those whose autogen names a custom workload. */
-export async function listMatching(
-  request: AdmissionRequest,
-  { instance, call }: EngineRun,
-): Promise<CompiledPolicy[]> {
+export async function listMatching({
+  view: { request },
+  instance,
+  call,
+}: Examination): Promise<CompiledPolicy[]> {
   const custom = await instance.select(request, { ...call, workload: request })
   return [...(await instance.select(request, call)), ...custom].map(({ policy }) => policy)
 }
 
 /** Examines the request itself and, if it is a custom workload, each Pod template as a Pod. */
-export async function examineWithTemplates(
-  exam: Examination,
+export async function examineCall(
+  { exam, fixed }: WebhookCall,
   examine: (exam: Examination) => Promise<Outcomes>,
 ): Promise<Outcomes> {
-  const own = await examine(exam)
+  if (fixed) return new Map((await listMatching(exam)).map((policy) => [policy, fixed]))
+  const outcomes = await examine(exam)
   const { view, callCache } = exam
-  const workload = await readCustomWorkload(view.request, exam)
-  if (workload === undefined) return own
-  const { policies, call, pods, refusal } = workload
-  const outcomes = new Map<CompiledPolicy, PolicyOutcome>(own)
-  const refused = refusal === undefined ? [] : await refuse(policies, view, exam, refusal)
+  const workload = await readCustomWorkload(view, exam)
+  if (workload === undefined) return outcomes
+  const { call, pods, refused } = workload
   for (const { prepared, message } of refused) {
     const status = view.namespace.state.status === 'unknown' ? 'unknown' : 'failed'
-    outcomes.set(prepared.policy, { checks: [{ check: 'autogen', status, message, images: [] }] })
+    outcomes.set(prepared.policy, getOutcome(status, message, 'autogen'))
   }
   for (const [path, pod] of pods) {
     const found = await examine({ ...exam, call, view: callCache.viewOf(pod, view) })

@@ -29,7 +29,7 @@ interface LoadedDocuments {
 export async function loadDocuments(
   documents: readonly InputObject[],
   isOwnKind: (kind: string) => boolean,
-  { load, now, cluster }: KyvernoSettings,
+  { load: { now: _, ...load }, cluster }: KyvernoSettings,
 ): Promise<LoadedDocuments> {
   const errors: InputError[] = []
   const distinct = (inputs: InputObject[]) =>
@@ -37,7 +37,8 @@ export async function loadDocuments(
   const written = distinct(documents.filter(({ object }) => isOwnKind(stringAt(object, 'kind'))))
   const exceptions = distinct(documents.filter((each) => exemptsKinds(each, isOwnKind)))
   const inputs = [...written.values(), ...exceptions.values()]
-  const compiled = await compileKyvernoPolicies(inputs, { ...load, now, jsonMode: true })
+  // Without a time, exceptions that have ended are kept, so that a failure can name them.
+  const compiled = await compileKyvernoPolicies(inputs, { ...load, jsonMode: true })
   const policies = compiled.policies.filter(
     (each) => cluster?.policies?.includes(policyKey(each)) ?? true,
   )

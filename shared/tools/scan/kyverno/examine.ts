@@ -1,92 +1,103 @@
-import { isControllerOwned } from '../../../admission/owner.ts'
-import { applyPolicies } from '../../../engine/apply-policies.ts'
 import type { Finding } from '../../../engine/evaluation.ts'
-import { markPreexisting } from '../../../engine/existing/preexisting.ts'
-import { withLookups } from '../../../engine/host-calls/lookups.ts'
-import { policiesToJudge } from '../../../engine/policies-to-judge.ts'
-import { forEvidenceOnly, lacksEvidence, requireEvidence } from '../../../engine/required.ts'
-import { matchConditions } from '../../../policy/evaluate.ts'
+import { excuseFailures } from '../../../engine/excuses.ts'
+import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
+import type { Selection } from '../../../engine/policies-to-judge.ts'
+import { gatherEvidence, requireEvidence } from '../../../engine/required.ts'
+import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { matchesImage } from '../../../policy/images.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
-import { matchesNamespace } from '../../../policy/selector.ts'
-import { type CompiledPolicy, isImagePolicy } from '../../../policy/types.ts'
-import { bringsImages } from '../../../policy/update/new-images.ts'
-import { describeUnmetCondition } from '../report.ts'
 import {
+  type Evaluated,
   type Examination,
   evaluateChecks,
-  findUnknownDigests,
+  isUnknown,
   type MatchedPolicy,
-  runAllChecks,
-  toChecks,
-  toUnknownChecks,
 } from './checks.ts'
-import type { PolicyCheck, PolicyOutcome } from './types.ts'
-import { describeMissingNamespace, type UnknownReason, type Watched } from './unknown.ts'
+import { matchPolicy } from './match.ts'
+import { pinKeptTags } from './pinning.ts'
+import type { Outcomes, PolicyCheck, PolicyOutcome } from './types.ts'
+import type { UnknownReason } from './unknown.ts'
 
 const REQUIRED = 'validationConfigurations.required'
 
-/** A policy after the one evaluation that a cluster gives it. */
-interface Evaluated extends MatchedPolicy {
-  result: Watched<Finding>
+/** What differs between image policies and ValidatingPolicies. */
+interface Steps extends Selection {
+  whySkipped: string
+  /** Finds the checks that a policy does not pass. */
+  check(policy: Evaluated, required: readonly PolicyCheck[]): Promise<PolicyCheck[]>
 }
 
 /** The evidence that each policy might have verified with more input. */
 type OpenEvidence = Map<PreparedPolicy, readonly UnknownReason[]>
 
-/** The steps of the validate phase, with an outcome for each policy whose constraints match. */
-export async function examine(exam: Examination): Promise<Map<CompiledPolicy, PolicyOutcome>> {
-  const { view, instance, call } = exam
-  const selected = await instance.select(view.request, call)
-  const isNew = await bringsImages(selected, view)
-  const concerned = await policiesToJudge(selected, view, isNew, exam)
-  const why = isControllerOwned(view.request)
-    ? 'a controller owns the object'
-    : 'the ReplicaSet has no replicas'
-  const skipped = isNew
-    ? `${why}, so its Pods are checked instead`
-    : 'the update adds no image and changes nothing that the policy reads'
-  const outcomes = new Map<CompiledPolicy, PolicyOutcome>(
-    selected.map(({ policy }) => [policy, { skipped }]),
-  )
+/** Runs the engine's validate steps one policy at a time, so that a guess affects only its reader. */
+export async function examine(
+  sent: Examination,
+  { concerned, skipped, isNew, keepsTags, whySkipped, check }: Steps,
+): Promise<Outcomes> {
+  const { callCache } = sent
   const open: OpenEvidence = new Map()
-  const all: Evaluated[] = []
-  const exempting: PreparedPolicy[] = []
-  // Policies that do not apply to this request may still supply evidence that others require.
-  for (const prepared of concerned.some(({ policy }) => policy.required) ? selected : concerned) {
-    const match = await matchPolicy(prepared, exam)
-    if (
-      'prepared' in match
-        ? match.exemption
-        : 'leftOutBy' in match && match.leftOutBy === 'exception'
-    )
-      exempting.push(prepared)
+  const judge = (some: readonly PreparedPolicy[]) => judgePolicies(some, keepsTags, open, sent)
+  const { outcomes, findings, evaluated, exam } = await judge(concerned)
+  await gatherEvidence(findings, skipped, exam.view, {
+    callCache,
+    judge,
+    async evaluate(policies) {
+      for (const prepared of policies) {
+        const result = await evaluateChecks({ prepared, exemption: undefined }, exam)
+        open.set(prepared, result.unknownReasons)
+      }
+    },
+  })
+  // This runs before the single checks, which verify images that a cluster would never reach.
+  const required = evaluated.map(({ result }) => requiredChecks(result.value, open, exam))
+  const found = requireEvidence(findings, exam.view, callCache)
+  for (const [index, each] of evaluated.entries()) {
+    const checks = await check(each, required[index] ?? [])
+    const exempt = checks.length === 0 ? skipExempt(each.result.value) : undefined
+    outcomes.set(each.prepared.policy, exempt ?? { checks })
+  }
+  for (const finding of withEndedExceptions(found, exam.view, exam)) {
+    const { policy } = finding.prepared
+    const outcome = outcomes.get(policy)
+    if (outcome && 'checks' in outcome && !outcome.checks.every(isUnknown))
+      outcomes.set(policy, { checks: await excuse(outcome.checks, finding, isNew, exam) })
+  }
+  for (const { policy } of skipped) outcomes.set(policy, { skipped: whySkipped })
+  return outcomes
+}
+
+/** Matches and evaluates the policies. Only those that need no evaluation have an outcome yet. */
+async function judgePolicies(
+  policies: readonly PreparedPolicy[],
+  keepsTags: boolean,
+  open: OpenEvidence,
+  sent: Examination,
+) {
+  const outcomes: Outcomes = new Map()
+  const findings: Finding[] = []
+  const matched: MatchedPolicy[] = []
+  for (const prepared of policies) {
+    const match = await matchPolicy(prepared, sent)
     if ('prepared' in match) {
-      const result = await evaluateChecks(match, exam)
-      open.set(prepared, result.unknownReasons)
-      if (concerned.includes(prepared)) all.push({ ...match, result })
+      matched.push(match)
       continue
     }
+    outcomes.set(prepared.policy, match)
+    if (match.finding) findings.push(match.finding)
     if ('checks' in match) open.set(prepared, match.checks.filter(isUnknown))
-    if (concerned.includes(prepared)) outcomes.set(prepared.policy, match)
   }
-  const relies = ({ result: { value } }: Evaluated) =>
-    value.status === 'pass' && lacksEvidence(value, exam.callCache)
-  for (const prepared of all.some(relies) ? exempting.map(forEvidenceOnly) : []) {
-    const { unknownReasons } = await evaluateChecks({ prepared, exemption: undefined }, exam)
-    open.set(prepared, unknownReasons)
+  const kept = keepsTags ? await pinKeptTags(matched, sent) : undefined
+  const pinned = kept ? { ...sent, view: kept.view } : sent
+  const evaluated: Evaluated[] = []
+  for (const match of matched) {
+    const exam = kept?.demanding.includes(match.prepared) ? sent : pinned
+    const result = await evaluateChecks(match, exam)
+    open.set(match.prepared, result.unknownReasons)
+    findings.push(result.value)
+    evaluated.push({ ...match, result, exam })
   }
-  // This runs before the single checks, which verify images that a cluster would never reach.
-  const required = all.map(({ result }) => requiredChecks(result.value, open, exam))
-  for (const [index, each] of all.entries()) {
-    const checks = await getChecks(each, required[index] ?? [], exam)
-    const exempt = checks.length === 0 ? skipExempt(each.result.value) : undefined
-    outcomes.set(
-      each.prepared.policy,
-      exempt ?? { checks: isNew ? checks : await excuse(checks, each, exam) },
-    )
-  }
-  return outcomes
+  return { outcomes, findings, evaluated, exam: pinned }
 }
 
 /** A policy whose images are all exempt has verified nothing, which is no pass. */
@@ -116,133 +127,25 @@ function requiredChecks(
   })
 }
 
-async function getChecks(
-  policy: Evaluated,
-  required: PolicyCheck[],
-  exam: Examination,
-): Promise<PolicyCheck[]> {
-  const { value: finding } = policy.result
-  const whole = toChecks(
-    finding.stage === 'auditAnnotations' ? 'auditAnnotations' : 'validations',
-    policy.result,
-  )
-  const single = whole.length === 0 ? [] : await runAllChecks(policy, exam)
-  // The cost limit and the audit annotations can fail a policy although no single check does.
-  const checks = [
-    ...(single.length === 0 && finding.status !== 'pass' ? whole : single),
-    ...required,
-  ]
-  const { mutateDigest, verifyDigest } = policy.prepared.policy
-  if (checks.some(isUnknown) || !(mutateDigest || verifyDigest)) return checks
-  return [
-    ...checks,
-    ...toUnknownChecks(
-      'validationConfigurations.mutateDigest',
-      findUnknownDigests(finding.images, exam),
-    ),
-  ]
-}
-
-/** An update without a new image is not denied for a policy that the stored object fails too. */
+/** Gives the checks the engine's excuse for their finding, and its remarks. */
 async function excuse(
-  checks: PolicyCheck[],
-  { result }: Evaluated,
+  checks: readonly PolicyCheck[],
+  finding: Finding,
+  isNew: boolean,
   exam: Examination,
 ): Promise<PolicyCheck[]> {
-  if (checks.every(isUnknown)) return checks
-  const { view, callCache, resolver, call, instance } = exam
-  const options = { callCache, resolver, now: instance.options.now, enabled: call.exceptions }
-  const found = requireEvidence([result.value], view, callCache)
   const {
-    value: [marked],
+    value: [marked = finding],
     unknownReasons: [unknownReason],
-  } = await callCache.watch(() => markPreexisting(found, view, options))
+  } = await exam.callCache.watch(() => excuseFailures([finding], { ...exam, isNew }, exam))
   return checks.map((check) => {
     if (isUnknown(check)) return check
-    if (marked?.excuse && (marked.status === 'fail' || !unknownReason))
-      return { ...check, status: 'tolerated' }
-    if (unknownReason === undefined) return check
-    const message = `${check.message}; denied unless the stored object fails too: ${unknownReason.message}`
-    return { ...check, status: 'unknown', message }
+    const isExcused = marked.excuse && (marked.status === 'fail' || !unknownReason)
+    if (unknownReason && !isExcused) {
+      const message = `${check.message}; denied unless the stored object fails too: ${unknownReason.message}`
+      return { ...check, status: 'unknown', message }
+    }
+    const message = withRemarks(check.message, listRemarks(marked))
+    return { ...check, status: isExcused ? 'tolerated' : check.status, message }
   })
-}
-
-function isUnknown({ status }: PolicyCheck): boolean {
-  return status === 'unknown'
-}
-
-/**
- * Applies the namespace selector, match conditions and exceptions. Returns an outcome if they
- * decide.
- */
-export async function matchPolicy(
-  prepared: PreparedPolicy,
-  exam: Examination,
-): Promise<MatchedPolicy | PolicyOutcome> {
-  const { view, callCache } = exam
-  const { value: applied, unknownReasons } = await callCache.watch(() =>
-    applyPolicies([prepared], view, exam),
-  )
-  const [unknownReason] = unknownReasons
-  if (unknownReason === undefined && applied.policies.length > 0)
-    return { prepared, exemption: applied.exemptions.get(prepared) }
-  const [found] = applied.findings
-  // The exceptions of a ValidatingPolicy come before its conditions, which can also read them.
-  const isUpToExceptions =
-    prepared.exceptions && !isImagePolicy(prepared.policy) && (unknownReason ?? found)
-  const unmet = isUpToExceptions ? undefined : await falseCondition(prepared, exam)
-  if (unmet !== undefined)
-    return { skipped: describeUnmetCondition(unmet).reason, condition: unmet }
-  const { namespaceSelector } = prepared.policy.matchConstraints
-  if (
-    view.namespace.state.status === 'unknown' &&
-    matchesNamespace(namespaceSelector, view.request) === undefined
-  ) {
-    return findUndecidedSelector(view.request.namespace)
-  }
-  if (unknownReason !== undefined) return getOutcome('unknown', unknownReason.message)
-  if (found === undefined)
-    return { skipped: 'its namespaceSelector does not match', leftOutBy: 'namespace' }
-  if (found.exempt)
-    return found.status === 'pass'
-      ? { checks: [] }
-      : { skipped: found.message, leftOutBy: 'exception' }
-  const { failedOpen, message, fault } = found
-  const status = failedOpen ? 'tolerated' : 'failed'
-  return { checks: [{ check: 'matchConditions', status, message, fault, images: [] }] }
-}
-
-export function findUndecidedSelector(namespace: string | undefined): PolicyOutcome {
-  return getOutcome(
-    'unknown',
-    describeMissingNamespace(namespace),
-    'matchConstraints.namespaceSelector',
-  )
-}
-
-export function getOutcome(
-  status: PolicyCheck['status'],
-  message: string,
-  check = 'matchConditions',
-): PolicyOutcome {
-  return { checks: [{ check, status, message, images: [] }] }
-}
-
-/** One condition that is certainly false overrides any unknown ones. */
-export async function falseCondition(
-  prepared: PreparedPolicy,
-  exam: Examination,
-): Promise<string | undefined> {
-  const { view, callCache } = exam
-  const matchConstraints = { ...prepared.policy.matchConstraints, namespaceSelector: {} }
-  const policy = { ...prepared.policy, matchConstraints }
-  for (const condition of prepared.matchConditions) {
-    const alone = { ...prepared, policy, matchConditions: [condition] }
-    const { value, unknownReasons } = await callCache.watch(() =>
-      withLookups(exam, (lookups) => matchConditions(alone, view, lookups(policy))),
-    )
-    if (value.status === 'unmatched' && !unknownReasons.some(({ isGuess }) => isGuess))
-      return condition.name
-  }
-  return undefined
 }

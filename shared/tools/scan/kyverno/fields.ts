@@ -6,21 +6,26 @@ import type { FailingField, FieldSteps } from '../report.ts'
 
 /**
  * Finds the fields that hold these images: in containers, or anywhere for a policy's extractors.
+ * A tag that stays as written was judged with its digest.
  */
 export function findImageFields(
-  images: readonly string[],
+  judged: readonly string[],
   request: AdmissionRequest,
 ): FailingField[] {
-  if (images.length === 0) return []
+  if (judged.length === 0) return []
+  const object = request.object ?? request.oldObject
   const { extraction } = createView(request)
   const containers = extraction.status === 'ok' ? extraction.found.images : []
   const known = new Set(containers.map(({ image }) => image))
+  const isWritten = (image: string) =>
+    known.has(image) || findPaths(new Set([image]), object).length > 0
+  const images = judged.map((image) => (isWritten(image) ? image : image.replace(/@.*/, '')))
   const others = new Set(images.filter((image) => !known.has(image)))
   return [
     ...containers
       .filter(({ image }) => images.includes(image))
       .map(({ pointer }) => getSteps(pointer)),
-    ...(others.size === 0 ? [] : findPaths(others, request.object ?? request.oldObject)),
+    ...(others.size === 0 ? [] : findPaths(others, object)),
   ].map((path) => ({ path }))
 }
 

@@ -3,7 +3,6 @@ import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
-  isImageScope,
   isMutatingKind,
   isValidatingKind,
   policyKey,
@@ -33,6 +32,7 @@ interface PolicyFamily {
   isLeftOut(policy: ScanPolicy): boolean
 }
 
+type ScanEngine = Omit<ScanDeployment, 'webhooks'>
 type LoadedFamily = Awaited<ReturnType<typeof loadFamily>>
 
 /** Evaluates requests as the functions would if deployed with these policies and exceptions. */
@@ -66,14 +66,16 @@ export async function createKyvernoJudge(
     prefix: 'mpol:',
     isLeftOut: (policy) => choice?.isSkipped(policy) === true,
   })
-  const judgeImages = createJudge(images, admitImages)
+  const select = createPolicySelector(families.flatMap(({ deployed }) => deployed))
+  const engine = { settings, select }
+  const judgeImages = createJudge(images, engine, admitImages)
   const judgeOthers =
-    validating && createJudge(validating, (await import('./validating.ts')).admitValidating)
+    validating && createJudge(validating, engine, (await import('./validating.ts')).admitValidating)
   return {
     policies: families.flatMap(({ policies }) => policies),
     errors: families.flatMap(({ errors }) => errors),
     notices: families.flatMap(({ notices }) => notices),
-    mutate: mutating && (await createMutator(withImagePolicies(mutating, images))),
+    mutate: mutating && (await createMutator(mutating, engine)),
     async judge(asked) {
       const first = await judgeImages(asked)
       if (judgeOthers === undefined) return first
@@ -83,16 +85,6 @@ export async function createKyvernoJudge(
       return { ...first, judgements: [...first.judgements, ...judgements] }
     },
   }
-}
-
-/** The engine asks for the image policies too, to see whether they match a rewritten image. */
-function withImagePolicies(mutating: LoadedFamily, images: LoadedFamily): LoadedFamily {
-  const granted = new Set(images.deployment.webhooks.flatMap(({ keys }) => keys))
-  const select: ScanDeployment['select'] = (request, call) =>
-    isImageScope(call.scope)
-      ? images.deployment.select(request, { ...call, granted })
-      : mutating.deployment.select(request, call)
-  return { ...mutating, deployment: { ...mutating.deployment, select } }
 }
 
 async function loadFamily(
@@ -116,36 +108,34 @@ async function loadFamily(
   const { policies, written, errors, notices } = await loadDocuments(chosen, isOwnKind, settings)
   const deployed = policies.filter(({ mode }) => mode !== 'JSON')
   const deployedKeys = new Set(policyKeys(deployed))
-  const deployment = {
-    settings,
-    webhooks: await getWebhooks(deployed, settings.cluster),
-    select: createPolicySelector(deployed),
-  }
+  const webhooks = await getWebhooks(deployed, settings.cluster)
   const reporters = [...written].map(([key, input]) =>
     createReporter({ key, name: getName(key), input, isDeployed: deployedKeys.has(key) }, settings),
   )
   const described = [...[...written.values()].map(describe), ...leftOut.values()]
-  return { policies: described, errors, notices, deployment, reporters, getName }
+  return { policies: described, errors, notices, deployed, webhooks, reporters, getName }
 }
 
 function createJudge(
-  { deployment, reporters, getName }: LoadedFamily,
+  { webhooks, reporters, getName }: LoadedFamily,
+  engine: ScanEngine,
   admit: (asked: JudgedRequest, deployment: ScanDeployment) => Promise<RequestOutcomes>,
 ): KyvernoJudge['judge'] {
   return async (asked) => {
     const due = reporters.filter(({ name }) => asked.asks(name))
     if (due.length === 0) return { judgements: [] }
     const asks = (key: string) => asked.asks(getName(key))
-    const { outcomes, ...pinning } = await admit({ ...asked, asks }, deployment)
+    const { outcomes, ...pinning } = await admit({ ...asked, asks }, { ...engine, webhooks })
     return { judgements: reportAll(due, outcomes), ...pinning }
   }
 }
 
-async function createMutator({
-  deployment,
-  reporters,
-}: LoadedFamily): Promise<KyvernoJudge['mutate']> {
+async function createMutator(
+  { webhooks, reporters }: LoadedFamily,
+  engine: ScanEngine,
+): Promise<KyvernoJudge['mutate']> {
   const { admitMutating } = await import('./mutating.ts')
+  const deployment = { ...engine, webhooks }
   return async (asked, reinvocation) => {
     const { outcomes, ...mutation } = await admitMutating(asked, deployment, reinvocation)
     return { judgements: reportAll(reporters, outcomes), ...mutation }

@@ -10,13 +10,12 @@ import { listMatching } from './custom-workloads.ts'
 import { examineMutations } from './mutations.ts'
 import {
   calledWebhooks,
-  convert,
   getEngine,
   type RequestOutcomes,
   type ScanDeployment,
+  startCall,
 } from './request.ts'
-import { ScanCallCache } from './unknown.ts'
-import { getReach, type ScanWebhook } from './webhooks.ts'
+import type { ScanWebhook } from './webhooks.ts'
 
 type MutationOutcomes = Omit<ScanMutation, 'judgements'> & Pick<RequestOutcomes, 'outcomes'>
 
@@ -63,29 +62,18 @@ async function callWebhook(
   deployment: ScanDeployment,
 ): Promise<MutationOutcomes> {
   const { object, resource: requested } = asked.request
-  // Without the stored object, the update may change anything.
-  const attributes =
-    asked.isOldKnown === false ? { ...asked.request, oldObject: null } : asked.request
-  const { request, guess } = convert(resource, attributes, asked)
-  const run = getEngine(asked, deployment)(route)
-  const reach = getReach(request, asked, deployment.settings.cluster)
-  const outcome = reach === 'called' ? guess : reach
-  if (outcome !== undefined) {
-    const matching = (await listMatching(request, run)).filter(({ matchConstraints }) =>
+  const { exam, fixed } = startCall(getEngine(asked, deployment)(route), resource)
+  const { request } = exam.view
+  if (fixed !== undefined) {
+    const matching = (await listMatching(exam)).filter(({ matchConstraints }) =>
       matchesObject(matchConstraints.objectSelector, request),
     )
-    return { object, outcomes: matching.map((policy) => ({ policy, outcome, request })) }
+    return { object, outcomes: matching.map((policy) => ({ policy, outcome: fixed, request })) }
   }
-  const callCache = new ScanCallCache(run, new Map())
-  const mutated = await examineMutations({
-    ...run,
-    callCache,
-    missing: new Map(),
-    view: callCache.viewOf(request),
-  })
+  const mutated = await examineMutations(exam)
   const outcomes = [...mutated.outcomes].map(([policy, outcome]) => ({ policy, outcome, request }))
   const patch = createPatch(request.object, mutated.object).map((each) => ({ ...each }))
-  if (patch.length === 0 || run.call.pin === 'nothing') return { object, outcomes }
+  if (patch.length === 0 || exam.call.pin === 'nothing') return { object, outcomes }
   const { catalog } = asked.context.cluster
   const patched = applyHookPatch(patch, request.object ?? {}, resource.kind, catalog)
   return { object: convertBack(patched, resource.kind, requested.kind, catalog), outcomes }

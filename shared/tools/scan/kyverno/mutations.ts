@@ -7,11 +7,10 @@ import { getRunningPath, withValue } from '../../../policy/mutation/stored.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
 import type { RequestView } from '../../../policy/request-view.ts'
 import { matchesNamespace } from '../../../policy/selector.ts'
-import type { CompiledPolicy } from '../../../policy/types.ts'
 import { describeUnmetCondition, UNKNOWN_OLD_OBJECT } from '../report.ts'
-import type { Examination } from './checks.ts'
-import { falseCondition, getOutcome } from './examine.ts'
-import type { PolicyOutcome } from './types.ts'
+import { type Examination, toCheck } from './checks.ts'
+import { falseCondition, getOutcome } from './match.ts'
+import type { Outcomes, PolicyOutcome } from './types.ts'
 import { describeMissingNamespace, type Watched } from './unknown.ts'
 
 const CHECK = 'mutations'
@@ -19,8 +18,8 @@ const CHECK = 'mutations'
 /** Runs the MutatingPolicies of one webhook in the engine, and notes what each had to guess. */
 export async function examineMutations(
   exam: Examination,
-): Promise<{ object: JsonObject; outcomes: Map<CompiledPolicy, PolicyOutcome> }> {
-  const outcomes = new Map<CompiledPolicy, PolicyOutcome>()
+): Promise<{ object: JsonObject; outcomes: Outcomes }> {
+  const outcomes: Outcomes = new Map()
   const { object, findings } = await mutateObject(exam.view, exam, async (prepared, before) => {
     const { outcome, ...result } = await examinePolicy(prepared, before, exam)
     if (outcome) outcomes.set(prepared.policy, outcome)
@@ -93,23 +92,12 @@ function findUnknownReason(
 }
 
 function toOutcome(found: Finding, { view }: Examination): PolicyOutcome {
-  const { status, message, fault, failedOpen, excuse, unverified } = found
+  const { status, message, failedOpen, unverified } = found
   if (unverified) return getOutcome('tolerated', unverified, CHECK)
   if (status === 'fail' && found.stage === 'namespaceSelector')
     return getOutcome('unknown', describeMissingNamespace(view.request.namespace), CHECK)
   if (status === 'skip') return { skipped: message }
-  if (status === 'pass' && !failedOpen) return { checks: [] }
-  return {
-    checks: [
-      {
-        check: CHECK,
-        status: failedOpen || excuse ? 'tolerated' : 'failed',
-        message,
-        fault,
-        images: [],
-      },
-    ],
-  }
+  return { checks: status === 'pass' && !failedOpen ? [] : [toCheck(CHECK, found)] }
 }
 
 /** True if the view shows the template of the examined workload as a Pod. */

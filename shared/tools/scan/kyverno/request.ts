@@ -1,9 +1,9 @@
+import { isControllerOwned } from '../../../admission/owner.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { toListItem } from '../../../cluster/list.ts'
 import type { ClusterSession, Collection } from '../../../cluster/types.ts'
 import { createInstanceState, type InstanceState } from '../../../engine/instance.ts'
-import { selectDemandingDigests } from '../../../engine/kept-tags.ts'
-import { selectKeepingTags } from '../../../engine/pinning.ts'
+import { selectImagePolicies } from '../../../engine/policies-to-judge.ts'
 import { type EngineCall, getPinScope } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, objectAt } from '../../../json/fields.ts'
@@ -18,11 +18,12 @@ import { convertRequest } from '../../apiserver/review.ts'
 import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { resourceText } from '../../apiserver/status.ts'
 import type { JudgedRequest } from '../ports.ts'
-import type { Examination } from './checks.ts'
-import { examineWithTemplates, listMatching } from './custom-workloads.ts'
-import { examine, getOutcome } from './examine.ts'
-import { notPinned, pinRequest } from './pinning.ts'
-import type { KyvernoSettings, PolicyOutcome, ScanRun } from './types.ts'
+import { checkImages, type Examination } from './checks.ts'
+import { examineCall, type WebhookCall } from './custom-workloads.ts'
+import { examine } from './examine.ts'
+import { getOutcome } from './match.ts'
+import { pinRequest } from './pinning.ts'
+import type { KyvernoSettings, Outcomes, PolicyOutcome, ScanRun } from './types.ts'
 import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
 import { getReach, type ScanWebhook, toAdmissionRequest } from './webhooks.ts'
 
@@ -46,67 +47,59 @@ export async function admitImages(
   const called = calledWebhooks(asked, deployment.webhooks)
   // An update keeps its digests even under policies that match only CREATE.
   if (called.length === 0 && asked.request.operation !== 'UPDATE') return { outcomes: [] }
-  // Without the stored object, any image may be new.
-  const attributes =
-    asked.isOldKnown === false ? { ...asked.request, oldObject: null } : asked.request
+  const attributes = getAttributes(asked)
   const sent = toAdmissionRequest(attributes.resource, attributes)
-  const reach = getReach(sent, asked, deployment.settings.cluster)
   const start = getEngine(asked, deployment)
-  const pinning =
-    reach === 'called' ? await pinRequest(sent, start({ scope: 'ivpol' })) : notPinned(sent)
-  const { known, judged, stored, unresolved, missing } = pinning
+  const { known, judged } =
+    getReach(sent, asked, deployment.settings.cluster) === 'called'
+      ? await pinRequest(sent, start({ scope: 'ivpol', policies: [] }))
+      : { known: sent, judged: sent }
   const outcomes: RequestOutcomes['outcomes'] = []
   for (const { route, resource } of called) {
-    const { request, guess } =
-      resource === attributes.resource
-        ? { request: judged }
-        : convert(resource, { ...attributes, object: judged.object }, asked)
-    const run = start(route)
-    const callCache = new ScanCallCache(run, unresolved)
-    const fixed = reach === 'called' ? guess : reach
-    const found = fixed
-      ? (await listMatching(request, run)).map((policy) => [policy, fixed] as const)
-      : await examineWithTemplates(
-          { ...run, callCache, missing, view: callCache.viewOf(request) },
-          examine,
-        )
-    const asStored =
-      stored && !fixed
-        ? await examineStored({ ...run, callCache, missing, view: callCache.viewOf(stored) })
-        : undefined
-    for (const [policy, outcome] of found) {
-      outcomes.push({ policy, outcome: asStored?.get(policy) ?? outcome, request: judged })
-    }
+    const found = await examineCall(startCall(start(route), resource, judged.object), examineImages)
+    for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request: judged })
   }
   return { outcomes, ...(known !== sent && known.object !== null && { pinned: known.object }) }
 }
 
-/** Examines the policies that a digest does not satisfy unless it is written. */
-async function examineStored(exam: Examination): Promise<Map<CompiledPolicy, PolicyOutcome>> {
-  const selected = await exam.instance.select(exam.view.request, exam.call)
-  const keeping = await selectKeepingTags(selected, exam.view, exam)
-  const demanding = selectDemandingDigests(selected, keeping).map(({ policy }) => policy)
-  if (demanding.length === 0) return new Map()
-  return new Map([...(await examine(exam))].filter(([policy]) => demanding.includes(policy)))
+async function examineImages(exam: Examination): Promise<Outcomes> {
+  const selection = await selectImagePolicies(exam.view, exam)
+  const why = isControllerOwned(exam.view.request)
+    ? 'a controller owns the object'
+    : 'the ReplicaSet has no replicas'
+  const whySkipped = selection.isNew
+    ? `${why}, so its Pods are checked instead`
+    : 'the update adds no image and changes nothing that the policy reads'
+  return examine(exam, { ...selection, whySkipped, check: checkImages })
+}
+
+/** Without the stored object, an update may change anything. */
+function getAttributes({ request, isOldKnown }: JudgedRequest): RequestAttributes {
+  return isOldKnown === false ? { ...request, oldObject: null } : request
 }
 
 /**
- * Converts the request to another version. `guess` is the outcome if that needs a conversion
- * webhook.
+ * Makes the call of a webhook with the object in its version. `fixed` is the outcome of all its
+ * policies if the cluster does not call it, or needs a conversion webhook to.
  */
-export function convert(
+export function startCall(
+  run: ScanRun,
   resource: ServedResource,
-  attributes: RequestAttributes,
-  { context }: JudgedRequest,
-) {
+  object = run.asked.request.object,
+): WebhookCall {
+  const { asked, settings } = run
   const guesses: PolicyOutcome[] = []
   const assume = (text: string) =>
     guesses.push(getOutcome('unknown', `it would have to assume that ${text}`, 'matchConstraints'))
+  const attributes = { ...getAttributes(asked), object }
   const request = toAdmissionRequest(
     resource,
-    convertRequest(resource, attributes, { ...context, assume }),
+    convertRequest(resource, attributes, { ...asked.context, assume }),
   )
-  return { request, guess: guesses[0] }
+  const reach = getReach(request, asked, settings.cluster)
+  const callCache = new ScanCallCache(run)
+  const exam = { ...run, callCache, view: callCache.viewOf(request) }
+  return { exam, fixed: reach === 'called' ? guesses[0] : reach }
 }
 
 /** The webhooks whose rules match, each with the version that it gets. */
@@ -121,7 +114,7 @@ export function calledWebhooks(
     const { resource } = match
     return bootstrap?.evaluate(resource, request, context).outcome === 'no-match'
       ? []
-      : [{ route, resource }]
+      : [{ route, keys, resource }]
   })
 }
 
@@ -147,10 +140,11 @@ export function getEngine(
   const instance = { ...ports, select }
   const signal = services?.deadline() ?? NO_DEADLINE
   const enabled = cluster?.exceptions && { exceptions: new Set(cluster.exceptions) }
-  const common = { cluster: 'scan', policies: [], signal, pin: getPinScope(cluster ?? {}) }
+  const common = { cluster: 'scan', signal, pin: getPinScope(cluster ?? {}) }
+  const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
   return (route) => {
     const call: EngineCall = { ...common, ...enabled, ...route }
-    return { asked, settings, instance, call, resolver: instance.createResolver(call) }
+    return { ...images, asked, settings, instance, call, resolver: instance.createResolver(call) }
   }
 }
 

@@ -3,6 +3,7 @@ import type { HttpClient } from '../../../cluster/types.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
 import type { EngineRun } from '../../../engine/instance.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest, PolicyChoice } from '../ports.ts'
 import type { FailingField, SkippedPolicy } from '../report.ts'
@@ -42,10 +43,11 @@ export interface KyvernoSettings {
 export interface ScanRun extends EngineRun {
   asked: JudgedRequest
   settings: KyvernoSettings
+  /** The request's images that have a placeholder digest, and why the real one is unknown. */
+  unresolved: Map<string, string>
+  /** Its images that their registry does not have, with the message of mutate. */
+  missing: Map<string, string>
 }
-
-/** Images that have a placeholder digest, and why the real one is unknown. */
-export type UnresolvedImages = ReadonlyMap<string, string>
 
 /** The result of one check that did not pass. */
 export interface PolicyCheck extends Faulted {
@@ -63,3 +65,5 @@ export interface PolicyCheck extends Faulted {
 export type PolicyOutcome =
   | ({ skipped: string } & Pick<SkippedPolicy, 'condition' | 'leftOutBy'>)
   | { checks: readonly PolicyCheck[] }
+
+export type Outcomes = Map<CompiledPolicy, PolicyOutcome>

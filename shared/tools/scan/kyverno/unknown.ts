@@ -7,7 +7,7 @@ import { TAG_CALL } from '../../../policy/image-library.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../../policy/types.ts'
 import { FactSet } from '../../../seal/facts.ts'
-import type { ScanRun, UnresolvedImages } from './types.ts'
+import type { ScanRun } from './types.ts'
 
 export const NO_REGISTRY =
   'it needs the registry; use --verify-images, or --registry FOLDER for a recording'
@@ -52,13 +52,11 @@ export function describeMissingNamespace(name = ''): string {
  */
 export class ScanCallCache extends CallCache {
   readonly #run: ScanRun
-  readonly unresolved: UnresolvedImages
   #seen: Omit<Watched<never>, 'value'> = { unknownReasons: [], calls: [] }
 
-  constructor(run: ScanRun, unresolved: UnresolvedImages) {
+  constructor(run: ScanRun) {
     super(new FactSet(), { isSealed: () => false })
     this.#run = run
-    this.unresolved = unresolved
   }
 
   /** Calls must not overlap. */
@@ -108,7 +106,7 @@ export class ScanCallCache extends CallCache {
   override answer(policy: CompiledPolicy, call: HostCall, pass: Pass): HostAnswer {
     const image = isAboutImage(call) ? String(call.args[0]) : undefined
     // Whatever digest mutate adds to a tag, it is the one that the tag means.
-    if (call.name === TAG_CALL && this.unresolved.has(image ?? ''))
+    if (call.name === TAG_CALL && this.#run.unresolved.has(image ?? ''))
       return { kind: 'value', value: true }
     const unasked = this.#whyUncalled(policy, call, image)
     const answer: HostAnswer =
@@ -129,7 +127,7 @@ export class ScanCallCache extends CallCache {
     image: string | undefined,
   ): string | undefined {
     const { services } = this.#run.settings
-    if (image !== undefined) return services ? this.unresolved.get(image) : NO_REGISTRY
+    if (image !== undefined) return services ? this.#run.unresolved.get(image) : NO_REGISTRY
     if (!isImagePolicy(policy) && AT_ADMISSION.has(name)) return AT_ADMISSION.get(name)
     return name.startsWith('http.') && services?.http === undefined ? NO_HTTP : undefined
   }

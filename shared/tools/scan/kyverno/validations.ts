@@ -9,13 +9,7 @@ import {
   createAttributedPolicy,
 } from '../attribution/fields.ts'
 import type { FailingField } from '../report.ts'
-import {
-  type Examination,
-  evaluateChecks,
-  getValidationMessage,
-  type MatchedPolicy,
-  toChecks,
-} from './checks.ts'
+import { type Evaluated, evaluateChecks, getValidationMessage, toChecks } from './checks.ts'
 import type { PolicyCheck } from './types.ts'
 
 const attributed = new WeakMap<PreparedPolicy, AttributedPolicy>()
@@ -25,11 +19,10 @@ const attributed = new WeakMap<PreparedPolicy, AttributedPolicy>()
  * so that one run shows all that has to change, and a suppressed finding hides no other.
  */
 export async function checkValidations(
-  applied: MatchedPolicy,
-  exam: Examination,
+  applied: Evaluated,
   kind: ServedKind,
 ): Promise<PolicyCheck[]> {
-  const whole = await evaluateChecks(applied, exam)
+  const { result: whole, exam } = applied
   const { status, validationIndex } = whole.value
   const isCertain = whole.unknownReasons.length === 0
   if (status === 'pass' && !whole.unknownReasons.some(({ isGuess }) => isGuess)) return []
@@ -47,7 +40,7 @@ export async function checkValidations(
       if (check.status !== 'failed') checks.push(check)
       // A validation may rely on the ones before it, and then fails with an error that no cluster gives.
       else if (result.value.status === 'fail' || checks.length === 0) {
-        const fields = await findFields(applied, validation, exam, kind)
+        const fields = await findFields(applied, validation, kind)
         checks.push({ ...check, message: getValidationMessage(result.value, index), fields })
       }
     }
@@ -58,9 +51,8 @@ export async function checkValidations(
 }
 
 async function findFields(
-  { prepared, exemption }: MatchedPolicy,
+  { prepared, exemption, exam: { view, callCache } }: Evaluated,
   validation: PreparedPolicy['validations'][number],
-  { view, callCache }: Examination,
   kind: ServedKind,
 ): Promise<FailingField[]> {
   const { request } = view

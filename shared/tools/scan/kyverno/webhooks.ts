@@ -20,12 +20,12 @@ import { getSafeSelector } from '../../webhook/selectors.ts'
 import { groupPolicySources, mutates } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
-import { findUndecidedSelector } from './examine.ts'
+import { findUndecidedSelector } from './match.ts'
 import type { JudgedCluster, PolicyOutcome } from './types.ts'
 
 /** One generated webhook. Only policies that share one can give each other evidence for `required`. */
 export interface ScanWebhook {
-  route: Pick<EngineCall, 'scope' | 'granted'>
+  route: Pick<EngineCall, 'scope' | 'policies'>
   keys: readonly string[]
   /** Its MutatingPolicies say `IfNeeded`. */
   isReinvoked: boolean
@@ -52,7 +52,7 @@ export async function getWebhooks(
     const { identity, sources, rules, matchPolicy } = entry
     const keys = sources.map(({ key }) => key)
     return {
-      route: { scope: identity.route, granted: new Set(keys) },
+      route: { scope: identity.route, policies: sources.map(({ base }) => base.name) },
       keys,
       isReinvoked: isReinvoked(entry),
       criteria: readCriteria({ rules: rules.map((rule) => ({ ...rule })), matchPolicy }, 'rules'),

@@ -1,0 +1,28 @@
+import { isMirrorPod } from '../admission/patchable.ts'
+import type { RequestView } from '../policy/request-view.ts'
+import type { Finding } from './evaluation.ts'
+import type { CallCache } from './host-calls/call-cache.ts'
+import type { EngineRun } from './instance.ts'
+
+/**
+ * Marks the failures that do not deny: those that the old object had too, if an update brings no
+ * new image, and those of a node's mirror Pod, which then shows in `kubectl get pods` and in an audit.
+ */
+export async function excuseFailures(
+  findings: readonly Finding[],
+  { view, callCache, isNew }: { view: RequestView; callCache: CallCache; isNew: boolean },
+  { call, instance, resolver }: EngineRun,
+): Promise<readonly Finding[]> {
+  if (findings.every(isPass)) return findings
+  // A custom workload's template is judged as a Pod, but mirrors none.
+  if (isMirrorPod(view.request) && call.workload === undefined)
+    return findings.map((each) => (isPass(each) ? each : { ...each, excuse: 'mirror-pod' }))
+  if (isNew) return findings
+  const { markPreexisting } = await import('./existing/preexisting.ts')
+  const options = { callCache, resolver, now: instance.options.now, enabled: call.exceptions }
+  return markPreexisting(findings, view, options)
+}
+
+export function isPass({ status }: Finding): boolean {
+  return status === 'pass'
+}
