@@ -19,8 +19,8 @@ import { describeVariants, pairWith } from '#test/runner/variants.ts'
 // Kyverno's acceptance cases of image policies in our own words: what each folder of test/fixtures says is
 // played through the chain of an API server and both functions, against registries that answer under the real names, with images signed here.
 
-const FOLDER = fileURLToPath(new URL('../fixtures', import.meta.url))
-const NAMESPACE = 'shop'
+export const FOLDER = fileURLToPath(new URL('../fixtures', import.meta.url))
+export const NAMESPACE = 'shop'
 const ISSUER = 'https://token.actions.githubusercontent.com'
 const SUBJECT =
   'https://github.com/kyverno/test-images/.github/workflows/cosign.yml@refs/heads/main'
@@ -52,7 +52,7 @@ interface Expectation {
   report?: { resource: string; results: JsonObject[] }[]
 }
 
-const registries = createRegistries()
+export const registries = createRegistries()
 const root = mintRoot({ validity: UNTIL_TOMORROW })
 const chain = [mint({ issuer: root, validity: UNTIL_TOMORROW }), root]
 const stranger = [
@@ -66,7 +66,7 @@ const stranger = [
 ]
 const release = generateKeyPairSync('ec', { namedCurve: 'P-256' })
 const other = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-const sigstore = new LocalSigstore(SOURCES.now() / 1000)
+export const sigstore = new LocalSigstore(SOURCES.now() / 1000)
 let signedDigest: string
 
 /** Plays every fixture on one of these runtimes, and in a full run on each. */
@@ -81,7 +81,7 @@ export function describeFixtures(runtimes: Readonly<Record<string, Runtime>>): v
   })
 }
 
-async function publishImages(): Promise<void> {
+export async function publishImages(): Promise<void> {
   const payload = { bomFormat: 'CycloneDX' }
   const sbom = { artifactType: 'sbom/cyclone-dx', payload }
   const signed = { notary: [chain], referrers: [{ ...sbom, notary: chain }] }
@@ -126,7 +126,7 @@ function textOf(name: string, file: string): string | undefined {
   return existsSync(where) ? filled(readFileSync(where, 'utf8')) : undefined
 }
 
-function objectsOf(name: string, file: string): JsonObject[] {
+export function objectsOf(name: string, file: string): JsonObject[] {
   return parseYaml(textOf(name, file) ?? '').filter(isJsonObject)
 }
 
