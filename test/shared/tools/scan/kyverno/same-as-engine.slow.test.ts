@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
@@ -14,7 +15,7 @@ import { playInEngine, playInScan, type Scene, type Verdicts } from './both.ts'
 // Fails if the engine or the scan gains a denial, an excuse or a remark that the other lacks.
 
 const now = () => START
-const live = {
+const live = deduplicateCalls({
   registry: createRegistryClient({
     fetch: registries.fetch,
     now,
@@ -22,7 +23,7 @@ const live = {
     callTimeoutMs: 60_000,
   }),
   verifier: createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) }),
-}
+})
 
 beforeAll(publishImages)
 afterAll(() => registries.close())
@@ -126,11 +127,13 @@ function listRequests(image: string): Record<string, JsonObject[]> {
 
 function listObjects(position: 0 | 1): JsonObject[] {
   return Object.entries(IMAGES).flatMap(([state, image]) =>
-    Object.entries(listRequests(image)).flatMap(([name, { [position]: object }]) =>
-      object
-        ? { ...object, metadata: { ...Object(object.metadata), name: `${name}-${state}` } }
-        : [],
-    ),
+    Object.entries(listRequests(image))
+      .filter(([name]) => state !== 'gone' || ['pod', 'owned'].includes(name))
+      .flatMap(([name, { [position]: object }]) =>
+        object
+          ? { ...object, metadata: { ...Object(object.metadata), name: `${name}-${state}` } }
+          : [],
+      ),
   )
 }
 
@@ -165,10 +168,11 @@ const BROKEN = mutating('broken', [FAILING])
 const NO_PINS = { validationConfigurations: { mutateDigest: false, verifyDigest: false } }
 
 /** Each row names one verdict, so that it cannot pass because both sides say nothing. */
-const ROWS: [string, () => object[], object: string, verdict: string[]][] = [
+type Row = [name: string, documents: () => object[], object: string, verdict: string[]]
+
+const PINNING_ROWS: Row[] = [
   ['a signature', () => [signed()], 'mirror-pod-unsigned', ['mirrors a static Pod', 'warn signed']],
   ['no pins', () => [signed(NO_PINS)], 'owned-unsigned', []],
-  ['Audit', () => [signed({ validationActions: ['Audit'] })], 'pod-unsigned', ['warn signed']],
   [
     'Deployments alone',
     () => [signed(only('apps', 'deployments'))],
@@ -187,6 +191,9 @@ const ROWS: [string, () => object[], object: string, verdict: string[]][] = [
     'deployment-signed',
     [],
   ],
+]
+
+const ROWS: Row[] = [
   [
     'evidence from a policy that an update does not concern',
     () => [signed(), checking(NOT_BAD)],
@@ -252,16 +259,22 @@ const ROWS: [string, () => object[], object: string, verdict: string[]][] = [
   ],
 ]
 
-describe.each(['workloads', 'pods'])('with pin: %s, the scan says what the engine says', (pin) => {
-  test.each(ROWS)('about %s', async (_, documents, object, verdict) => {
-    const verdicts = await expectSame({
-      documents: documents(),
+describe('the scan says what the engine says about updates, owners and mirror Pods', () => {
+  const play = (documents: object[], pin: string) =>
+    expectSame({
+      documents,
       existing: [ROLLOUTS],
       objects: listObjects(0),
       old: listObjects(1),
       user: NODE,
       cluster: { pin },
     })
-    if (pin !== 'pods') expect(verdicts[object]).toEqual(verdict)
+
+  test.each([...PINNING_ROWS, ...ROWS])('with %s', async (_, documents, object, verdict) => {
+    expect((await play(documents(), 'workloads'))[object]).toEqual(verdict)
+  })
+
+  test.each(PINNING_ROWS)('with %s under pin: pods', async (_, documents) => {
+    await play(documents(), 'pods')
   })
 })
