@@ -8,7 +8,7 @@ import { formatProbeReport, type ProbeReport } from '#shared/admission/probe-rep
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { hashSettings } from '#shared/deployment/settings-hash.ts'
+import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { HashPort } from '#shared/ports.ts'
 import manifest from '../../package.json' with { type: 'json' }
@@ -49,7 +49,8 @@ export async function prepareProbeAnswer(
     sequence: bindings.sequence,
     cluster: cluster.name,
     mode: cluster.mode ?? 'enforce',
-    config: hashSettings(config, cluster, hash),
+    config: hashAccess(config, cluster, hash),
+    settings: hashSettings(config, cluster, hash),
     expires:
       bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
   })

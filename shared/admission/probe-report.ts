@@ -20,8 +20,10 @@ export interface ProbeReport {
   cluster?: string | undefined
   /** `enforce` or `audit`: the mode of that cluster. Absent likewise. */
   mode?: string | undefined
-  /** A hash of the cluster's other settings, comparable within one version. Absent likewise. */
+  /** A hash of the cluster's tokens and main settings, comparable within one version. Absent likewise. */
   config?: string | undefined
+  /** The same for all its settings. Absent in the first two versions of the report. */
+  settings?: string | undefined
   /** When the policy bundle in use expires, RFC 3339. */
   expires?: string | undefined
 }
@@ -59,7 +61,7 @@ export function listProbeReports(
 }
 
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
-const LATER_FIELDS = ['cluster', 'mode', 'config', 'expires']
+const LATER_FIELDS = ['cluster', 'mode', 'config', 'settings', 'expires']
 
 /** Reads the `KEY=VALUE` words of a warning. */
 export function readFields(text: string): Map<string, string> {

@@ -116,6 +116,13 @@ const BREAKS: Break[] = [
     problems: ['fail token', 'fail other-config'],
   },
   {
+    name: 'a replaced sealing key that is not deployed',
+    change: () =>
+      fleet.write({ config: { outcomes: { key: { secrets: [{ id: '2', env: 'NEXT' }] } } } }),
+    code: 1,
+    problems: ['fail other-config'],
+  },
+  {
     name: 'a validate function that is down',
     outage: { validate: 'down' },
     code: 1,

@@ -1,7 +1,9 @@
 import type { ProbeReport } from '../../../admission/probe-report.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
+import { hashAccess, hashSettings } from '../../../deployment/settings-hash.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
 import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
+import type { Subject } from '../inspect/wanted.ts'
 import { findUnverifiedRewrites } from '../rewrites.ts'
 import type { ClusterStatus } from './report.ts'
 
@@ -93,13 +95,16 @@ export async function noteRewrites(
 /** Compares the settings that the functions report with the files', and notes a bundle that ends soon. */
 export function judgeSettings(
   reports: readonly ProbeReport[],
-  files: { version: string; config: string },
-  now: number,
+  { deployment, cluster, hash, version, now }: Subject & { version: string; now: number },
 ): Problem[] {
-  const comparable = reports.filter(({ version, config }) => version === files.version && config)
+  const comparable = reports.filter((each) => each.version === version && each.config)
+  const isOther = ({ config, settings }: ProbeReport) =>
+    settings === undefined
+      ? config !== hashAccess(deployment.config, cluster, hash)
+      : settings !== hashSettings(deployment.config, cluster, hash)
   const [expires] = reports.flatMap((each) => each.expires ?? []).sort()
   return [
-    comparable.some(({ config }) => config !== files.config) &&
+    comparable.some(isOther) &&
       fail(
         'other-config',
         'the functions have other settings than the files, such as tokens, cidrs, pin or registries',
@@ -108,7 +113,13 @@ export function judgeSettings(
     comparable.length < reports.length &&
       note(
         'other-config',
-        `the functions are not of version ${files.version}, so only their policies and mode were compared with the files`,
+        `the functions are not of version ${version}, so only their policies and mode were compared with the files`,
+      ),
+    comparable.some((each) => each.settings === undefined && !isOther(each)) &&
+      note(
+        'other-config',
+        'the functions are an earlier build, so settings such as their sealing key and logins were not compared with the files',
+        DEPLOY,
       ),
     expires !== undefined &&
       Date.parse(expires) - now <= ENDS_SOON_MS &&

@@ -1,5 +1,4 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
-import { hashSettings } from '../../../deployment/settings-hash.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
@@ -239,13 +238,9 @@ function areTooOld(run: Run, credentials: Credentials): Promise<boolean> {
 }
 
 function recordFit(run: Run, { state, reports, problems, outcomes }: ProbedFit): void {
-  const { deployment, cluster, hash, now, result } = run
+  const { deployment, cluster, now, result } = run
   result.functions = reports
-  const files = {
-    version: run.version,
-    config: hashSettings(deployment.config, cluster, hash),
-  }
-  result.problems.push(...problems, ...judgeSettings(result.functions, files, now))
+  result.problems.push(...problems, ...judgeSettings(reports, run))
   // Where no function has answered, that is the problem.
   if (result.functions.length > 0) {
     const tried = outcomes.flatMap(({ logins = [] }) => logins)

@@ -1,5 +1,5 @@
 import { KubeStatusError } from '../../../cluster/kube-client.ts'
-import { hashSettings } from '../../../deployment/settings-hash.ts'
+import { hashAccess } from '../../../deployment/settings-hash.ts'
 import { AdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
@@ -61,7 +61,7 @@ export async function areTokensDeployed(
   if (direct.obstacle?.type === 'token') return false
   const { reports } = direct.reports.length > 0 ? direct : await askStored(run, stored)
   const told = reports.flatMap(({ config }) => config ?? [])
-  const wanted = hashSettings(run.deployment.config, run.cluster, run.hash)
+  const wanted = hashAccess(run.deployment.config, run.cluster, run.hash)
   return told.length === 0 ? undefined : told.every((each) => each === wanted)
 }
 

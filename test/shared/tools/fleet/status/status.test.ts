@@ -1,28 +1,48 @@
 import { expect, test } from 'vitest'
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
 import { listBreakGlass } from '#shared/tools/fleet/inspect/namespaces.ts'
 import { judgeSettings } from '#shared/tools/fleet/status/files.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
+import { minimal } from '#test/cli/config/parse-setup.ts'
 
+const config = parseConfig(minimal)
+const cluster = config.clusters[0]!
+const FILES = {
+  deployment: { config, policies: [], hash: '' },
+  cluster,
+  hash: nodeHash,
+  version: '1.0.0',
+  now: Date.parse('2027-01-01'),
+}
 const REPORT = {
   phase: 'validate',
   version: '1.0.0',
   policySet: 'a',
   source: 'bundle',
-  config: 'c',
+  config: hashAccess(config, cluster, nodeHash),
+  settings: hashSettings(config, cluster, nodeHash),
 }
 
 test.each([
   ['the same settings', {}, []],
-  ['other settings', { config: 'd' }, ['fail other-config']],
+  ['other settings', { settings: 'd' }, ['fail other-config']],
+  ['an earlier build of the same version', { settings: undefined }, ['note other-config']],
+  [
+    'an earlier build and other tokens',
+    { settings: undefined, config: 'd' },
+    ['fail other-config'],
+  ],
   [
     'another version, whose settings cannot be compared',
-    { version: '1.1.0', config: 'd' },
+    { version: '1.1.0', config: 'd', settings: 'd' },
     ['note other-config'],
   ],
   ['a bundle that ends within 14 days', { expires: '2027-01-15T00:00:00Z' }, ['note bundle-ends']],
   ['a bundle that ends later', { expires: '2027-01-15T00:00:01Z' }, []],
 ])('status judges functions with %s', (_, change, expected) => {
-  const problems = judgeSettings([{ ...REPORT, ...change }], REPORT, Date.parse('2027-01-01'))
+  const problems = judgeSettings([{ ...REPORT, ...change }], FILES)
   expect(problems.map(({ level, type }) => `${level} ${type}`)).toEqual(expected)
 })
 
