@@ -8,7 +8,7 @@ import {
   toDestination,
 } from '#functions/adapters/http/proxy-settings.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits/webhook.ts'
-import { findPlatformRisks, listPlatformNotes, PLATFORMS } from '#shared/tools/webhook/platforms.ts'
+import { findPlatformRisks, listPlatformNotes } from '#shared/tools/webhook/platforms.ts'
 import { findUrlErrors } from '#shared/tools/webhook/validate.ts'
 import { buildRouteUrl, type Endpoint } from './endpoints.ts'
 import type { ProbeTarget } from './types.ts'
@@ -75,23 +75,13 @@ function isPrivate(address: string): boolean {
   )
 }
 
-/** A cluster that names no platform is told of these. */
-const MANAGED = [PLATFORMS.gke, PLATFORMS.eks, PLATFORMS.aks]
-
 /** Advice on control plane egress. Always `skip`: it cannot be tested from outside the cluster. */
 export function checkEgress({ cluster }: ProbeTarget, endpoints: readonly Endpoint[]): Diagnosis {
   const hosts = [...new Set(endpoints.map(({ url }) => new URL(url).host))].join(' and ')
   const from = cluster.cidrs === undefined ? '' : ' from an address in cidrs'
   const found = `cannot test from here whether the control plane can reach ${hosts}${from}`
-  const [egress] = listPlatformNotes(cluster)
-  if (egress !== undefined) return skip('egress', found, egress)
-  const credentials = cluster.mtls ?? cluster.bearer ?? cluster.imageReview
-  const own =
-    credentials === undefined
-      ? ''
-      : '. None of the three lets you set an AdmissionConfiguration, which mtls, bearer and imageReview require'
-  const all = MANAGED.map((each) => `${each.title}: ${each.egress}`)
-  return skip('egress', found, `${all.join('. ')}${own}`)
+  const general = `run \`countersign status --cluster ${cluster.name}\`, which calls through the API server`
+  return skip('egress', found, listPlatformNotes(cluster)[0] ?? general)
 }
 
 /** Warns of the settings that cannot work, or do not protect, on the cluster's platform. */

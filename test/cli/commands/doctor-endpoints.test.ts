@@ -136,13 +136,12 @@ describe('doctor', () => {
       { image: 'good.example/x:1', status: 'ok', found: /^allowed$/ },
       { image: 'bad.example/x:1', status: 'warn', found: /^denied: .*taken/ },
     ])('are asked for: $image', async ({ image, status, found }) => {
-      const { code, of, checks } = await doctor(await deploy(), '--image', image)
+      const { code, of } = await doctor(await deploy(), '--image', image)
       expect(of('image-review')).toMatchObject({
         status,
         found: expect.stringMatching(found),
       })
       expect(code).toBe(0)
-      expect(checks.at(-1)?.fix).toMatch(/None of the three lets you set an AdmissionConfiguration/)
     })
 
     test.each<{ name: string; answer: (isRight: boolean) => number | string; found: RegExp }>([
@@ -273,10 +272,9 @@ describe('doctor', () => {
       found:
         'cannot test from here whether the control plane can reach nowhere.invalid from an address in cidrs',
       fix: expect.stringMatching(
-        /GKE: .*NONE drops every call.*EKS: AWS_MANAGED.*CUSTOMER_ROUTED.*CUSTOMER_ISOLATED.*AKS/,
+        /^run `countersign status --cluster \S+`, which calls through the API server$/,
       ),
     })
-    expect(of('egress')?.fix).not.toMatch(/AdmissionConfiguration/)
     const none = await doctor('http://localhost')
     expect(none.of('egress')).toBeUndefined()
   })
