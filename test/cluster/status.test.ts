@@ -439,6 +439,17 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     expect(elsewhere).toMatchObject({ code: 2, stderr: expect.stringContaining('--token-file') })
   })
 
+  test('doctor checks the coverage of the webhooks that it has read', async () => {
+    const doctor = () => shell('countersign doctor --cluster one --calls 1')
+    expect(await doctor()).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/^ok +coverage/m),
+    })
+    await replace(VALIDATING, '/webhooks/0/objectSelector', { matchLabels: { a: 'b' } })
+    const stdout = expect.stringMatching(/^FAIL +coverage .*objectSelector requires a in \(b\)/m)
+    expect(await doctor()).toMatchObject({ code: 1, stdout })
+  })
+
   test('the audit says that a cluster has no webhooks, and its page starts with the status', async () => {
     const { clusters, users, contexts, ...rest } = JSON.parse(
       readFileSync(`${workspace.folder}/.kube/config`, 'utf8'),

@@ -23,7 +23,7 @@ import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import type { NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
 import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
-import { loadAppliedWebhooks } from './applied.ts'
+import { describeApplied, loadAppliedWebhooks } from './applied.ts'
 import { runChecks } from './checks.ts'
 import { checkLaterWebhooks } from './later-webhooks.ts'
 import { diagnoseLogin } from './logins.ts'
@@ -138,9 +138,10 @@ async function toProbeTarget(
     names,
     policies: own,
     groups: groupBySelector(cluster, own.filter(isImagePolicy)),
-    ...(options.applied !== undefined && {
-      applied: await loadAppliedWebhooks(options.applied, deployment, cluster),
-    }),
+    applied:
+      options.applied === undefined
+        ? stored && (await describeApplied(stored.own, deployment, cluster))
+        : await loadAppliedWebhooks(options.applied, deployment, cluster),
     reviewedPolicySet: getClusterPolicies(deployment, toImageReviewCluster(cluster), nodeHash)
       .policySet,
     isImageNamed: options.image !== undefined,
@@ -196,7 +197,8 @@ cluster has imageReview. It changes nothing. The token is sent only to a host wi
 certificate. It cannot test whether the control plane may call out, which \`countersign status\` does.
 
 Without a token, it reads the one in the cluster's webhooks, through the kubeconfig as sync does.
-If it cannot, it takes tokens/NAME.token. With a token, it needs no access to the cluster.
+It then checks those webhooks as if --applied had named them. If it cannot read them, it takes
+tokens/NAME.token. With a token, it needs no access to the cluster.
 
 The Pod runs --image, or else an image in the first registry that matchImageReferences names. If
 there is neither, it has no image, and the functions call no registry. A policy that ends in an

@@ -21,7 +21,7 @@ export async function checkLaterWebhooks(
   image: string | undefined,
 ): Promise<Diagnosis[]> {
   const { name, platform } = cluster
-  const later = listLaterWebhooks(stored ?? applied?.configurations ?? [], name)
+  const later = listLaterWebhooks(stored?.all ?? applied?.configurations ?? [], name)
   if (later.length === 0) return []
   const untested = (why: string) => [
     skip(CHECK, describeUntested(later, why), `run \`countersign status --cluster ${name}\``),
@@ -29,7 +29,7 @@ export async function checkLaterWebhooks(
   if (stored === undefined) return untested('a file allows no dry run')
   try {
     const problems = await readClusterBriefly(io, cluster, options, async (client) =>
-      noteLaterWebhooks(stored, {
+      noteLaterWebhooks(stored.all, {
         client,
         namespaces: await listNamespaces(client),
         cluster: name,

@@ -73,7 +73,7 @@ async function readAppliedToken(
   if (found instanceof AdmissionError)
     return { why: `its webhooks could not be read: ${found.message}`, isUnread: true }
   if (listUrls(found.own).length === 0) return { why: 'it has no webhooks' }
-  if (found.listed !== undefined) return { token: found.listed.token, stored: found.all }
+  if (found.listed !== undefined) return { token: found.listed.token, stored: found }
   // A saved token would pass every check, while the cluster is locked out.
   throw new CommandError(
     `the token of the webhooks of ${cluster.name} is revoked: its hash is not in the config, so functions with this config refuse the cluster. Update these files if they are outdated, or else run \`${listCommands(cluster, options).sync}\``,

@@ -4,6 +4,7 @@ import type { ClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { Endpoints } from '#shared/deployment/endpoints.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import type { Applied } from '#shared/tools/fleet/inspect/applied.ts'
 import type { NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
@@ -44,9 +45,10 @@ export interface ProbeTarget extends TlsTarget {
   policies: readonly CompiledPolicy[]
   /** Policies that must be called separately. Empty if a URL without names covers them all. */
   groups: readonly NamedPolicies[]
-  applied?: AppliedWebhooks
+  /** Those of `--applied`, or else of `stored`. */
+  applied?: AppliedWebhooks | undefined
   /** The cluster's admission objects, if the token was read from them. */
-  stored?: readonly JsonObject[] | undefined
+  stored?: Applied | undefined
   /** True if `--image` named the image, which is then expected to exist and to pass. */
   isImageNamed: boolean
   /** How many reviews the latency is taken from. */
