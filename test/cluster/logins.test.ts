@@ -227,11 +227,11 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     expect(await doctor()).toBe(inDoctor)
   })
 
-  test('a login that is not deployed yet is unknown', async () => {
+  test('a login that is not deployed yet is not tried, and fails the status as another setting', async () => {
     write({})
     await deploy()
     write({ events: api })
-    expect(await status()).toMatch(/^2\nunknown the functions did not try the login events/)
+    expect(await status()).toMatch(/^1\nunknown the functions did not try the login events/)
   })
 
   test(
