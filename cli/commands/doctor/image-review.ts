@@ -3,7 +3,7 @@ import { newToken } from '#cli/common/logins/token.ts'
 import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
-import { AUDIT_MODE, AUDIT_POLICY_SET } from '#shared/policy/decide.ts'
+import { AUDIT_MODE } from '#shared/policy/decide.ts'
 import { buildRouteUrl } from './endpoints.ts'
 import { diagnoseFindings } from './findings.ts'
 import { readOlderFindings } from './older-problems.ts'
@@ -45,14 +45,8 @@ export async function checkImageReview(
   if (status < 200 || status > 299) return [fail(CHECK, `HTTP ${status}`, fix)]
   const read = readStatus(text)
   if (typeof read === 'string') return [fail(CHECK, read, fix)]
-  const policies = diagnosePolicySet(
-    `policies of ${CHECK}`,
-    getOwn(getAnnotations(read), AUDIT_POLICY_SET),
-    {
-      expected: target.reviewedPolicySet,
-      cluster: target.cluster.name,
-    },
-  )
+  const reviewed = { ...target, policySet: target.reviewedPolicySet }
+  const policies = diagnosePolicySet(`policies of ${CHECK}`, getAnnotations(read), reviewed)
   return [diagnoseVerdict(read, text, target), policies]
 }
 

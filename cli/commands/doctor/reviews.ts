@@ -11,7 +11,9 @@ import { POLICY_SCOPES } from '#shared/policy/types.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { CallFailure } from '#shared/tools/apiserver/webhooks/failure.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
+import { type Deployed, judgeReports } from '#shared/tools/fleet/inspect/functions.ts'
 import { type NamedPolicies, withHashes } from '#shared/tools/fleet/inspect/names.ts'
+import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
 import type { TimedResponse } from './caller.ts'
 import { buildRouteUrl } from './endpoints.ts'
@@ -123,53 +125,51 @@ export async function checkOtherGroups(
   return { diagnoses, pods }
 }
 
-/** Compares the policy set in a response's audit annotation with that of the local files. */
+/** What does not fit between the files and the audit annotations of a response. */
+function judgeAnnotations(
+  annotations: Readonly<Record<string, unknown>>,
+  { config, cluster, policySet }: ProbeTarget,
+): Problem[] {
+  const mode = cluster.mode ?? 'enforce'
+  const deployed: Deployed = {
+    policySet: excerpt(String(annotations[AUDIT_POLICY_SET])),
+    source: config.policyBundle ? 'bundle' : 'build',
+    // Only a response that audit mode has changed says so.
+    mode: annotations[AUDIT_MODE] === undefined ? mode : 'audit',
+  }
+  return judgeReports([deployed], { cluster: cluster.name, policySet, mode })
+}
+
+/** Compares the policy set in a response's audit annotations with that of the local files. */
 export function diagnosePolicySet(
   check: string,
-  deployed: unknown,
-  { expected, cluster, isAnyOrder }: { expected: string; cluster: string; isAnyOrder?: boolean },
+  annotations: Readonly<Record<string, unknown>>,
+  target: ProbeTarget,
 ): Diagnosis {
-  const order = isAnyOrder
+  if (typeof annotations[AUDIT_POLICY_SET] !== 'string')
+    return fail(check, 'the response has no policy set', 'deploy the functions of this version')
+  const other = judgeAnnotations(annotations, target).find(({ type }) => type === 'other-policies')
+  if (!other) return ok(check, `policy set ${target.policySet}, matching the local files`)
+  const order = target.hasUrlHashes
     ? ''
     : '. If a policy was removed, run `countersign sync` before you deploy (docs/guides/clusters.md#changing-policies)'
-  if (deployed === expected) return ok(check, `policy set ${deployed}, matching the local files`)
-  return typeof deployed !== 'string'
-    ? fail(check, 'the response has no policy set', 'deploy the functions of this version')
-    : fail(
-        check,
-        `policy set ${excerpt(deployed)} is deployed, but the local files have ${expected}`,
-        `run \`countersign build\` and deploy: the policies, exceptions or policy list of ${cluster} differ from the deployed ones${order}`,
-      )
+  return fail(check, other.message, `${other.fix}${order}`)
 }
 
-function diagnosePolicies(
-  check: string,
-  reviewed: Reviewed,
-  { policySet, cluster, hasUrlHashes }: ProbeTarget,
-): Diagnosis {
+function diagnosePolicies(check: string, reviewed: Reviewed, target: ProbeTarget): Diagnosis {
   return reviewed.status === 'unusable'
     ? skip(check, 'skipped because the response was invalid')
-    : diagnosePolicySet(check, reviewed.response.auditAnnotations[AUDIT_POLICY_SET], {
-        expected: policySet,
-        cluster: cluster.name,
-        isAnyOrder: hasUrlHashes,
-      })
+    : diagnosePolicySet(check, reviewed.response.auditAnnotations, target)
 }
 
-function diagnoseMode(reviewed: Reviewed, { cluster }: ProbeTarget): Diagnosis | undefined {
-  const isAudited =
-    reviewed.status === 'answered' && reviewed.response.auditAnnotations[AUDIT_MODE] !== undefined
-  if (cluster.mode !== 'audit' && !isAudited) return undefined
-  const found = `${cluster.name} is in audit mode: nothing is denied`
-  if (cluster.mode !== 'audit')
-    return fail(
-      'mode',
-      `${found}, although the files say mode: enforce`,
-      'build and deploy these files',
-    )
+function diagnoseMode(reviewed: Reviewed, target: ProbeTarget): Diagnosis | undefined {
+  const annotations = reviewed.status === 'answered' ? reviewed.response.auditAnnotations : {}
+  const other = judgeAnnotations(annotations, target).find(({ type }) => type === 'other-mode')
+  if (other) return fail('mode', other.message, other.fix ?? '')
+  if (target.cluster.mode !== 'audit') return undefined
   return warn(
     'mode',
-    found,
+    `${target.cluster.name} is in audit mode: nothing is denied`,
     'once the audit results look right, set mode: enforce in the config and deploy',
   )
 }

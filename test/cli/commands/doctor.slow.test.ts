@@ -82,7 +82,10 @@ describe('doctor', () => {
     )
     await writeFile(path.join(folder, 'policies/names.yaml'), policy)
     const { code, of } = await doctor(endpoint)
-    expect([code, of('policies')?.found]).toEqual([1, expect.stringContaining('is deployed')])
+    expect([code, of('policies')?.found]).toEqual([
+      1,
+      expect.stringContaining('and the files have'),
+    ])
     expect(of('names')?.found).toContain('not deployed: "prod"')
   })
 
@@ -301,7 +304,7 @@ describe('doctor', () => {
     expect(of('policies')).toMatchObject({
       status: 'fail',
       found: expect.stringMatching(
-        /^policy set [0-9a-f]{12} is deployed, but the local files have [0-9a-f]{12}$/,
+        /^the functions run policy set [0-9a-f]{12}, and the files have [0-9a-f]{12}$/,
       ),
     })
   })
