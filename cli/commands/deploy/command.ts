@@ -79,7 +79,8 @@ const HELP = `
 It runs the project's \`npm run build\`, and then these tools in the folder of the config:
 
   terraform    tofu or terraform: init, and apply with the arguments
-  aws          cdk deploy, and osls deploy with the arguments
+  aws          cdk deploy, and osls deploy with the arguments; --stage, --region and
+               --aws-profile apply to both
   cloudflare   wrangler deploy with the arguments and secrets.env, and for a controller's Worker
                with controller.env
   server       no build; kubectl for the Secrets from secrets.env, controller.env, tls.crt and

@@ -3,11 +3,13 @@ import { CommandError } from '#cli/common/errors.ts'
 import { ENDPOINT } from '#cli/config/schema/endpoint.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import type { Deployed, Job } from './job.ts'
+import { warnOfLowQuota } from './quota.ts'
 
 /** Builds, and applies main.tf. The endpoint is its output `endpoint`. */
 export async function deployTerraform(job: Job): Promise<Deployed> {
   const { tools, args } = job
   const program = await chooseProgram(job)
+  await warnOfLowQuota(job, 'terraform')
   await tools.run('npm', ['run', '--silent', 'build'])
   if (!job.isRepeat) await tools.run(program, ['init'])
   await tools.run(program, ['apply', ...args])

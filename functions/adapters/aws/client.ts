@@ -21,6 +21,8 @@ export interface AwsPlatform {
   fetch?: FetchPort
   /** Used instead of those in `env`. */
   credentials?: AwsCredentials | (() => Promise<AwsCredentials>)
+  /** A profile of AWS's config files, which is used instead of the keys in `env`. */
+  profile?: string | undefined
 }
 
 export interface AwsTarget {
@@ -48,6 +50,7 @@ interface EndpointConfig {
 type ClientConfig = EndpointConfig &
   Pick<AwsPlatform, 'credentials'> & {
     region: string
+    profile?: string
     requestHandler: ReturnType<typeof createRequestHandler>
     /** For the clients of the credential providers: those of SSO inherit no request handler. */
     clientConfig?: Pick<ClientConfig, 'requestHandler'>
@@ -69,7 +72,7 @@ export function getAwsClient<Client extends SdkClient>(
   service: AwsService<Client>,
   target: AwsTarget,
 ): Client {
-  const { env = {}, credentials = getCredentials(env) } = platform
+  const { env = {}, profile, credentials = profile ? undefined : getCredentials(env) } = platform
   const { region, endpoint, fips, dualStack } = target
   const client = keep(platform, [service.id, region, endpoint, fips, dualStack], () => {
     const requestHandler = createRequestHandler(
@@ -78,7 +81,7 @@ export function getAwsClient<Client extends SdkClient>(
     )
     // The chain is borrowed from a client, as a Worker's bundle cannot import it. All services share
     // it, and it holds a role's credentials until they expire.
-    const sts = { region: getRegion(env) ?? region }
+    const sts = { region: getRegion(env) ?? region, ...(profile && { profile }) }
     const defaultChain = () =>
       keep(platform, ['credentials', sts.region], () => {
         keepMetadataDirect()

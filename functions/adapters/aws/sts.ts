@@ -5,9 +5,9 @@ import { createGuardedFetch } from '#shared/http/fetch.ts'
 import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import type { LoginCodes } from '../login/codes.ts'
 import { getFetch } from '../ports.ts'
-import { getAwsPartition } from '../registry-credentials/hosts.ts'
-import { type AwsPlatform, endpointConfig } from './client.ts'
+import type { AwsPlatform } from './client.ts'
 import { THROTTLING } from './errors.ts'
+import { getServiceUrl } from './service-url.ts'
 import { signStsForm } from './sts-form.ts'
 
 export interface StsCall<Result> {
@@ -28,7 +28,8 @@ export async function callSts<Result>(
   codes: LoginCodes,
 ): Promise<Result> {
   const { action, form, region } = call
-  const url = getStsUrl(region, platform)
+  // Not every call exists at the global endpoint of STS.
+  const url = getServiceUrl('STS', region, platform)
   const body = new URLSearchParams({ Action: action, Version: '2011-06-15', ...form }).toString()
   const headers = await signStsForm({ url, body, region }, platform, codes)
   const fetch = createGuardedFetch({
@@ -48,24 +49,6 @@ export async function callSts<Result>(
     withoutLimits(signal),
   )
   return readAnswer(response.status, new TextDecoder().decode(response.body), call, codes)
-}
-
-/** Not every call exists at the global endpoint of STS. */
-function getStsUrl(region: string, { env }: AwsPlatform): URL {
-  // With `process.env` itself, the endpoint would be left for an SDK client to find.
-  const { endpoint, useFipsEndpoint, useDualstackEndpoint } = endpointConfig({ ...env }, 'STS', {
-    region,
-  })
-  const { domain, dualStackDomain } = getAwsPartition(region)
-  // GovCloud's usual endpoints are its FIPS endpoints.
-  const isFips = useFipsEndpoint && (useDualstackEndpoint || !region.startsWith('us-gov-'))
-  const suffix = useDualstackEndpoint ? `api.${dualStackDomain}` : domain
-  const text = endpoint ?? `https://sts${isFips ? '-fips' : ''}.${region}.${suffix}`
-  if (URL.canParse(text)) return new URL(text)
-  throw new AdmissionError(
-    'CONFIG_INVALID',
-    'STS has no URL: check AWS_REGION and AWS_ENDPOINT_URL',
-  )
 }
 
 function readAnswer<Result>(

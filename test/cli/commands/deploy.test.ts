@@ -1,7 +1,10 @@
+import { once } from 'node:events'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { saveConfig } from '#cli/config/edit.ts'
 import { readYaml } from '#cli/files/yaml.ts'
@@ -17,6 +20,30 @@ const CONTROLLER = { server: 'https://api.shop.dev', tokenEnv: 'KUBE_TOKEN', aud
 const printOutputs = (endpoint: unknown) =>
   `[ $1 != output ] || echo '${JSON.stringify({ endpoint: { value: endpoint } })}'`
 
+/** Starts Lambda's API for an account, which notes who has asked for its settings. */
+async function startLambda() {
+  const account = { status: 200, quota: 1000, unreserved: 1000, askedBy: [] as string[] }
+  const server = createServer(({ url, headers }, response) => {
+    if (url !== '/2016-08-19/account-settings') return response.writeHead(404).end()
+    account.askedBy.push(
+      /Credential=(\w+)\/\d+\/([^/]+)/.exec(`${headers.authorization}`)!.slice(1).join(' '),
+    )
+    const AccountLimit = {
+      ConcurrentExecutions: account.quota,
+      UnreservedConcurrentExecutions: account.unreserved,
+    }
+    return response.writeHead(account.status).end(JSON.stringify({ AccountLimit }))
+  })
+  onTestFinished(() => void server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const login: Record<string, string> = {
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    AWS_ACCESS_KEY_ID: 'test',
+    AWS_SECRET_ACCESS_KEY: 'test',
+  }
+  return { account, login }
+}
+
 /** A project whose only programs are these scripts. Each notes its call. */
 async function createProject(flags: string, scripts: Record<string, string>) {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
@@ -30,7 +57,11 @@ async function createProject(flags: string, scripts: Record<string, string>) {
   await mkdir(path.join(folder, 'bin'))
   for (const [name, script] of Object.entries({ npm: '', ...scripts }))
     await write(`bin/${name}`, `#!/bin/sh\necho ${name} "$@" >> calls\n${script}\n`)
+  const { account, login } = await startLambda()
   return {
+    folder,
+    account,
+    login,
     read,
     write,
     set: async (value: unknown, ...path: (string | number)[]) =>
@@ -39,7 +70,7 @@ async function createProject(flags: string, scripts: Record<string, string>) {
     async deploy(...args: string[]) {
       await write('calls', '')
       const [, ...words] = JSON.parse(await read('package.json')).scripts.deploy.split(' ')
-      const env = { PATH: path.join(folder, 'bin'), COUNTERSIGN_CONFIG: file }
+      const env = { ...login, PATH: path.join(folder, 'bin'), COUNTERSIGN_CONFIG: file }
       const ran = await countersign([...words, ...args], { env })
       const calls = (await read('calls')).split('\n').filter(Boolean)
       return { ...ran, calls, endpoint: parse(await read('countersign.yaml')).endpoint }
@@ -124,6 +155,91 @@ test('deploy --target aws deploys the keys first, and gives its arguments to osl
     code: 0,
     endpoint: URLS,
     calls: [...once, ...once],
+  })
+})
+
+describe('deploy --target aws sends the keys where the functions go', () => {
+  async function prepare() {
+    const npm = 'echo "$AWS_PROFILE" > profile'
+    const project = await createProject('--target aws', { npm, cdk: '', osls: '' })
+    await project.set(URLS, 'endpoint')
+    await project.write('keys', '[shop]\naws_access_key_id=shop\naws_secret_access_key=secret\n')
+    vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', path.join(project.folder, 'keys'))
+    return project
+  }
+
+  test.each([
+    ['--stage staging', '--context stage=staging', 'test eu-central-1'],
+    ['-s=staging --verbose', '--context stage=staging', 'test eu-central-1'],
+    ['--param memory=512 -r eu-west-1', '--context region=eu-west-1', 'test eu-west-1'],
+    ['--aws-profile=shop', '--profile shop', 'shop eu-central-1'],
+  ])('with %s', async (args, passed, caller) => {
+    const { deploy, account, read } = await prepare()
+    const { code, calls } = await deploy(...args.split(' '))
+    expect([code, ...calls.slice(1)]).toEqual([0, `cdk deploy ${passed}`, `osls deploy ${args}`])
+    expect(account.askedBy).toEqual([caller])
+    expect(await read('profile')).toBe(args.includes('shop') ? 'shop\n' : '\n')
+  })
+
+  test.each([
+    ['shop', '', { code: 0, calls: expect.arrayContaining(['cdk deploy --profile shop']) }],
+    ['shop', 'test', { code: 0, calls: expect.arrayContaining(['cdk deploy']) }],
+    ['$' + '{env:TEAM}', '', { code: 2, calls: [], err: expect.stringContaining('--aws-profile') }],
+  ])('with provider.profile %s and the access key %j', async (profile, key, expected) => {
+    const { deploy, write, login } = await prepare()
+    await write('serverless.yml', `provider:\n  profile: ${profile}\n`)
+    login.AWS_ACCESS_KEY_ID = key
+    expect(await deploy()).toMatchObject(expected)
+  })
+
+  test.each(['--stage', '--stage --verbose', '--aws-profile='])('and refuses %s', async (args) => {
+    const err = expect.stringContaining('needs a value')
+    const { deploy } = await prepare()
+    expect(await deploy(...args.split(' '))).toMatchObject({ code: 2, err, calls: [] })
+  })
+})
+
+describe("deploy reads the account's Lambda concurrency once, and goes on", () => {
+  const outputs = JSON.stringify({ MutateUrl: URLS.mutate, ValidateUrl: URLS.validate })
+  const osls = `echo '${outputs}' > "$COUNTERSIGN_OUTPUTS_FILE"`
+  const NEW = { quota: 10, unreserved: 10 }
+
+  test.each([
+    [
+      'a new account',
+      'aws',
+      NEW,
+      PLACEHOLDER,
+      /run 10 .*least 200.*`validateConcurrency: -1`.*forceIgnore/s,
+    ],
+    ['a new account', 'terraform', NEW, PLACEHOLDER, /= { mutate = -1, validate = -1 }/],
+    ['a later deployment to it', 'aws', NEW, URLS, /run 10 /],
+    [
+      "others' reservations",
+      'aws',
+      { unreserved: 199 },
+      PLACEHOLDER,
+      /199 are unreserved.*least 1001/s,
+    ],
+    ['just enough', 'aws', { quota: 200, unreserved: 200 }, PLACEHOLDER, undefined],
+    ['its own reservations', 'aws', { quota: 200, unreserved: 100 }, URLS, undefined],
+    [
+      'no right to read it',
+      'terraform',
+      { status: 403 },
+      URLS,
+      /not checked.*lambda:GetAccountSettings/,
+    ],
+    ['an outage', 'aws', { status: 503 }, URLS, /not checked: Lambda answered 503/],
+  ])('with %s, for %s', async (_, target, settings, endpoint, advice) => {
+    const scripts = { cdk: '', osls, tofu: printOutputs(URLS) }
+    const { deploy, account, set } = await createProject(`--target ${target}`, scripts)
+    Object.assign(account, settings)
+    await set(endpoint, 'endpoint')
+    const { code, err } = await deploy()
+    expect([code, account.askedBy.length]).toEqual([0, 1])
+    if (advice === undefined) expect(err).not.toMatch(/concurren/i)
+    else expect(err).toMatch(advice)
   })
 })
 

@@ -1,0 +1,97 @@
+import { SignatureV4 } from '@smithy/signature-v4'
+import { z } from 'zod'
+import { findPlaceholders } from '#cli/common/placeholder.ts'
+import { type AwsPlatform, getAwsClient, getRegion } from '#functions/adapters/aws/client.ts'
+import { describeAwsError, loadCredentials } from '#functions/adapters/aws/errors.ts'
+import { getServiceUrl } from '#functions/adapters/aws/service-url.ts'
+import { createRequestHandler } from '#functions/adapters/aws/transport.ts'
+import { KMS } from '#functions/adapters/kms/aws.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
+import { withTimeout } from '#shared/timeout.ts'
+import type { AwsChoices } from './aws-choices.ts'
+import type { Job } from './job.ts'
+
+/** Lambda lets no function reserve the last 100 concurrent executions of an account's region. */
+const ALWAYS_UNRESERVED = 100
+/** What both templates reserve by default for each function that API servers call. */
+const DEFAULT_RESERVED = 50
+/** Milliseconds. The result is only advice, so a deployment does not wait long for it. */
+const TIMEOUT_MS = 5000
+/** The response has seven numbers. */
+const MAX_RESPONSE_BYTES = 4096
+
+const SETTINGS = z.object({
+  AccountLimit: z.object({
+    ConcurrentExecutions: z.number(),
+    UnreservedConcurrentExecutions: z.number(),
+  }),
+})
+
+/** By target: the setting with which these functions reserve nothing. */
+const RESERVE_NONE = {
+  aws: (names: string[]) =>
+    `set ${names.map((name) => `\`${name.replace('-r', 'R')}Concurrency: -1\``).join(', ')} under params.default in serverless.yml`,
+  terraform: (names: string[]) =>
+    `give the module \`reserved_concurrency = { ${names.map((name) => `${name} = -1`).join(', ')} }\``,
+}
+
+/**
+ * Warns if the account's concurrency is too low for the functions. It stops nothing: the project may
+ * reserve less than the default, and Terraform's provider may log in to another account.
+ */
+export async function warnOfLowQuota(
+  { io, config, isRepeat }: Job,
+  target: keyof typeof RESERVE_NONE,
+  { profile, region = config.kms.region ?? getRegion(io.env) }: AwsChoices = {},
+): Promise<void> {
+  if (isRepeat) return
+  const limit =
+    region === undefined
+      ? 'the config has no kms.region'
+      : await withTimeout(io.signal, TIMEOUT_MS, 'Lambda', (signal) =>
+          readLimit({ env: io.env, fetch: nodeFetch, profile }, region, signal),
+        ).catch((thrown) => describeAwsError(thrown).reason)
+  if (typeof limit === 'string') {
+    io.err(`note: the account's Lambda concurrency was not checked: ${limit}\n`)
+    return
+  }
+  const hasImageReview = config.clusters.some((each) => each.imageReview !== undefined)
+  const names = ['mutate', 'validate', ...(hasImageReview ? ['image-review'] : [])]
+  const needed = ALWAYS_UNRESERVED + DEFAULT_RESERVED * names.length
+  const { ConcurrentExecutions: quota, UnreservedConcurrentExecutions: unreserved } = limit
+  // After the first deployment, the functions' own reservations are missing from `unreserved`.
+  const isFirst = findPlaceholders(config).some((each) => each.path === 'endpoint')
+  const available = isFirst ? unreserved : quota
+  if (available >= needed) return
+  const left = available < quota ? `, of which ${available} are unreserved` : ''
+  io.err(
+    [
+      `warning: this AWS account may run ${quota} Lambda executions at once in ${region}${left}. Above the limit, Lambda answers 429, and clusters refuse Pods.`,
+      `  Ask Service Quotas to raise Lambda's "Concurrent executions" to at least ${quota - available + needed}. Until then:`,
+      `  - Reserving the default of ${DEFAULT_RESERVED} for each function fails, so ${RESERVE_NONE[target](names)}.`,
+      '  - Set `webhooks.forceIgnore: true` for each cluster. A throttled call then admits the Pod unchecked.\n',
+    ].join('\n'),
+  )
+}
+
+/** Calls GetAccountSettings, and returns the limits or why it could not read them. */
+async function readLimit(platform: AwsPlatform, region: string, abortSignal: AbortSignal) {
+  // This client only lends its credentials and its SHA-256.
+  const client = getAwsClient(platform, KMS, { region })
+  await loadCredentials(client)
+  const { credentials, sha256 } = client.config
+  const { protocol, hostname, host, port } = getServiceUrl('Lambda', region, platform)
+  const request = await new SignatureV4({ service: 'lambda', region, credentials, sha256 }).sign({
+    method: 'GET',
+    protocol,
+    hostname,
+    ...(port !== '' && { port: Number(port) }),
+    path: '/2016-08-19/account-settings',
+    headers: { host },
+  })
+  const handler = createRequestHandler(nodeFetch, { maxResponseBytes: MAX_RESPONSE_BYTES })
+  const { statusCode, body } = (await handler.handle(request, { abortSignal })).response
+  if (statusCode === 403) return 'Lambda answered 403; the check needs lambda:GetAccountSettings'
+  if (statusCode !== 200) return `Lambda answered ${statusCode}`
+  return SETTINGS.parse(await new Response(body).json()).AccountLimit
+}
