@@ -203,14 +203,18 @@ describeCluster('the chart in a cluster', () => {
       expect(found).toEqual([2, 1])
     })
 
-    test('an upgrade replaces Pods only if a file has changed', async () => {
+    test('an upgrade replaces Pods only if a file has changed, and old Pods keep their files', async () => {
       const generation = async () =>
         (await get('/apis/apps/v1/namespaces/edge/deployments/edge-countersign')).metadata
           .generation
       const before = await generation()
       await shell(UPGRADE)
       expect(await generation()).toBe(before)
-      const old = (await serverPods()).map(({ metadata }) => metadata.name)
+      const oldPods = await serverPods()
+      const old = oldPods.map(({ metadata }) => metadata.name)
+      const valuesOf = async (config: string) =>
+        (await stage.project.countersign(`chart-values --config ${config}`)).stdout
+      const oldValues = await valuesOf('countersign.yaml')
       stage.workspace.write('policies/team a/more.json', stage.policy('more'))
       await shell(UPGRADE)
       await expect.poll(serverPods).toHaveLength(3)
@@ -218,11 +222,14 @@ describeCluster('the chart in a cluster', () => {
       const root = path.join(stage.workspace.folder, 'upgraded')
       await prepareContainer(stage.plane.api, added!, root)
       // The Pod has the project's files under the same paths, which the deployment's hash covers.
-      const valuesOf = async (config: string) =>
-        (await stage.project.countersign(`chart-values --config ${config}`)).stdout
       expect(await valuesOf(`${root}/etc/countersign/countersign.yaml`)).toBe(
         await valuesOf('countersign.yaml'),
       )
+
+      // No new Pod becomes ready here, so the old ones stay through a further upgrade.
+      await shell(`echo '# edited' | tee -a countersign.yaml policies/all.yaml; ${UPGRADE}`)
+      await prepareContainer(stage.plane.api, oldPods[0]!, `${root}-old`)
+      expect(await valuesOf(`${root}-old/etc/countersign/countersign.yaml`)).toBe(oldValues)
     })
 
     test("the server also starts on the user's own ConfigMaps", async () => {
@@ -239,6 +246,7 @@ describeCluster('the chart in a cluster', () => {
     test('uninstalling keeps the namespace with its Secrets', async () => {
       await shell('helm uninstall edge -n edge')
       expect((await get('/api/v1/namespaces/edge')).status.phase).toBe('Active')
+      expect((await kubectl('get configmaps -n edge -o name')).stdout).not.toContain('/edge-')
     })
   })
 })

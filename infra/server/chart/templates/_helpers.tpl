@@ -39,6 +39,26 @@ app.kubernetes.io/name: {{ . }}
 {{ . }}{{ if not (regexMatch "\\.(ya?ml|json)$" .) }}.yaml{{ end }}
 {{- end -}}
 
+{{/* Takes the root context, and config or policies. Other files make another ConfigMap, so a Pod keeps those that it started with. */}}
+{{- define "countersign.configMapName" -}}
+{{- $root := index . 0 -}}
+{{- $content := ternary (list $root.Values.config $root.Values.files) $root.Values.policies (eq (index . 1) "config") -}}
+{{ include "countersign.name" $root }}-{{ index . 1 }}-{{ toJson $content | sha256sum | trunc 10 }}
+{{- end -}}
+
+{{/* Takes the root context and a ConfigMap's name, which may be too long for a label. */}}
+{{- define "countersign.configMapMetadata" -}}
+{{- $root := index . 0 -}}
+name: {{ index . 1 }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels:
+  app.kubernetes.io/name: {{ include "countersign.name" $root }}
+  app.kubernetes.io/instance: {{ $root.Release.Name | quote }}
+annotations:
+  # Argo CD has no lookup. With this, it deletes an old ConfigMap only once the new Pods are ready.
+  argocd.argoproj.io/sync-options: PruneLast=true
+{{- end -}}
+
 {{/* Takes the root context, a Deployment's name and its metrics port. */}}
 {{- define "countersign.podMetadata" -}}
 {{- $root := index . 0 -}}
@@ -48,10 +68,6 @@ app.kubernetes.io/name: {{ . }}
 {{- $annotations = dict "prometheus.io/scrape" "true" "prometheus.io/port" (index . 2) -}}
 {{- end -}}
 {{- $annotations = mergeOverwrite $annotations $values.podAnnotations -}}
-{{- if $values.config -}}
-{{/* The files are read once, so a change to them has to replace the Pods. */}}
-{{- $_ := set $annotations "checksum/config" (list $values.config $values.policies $values.files | toJson | sha256sum) -}}
-{{- end -}}
 labels:
   {{- include "countersign.selector" (index . 1) | nindent 2 }}
   {{- with $values.podLabels }}
@@ -121,10 +137,9 @@ securityContext:
 {{- end -}}
 
 {{- define "countersign.configVolumes" -}}
-{{- $name := include "countersign.name" . -}}
 - name: config
   configMap:
-    name: {{ .Values.existingConfigMaps.config | default (printf "%s-config" $name) | quote }}
+    name: {{ .Values.existingConfigMaps.config | default (include "countersign.configMapName" (list . "config")) | quote }}
     {{- if .Values.config }}
     items:
       - key: countersign.yaml
@@ -136,7 +151,7 @@ securityContext:
     {{- end }}
 - name: policies
   configMap:
-    name: {{ .Values.existingConfigMaps.policies | default (printf "%s-policies" $name) | quote }}
+    name: {{ .Values.existingConfigMaps.policies | default (include "countersign.configMapName" (list . "policies")) | quote }}
     {{- with .Values.policies }}
     items:
       {{- range $entry, $_ := . }}

@@ -1,10 +1,12 @@
 {{- /* The texts are quoted, because a block at the end of a document loses its last newline. */}}
+{{- $names := list }}
 {{- if .Values.config }}
-{{- $name := include "countersign.name" . }}
+{{- $names = list (include "countersign.configMapName" (list . "config")) (include "countersign.configMapName" (list . "policies")) }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "countersign.metadata" (list . (printf "%s-config" $name)) | nindent 2 }}
+  {{- include "countersign.configMapMetadata" (list . (index $names 0)) | nindent 2 }}
+immutable: true
 data:
   {{- $files := dict "countersign.yaml" .Values.config }}
   {{- range $path, $text := .Values.files }}
@@ -17,7 +19,8 @@ data:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "countersign.metadata" (list . (printf "%s-policies" $name)) | nindent 2 }}
+  {{- include "countersign.configMapMetadata" (list . (index $names 1)) | nindent 2 }}
+immutable: true
 data:
   {{- $policies := dict }}
   {{- range $key, $text := .Values.policies }}
@@ -30,4 +33,26 @@ data:
   {{- range $key, $text := $policies }}
   {{ quote $key }}: {{ quote $text }}
   {{- end }}
+{{- end }}
+{{- /* Helm deletes what a release no longer has, before the new Pods are ready. So the ConfigMaps of
+Pods that still run stay in the release until the next upgrade. Without a cluster, lookup finds nothing. */}}
+{{- if .Release.IsUpgrade }}
+{{- range (lookup "apps/v1" "ReplicaSet" .Release.Namespace "").items }}
+{{- range and .spec.replicas .spec.template.spec.volumes | default list }}
+{{- if and .configMap (has .name (list "config" "policies")) (not (has .configMap.name $names)) }}
+{{- $names = append $names .configMap.name }}
+{{- $stored := lookup "v1" "ConfigMap" $.Release.Namespace .configMap.name }}
+{{- if eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $stored) $.Release.Name }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "countersign.configMapMetadata" (list $ .configMap.name) | nindent 2 }}
+{{- range $field, $value := pick $stored "immutable" "data" }}
+{{ $field }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
