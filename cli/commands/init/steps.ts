@@ -64,7 +64,13 @@ export async function planDeployment(
     steps,
     redeploy,
     controller: setup.controller,
-    upgrade: pin.upgrade,
+    upgrade: [
+      {
+        text: 'Read the changelog of the new version, and pin it with this command.',
+        commands: [pin.upgrade],
+      },
+      ...(setup.upgrade === undefined ? [] : [setup.upgrade]),
+    ],
     secrets: ['tokens/', ...secrets],
   })
   return {
@@ -80,7 +86,7 @@ function renderSteps(
     steps: readonly NextStep[]
     redeploy: readonly string[]
     controller: NextStep | undefined
-    upgrade: string
+    upgrade: readonly NextStep[]
     secrets: readonly string[]
   },
 ): string {
@@ -117,8 +123,8 @@ ${block([...parts.redeploy, `${COUNTERSIGN} sync`, `${COUNTERSIGN} status`])}
 
 ${controller}## Upgrade
 
-Read the changelog of the new version, and pin it with this command. Then deploy and register the webhooks again.
+${parts.upgrade.map(({ text, commands }) => `${text}\n\n${block(commands)}`).join('\n\n')}
 
-${block([parts.upgrade])}
+Then deploy and sync, as above. To go back, see node_modules/countersign/docs/guides/operations.md#go-back-to-an-earlier-version.
 `
 }

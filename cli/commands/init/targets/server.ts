@@ -42,6 +42,13 @@ export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
       },
     ],
     redeploy: [`# With Helm: ${DEPLOY}. Otherwise stop the server, and start it again:`, serve],
+    upgrade: {
+      text: `With Helm, the code that runs is that of the image in ${VALUES_FILE}, and the pin does not change it. Build an image of the new version, push it, and name its tag in ${VALUES_FILE}. Under systemd, install the new packed file on each machine. See ${PACKAGE}/docs/guides/server.md#upgrade-the-server.`,
+      commands: [
+        `podman build -f ${PACKAGE}/infra/server/Containerfile -t REPOSITORY:TAG .`,
+        'podman push REPOSITORY:TAG',
+      ],
+    },
     controller: {
       text: `A cluster that you add with \`--with controller\` is synced and audited by a process of its own. The Helm chart runs it. Otherwise copy any logins to registries, keys and \`clusters[].api\` from ${SECRETS_FILE} to ${CONTROLLER_FILE}, and start it beside the server. Restart it whenever you restart the server.`,
       commands: [

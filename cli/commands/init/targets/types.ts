@@ -18,4 +18,6 @@ export interface TargetSetup {
   redeploy?: readonly string[]
   /** How to run the controller, if the deployment does not. */
   controller?: NextStep
+  /** What an upgrade takes besides a new pin. */
+  upgrade?: NextStep
 }
