@@ -36,6 +36,8 @@ jobs:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
           persist-credentials: false
+          # The tests of going back build earlier releases from their commits.
+          fetch-depth: 0
       - if: env.NEEDS_PROGRAMS == 'true'
         uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:

@@ -1,10 +1,21 @@
+import path from 'node:path'
 import { expect, test } from 'vitest'
+import { tracing } from '#test/fakes/pod-mutations.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
+import {
+  buildRelease,
+  commitGood,
+  listRunbookSteps,
+  TO_POLICIES,
+  TO_VERSION,
+} from './parts/going-back.ts'
 import { readBlocks } from './parts/guide.ts'
 import { underLoad } from './parts/load.ts'
 import { outcomesOf, pod } from './parts/objects.ts'
 import { matching, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
+import { validatingPolicy } from './parts/validating.ts'
 import { type Result, succeeded } from './parts/workspace.ts'
 
 /** Runs a block of commands under a heading of the guide. Only the doctor's image is changed, to one of the local registry. */
@@ -77,6 +88,35 @@ async function companions(): Promise<string> {
   ).stdout
 }
 
+/** Commits a project, and then installs a first MutatingPolicy with a policy that needs its work. */
+async function installAfterGoodCommit(settings: { staleWebhooks?: 'evaluate' }): Promise<void> {
+  const { project } = stage
+  const good = { ...named('signed'), cluster: { context: 'test' }, ...settings }
+  project.write(good)
+  succeeded(await project.shell(commitGood('countersign.yaml policies')))
+  const isTraced = "object.metadata.?labels.?trail.orValue('') != ''"
+  const needing = validatingPolicy({ name: 'traced' }, [isTraced, 'has no trail'])
+  await stage.install({ ...good, policies: [...good.policies, tracing('a'), needing] })
+}
+
+/** The steps of a block of the runbook. `release` is the command that `npm ci` would install. */
+function toSteps(lines: string[], release?: string): (() => Promise<unknown>)[] {
+  const { project, functions, workspace } = stage
+  const run = async (line: string) => {
+    succeeded(await project.shell(release ? `CLI=${release}; ${line}` : line))
+    await stage.neighbours.inForce()
+  }
+  const deployRelease = async () => {
+    await run(`countersign build --out ${ns.name}`)
+    await functions.deploy(path.join(workspace.folder, ns.name, 'lambda'))
+  }
+  return lines
+    .filter((line) => line !== 'npm ci')
+    .map((line) =>
+      line !== 'npm run deploy' ? () => run(line) : release ? deployRelease : project.deploy,
+    )
+}
+
 describeCluster('changes to a running installation', () => {
   test('a token is rotated under load without a wrong verdict, and the old one is refused', async () => {
     const { project, workspace } = stage
@@ -117,6 +157,31 @@ describeCluster('changes to a running installation', () => {
       await underLoad(write(policies), sync, isStale, project.deploy, isCurrent)
     await expect.poll(() => ns.audited()).toContain('image-policy-stale-webhook')
   })
+
+  testVariants([
+    ['deny', {}, 1],
+    ['evaluate', { staleWebhooks: 'evaluate' }, 0],
+  ] as const)(
+    'under %s, the runbook goes back from a first MutatingPolicy without a wrong verdict',
+    async (_, settings, block) => {
+      await installAfterGoodCommit(settings)
+      await underLoad(...toSteps(listRunbookSteps(TO_POLICIES, block)))
+      expect((await ns.create(pod(images.signed.tag))).metadata.labels?.trail).toBeUndefined()
+    },
+  )
+
+  test.for(['a9155503', '445d737d'])(
+    'the runbook goes back to the release %s without a wrong verdict',
+    { ...FULL_ONLY, timeout: 900_000 },
+    async (commit) => {
+      const release = await buildRelease(stage.workspace, commit)
+      await installAfterGoodCommit({ staleWebhooks: 'evaluate' })
+      await underLoad(
+        ...toSteps(listRunbookSteps(TO_POLICIES)),
+        ...toSteps(listRunbookSteps(TO_VERSION), release),
+      )
+    },
+  )
 
   test(
     'under deny, a policy is renamed under load, by adding one and removing one, without a wrong verdict',
