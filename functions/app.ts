@@ -11,6 +11,7 @@ import { createKms, findMissingVariables, loadKeyRing, type Platform } from './a
 import { withSecrets } from './adapters/variables.ts'
 import { createLazyEvents } from './events/lazy.ts'
 import type { AuthenticateOptions } from './middleware/authenticate.ts'
+import type { CheckOptions } from './middleware/check.ts'
 import { type ConcurrencyOptions, InFlightReviews } from './middleware/concurrency.ts'
 import type { DeadlineOptions } from './middleware/deadline.ts'
 import {
@@ -33,6 +34,7 @@ export interface Services
     DeadlineOptions,
     ConcurrencyOptions,
     ReviewOptions,
+    CheckOptions,
     LogOptions {
   instance: InstanceState
 }
@@ -106,6 +108,11 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
       signal,
       timeoutMs,
     })
+  const checks = {
+    platform,
+    debts: new Map<string, number>(),
+    openLive: async (...call: Parameters<typeof openLive>) => (await live()).openLive(...call),
+  }
   return (deployment: Deployment): Services => {
     const { config, policies } = deployment
     const instance = createInstanceState({
@@ -143,6 +150,8 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
       events,
       metrics,
       tryLogins,
+      answerCheck: async (...call) =>
+        (await import('./check/answer.ts')).answerCheck(...call, { ...checks, deployment }),
     }
   }
 }

@@ -7,6 +7,7 @@ import type { AdmissionError } from '#shared/errors.ts'
 import { lazy } from '#shared/lazy.ts'
 import type { Services } from './app.ts'
 import { authenticate } from './middleware/authenticate.ts'
+import { check } from './middleware/check.ts'
 import { concurrency } from './middleware/concurrency.ts'
 import { deadline } from './middleware/deadline.ts'
 import { evaluate, reportStaleWebhook, respondWithReview } from './middleware/decision.ts'
@@ -34,12 +35,14 @@ export function createMutateApp(services: Services, mutate = createMutate(servic
     review(services, 'mutate', async (error, c) =>
       (await loadMutating()).followFailurePolicy(error, c, services),
     ),
+    check(services, createMutate),
     async (c) => (await loadMutating()).answerMutating(c, mutate, services),
   )
   app.post(
     '/v1/:cluster/:token/:scope{ivpol|nivpol}/mutate/*',
     ...common,
     review(services, 'mutate', denyIfMalformed),
+    check(services, createMutate),
     async (c) => {
       const { decision, error } = await evaluate(c, mutate, allowUnchanged)
       const seen = reportSeenImage(c.get('request'), c.req.path, services.hash)

@@ -3,6 +3,7 @@ import { denied, errorDecision } from '#shared/admission/response.ts'
 import { createValidate } from '#shared/engine/validate.ts'
 import type { Services } from './app.ts'
 import { authenticate } from './middleware/authenticate.ts'
+import { check } from './middleware/check.ts'
 import { concurrency } from './middleware/concurrency.ts'
 import { deadline } from './middleware/deadline.ts'
 import {
@@ -28,6 +29,7 @@ export function createValidateApp(
     deadline(services, 'validateSeconds'),
     concurrency(services),
     review(services, 'validate', errorDecision),
+    check(services, createValidate),
     async (c) => {
       const { decision, error } = await evaluate(c, validate, denyUnchecked)
       // Under `staleWebhooks: deny`, a policy that the URL names and the functions lack denies.

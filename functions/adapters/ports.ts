@@ -49,6 +49,7 @@ export interface Platform extends VariablePlatform {
   kms?: KmsPort
   /** A command's own login, which replaces that of `kms.vault`. */
   vaultLogin?: VaultLogin | undefined
+  onVaultLogin?: VaultPlatform['onVaultLogin']
 }
 
 /** A signed policy bundle that a process of this server has accepted. */

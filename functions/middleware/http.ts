@@ -35,6 +35,8 @@ export interface Bindings {
   address?: string | undefined
   /** Reads the client certificate that the connection or the platform has verified. Never throws. */
   certificate?: (() => ClientCertificate | undefined) | undefined
+  /** Set only by `checkDirectly`: the platform has authenticated the caller, who needs no token. */
+  trustedCaller?: boolean | undefined
   /** The milliseconds that the platform still grants this invocation. */
   remainingMs?: (() => number) | undefined
   /** The time spent before the request reached this app. */

@@ -9,6 +9,9 @@ import type { AdmissionRequest } from './types.ts'
  */
 export const PROBE_POD = 'countersign-sync-probe'
 
+/** On that Pod, this annotation holds a question, which is answered without any cache. */
+export const CHECK_ANNOTATION = 'countersign.dev/check'
+
 export function isProbe({ name, dryRun }: Pick<AdmissionRequest, 'name' | 'dryRun'>): boolean {
   return name === PROBE_POD && dryRun === true
 }

@@ -28,9 +28,10 @@ export function createDryRunRequest<Pod>(
 export function createDryRunReview(
   object: Readonly<Record<string, unknown>>,
   name = 'countersign-doctor',
+  namespace = 'default',
 ): { uid: string; body: string } {
   const uid = crypto.randomUUID()
-  const request = { uid, ...createDryRunRequest(object, { name, namespace: 'default' }) }
+  const request = { uid, ...createDryRunRequest(object, { name, namespace }) }
   const body = { kind: 'AdmissionReview', apiVersion: 'admission.k8s.io/v1', request }
   return { uid, body: JSON.stringify(body) }
 }

@@ -3,7 +3,7 @@ import type { FetchPort, VaultPort } from '#shared/ports.ts'
 import { resendAfterRotation } from '../../secrets/resend.ts'
 import { readVariable, type VariablePlatform } from '../../variables.ts'
 import { createVault } from './keys.ts'
-import { logIn } from './login.ts'
+import { type Lease, logIn } from './login.ts'
 import { VAULT_TOKEN_HEADER } from './request.ts'
 import { LoginTokens } from './tokens.ts'
 
@@ -14,6 +14,8 @@ export interface VaultPlatform extends VariablePlatform {
   fetch?: FetchPort
   /** Epoch milliseconds. */
   now?: () => number
+  /** Is told of each token that Vault issues. */
+  onVaultLogin?: ((lease: Lease) => void) | undefined
 }
 
 export type ConnectedPlatform = VaultPlatform & { fetch: FetchPort }
@@ -22,7 +24,11 @@ export function openVault(login: VaultLogin, platform: ConnectedPlatform): Vault
   if (login.tokenEnv !== undefined) return createVault(useStoredToken(login.tokenEnv, platform))
   // Only the config's Vault can lack `tokenEnv`.
   const vault = login as VaultConfig
-  const tokens = new LoginTokens((signal) => logIn(vault, platform, signal), platform.now)
+  const tokens = new LoginTokens(async (signal) => {
+    const lease = await logIn(vault, platform, signal)
+    platform.onVaultLogin?.(lease)
+    return lease
+  }, platform.now)
   return createVault({ fetch: platform.fetch, token: (...call) => tokens.get(...call) })
 }
 

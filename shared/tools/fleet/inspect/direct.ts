@@ -7,15 +7,18 @@ import { type ClusterPolicies, getClusterPolicies } from '../../../deployment/de
 import { expandEndpoint, getClusterEndpoint } from '../../../deployment/endpoints.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { readResponseBody } from '../../../http/body.ts'
+import { stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
 import { MAX_TIMEOUT_SECONDS } from '../../../limits/review.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '../../../limits/webhook.ts'
 import { AUDIT_POLICY_SET } from '../../../policy/decide.ts'
-import { isMutatingScope } from '../../../policy/types.ts'
+import { getPhases, isMutatingScope } from '../../../policy/types.ts'
 import { formatUrlHashes } from '../../../policy/url-hashes.ts'
 import type { FetchPort, TrustingFetch } from '../../../ports.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { type AcceptedResponse, readAcceptedResponse } from '../../apiserver/webhooks/accepted.ts'
 import { createDryRunReview } from '../dry-run.ts'
+import type { SendPod } from './checks.ts'
 import {
   type Deployed,
   describeDeployed,
@@ -65,14 +68,38 @@ const POD = {
 const NO_WORKER =
   "Cloudflare reaches no Worker there (error 1042), and a controller's Worker needs a service binding for it"
 
+/** Sends a dry-run Pod to the route of each kind of policy that the cluster has, as its webhooks would. */
+export async function connectDirectly(caller: Caller, credentials: Credentials): Promise<SendPod> {
+  const call = await toCall(caller, credentials)
+  const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
+  // Without names, a route has all policies of its kind, also those that only an older version has.
+  const routes = listNamedPolicies(names)
+    .filter((each) => each.names.length > 0)
+    .flatMap(({ scope }) => getPhases(scope).map((phase) => ({ scope, phase })))
+  return async (pod) => {
+    const responses = await Promise.all(
+      routes.map(({ scope, phase }) => review(call, phase, { scope, names: [] }, pod)),
+    )
+    return {
+      allowed: responses.every(({ allowed }) => allowed),
+      message: stringAt(responses.find(({ allowed }) => !allowed)?.status, 'message'),
+      warnings: [...new Set(responses.flatMap(({ warnings }) => warnings))].join('\n'),
+    }
+  }
+}
+
+async function toCall(caller: Caller, { token, caBundle }: Credentials): Promise<Call> {
+  const ca = caBundle === undefined ? undefined : fromBase64(caBundle)
+  const fetch = (ca && (await caller.trustingFetch?.(fromUtf8(ca)))) ?? caller.fetch
+  return { ...caller, token, fetch }
+}
+
 /** Asks the functions at the configured endpoint whether they answer, and have the cluster's policies. */
-export async function askDirectly(caller: Caller, { token, caBundle }: Credentials): Promise<Fit> {
+export async function askDirectly(caller: Caller, credentials: Credentials): Promise<Fit> {
   const { bearer, mtls, cidrs, webhooks } = caller.cluster
   if (bearer !== undefined || mtls !== undefined)
     return skip('it answers none but the API server, which has the bearer token or certificate')
-  const ca = caBundle === undefined ? undefined : fromBase64(caBundle)
-  const fetch = (ca && (await caller.trustingFetch?.(fromUtf8(ca)))) ?? caller.fetch
-  const call = { ...caller, token, fetch }
+  const call = await toCall(caller, credentials)
   const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
   const reports: Deployed[] = []
   try {
@@ -183,10 +210,11 @@ async function review(
   { deployment, cluster, token, fetch, signal: outer }: Call,
   phase: Phase,
   named?: NamedPolicies,
+  pod: JsonObject = POD,
 ): Promise<AcceptedResponse> {
   const endpoint = expandEndpoint(getClusterEndpoint(deployment.config, cluster))[phase]
   const what = `the ${phase} function at ${endpoint}`
-  const { uid, body } = createDryRunReview(POD, PROBE_POD)
+  const { uid, body } = createDryRunReview(pod, PROBE_POD, stringAt(pod, 'metadata', 'namespace'))
   let status: number | undefined
   const send = async (signal: AbortSignal) => {
     const response = await fetch(endpoint + getWebhookPath(cluster.name, token, phase, named), {

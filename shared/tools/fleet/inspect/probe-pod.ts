@@ -13,7 +13,11 @@ import { createDryRunRequest } from '../dry-run.ts'
 export const PROBE_IMAGE = 'countersign.localhost/probe:1'
 
 /** A Pod that the restricted level of Pod Security admits, since that is checked before webhooks. */
-export function createProbePod(namespace: string, labels: Labels): JsonObject {
+export function createProbePod(
+  namespace: string,
+  labels: Labels,
+  images: readonly string[] = [PROBE_IMAGE],
+): JsonObject {
   const securityContext = {
     allowPrivilegeEscalation: false,
     capabilities: { drop: ['ALL'] },
@@ -24,7 +28,9 @@ export function createProbePod(namespace: string, labels: Labels): JsonObject {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: PROBE_POD, namespace, ...(Object.keys(labels).length > 0 && { labels }) },
-    spec: { containers: [{ name: 'probe', image: PROBE_IMAGE, securityContext }] },
+    spec: {
+      containers: images.map((image, at) => ({ name: `probe${at || ''}`, image, securityContext })),
+    },
   }
 }
 

@@ -89,7 +89,7 @@ export function explainNoPod(
     : 'they cover none of the namespaces that exist and may be written to'
 }
 
-function chooseLabels({ matchLabels, matchExpressions = [] }: LabelSelector): Labels {
+export function chooseLabels({ matchLabels, matchExpressions = [] }: LabelSelector): Labels {
   const valuesOf = (wanted: string) =>
     matchExpressions
       .filter(({ operator }) => operator === wanted)

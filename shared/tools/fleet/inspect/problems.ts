@@ -28,6 +28,12 @@ export type ProblemType =
   | 'login-fails'
   | 'login-ends'
   | 'login-not-tried'
+  | 'key-fails'
+  | 'secret-fails'
+  | 'registry-fails'
+  | 'policy-fails'
+  | 'policy-rejects'
+  | 'policy-not-tried'
 
 export interface Problem {
   /** `fail`: the cluster is not protected as the files say. `unknown`: that could not be told. */

@@ -1,0 +1,148 @@
+import { createKms, type Platform } from '#functions/adapters/ports.ts'
+import type { CreatePhase } from '#functions/middleware/check.ts'
+import type { ReviewContext } from '#functions/middleware/decision.ts'
+import { jsonReply, respond } from '#functions/middleware/http.ts'
+import {
+  type CheckQuestion,
+  formatCheckResults,
+  parseCheckQuestion,
+} from '#shared/admission/probe-checks.ts'
+import { hashCaller } from '#shared/admission/probe-report.ts'
+import { admitted, denied, toReview } from '#shared/admission/response.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { createInstanceState } from '#shared/engine/instance.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { type CompiledPolicy, isImageScope, policyId } from '#shared/policy/types.ts'
+import type { KmsPort } from '#shared/ports.ts'
+import { type Result, tryKeys, trySealingKey, trySecrets } from './keys.ts'
+import {
+  listOwnPolicies,
+  listPolicyResults,
+  selectForQuestion,
+  toPodRequest,
+  watchSignatures,
+} from './policies.ts'
+import { openCheckPlatform } from './ports.ts'
+import { type CheckDebts, takeCheck } from './rate-limit.ts'
+
+export interface CheckServices {
+  deployment: Deployment
+  platform: Platform
+  openLive: (config: Config, platform: Platform, kms: KmsPort) => Promise<Live>
+  /** One for each instance. */
+  debts: CheckDebts
+}
+
+interface Check extends Pick<CheckServices, 'platform' | 'openLive'> {
+  c: ReviewContext
+  question: CheckQuestion
+  config: Config
+  signal: AbortSignal
+  permit: () => void
+}
+
+/**
+ * Judges the Pod of a question as an instance would that has just started, and answers in warnings.
+ * The dry-run Pod itself is not judged, so mutate leaves it as it is, and validate denies it. A
+ * check is no decision: it adds to no metric, and emits no event.
+ */
+export async function answerCheck(
+  c: ReviewContext,
+  text: string,
+  create: CreatePhase,
+  services: CheckServices,
+): Promise<Response> {
+  const { phase, cluster, request } = c.var
+  const results = (await runCheck(c, parseCheckQuestion(text), create, services)).map((each) => ({
+    ...each,
+    phase,
+  }))
+  services.platform.log({
+    level: 'info',
+    event: 'check',
+    cluster: cluster.name,
+    phase,
+    namespace: request.namespace,
+    results: results.filter(({ state }) => state !== 'ok'),
+  })
+  const warnings = formatCheckResults(hashCaller(c.req.path, services.platform.hash), results)
+  const decision = phase === 'mutate' ? admitted() : denied('this Pod only asks for a check')
+  return respond(jsonReply(JSON.stringify(toReview(request.uid, { ...decision, warnings }, phase))))
+}
+
+async function runCheck(
+  c: ReviewContext,
+  question: CheckQuestion,
+  create: CreatePhase,
+  { deployment, platform: base, openLive, debts }: CheckServices,
+): Promise<Result[]> {
+  const { phase, cluster, request, call, slot, deadline } = c.var
+  const limited: Result[] = [{ type: 'call', name: '', state: 'limited' }]
+  if (slot.refused !== undefined) return limited
+  const { now = Date.now } = base
+  // Only a check that calls outside counts, and it counts once.
+  const limit: { isMet?: boolean } = c.env.trustedCaller ? { isMet: true } : {}
+  const permit = () => {
+    limit.isMet ??= takeCheck(debts, `${cluster.name} ${phase}`, now())
+    if (!limit.isMet) throw new AdmissionError('TOO_MANY_REVIEWS', 'too many checks')
+  }
+  const config = { ...deployment.config, clusters: [cluster] }
+  const { platform, close } = openCheckPlatform(config, base)
+  const check = { c, question, config, platform, openLive, permit, signal: deadline.signal }
+  const own = listOwnPolicies(deployment.policies, call, request.namespace)
+  const isImages = isImageScope(call.scope)
+  // Under `onMissing: deny`, validate takes everything from the seal.
+  const used = isImages && phase === 'validate' && config.outcomes.onMissing === 'deny' ? [] : own
+  const tried = question.keys
+    ? [...tryKeys(used, check), ...(isImages ? [trySealingKey(check)] : []), ...trySecrets(check)]
+    : []
+  const results = (await Promise.all([judgePod(used, create, check), ...tried])).flat()
+  await close(deadline.signal)
+  return limit.isMet === false ? limited : [{ type: 'call', name: '', state: 'ok' }, ...results]
+}
+
+async function judgePod(
+  own: readonly CompiledPolicy[],
+  create: CreatePhase,
+  { c, question, config, platform, openLive, permit }: Check,
+): Promise<Result[]> {
+  const { request: asking, call, phase, deadline } = c.var
+  const request = toPodRequest(asking, question)
+  const isForeign = request.namespace !== asking.namespace
+  const isSelected = call.policies.length > 0 || c.env.trustedCaller === true
+  const { policies, withheld } = selectForQuestion(own, question, { isForeign, isSelected })
+  const signed = new Set<string>()
+  const instance = createInstanceState({
+    policies,
+    live: once(async () => {
+      permit()
+      const live = watchSignatures(await openLive(config, platform, createKms(platform)), signed)
+      const { openPullSecrets: _, ...withoutPullSecrets } = live
+      return isForeign ? withoutPullSecrets : live
+    }),
+    context: once(async () => {
+      permit()
+      const { createContextPorts } = await import('#functions/adapters/cluster-access.ts')
+      return createContextPorts(config, platform)
+    }),
+    outcomes: { onMissing: 'verify', lifetimeMs: 0 },
+    now: platform.now ?? Date.now,
+  })
+  // Validate gets no seal, so that it needs its own rights.
+  const unsealed = phase === 'validate' && ({ pin: 'nothing', standsInForMutate: true } as const)
+  const judging = create(instance)(request, { ...call, stale: undefined, ...unsealed })
+  const toResults = (some: readonly CompiledPolicy[], result: Pick<Result, 'state' | 'code'>) =>
+    some.map((policy): Result => ({ type: 'policy', name: policyId(policy), ...result }))
+  const judged = await deadline.race(judging).then(
+    (decision) => listPolicyResults(decision, policies, signed),
+    () => toResults(policies, { state: 'error', code: 'DEADLINE_EXCEEDED' }),
+  )
+  return [...judged, ...toResults(withheld, { state: 'withheld' })]
+}
+
+function once<T>(open: () => Promise<T>): () => Promise<T> {
+  let opening: Promise<T> | undefined
+  return () => (opening ??= open())
+}

@@ -1,0 +1,86 @@
+import { createPinnedKms, kmsKeysFrom } from '#functions/adapters/kms/keys.ts'
+import {
+  createKms,
+  isStored,
+  listAdmissionVariables,
+  loadKeyRing,
+  type Platform,
+} from '#functions/adapters/ports.ts'
+import { SecretError } from '#functions/adapters/secrets/source.ts'
+import { readVariable } from '#functions/adapters/variables.ts'
+import { hashProbePath } from '#shared/admission/probe.ts'
+import type { CheckResult } from '#shared/admission/probe-checks.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import { toAdmissionError, toPublicError } from '#shared/errors.ts'
+import { type CompiledPolicy, policyId } from '#shared/policy/types.ts'
+import type { KmsKeys } from '#shared/signature/keys/kms.ts'
+
+export type Result = Omit<CheckResult, 'phase'>
+
+interface KeyOptions {
+  /** It has only the calling cluster. */
+  config: Config
+  platform: Platform
+  signal: AbortSignal
+  /** Call this before any outside call. It throws if there may be none. */
+  permit: () => void
+}
+
+/** Fetches each key that the policies have in a key service. */
+export function tryKeys(
+  policies: readonly CompiledPolicy[],
+  { config, platform, signal, permit }: KeyOptions,
+): Promise<Result>[] {
+  let keys: KmsKeys | undefined
+  const fetched = new Map<string, Promise<unknown>>()
+  const fetchKey = async (reference: string, allVersions: boolean) => {
+    permit()
+    keys ??= kmsKeysFrom(config, platform, createPinnedKms(createKms(platform), config.kms.pinned))
+    return allVersions ? keys.loadVersions(reference, signal) : keys.publicKey(reference, signal)
+  }
+  return policies.flatMap((policy) =>
+    policy.attestors.flatMap((attestor) => {
+      if (attestor.kind !== 'cosign-key' || !('kms' in attestor.key)) return []
+      const { key, allVersions = false } = attestor
+      const id = `${allVersions} ${key.kms}`
+      const fetching = fetched.get(id) ?? fetchKey(key.kms, allVersions)
+      fetched.set(id, fetching)
+      return toResult({ type: 'key', name: policyId(policy), attestor: attestor.name }, fetching)
+    }),
+  )
+}
+
+export function trySealingKey({ config, platform, signal, permit }: KeyOptions): Promise<Result> {
+  const { now = Date.now } = platform
+  const derive = async () => {
+    permit()
+    return loadKeyRing(config, platform, createKms(platform)).current(now(), signal)
+  }
+  return toResult({ type: 'seal', name: '' }, derive())
+}
+
+/** Reads the variables that are stored in AWS. One may be another team's login, so none is named. */
+export function trySecrets({ config, platform, signal, permit }: KeyOptions): Promise<Result>[] {
+  const read = async (name: string) => {
+    permit()
+    return readVariable(platform, name, signal)
+  }
+  return [...new Set(listAdmissionVariables(config))]
+    .filter((name) => isStored(config, name))
+    .map((name) =>
+      toResult({ type: 'secret', name: hashProbePath(name, platform.hash) }, read(name)),
+    )
+}
+
+/** Only the message about a policy's key is passed on, as a denial would pass it on. */
+function toResult(about: Omit<Result, 'state'>, work: Promise<unknown>): Promise<Result> {
+  return work.then(
+    () => ({ ...about, state: 'ok' }),
+    (thrown: unknown) => {
+      const error = toAdmissionError(thrown, `trying a ${about.type}`)
+      const { code, message } = toPublicError(error)
+      const cause = error instanceof SecretError ? error.failure : undefined
+      return { ...about, state: 'error', code, cause, ...(about.type === 'key' && { message }) }
+    },
+  )
+}

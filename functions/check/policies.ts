@@ -1,0 +1,138 @@
+import type { CheckQuestion } from '#shared/admission/probe-checks.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
+import type { AppliedPolicy, EngineCall, EngineDecision } from '#shared/engine/types.ts'
+import { getName, stringAt } from '#shared/json/fields.ts'
+import { outsideNeeds } from '#shared/policy/outside.ts'
+import { asksLabels, labelsIn, matchesLabels } from '#shared/policy/selector.ts'
+import {
+  type CompiledPolicy,
+  getDraft,
+  isImagePolicy,
+  POLICY_SCOPES,
+  policyId,
+  policyKey,
+} from '#shared/policy/types.ts'
+import type { Verifier } from '#shared/signature/types.ts'
+import type { Result } from './keys.ts'
+
+/** The policies that this webhook has for the dry-run Pod's namespace. */
+export function listOwnPolicies(
+  all: readonly CompiledPolicy[],
+  { scope, policies: names, granted }: EngineCall,
+  namespace: string | undefined,
+): CompiledPolicy[] {
+  return all.filter(
+    (policy) =>
+      policy.autogen === undefined &&
+      POLICY_SCOPES[policy.kind] === scope &&
+      (policy.namespace ?? namespace) === namespace &&
+      (names.length === 0 || names.includes(policy.name)) &&
+      (granted?.has(policyKey(policy)) ?? true),
+  )
+}
+
+/** The creation of the Pod that is asked about, by the user who asks. */
+export function toPodRequest(asking: AdmissionRequest, { pod }: CheckQuestion): AdmissionRequest {
+  const namespace = stringAt(pod, 'metadata', 'namespace') || (asking.namespace ?? '')
+  return { ...asking, name: getName(pod), namespace, object: pod, oldObject: null, dryRun: false }
+}
+
+export interface Asker {
+  /** The API server has not let the user create Pods in the namespace of the question. */
+  isForeign: boolean
+  /** A policy that selects namespaces by label is known to select that of the dry-run Pod. */
+  isSelected: boolean
+}
+
+/**
+ * Selects the policies by the namespace labels of the question. Those are only claimed, as is the
+ * namespace. So a policy with a login of its own, or one that reads from outside, is withheld
+ * unless the user could have it evaluated by creating a Pod.
+ */
+export function selectForQuestion(
+  own: readonly CompiledPolicy[],
+  { namespaceLabels }: CheckQuestion,
+  { isForeign, isSelected }: Asker,
+): { policies: CompiledPolicy[]; withheld: CompiledPolicy[] } {
+  const labels = labelsIn({ metadata: { labels: namespaceLabels } })
+  const getSelector = (policy: CompiledPolicy) => policy.matchConstraints.namespaceSelector ?? {}
+  const selected = own.filter((policy) => matchesLabels(getSelector(policy), labels))
+  const withheld = selected.filter(
+    (policy) =>
+      isPrivate(policy) && (isForeign || (!isSelected && asksLabels(getSelector(policy)))),
+  )
+  const policies = selected
+    .filter((policy) => !withheld.includes(policy))
+    .map((policy) => {
+      const { namespaceSelector = {}, ...rest } = policy.matchConstraints
+      return asksLabels(namespaceSelector) ? { ...policy, matchConstraints: rest } : policy
+    })
+  return { policies, withheld }
+}
+
+function isPrivate(policy: CompiledPolicy): boolean {
+  return (
+    policy.credentials !== undefined ||
+    policy.attestors.map(getDraft).some((each) => 'source' in each && each.source?.pullSecrets) ||
+    outsideNeeds(policy).some(({ of }) => of !== 'selection')
+  )
+}
+
+/** Adds to `signed` the name of each attestor that has met a signature that it does not accept. */
+export function watchSignatures(live: Live, signed: Set<string>): Live {
+  const { verifier } = live
+  const watch = async <T extends { status: string; candidates: readonly unknown[] }>(
+    attestor: { name: string },
+    verifying: Promise<T>,
+  ) => {
+    const result = await verifying
+    if (result.status === 'rejected' && result.candidates.length > 0) signed.add(attestor.name)
+    return result
+  }
+  const watched: Verifier = {
+    ...verifier,
+    verifyImage: (...call) => watch(call[1], verifier.verifyImage(...call)),
+    verifyAttestation: (...call) => watch(call[2], verifier.verifyAttestation(...call)),
+  }
+  return { ...live, verifier: watched }
+}
+
+/** One result for each policy that has judged the Pod. */
+export function listPolicyResults(
+  { applied, record }: EngineDecision,
+  policies: readonly CompiledPolicy[],
+  signed: ReadonlySet<string>,
+): Result[] {
+  // The engine writes this member of a decision's record.
+  const records = (record.policies ?? []) as readonly PolicyRecord[]
+  return (applied?.() ?? []).flatMap((found) => {
+    const policy = policies.find((each) => policyKey(each) === found.policy)
+    const own = records.find((each) => each.policy === found.policy)
+    return policy ? { type: 'policy', name: policyId(policy), ...judge(found, own, signed) } : []
+  })
+}
+
+function judge(
+  found: AppliedPolicy,
+  record: PolicyRecord | undefined,
+  signed: ReadonlySet<string>,
+): Omit<Result, 'type' | 'name'> {
+  const { status, message, images, checks, reasons, validationActions } = found
+  const isImages = isImagePolicy(found)
+  if (status === 'skip' || found.isExempt) return { state: 'exempt' }
+  if (status === 'pass') return { state: isImages && images.length === 0 ? 'exempt' : 'ok' }
+  if (status === 'fail') {
+    if (!isImages) return { state: 'rejected' }
+    const rejected = checks.filter((each) => each.status === 'rejected')
+    const isUnsigned = rejected.length > 0 && !rejected.some(({ attestor }) => signed.has(attestor))
+    const cause = isUnsigned ? 'unsigned' : undefined
+    return { state: 'rejected', cause, message: reasons[0]?.reason ?? message }
+  }
+  const { code, host, status: httpStatus } = record?.errors?.[0] ?? {}
+  // Who creates a Pod is not told what such a policy says.
+  const isSilent = !isImages && validationActions.every((action) => action === 'Audit')
+  const details = { code, host, status: httpStatus, cause: record?.cause }
+  return { state: 'error', ...details, ...(!isSilent && { message }) }
+}

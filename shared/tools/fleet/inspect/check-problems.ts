@@ -1,0 +1,103 @@
+import { type CompiledPolicy, isImagePolicy, policyId, policyKey } from '../../../policy/types.ts'
+import { selectPolicies } from '../../webhook/cluster-options.ts'
+import { adviseOnError, adviseOnSeal, adviseOnSecret } from './check-advice.ts'
+import type { CheckFinding, Evidence } from './check-findings.ts'
+import { isRunning } from './check-pod.ts'
+import { fail, note, type Problem, type ProblemType } from './problems.ts'
+import type { Subject } from './wanted.ts'
+
+/** The problems of these findings, with their fixes. One that was not tried has none. */
+export function describeFindings(findings: readonly CheckFinding[], subject: Subject): Problem[] {
+  const { deployment, cluster, hash } = subject
+  const policies = selectPolicies(deployment, cluster, hash).filter(({ autogen }) => !autogen)
+  return findings.flatMap((finding) => {
+    const [first] = finding.evidence
+    if (first === undefined || isExplainedByKey(finding, findings)) return []
+    if (finding.type === 'seal' || finding.type === 'secret')
+      return describeShared(finding, first, policies, subject)
+    const policy = policies.find((each) => policyId(each) === finding.name)
+    if (policy === undefined) return []
+    const level = denies(policy, subject) && finding.state !== 'doubtful' ? fail : note
+    return level(...describeOfPolicy(finding, first, policy, subject))
+  })
+}
+
+function denies({ validationActions }: CompiledPolicy, { cluster }: Subject): boolean {
+  return cluster.mode !== 'audit' && validationActions.includes('Deny')
+}
+
+/** A policy whose key cannot be read has that one problem. */
+function isExplainedByKey({ type, name, evidence }: CheckFinding, all: readonly CheckFinding[]) {
+  const codes = all
+    .filter((each) => each.type === 'key' && each.name === name)
+    .flatMap((each) => each.evidence.map(({ code }) => code))
+  return type === 'policy' && evidence.every(({ code }) => codes.includes(code))
+}
+
+/** Names the function if the other one has not failed. */
+function nameFunctions({ evidence }: CheckFinding): string {
+  const [phase, other] = new Set(evidence.map((each) => each.phase))
+  return other === undefined ? `the ${phase} function` : 'the functions'
+}
+
+function describeShared(
+  finding: CheckFinding,
+  first: Evidence,
+  policies: readonly CompiledPolicy[],
+  subject: Subject,
+): Problem {
+  const { config } = subject.deployment
+  const isSeal = finding.type === 'seal'
+  const affected = isSeal ? policies.filter(isImagePolicy) : policies
+  const level = affected.some((policy) => denies(policy, subject)) ? fail : note
+  const who = nameFunctions(finding)
+  return isSeal
+    ? level('key-fails', `${who} cannot use the sealing key`, adviseOnSeal(config))
+    : level(
+        'secret-fails',
+        `${who} cannot read the stored variable ${finding.name}`,
+        adviseOnSecret(first, config),
+      )
+}
+
+function describeOfPolicy(
+  finding: CheckFinding,
+  first: Evidence,
+  policy: CompiledPolicy,
+  subject: Subject,
+): [type: ProblemType, message: string, fix: string] {
+  const { type, state, registry, evidence } = finding
+  const name = `${isImagePolicy(policy) ? 'policy' : policy.kind} ${policyKey(policy)}`
+  const why = first.message ?? first.code ?? "the functions' log has the error"
+  const pod = isRunning(first.answer.pod) ? `Pod ${first.answer.pod.name}` : 'the test Pod'
+  const advice = adviseOnError(first, policy, subject)
+  const who = nameFunctions(finding)
+  if (type === 'key')
+    return [
+      'key-fails',
+      `${name} cannot verify, because ${who} cannot use the key of attestor ${first.attestor}: ${why}`,
+      advice,
+    ]
+  if (type === 'registry')
+    return [
+      'registry-fails',
+      `${name} cannot verify ${pod}, because ${who} cannot read from ${first.host ?? registry}: ${why}`,
+      advice,
+    ]
+  const tried =
+    evidence.length === 1
+      ? `${pod}, the only one that was tried`
+      : `all ${evidence.length} workloads that were tried, such as ${pod}`
+  if (evidence.every((each) => each.state === 'error')) {
+    const doubt = state === 'doubtful' ? 'if your Pods get this error too, ' : ''
+    return ['policy-fails', `${name} ends in an error for ${tried}: ${why}`, doubt + advice]
+  }
+  const audit = `\`countersign audit --cluster ${subject.cluster.name}\``
+  return [
+    'policy-rejects',
+    `${name} rejects ${tried}: ${why}`,
+    state === 'doubtful'
+      ? `run ${audit}, which lists what is not signed`
+      : `correct the key or identity of its attestors in ${policy.source} and deploy, or sign the images that ${audit} lists`,
+  ]
+}

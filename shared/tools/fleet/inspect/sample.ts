@@ -1,0 +1,143 @@
+import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import { collectionPath } from '../../../cluster/path.ts'
+import { getClusterPolicies } from '../../../deployment/deployment.ts'
+import { fieldAt, objectsAt, stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { matchesLabels } from '../../../policy/selector.ts'
+import {
+  type CompiledPolicy,
+  compareTexts,
+  isImagePolicy,
+  policyId,
+} from '../../../policy/types.ts'
+import { grouped } from '../../grouped.ts'
+import { readReach } from '../../webhook/reach.ts'
+import { getWebhooks } from './objects.ts'
+import type { Namespace } from './probe-pods.ts'
+import { createCoverage, listPodPolicies, type SampledPod, toSampledPod } from './sampled-pod.ts'
+import { generateObjects, type Subject } from './wanted.ts'
+
+/** Pods in the one page that is read of the whole cluster. */
+const PAGE_PODS = 500
+
+/** Where that page is not all: the further namespaces that are looked into, and the Pods of each. */
+const MAX_FURTHER_NAMESPACES = 10
+const NAMESPACE_PODS = 30
+
+/** Workloads that are kept for one policy and registry: enough to tell one old workload from a wrong key. */
+export const MAX_SAMPLED_WORKLOADS = 5
+
+/** Running Pods of different workloads that one policy covers, those most likely to pass first. */
+export interface SampleGroup {
+  /** A `policyId`. */
+  policy: string
+  /** The registry of their images. It is empty for a policy of another kind. */
+  registry: string
+  pods: SampledPod[]
+}
+
+export interface Sample {
+  groups: SampleGroup[]
+  /** `all` running Pods were seen, only `some`, or `none` because the login may not list them. */
+  seen: 'all' | 'some' | 'none'
+  /** How many running Pods were seen in the namespaces that the webhooks cover. */
+  pods: number
+  /** The image policies for Pods that cover no image of those. An exempt image counts as covered. */
+  idle: CompiledPolicy[]
+  /** The namespaces that the webhooks cover. */
+  namespaces: readonly Namespace[]
+}
+
+/** The sample where no cluster can be read. With it, only keys and secrets are tried. */
+export const NO_SAMPLE: Sample = { groups: [], seen: 'none', pods: 0, idle: [], namespaces: [] }
+
+/** Chooses running Pods for each policy and registry, in a number of requests that has a bound. */
+export async function sampleRunningPods(
+  subject: Subject & { client: KubeClient; now: number },
+  all: readonly Namespace[],
+): Promise<Sample> {
+  const { deployment, cluster, hash, client, now } = subject
+  const policies = listPodPolicies(subject)
+  if (policies.length === 0) return NO_SAMPLE
+  const namespaces = await selectCovered(subject, all)
+  const byName = new Map(namespaces.map((each) => [each.name, each]))
+  const { exceptions } = getClusterPolicies(deployment, cluster, hash)
+  const cover = await createCoverage(policies, { now, exceptions })
+  const { stored, seen } = await listSomePods(client, namespaces, policies)
+  const running = stored.flatMap((each) => toSampledPod(each, byName) ?? []).sort(comparePods)
+  const workloads = [...grouped(running, ({ workload }) => workload).values()]
+  const covered = workloads.flatMap(([pod]) => cover(pod).map((each) => ({ ...each, pod })))
+  const judged = covered.filter(({ isExempt }) => !isExempt)
+  const groups = [...grouped(judged, (each) => `${each.policy} ${each.registry}`).values()].map(
+    (same) => ({
+      policy: same[0].policy,
+      registry: same[0].registry,
+      pods: same.slice(0, MAX_SAMPLED_WORKLOADS).map(({ pod }) => pod),
+    }),
+  )
+  const busy = new Set(covered.map(({ policy }) => policy))
+  const idle = policies.filter((each) => isImagePolicy(each) && !busy.has(policyId(each)))
+  return { groups, seen, pods: running.length, idle: seen === 'none' ? [] : idle, namespaces }
+}
+
+async function selectCovered(subject: Subject, all: readonly Namespace[]): Promise<Namespace[]> {
+  const { wanted } = await generateObjects(subject, 'token', undefined)
+  const selectors = wanted.flatMap(getWebhooks).map((each) => readReach(each).namespaceSelector)
+  return all.filter(({ labels }) => selectors.some((selector) => matchesLabels(selector, labels)))
+}
+
+/** What the functions have verified before comes first, then what has run, then the newest. */
+function comparePods(a: SampledPod, b: SampledPod): number {
+  return (
+    Number(b.wasVerified) - Number(a.wasVerified) ||
+    Number(b.hasDigests) - Number(a.hasDigests) ||
+    compareTexts(b.created, a.created)
+  )
+}
+
+async function listSomePods(
+  client: KubeClient,
+  namespaces: readonly Namespace[],
+  policies: readonly CompiledPolicy[],
+): Promise<{ stored: JsonObject[]; seen: Sample['seen'] }> {
+  const first = await listPage(client, '', PAGE_PODS)
+  if (first?.isAll) return { stored: first.items, seen: 'all' }
+  // A list is sorted by namespace. A login that may not list all may still list some.
+  const last = stringAt(first?.items.at(-1), 'metadata', 'namespace')
+  const further = chooseNamespaces(
+    namespaces.filter(({ name }) => name > last),
+    policies,
+  )
+  const pages = await Promise.all(further.map(({ name }) => listPage(client, name, NAMESPACE_PODS)))
+  const read = [first, ...pages].flatMap((page) => page ?? [])
+  return { stored: read.flatMap(({ items }) => items), seen: read.length > 0 ? 'some' : 'none' }
+}
+
+/** One namespace for each policy, and then others at even distances. */
+function chooseNamespaces(
+  namespaces: readonly Namespace[],
+  policies: readonly CompiledPolicy[],
+): Namespace[] {
+  const ofPolicies = policies.flatMap(
+    ({ namespace, matchConstraints: { namespaceSelector = {} } }) =>
+      namespaces.find(
+        ({ name, labels }) =>
+          (namespace ?? name) === name && matchesLabels(namespaceSelector, labels),
+      ) ?? [],
+  )
+  const step = Math.ceil(namespaces.length / MAX_FURTHER_NAMESPACES)
+  const spread = namespaces.filter((_, at) => at % step === 0)
+  return [...new Set([...ofPolicies, ...spread])].slice(0, MAX_FURTHER_NAMESPACES)
+}
+
+/** Undefined if the login may not list these Pods. */
+async function listPage(client: KubeClient, namespace: string, limit: number) {
+  const path = collectionPath({ apiVersion: 'v1', resource: 'pods', namespace })
+  try {
+    const { body } = await client.send({ path, query: { limit: `${limit}` } })
+    return { items: objectsAt(body, 'items'), isAll: !fieldAt(body, 'metadata', 'continue') }
+  } catch (thrown) {
+    if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined
+    throw thrown
+  }
+}

@@ -1,0 +1,146 @@
+import { applyConditions } from '../../../engine/evaluation.ts'
+import { apiHost, isReference, parseReference } from '../../../image/reference.ts'
+import { objectAt, objectsAt, stringAt, withMetadata } from '../../../json/fields.ts'
+import { type JsonObject, stringifyJson } from '../../../json.ts'
+import { KIB } from '../../../limits/units.ts'
+import { getImages } from '../../../policy/images.ts'
+import { matchesConstraints, matchesPodCreation } from '../../../policy/match.ts'
+import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
+import { createView, type RequestView } from '../../../policy/request-view.ts'
+import { matchesLabels } from '../../../policy/selector.ts'
+import { type CompiledPolicy, isImagePolicy, policyId } from '../../../policy/types.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../seal/annotation.ts'
+import { selectPolicies } from '../../webhook/cluster-options.ts'
+import { dropDebugContainers, readPod, toCreation } from '../audit/pod.ts'
+import type { Namespace } from './probe-pods.ts'
+import type { Subject } from './wanted.ts'
+
+/** A Pod that is asked about, characters: all annotations of the dry-run Pod may have 256 KiB. */
+const MAX_POD_CHARS = 128 * KIB
+
+const DROPPED_ANNOTATIONS = [
+  SEAL_ANNOTATION,
+  OUTCOMES_ANNOTATION,
+  'kubectl.kubernetes.io/last-applied-configuration',
+]
+
+/** A Pod as it would be created again. */
+export interface SampledPod {
+  /** `namespace/name`. */
+  name: string
+  namespace: Namespace
+  object: JsonObject
+  /** As its spec has them. */
+  images: string[]
+  /** Equal for the Pods of one workload, whatever their images. */
+  workload: string
+  /** The functions have sealed it, and no policy has failed it. */
+  wasVerified: boolean
+  /** Each image was pinned or pulled, and so has existed. */
+  hasDigests: boolean
+  created: string
+}
+
+/** The cluster's policies that judge the creation of a Pod, without their variants. */
+export function listPodPolicies({ deployment, cluster, hash }: Subject): CompiledPolicy[] {
+  return selectPolicies(deployment, cluster, hash).filter(
+    ({ autogen, matchConstraints }) => !autogen && matchesPodCreation(matchConstraints),
+  )
+}
+
+/** Undefined for a Pod that has finished, mirrors a node's, or is in none of these namespaces. */
+export function toSampledPod(
+  stored: JsonObject,
+  namespaces: ReadonlyMap<string, Namespace>,
+): SampledPod | undefined {
+  const read = readPod(stored)
+  const namespace = read && namespaces.get(read.namespace)
+  if (!read || !namespace || getAnnotation(stored, 'kubernetes.io/config.mirror')) return undefined
+  const { name, object, containers } = dropDebugContainers(read)
+  const annotations = Object.entries(objectAt(object, 'metadata', 'annotations')).filter(
+    ([key]) => !DROPPED_ANNOTATIONS.includes(key),
+  )
+  const kept = withMetadata(object, {
+    annotations: annotations.length > 0 ? Object.fromEntries(annotations) : undefined,
+  })
+  if (stringifyJson(kept).length > MAX_POD_CHARS) return undefined
+  const images = [...new Set(containers.map(({ image }) => image))]
+  const [owner] = objectsAt(object, 'metadata', 'ownerReferences')
+  return {
+    name: `${namespace.name}/${name}`,
+    namespace,
+    object: kept,
+    images,
+    workload: `${namespace.name}/${getWorkloadName(owner) ?? images}`,
+    wasVerified:
+      getAnnotation(stored, SEAL_ANNOTATION) !== undefined &&
+      !/"status":"(fail|error)"/.test(getAnnotation(stored, OUTCOMES_ANNOTATION) ?? ''),
+    hasDigests: containers.every(({ digest, configDigest }) => digest ?? configDigest),
+    created: stringAt(object, 'metadata', 'creationTimestamp'),
+  }
+}
+
+/** The ReplicaSets of a Deployment, and the Jobs of a CronJob, differ in the end of their names. */
+function getWorkloadName(owner: JsonObject | undefined): string | undefined {
+  if (owner === undefined) return undefined
+  const [kind, name] = [stringAt(owner, 'kind'), stringAt(owner, 'name')]
+  const suffix = { ReplicaSet: /-[a-z0-9]{6,10}$/, Job: /-\d{8,}$/ }[kind]
+  return `${kind}/${suffix ? name.replace(suffix, '') : name}`
+}
+
+export interface Covered {
+  /** A `policyId`. */
+  policy: string
+  registry: string
+  isExempt: boolean
+}
+
+/** Returns the function that tells which policies cover a Pod, and by the images of which registries. */
+export async function createCoverage(
+  policies: readonly CompiledPolicy[],
+  { now, exceptions }: { now: number; exceptions: ReadonlySet<string> | undefined },
+): Promise<(pod: SampledPod) => Covered[]> {
+  const prepare = async (policy: CompiledPolicy) => {
+    const { namespaceSelector = {}, ...matchConstraints } = policy.matchConstraints
+    const prepared = preparePolicy({ ...policy, matchConstraints }, await loadRuntime(policy))
+    return { prepared, namespaceSelector }
+  }
+  const all = await Promise.all(policies.map(prepare))
+  // A condition that needs a lookup ends in an error, and its policy counts as covering the Pod.
+  const lookups = () => () => ({ kind: 'error' as const, message: 'not looked up' })
+  return ({ namespace: { name: namespace, labels }, object }) => {
+    const request = toCreation(
+      { group: '', version: 'v1', kind: 'Pod' },
+      { group: '', version: 'v1', resource: 'pods' },
+      { name: stringAt(object, 'metadata', 'name'), namespace, object },
+    )
+    const view = createView(request)
+    const matching = all.flatMap(({ prepared, namespaceSelector }) =>
+      (prepared.policy.namespace ?? namespace) === namespace &&
+      matchesLabels(namespaceSelector, labels) &&
+      matchesConstraints(prepared.policy.matchConstraints, request)
+        ? prepared
+        : [],
+    )
+    const applied = applyConditions(matching, view, {
+      now: () => now,
+      enabled: exceptions,
+      lookups,
+    })
+    return [
+      ...applied.policies.flatMap((each) => listCovered(each, view, false)),
+      ...applied.findings.flatMap(({ prepared, exempt }) => listCovered(prepared, view, !!exempt)),
+    ]
+  }
+}
+
+function listCovered(prepared: PreparedPolicy, view: RequestView, isExempt: boolean): Covered[] {
+  const policy = policyId(prepared.policy)
+  const images = isImagePolicy(prepared.policy) ? getImages(prepared, view) : undefined
+  const registries = images?.status === 'ok' ? images.all.map(getRegistry) : ['']
+  return [...new Set(registries)].map((registry) => ({ policy, registry, isExempt }))
+}
+
+export function getRegistry(image: string): string {
+  return isReference(image) ? apiHost(parseReference(image)) : ''
+}
