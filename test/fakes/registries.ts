@@ -33,6 +33,8 @@ export function createRegistries(): Registries {
     },
     async close() {
       await Promise.all([...started.values()].map((registry) => registry.close()))
+      // Test files of one process share their modules, and the next one may use these again.
+      started.clear()
     },
   }
 }

@@ -70,10 +70,10 @@ function setUp(
     now: () => NOW,
   }
   const app = appWithEngine({
-    // The app reads nothing but names of policies.
+    // The app reads nothing but kinds and names of policies.
     deployment: {
       config,
-      policies: [{ name: 'signed' }] as CompiledPolicy[],
+      policies: [{ kind: 'ImageValidatingPolicy', name: 'signed' }] as CompiledPolicy[],
       hash: 'f'.repeat(64),
     },
     engine: { mutate: async () => decision, validate: async () => decision },

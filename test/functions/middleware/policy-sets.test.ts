@@ -11,6 +11,7 @@ import { BASE, configOf, NOW, setUp } from './tenants-setup.ts'
 describe('policy sets', () => {
   const policy = (name: string, hash: string, exceptions: string[] = []) =>
     ({
+      kind: 'ImageValidatingPolicy',
       name,
       hash,
       exceptions: exceptions.map((each) => ({ name: each })),
