@@ -31,9 +31,12 @@ function describeSchedules(context) {
   if (schedules.length === 0) return {}
   return {
     Resources: {
-      ControllerScheduleRole: describeRole('scheduler.amazonaws.com', 'controller', [
-        allow('lambda:InvokeFunction', arnOf('ControllerLambdaFunction')),
-      ]),
+      ControllerScheduleRole: describeRole(
+        'scheduler.amazonaws.com',
+        'controller',
+        [allow('lambda:InvokeFunction', arnOf('ControllerLambdaFunction'))],
+        context,
+      ),
       ...Object.assign({}, ...schedules.map((each) => describeCluster(each, context))),
     },
     Outputs: {

@@ -4,15 +4,38 @@ const Version = '2012-10-17'
 const arnOf = (resource) => ({ 'Fn::GetAtt': [resource, 'Arn'] })
 const allow = (Action, Resource) => ({ Effect: 'Allow', Action, Resource })
 
-function describeRole(Service, PolicyName, Statement) {
+/** `own` is the project's serverless.yml. osls gives its boundary only to a role that we do not use. */
+function describeRole(Service, PolicyName, Statement, { own: { provider } }) {
+  const { permissionsBoundary, permissionBoundary } = provider.iam?.role ?? {}
+  const boundary = permissionsBoundary ?? permissionBoundary ?? provider.rolePermissionsBoundary
   const trust = { Effect: 'Allow', Principal: { Service }, Action: 'sts:AssumeRole' }
   return {
     Type: 'AWS::IAM::Role',
     Properties: {
       AssumeRolePolicyDocument: { Version, Statement: [trust] },
       Policies: [{ PolicyName, PolicyDocument: { Version, Statement } }],
+      ...(boundary && { PermissionsBoundary: boundary }),
     },
   }
+}
+
+const NETWORK_ACTIONS = [
+  'ec2:AssignPrivateIpAddresses',
+  'ec2:CreateNetworkInterface',
+  'ec2:DeleteNetworkInterface',
+  'ec2:DescribeNetworkInterfaces',
+  'ec2:DescribeSubnets',
+  'ec2:UnassignPrivateIpAddresses',
+]
+
+/** What a function in a VPC needs. As in osls, its own `vpc` overrides the provider's. */
+function listNetworkStatements({ key }, { own }) {
+  const vpc = own.functions?.[key]?.vpc
+  if (vpc === null || vpc === false || !(vpc?.subnetIds ?? own.provider.vpc?.subnetIds)) return []
+  // Lambda manages the interfaces with this role. Only calls of the function's code have this key.
+  const Condition = { ArnLike: { 'lambda:SourceFunctionArn': ['arn:*:lambda:*:*:function:*'] } }
+  const statement = allow(NETWORK_ACTIONS, ['*'])
+  return [statement, { ...statement, Effect: 'Deny', Condition }]
 }
 
 const MAC = { test: 'StringEquals', variable: 'kms:MacAlgorithm', values: ['HMAC_SHA_256'] }
@@ -86,13 +109,22 @@ function describeRoles(context) {
   for (const each of context.built) {
     const { id, name } = each
     const log = allow(['logs:CreateLogStream', 'logs:PutLogEvents'], arnOf(`${id}LogGroup`))
+    const platform = [log, ...listNetworkStatements(each, context)]
     const policies = listPolicies(each, context)
     if (name === 'controller') {
-      const statements = [log, ...[...policies.values()].flatMap((policy) => policy.Statement)]
-      Resources.ControllerRole = describeRole('lambda.amazonaws.com', 'controller', statements)
+      const statements = [
+        ...platform,
+        ...[...policies.values()].flatMap((policy) => policy.Statement),
+      ]
+      Resources.ControllerRole = describeRole(
+        'lambda.amazonaws.com',
+        'controller',
+        statements,
+        context,
+      )
       continue
     }
-    Resources[`${id}Role`] = describeRole('lambda.amazonaws.com', 'log', [log])
+    Resources[`${id}Role`] = describeRole('lambda.amazonaws.com', 'log', platform, context)
     for (const [kind, { PolicyName, Statement }] of policies) {
       // Mutate and validate share the policies that are the same for both. Keep these ids: when
       // CloudFormation deletes a policy, it deletes a successor of the same name too.
