@@ -39,14 +39,24 @@ export async function readCreateOnly(templates: readonly Template[]): Promise<Cr
   const types = templates.flatMap(({ Resources }) =>
     Object.values(Resources).map(({ Type }) => Type),
   )
+  return readFromPython(PRINT_CREATE_ONLY, [...new Set(types)])
+}
+
+const PRINT_REGIONS_WITHOUT = `
+import json, sys
+from cfnlint.helpers import REGIONS
+from cfnlint.schema import PROVIDER_SCHEMA_MANAGER as schemas
+print(json.dumps(sorted(each for each in REGIONS if sys.argv[1] not in schemas.get_resource_types(each))))
+`
+
+/** The regions in which CloudFormation does not know this type of resource. */
+export function listRegionsWithout(type: string): Promise<string[]> {
+  return readFromPython(PRINT_REGIONS_WITHOUT, [type])
+}
+
+async function readFromPython(script: string, args: readonly string[]): Promise<Json> {
   const python = path.join(realpathSync(PROGRAM!), '../python')
-  const { code, text } = await run(python, [
-    '-W',
-    'ignore',
-    '-c',
-    PRINT_CREATE_ONLY,
-    ...new Set(types),
-  ])
+  const { code, text } = await run(python, ['-W', 'ignore', '-c', script, ...args])
   expect(code, text).toBe(0)
   return JSON.parse(text)
 }

@@ -5,15 +5,17 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
+import { REGIONS_WITHOUT_FUNCTION_URLS } from '#cli/commands/init/options.ts'
 import { linkDependencies } from '#test/fakes/install.ts'
 import {
   type CreateOnly,
   cfnLint,
   findReplaced,
+  listRegionsWithout,
   readCreateOnly,
   withoutCfnLint,
 } from './cfn-lint.ts'
-import { type Json, ofType, readTemplate, type Template } from './template.ts'
+import { type Json, ofType, readTemplate, statements, type Template } from './template.ts'
 import { ROOT, run, suite, tool, withoutTools, writeBuild } from './tools.ts'
 
 /** The logical ids and create-only properties of a project that 8e7b51a8 wrote and packaged. */
@@ -135,6 +137,42 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
     const named = JSON.stringify(templates[way]).match(/(?<=resolve:ssm:)[^}]+/g)!
     expect(created.map(({ Name }) => Name)).toEqual(expect.arrayContaining([...new Set(named)]))
   })
+
+  test('init knows every region in which CloudFormation has no Function URLs', async () => {
+    const regions = await listRegionsWithout('AWS::Lambda::Url')
+    expect(regions).toContain('eu-central-2')
+    expect(REGIONS_WITHOUT_FUNCTION_URLS).toEqual(expect.arrayContaining(regions))
+  })
+
+  test(
+    "the roles follow the provider's VPC and permissions boundary, and are not replaced for them",
+    async () => {
+      const permissionsBoundary = 'arn:aws:iam::111122223333:policy/limit'
+      const service = parse(await readFile(`${folder}/serverless.yml`, 'utf8'))
+      service.provider.vpc = { subnetIds: ['subnet-0a1b2c3d'], securityGroupIds: ['sg-0a1b2c3d'] }
+      service.provider.iam = { role: { permissionsBoundary } }
+      service.functions = { imageReview: { vpc: false } }
+      await writeFile(`${folder}/company.yml`, stringify(service))
+      const template = await pack('company', WAYS.grown, ['-c', 'company.yml'])
+      const roles = Object.values(ofType(template, 'AWS::IAM::Role'))
+      expect(roles.map((each) => each.PermissionsBoundary)).toEqual(
+        Array(5).fill(permissionsBoundary),
+      )
+      const networks = Object.values(ofType(template, 'AWS::Lambda::Function')).map(
+        ({ VpcConfig, Role }) => [
+          VpcConfig !== undefined,
+          ...statements(template, Role['Fn::GetAtt'][0])
+            .filter(({ Action }: Json) => Action.includes('ec2:CreateNetworkInterface'))
+            .map(({ Effect }: Json) => Effect),
+        ],
+      )
+      expect(networks.sort()).toEqual([[false], ...Array(3).fill([true, 'Allow', 'Deny'])])
+      expect(JSON.stringify(templates.grown)).not.toMatch(/ec2:|PermissionsBoundary/)
+      expect(replaced(templates.grown, template)).toEqual([])
+      expect(await cfnLint(files.slice(-1))).toEqual({ code: 0, text: '' })
+    },
+    SLOW,
+  )
 
   test('the stack needs no bootstrap, and fits into a request without a bucket', async () => {
     expect(templates.grownStack).not.toHaveProperty('Parameters')

@@ -26,7 +26,14 @@ import {
   SEALING_KEY,
   STEPS_FILE,
 } from './files.ts'
-import { checkOptions, type InitOptions, isOnAws, resolveRegion, TARGET_NAMES } from './options.ts'
+import {
+  checkOptions,
+  explainRegionRisk,
+  type InitOptions,
+  isOnAws,
+  resolveRegion,
+  TARGET_NAMES,
+} from './options.ts'
 import { setUpRegistries } from './registries.ts'
 import { planDeployment } from './steps.ts'
 import { STACK_KEYS } from './targets/aws.ts'
@@ -149,6 +156,8 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
       AUDIT_NOTE,
     ].join('\n'),
   )
+  const risk = explainRegionRisk(options)
+  if (risk !== undefined) warnOnStderr(io, 'init')(risk)
   if (hasIgnoreFile) {
     io.err(
       isAppended

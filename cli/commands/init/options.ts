@@ -38,6 +38,34 @@ export function resolveRegion({ region, certificateArn = '', images }: InitOptio
   return region ?? CERTIFICATE_ARN.exec(certificateArn)?.[1] ?? ecr?.region ?? DEFAULT_REGION
 }
 
+/** Lambda's guide names these regions, or CloudFormation's schemas for them have no `AWS::Lambda::Url`. */
+export const REGIONS_WITHOUT_FUNCTION_URLS = [
+  'ap-east-2',
+  'ap-south-2',
+  'ap-southeast-4',
+  'ap-southeast-5',
+  'ap-southeast-6',
+  'ap-southeast-7',
+  'ca-west-1',
+  'cn-northwest-1',
+  'eu-central-2',
+  'eu-south-2',
+  'il-central-1',
+  'me-central-1',
+  'mx-central-1',
+  'us-gov-east-1',
+  'us-gov-west-1',
+]
+
+/** A warning if the project would get Function URLs where there are none. AWS may have added them since. */
+export function explainRegionRisk(options: InitOptions): string | undefined {
+  const region = resolveRegion(options)
+  const hasUrls = isOnAws(options.target) && options.endpoint === undefined
+  return hasUrls && REGIONS_WITHOUT_FUNCTION_URLS.includes(region)
+    ? `Lambda has no Function URLs in ${region}, so this project would fail to deploy after it has made its KMS keys. Create the project again in an empty folder, with --endpoint and --certificate-arn for an HTTP API, or with another --region`
+    : undefined
+}
+
 /** Throws `CommandError` listing every option that is invalid in a config or for the target. */
 export function checkOptions(options: InitOptions): void {
   throwIfAny('invalid value for', [...checkValues(options), ...checkImages(options)])

@@ -65,6 +65,33 @@ describe('init --images', () => {
     )
   })
 
+  test.each([
+    ['terraform', 'eu-central-2', [], true],
+    ['aws', 'eu-south-2', [], true],
+    ['aws', 'eu-west-1', [], false],
+    ['aws', 'eu-south-2', ['--region=eu-west-1'], false],
+    [
+      'aws',
+      'eu-south-2',
+      [
+        '--endpoint=https://a.shop.dev',
+        '--certificate-arn=arn:aws:acm:eu-south-2:111122223333:certificate/a',
+      ],
+      false,
+    ],
+    ['cloudflare', 'eu-south-2', [], false],
+  ])(
+    'for %s and ECR in %s with %j, a warning of no Function URLs is %s',
+    async (target, region, flags, isWarned) => {
+      const { code, err } = await init(
+        target,
+        `111122223333.dkr.ecr.${region}.amazonaws.com/*`,
+        ...flags,
+      )
+      expect([code, err.includes(`no Function URLs in ${region}`)]).toEqual([0, isWarned])
+    },
+  )
+
   test.each(PRIVATE)('on AWS, %s needs no variable that the steps do not store', async (host) => {
     const { load, file, read } = await init('terraform', `${host}/shop/*`)
     const deployment = await load()
