@@ -24,6 +24,14 @@ const NOT_STORED = new Map([
   ],
 ])
 
+/** From this minor version of Kubernetes on, no webhook gets the requests for which `isReview` holds. */
+export const UNSENT_REVIEWS_MINOR = 37
+
+/** True for the token and access reviews, by which components authenticate and authorize their callers. */
+export function isReview({ group, resource }: { group: string; resource: string }): boolean {
+  return group !== '' && (NOT_STORED.get(group)?.includes(resource) ?? false)
+}
+
 /**
  * Divides a rule into the requests that an object selector can select, and those whose objects have
  * no labels to select by. A wildcard gives up only CONNECT: it also stands for the requests of the

@@ -1,8 +1,9 @@
 import { explainDeadGlob, explainGlobMistake } from '../analysis/image-globs.ts'
-import { explainDeadEntry, listNamedResources } from '../analysis/resource-rules.ts'
+import { explainDeadEntry, listNamedResources, mayNameCustom } from '../analysis/resource-rules.ts'
 import type { ExceptionSpec } from '../document/exception.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import type { CompiledPolicy, ResourceRule } from '../types.ts'
+import { isReview, UNSENT_REVIEWS_MINOR } from '../unlabelled.ts'
 
 // These are warnings, not errors, because stored configs and bundles have to keep loading.
 
@@ -36,7 +37,9 @@ function addRuleNotes(
       `${JSON.stringify(rule[list]?.[index])} matches no request: ${reason}`,
     )
   for (const [index, entry] of rule.resources.entries()) {
-    const reason = explainDeadEntry(rule, entry) ?? (policy && explainKind(policy, rule, entry))
+    const reason =
+      explainDeadEntry(rule, entry) ??
+      (policy && (explainKind(policy, rule, entry) ?? explainReviews(rule, entry)))
     if (reason !== undefined) note('resources', index, reason)
   }
   for (const [index, name] of (rule.resourceNames ?? []).entries()) {
@@ -77,4 +80,12 @@ export function addExceptionImageNotes(
     if (reason !== undefined)
       addNote(notes, [...path, 'images', index], `it exempts nothing: ${reason}`)
   }
+}
+
+/** A policy serves clusters of every version, and each of them will be upgraded. */
+function explainReviews({ apiGroups }: ResourceRule, entry: string) {
+  const named = mayNameCustom(apiGroups, entry) ? [] : listNamedResources(apiGroups, entry)
+  return named.length > 0 && named.every(isReview)
+    ? `from Kubernetes 1.${UNSENT_REVIEWS_MINOR} on, the API server sends token and access reviews to no webhook: remove it, and limit it with RBAC`
+    : undefined
 }

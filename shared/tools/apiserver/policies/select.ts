@@ -1,5 +1,6 @@
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { isReview } from '../../../policy/unlabelled.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
 import { type MatchCriteria, matchRequest, type RequestMatch, type Unmatched } from '../match.ts'
@@ -29,20 +30,12 @@ interface Settled extends Unmatched {
 
 export type PolicySelection = PolicyInvocation | Settled
 
-/**
- * Policies never apply to these, so they cannot block their own repair or authorization reviews.
- */
+/** Policies never apply to these or to reviews, so they cannot block their own repair or a login. */
 const EXEMPT: ReadonlySet<string> = new Set([
   'validatingadmissionpolicies.admissionregistration.k8s.io',
   'validatingadmissionpolicybindings.admissionregistration.k8s.io',
   'mutatingadmissionpolicies.admissionregistration.k8s.io',
   'mutatingadmissionpolicybindings.admissionregistration.k8s.io',
-  'selfsubjectreviews.authentication.k8s.io',
-  'tokenreviews.authentication.k8s.io',
-  'localsubjectaccessreviews.authorization.k8s.io',
-  'selfsubjectaccessreviews.authorization.k8s.io',
-  'selfsubjectrulesreviews.authorization.k8s.io',
-  'subjectaccessreviews.authorization.k8s.io',
 ])
 
 const NO_PARAMS = 'no params found for policy binding with `Deny` parameterNotFoundAction'
@@ -54,7 +47,8 @@ export function selectPolicies(
   context: ChainContext,
 ): PolicySelection[] {
   const resource = resourceText(request.resource.gvr)
-  if (EXEMPT.has(resource)) return skipAll(bound, `no policy applies to ${resource}`)
+  if (EXEMPT.has(resource) || isReview(request.resource.gvr))
+    return skipAll(bound, `no policy applies to ${resource}`)
   const selections: PolicySelection[] = []
   for (const policy of bound.policies) {
     for (const each of selectPolicy(policy, request, context)) selections.push(each)

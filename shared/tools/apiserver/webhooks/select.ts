@@ -1,3 +1,4 @@
+import { isReview, UNSENT_REVIEWS_MINOR } from '../../../policy/unlabelled.ts'
 import { ADMISSION_GROUP } from '../api-version.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
@@ -51,6 +52,10 @@ function matchHook(hook: Hook, request: RequestAttributes, context: ChainContext
   // Otherwise a broken webhook could prevent its own repair.
   if (request.resource.gvr.group === ADMISSION_GROUP) {
     const reason = 'webhooks are never called for admission configurations'
+    return { isMatch: false, reason } as const
+  }
+  if (context.cluster.minor >= UNSENT_REVIEWS_MINOR && isReview(request.resource.gvr)) {
+    const reason = `from Kubernetes 1.${UNSENT_REVIEWS_MINOR} on, webhooks are not called for token and access reviews`
     return { isMatch: false, reason } as const
   }
   try {

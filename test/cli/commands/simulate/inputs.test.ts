@@ -44,6 +44,20 @@ describe('inputs', () => {
     expect(said.includes('Not submitted')).toBe(isReported)
   })
 
+  test.each([
+    ['1.36', false],
+    ['1.37', true],
+  ])('in Kubernetes %s, an access review skips webhooks: %s', async (version, isSkipped) => {
+    const rules = [{ apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*'] }]
+    const hooks = [webhooks('Validating', { name: 'all.example.com', rules })]
+    const spec = { user: 'dev', nonResourceAttributes: { path: '/', verb: 'get' } }
+    const review = [{ apiVersion: 'authorization.k8s.io/v1', kind: 'SubjectAccessReview', spec }]
+    const line = `-f @review --with @hooks --kubernetes ${version} -o json`
+    const { said } = await scratch({ review, hooks }).simulate(line)
+    expect(said).toContain('all.example.com')
+    expect(said.includes('not called for token and access reviews')).toBe(isSkipped)
+  })
+
   test('a folder is read to its depth, without what is submitted or is no manifest', async () => {
     const files = {
       'pod.yaml': [POD],

@@ -69,6 +69,22 @@ describe('notes', () => {
         '"pods/ephemeralcontainers" matches no request: its requests have the operation UPDATE: add that to operations',
       ],
     },
+    ...[
+      ['authentication.k8s.io', 'tokenreviews'],
+      ['*', 'selfsubjectaccessreviews'],
+      ['authorization.k8s.io', '*'],
+    ].map(([group, resource]) => ({
+      name: `${resource} in ${group}, which newer clusters do not send`,
+      spec: rule({ apiGroups: [group], resources: [resource] }),
+      notes: [
+        `"${resource}" matches no request: from Kubernetes 1.37 on, the API server sends token and access reviews to no webhook: remove it, and limit it with RBAC`,
+      ],
+    })),
+    {
+      name: 'a custom resource with the name of a review',
+      spec: rule({ apiGroups: ['shop.example'], resources: ['*'] }),
+      notes: [],
+    },
     { name: 'every subresource', spec: rule({ resources: ['pods/*'] }), notes: [] },
     {
       name: 'everything',
