@@ -103,6 +103,31 @@ describeCluster('the chart in a cluster', () => {
     },
   )
 
+  test("the logins that init saves reach a Secret unchanged, by the guide's kubectl command", async () => {
+    const { stdout } = await stage.project.countersign(
+      'init saved --target server --endpoint https://admission.test --package https://packages.example.com/countersign.tgz --images ghcr.io/shop/* eu.gcr.io/shop/*',
+    )
+    const logins = {
+      GHCR_TOKEN: 'letters123',
+      GOOGLE_SERVICE_ACCOUNT_KEY: '{\n  "a": "b\\n $c"\n}',
+    }
+    const guide = readFileSync(new URL('../../docs/guides/server.md', import.meta.url), 'utf8')
+    const script = [
+      ...Object.entries(logins).map(([name, value]) => `${name}='${value}'`),
+      ...stdout.match(/(?<=^ {4})printf .*/gm)!,
+      `unset ${Object.keys(logins).join(' ')}`,
+      /^.* create secret generic .*/m.exec(guide)![0].replace('-n countersign', '-n default'),
+    ]
+    stage.workspace.write('saved/save.sh', script.join('\n'))
+    await shell('cd saved; bash -e save.sh')
+    const { data } = await get('/api/v1/namespaces/default/secrets/countersign')
+    const values = Object.entries<string>(data).map(([name, value]) => [name, atob(value)])
+    expect(Object.fromEntries(values)).toEqual({
+      ...logins,
+      COUNTERSIGN_SEAL: expect.stringMatching(/^.{43}=$/),
+    })
+  })
+
   describe('with every option', () => {
     const UPGRADE = `countersign chart-values | helm upgrade --install edge ${CHART} -n edge -f all.json -f -`
     const serverPods = () => podsOf('edge', 'edge-countersign')

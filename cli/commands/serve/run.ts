@@ -66,7 +66,8 @@ async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
   process.once('exit', flush)
   const over = new AbortController()
   try {
-    logNotes(log, warnings, deployment.config, settings)
+    const notes = [...warnings, ...findQuotedVariables(deployment.config, io.env)]
+    logNotes(log, notes, deployment.config, settings)
     const plan = { deployment, settings, tls: tls?.pem }
     answering = await (settings.workers > 1
       ? startPool(plan, output, options.config)
@@ -110,6 +111,15 @@ async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
     process.off('exit', flush)
     flush()
   }
+}
+
+/** A shell and systemd take the quotes off the values in a file, but container tools do not. */
+function findQuotedVariables(config: Config, env: Io['env']): Diagnostic[] {
+  const message =
+    'starts and ends with a quote, so it is probably wrong: the env files of kubectl, podman and Docker keep quotes. Load the file as docs/guides/server.md shows'
+  return listAdmissionVariables(config)
+    .filter((name) => /^(['"]).*\1$/s.test(env[name] ?? ''))
+    .map((path) => ({ path, message }))
 }
 
 function logNotes(

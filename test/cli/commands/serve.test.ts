@@ -52,9 +52,9 @@ beforeEach(async () => {
 })
 afterEach(() => rm(folder, { recursive: true }))
 
-async function start(args = withTls()) {
+async function start(args = withTls(), more = {}) {
   const stop = new AbortController()
-  const { io, ran } = recorder({ env: { SEAL }, signal: stop.signal })
+  const { io, ran } = recorder({ env: { SEAL, ...more }, signal: stop.signal })
   const ended = run(line('--metrics-port', '0', ...args), io)
   const end = () => {
     stop.abort()
@@ -82,6 +82,19 @@ async function neighbour(listener: RequestListener): Promise<string> {
   onTestFinished(() => closeServer(server))
   return `127.0.0.1:${await listenLocally(server)}`
 }
+
+test.each([
+  ["'letters123'", ['GHCR_TOKEN']],
+  ['"letters123"', ['GHCR_TOKEN']],
+  ["letters123'", []],
+])('serve warns of the login %s only if it has kept its quotes', async (GHCR_TOKEN, paths) => {
+  const credentials = [{ provider: 'github', hosts: ['ghcr.io'], tokenEnv: 'GHCR_TOKEN' }]
+  await project({ members: { registries: { credentials } } })
+  const { logged, ran } = await start(withTls(), { GHCR_TOKEN })
+  const notes = logged('note').filter(({ message }) => String(message).includes('quote'))
+  expect(notes.map((each) => each.path)).toEqual(paths)
+  expect(ran.out).not.toContain('letters123')
+})
 
 describe('serve does not start with', () => {
   const passphrase = {
