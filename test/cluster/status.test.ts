@@ -177,6 +177,12 @@ const BREAKS: Break[] = [
     code: 2,
     problems: ['unknown cluster-unread'],
   })),
+  {
+    name: 'an outdated version in the config',
+    change: () => fleet.write({ one: { kubernetes: '1.33' } }),
+    code: 0,
+    problems: ['note kubernetes-version'],
+  },
   { name: 'a configured forceIgnore', synced: OPEN, code: 0, problems: ['note failing-open'] },
   {
     name: 'a rotation that is neither deployed nor synced',
@@ -228,6 +234,7 @@ const BREAKS: Break[] = [
 ]
 
 const MAIN_BREAKS = [
+  'an outdated version in the config',
   'no webhooks',
   'a revoked token',
   'a validate function that is down',
@@ -427,6 +434,27 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       shell('countersign sync --check --cluster one'),
     )
     expect([code, stdout]).toEqual([0, expect.stringMatching(warning)])
+  })
+
+  testVariants<[string, Files, 403 | 429, RegExp]>(
+    [
+      ['throttling', {}, 429, /throttles calls \(HTTP 429\).*reserved concurrency/],
+      ['a firewall', {}, 403, /forbids the call .*\(HTTP 403\).*firewall/],
+      ['throttling behind webhooks that fail open', OPEN, 429, /throttles calls/],
+    ],
+    ([, files]) => files !== OPEN,
+  )('status and sync name %s', async (_, files, validate, cause) => {
+    if (files === OPEN) await install(files)
+    await fleet.functions.while({ validate }, async () => {
+      const [found, synced] = await Promise.all([
+        status(),
+        shell('countersign sync --check --cluster one'),
+      ])
+      expect(found.code).toBe(1)
+      expect(JSON.stringify(found.problems)).toMatch(cause)
+      expect(synced.stdout).toMatch(cause)
+      expect(synced.stdout).not.toContain('deploy this config')
+    })
   })
 
   test('doctor takes the token from the webhooks, and sends it only to the configured endpoint', async () => {

@@ -16,7 +16,20 @@ const MAX_RESPONSE_CHARS = 4_000_000
 /** Longer than an API server ever waits, milliseconds. */
 const TIMEOUT_MS = 35_000
 
-/** An HTTPS client that behaves like the API server's: keep-alive and certificate verification. */
+/** The platform has answered 429. No check can conclude anything from that response. */
+export class Throttled extends Error {
+  readonly origin: string
+
+  constructor(origin: string) {
+    super(`${origin} answered 429`)
+    this.origin = origin
+  }
+}
+
+/**
+ * An HTTPS client that behaves like the API server's: keep-alive and certificate verification. Its
+ * calls reject with `Throttled` for a 429.
+ */
 export class Caller {
   readonly #target: ProbeTarget
   readonly #agent: Agent
@@ -68,6 +81,7 @@ export class Caller {
     return new Promise((resolve, reject) => {
       const sent = request(url, options, (received) => {
         const { statusCode = 0 } = received
+        if (statusCode === 429) reject(new Throttled(new URL(url).origin))
         const date = Date.parse(received.headers.date ?? '')
         let text = ''
         received.setEncoding('utf8')

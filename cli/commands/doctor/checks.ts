@@ -4,8 +4,9 @@ import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagn
 import { checkTls } from '#cli/common/webhooks/tls-check.ts'
 import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
+import { explainRefusal } from '#shared/tools/fleet/inspect/front-door.ts'
 import { describeUnlistedToken } from '#shared/tools/fleet/sync/token.ts'
-import { Caller, type TimedResponse } from './caller.ts'
+import { Caller, Throttled, type TimedResponse } from './caller.ts'
 import { checkDns, checkEgress, checkPlatform, checkUrl } from './connection.ts'
 import { checkCoverage } from './coverage.ts'
 import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpoints.ts'
@@ -15,7 +16,7 @@ import { checkLogins } from './logins.ts'
 import { checkApplied, checkNames, checkRoutes, checkUrlHashes } from './names.ts'
 import { checkOrder } from './order.ts'
 import { createImageReviewBody, createTestPod, getImage } from './pods.ts'
-import type { Probe } from './probe.ts'
+import { failForStatus, type Probe } from './probe.ts'
 import {
   checkBodyLimit,
   checkLatency,
@@ -219,9 +220,9 @@ async function checkAuth(
   const right = await post(target.token)
   if (wrong.status !== 404) {
     const found = `a wrong token gets HTTP ${wrong.status} instead of 404`
-    const fix =
-      'the endpoint accepts any token or is not Countersign: check the routes of the gateway or load balancer'
-    return fail('auth', found, fix)
+    const why = wrong.status < 300 ? 'accepts any token' : 'fails'
+    const fix = `the endpoint ${why} or is not Countersign: check the routes of the gateway or load balancer`
+    return failForStatus('auth', wrong.status, found, fix)
   }
   if (!cluster.tokens.includes(await hashToken(target.token))) {
     const found = describeUnlistedToken('the token', cluster)
@@ -269,6 +270,8 @@ function checkClock(responses: readonly TimedResponse[], now: number): Diagnosis
 }
 
 function diagnoseConnectionError(thrown: unknown): Diagnosis {
+  const refusal = thrown instanceof Throttled ? explainRefusal(429, thrown.origin) : undefined
+  if (refusal) return fail('calls', refusal.message, refusal.fix)
   const { code, name, message } = thrown as { code?: string; name?: string; message?: string }
   const what = name === 'TimeoutError' ? 'no response within 35 s' : (code ?? message ?? 'unknown')
   return fail(

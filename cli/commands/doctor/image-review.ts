@@ -8,7 +8,7 @@ import { buildRouteUrl } from './endpoints.ts'
 import { diagnoseFindings } from './findings.ts'
 import { readOlderFindings } from './older-problems.ts'
 import { createImageReviewBody } from './pods.ts'
-import { excerpt, type Probe } from './probe.ts'
+import { excerpt, failForStatus, type Probe } from './probe.ts'
 import { listProblems } from './problems.ts'
 import { diagnosePolicySet } from './reviews.ts'
 import type { ProbeTarget } from './types.ts'
@@ -32,7 +32,14 @@ export async function checkImageReview(
   const wrong = await ask(newToken())
   if (wrong.status !== 404) {
     const fix = 'the endpoint is not Countersign: check the routes of the gateway or load balancer'
-    return [fail(CHECK, `a wrong token gets HTTP ${wrong.status} instead of 404`, fix)]
+    return [
+      failForStatus(
+        CHECK,
+        wrong.status,
+        `a wrong token gets HTTP ${wrong.status} instead of 404`,
+        fix,
+      ),
+    ]
   }
   const { status, text } = await ask(target.token)
   if (status === 404) {
@@ -42,7 +49,7 @@ export async function checkImageReview(
   }
   const fix =
     'the API server treats this as a failed call and admits no Pod: check the function log'
-  if (status < 200 || status > 299) return [fail(CHECK, `HTTP ${status}`, fix)]
+  if (status < 200 || status > 299) return [failForStatus(CHECK, status, `HTTP ${status}`, fix)]
   const read = readStatus(text)
   if (typeof read === 'string') return [fail(CHECK, read, fix)]
   const reviewed = { ...target, policySet: target.reviewedPolicySet }

@@ -8,7 +8,7 @@ import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted
 import { diagnoseFindings } from './findings.ts'
 import { readOlderFindings, readOlderProblems, readOlderWarnings } from './older-problems.ts'
 import { getOutcomes } from './pods.ts'
-import { excerpt, type Probe, type Reviewed } from './probe.ts'
+import { excerpt, failForStatus, type Probe, type Reviewed } from './probe.ts'
 import { listProblems, type Problem } from './problems.ts'
 
 /** Diagnoses one phase's response. `pod` is the test Pod after the mutate phase. */
@@ -20,7 +20,7 @@ export function diagnosePhase(
 ): Diagnosis {
   if (reviewed.status === 'unusable') {
     const fix = 'the API server treats this as a failed call: check the function log'
-    return fail(phase, reviewed.reason, fix)
+    return failForStatus(phase, reviewed.answered.status, reviewed.reason, fix)
   }
   const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
   const code = Number(status?.code ?? 0)

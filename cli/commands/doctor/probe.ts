@@ -1,5 +1,8 @@
 import type { MutateErrors } from '#cli/common/explanation.ts'
+import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
+import { explainRefusal } from '#shared/tools/fleet/inspect/front-door.ts'
+import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { truncate } from '#shared/truncate.ts'
 import type { Caller, TimedResponse } from './caller.ts'
 import type { ProbeTarget } from './types.ts'
@@ -19,6 +22,17 @@ export interface Probe {
 export type Reviewed =
   | { status: 'answered'; response: AcceptedResponse; answered: TimedResponse }
   | { status: 'unusable'; reason: string; answered: TimedResponse }
+
+/** Diagnoses an unexpected HTTP status. `fix` is for one that does not explain itself. */
+export function failForStatus(
+  check: string,
+  status: number,
+  found: string,
+  fix: string,
+): Diagnosis {
+  const refusal = explainRefusal(status)
+  return fail(check, found, refusal ? formatProblem(refusal) : fix)
+}
 
 export function excerpt(text: string): string {
   return truncate(text, MAX_QUOTED_CHARS)

@@ -19,7 +19,7 @@ import type { TimedResponse } from './caller.ts'
 import { buildRouteUrl } from './endpoints.ts'
 import { diagnosePhase } from './phase.ts'
 import { createTestPod } from './pods.ts'
-import { excerpt, type Probe, type Reviewed } from './probe.ts'
+import { excerpt, failForStatus, type Probe, type Reviewed } from './probe.ts'
 import type { ProbeTarget } from './types.ts'
 
 /** Size of the largest object that the API server accepts and may send for review, characters. */
@@ -186,7 +186,12 @@ export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
   if (reviewed.status === 'unusable') {
     const fix =
       'raise the body size limit of the gateway or load balancer to 7 MB, or exclude such objects with a matchCondition'
-    return fail(check, `a review of 3 MiB gets ${reviewed.reason}`, fix)
+    return failForStatus(
+      check,
+      reviewed.answered.status,
+      `a review of 3 MiB gets ${reviewed.reason}`,
+      fix,
+    )
   }
   const code = Number(reviewed.response.status?.code)
   if (code >= 429) {

@@ -27,14 +27,7 @@ export async function listShownPlatforms(
   client: KubeClient,
   server?: URL,
 ): Promise<{ platforms: PlatformName[]; kubernetes: string }> {
-  const { body } = await client.send({ path: '/version' })
-  const version = stringAt(body, 'gitVersion')
-  const kubernetes = /^v?(1\.\d+)/.exec(version)?.[1]
-  if (kubernetes === undefined)
-    throw new AdmissionError(
-      'CLUSTER_RESPONSE_INVALID',
-      'GET /version: the response has no version',
-    )
+  const { version, kubernetes } = await readVersion(client)
   const signs = {
     version,
     host: server?.hostname ?? '',
@@ -43,6 +36,21 @@ export async function listShownPlatforms(
   }
   const names = Object.keys(PLATFORMS) as PlatformName[]
   return { platforms: names.filter((name) => PLATFORMS[name].isShownBy(signs)), kubernetes }
+}
+
+/** The API server's whole version, and its start as `1.34`. */
+export async function readVersion(
+  client: KubeClient,
+): Promise<{ version: string; kubernetes: string }> {
+  const { body } = await client.send({ path: '/version' })
+  const version = stringAt(body, 'gitVersion')
+  const kubernetes = /^v?(1\.\d+)/.exec(version)?.[1]
+  if (kubernetes === undefined)
+    throw new AdmissionError(
+      'CLUSTER_RESPONSE_INVALID',
+      'GET /version: the response has no version',
+    )
+  return { version, kubernetes }
 }
 
 async function readSigns(client: KubeClient): Promise<Omit<Signs, 'version' | 'host' | 'path'>> {

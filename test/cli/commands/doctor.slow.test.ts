@@ -224,6 +224,21 @@ describe('doctor', () => {
     expect(code).toBe(status === 'fail' ? 1 : 0)
   })
 
+  test.each([
+    ['429 to everything', 429, '/', 'calls', /throttles calls.*reserved concurrency/],
+    ['429 to mutate', 429, '/mutate', 'calls', /throttles calls/],
+    ['403 to everything', 403, '/', 'auth', /forbids the call.*firewall/],
+    ['403 to mutate', 403, '/mutate', 'mutate', /forbids the call/],
+    ['502 to reviews', 502, '/v1/', 'auth', /fails or is not Countersign/],
+  ])('names the cause if the platform answers %s', async (_, status, path, check, cause) => {
+    const answer = (where: string) => (where.includes(path) ? status : undefined)
+    const { code, of } = await doctor(await deploy({ answer }))
+    expect([code, `${of(check)?.found} ${of(check)?.fix}`]).toEqual([
+      1,
+      expect.stringMatching(cause),
+    ])
+  })
+
   test.each<{ name: string; options: CertificateOptions; host: string; ca?: true; found: RegExp }>([
     {
       name: 'has ended',

@@ -36,10 +36,12 @@ export interface Decision {
 /**
  * By function: `down` cuts the connection, `slow` answers later than anybody waits, and
  * `unrouted` is a gateway from before those kinds of policy that check no images.
- * `0.3.0` and `0.2.0` take out the warnings to
- * the dry-run Pod that those releases did not send.
+ * A number is the status with which a Function URL turns the call away. `0.3.0` and `0.2.0` take out
+ * the warnings to the dry-run Pod that those releases did not send.
  */
-export type Outage = Readonly<Record<string, 'down' | 'slow' | 'unrouted' | '0.3.0' | '0.2.0'>>
+export type Outage = Readonly<
+  Record<string, 'down' | 'slow' | 'unrouted' | '0.3.0' | '0.2.0' | 403 | 429>
+>
 
 export type Functions = Awaited<ReturnType<typeof startFunctions>>
 
@@ -59,6 +61,11 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
     const body = (await readRequestBody(incoming)).toString('utf8')
     if (outage[phase] === 'down') outgoing.destroy()
     if (outage[phase] === 'down' || outage[phase] === 'slow') return
+    const refusal = outage[phase]
+    if (typeof refusal === 'number') {
+      outgoing.writeHead(refusal, { 'content-type': 'application/json' }).end('{"Message":null}')
+      return
+    }
     if (outage[phase] === 'unrouted' && /\/n?[vm]pol\//.test(url)) {
       outgoing.writeHead(404).end('{"message":"Not Found"}')
       return
@@ -141,7 +148,7 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
   }
 }
 
-function asRelease(text: string, release: string | undefined): string {
+function asRelease(text: string, release: Outage[string] | undefined): string {
   if (release !== '0.3.0' && release !== '0.2.0') return text
   const review = JSON.parse(text)
   const unsent = release === '0.3.0' ? 'countersign reports' : 'countersign '

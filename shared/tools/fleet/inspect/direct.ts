@@ -19,6 +19,7 @@ import { withTimeout } from '../../../timeout.ts'
 import { type AcceptedResponse, readAcceptedResponse } from '../../apiserver/webhooks/accepted.ts'
 import { createDryRunReview } from '../dry-run.ts'
 import type { SendPod } from './checks.ts'
+import { explainRefusal } from './front-door.ts'
 import {
   type Deployed,
   describeDeployed,
@@ -38,7 +39,7 @@ import {
   tryRoutes,
   withHashes,
 } from './names.ts'
-import { fail, note, type Problem, unknown } from './problems.ts'
+import { fail, formatProblem, note, type Problem, unknown } from './problems.ts'
 import type { Subject } from './wanted.ts'
 
 /** How to call the functions of a cluster from this machine. */
@@ -117,7 +118,7 @@ export async function askDirectly(caller: Caller, credentials: Credentials): Pro
     // Such a deployment may rightly be out of this machine's reach.
     if (cidrs !== undefined || webhooks?.service) return skip(thrown.message)
     const type = thrown.status === 404 ? 'token' : 'functions-down'
-    return stop('down', fail(type, thrown.message), reports)
+    return { ...stop('down', fail(type, thrown.message), reports), httpStatus: thrown.status }
   }
 }
 
@@ -197,10 +198,11 @@ async function comparePolicies(
   return stop('other-policies', fail('other-policies', message, fix), reports)
 }
 
-/** The endpoint has answered on another route, so an HTTP error here is about the route. */
+/** The endpoint has answered on another route, so an HTTP error other than throttling is about the route. */
 function reviewRoute(call: Call, phase: Phase, named: NamedPolicies): ReturnType<Ask> {
   return review(call, phase, named).catch((thrown: unknown) => {
-    if (thrown instanceof AdmissionError && thrown.status) return `HTTP ${thrown.status}`
+    if (thrown instanceof AdmissionError && thrown.status && thrown.status !== 429)
+      return `HTTP ${thrown.status}`
     throw thrown
   })
 }
@@ -242,7 +244,8 @@ async function review(
   } catch (thrown) {
     if (outer.aborted) throw thrown
     const cause = thrown instanceof Error && thrown.cause instanceof Error ? thrown.cause : thrown
-    const message = `${what} ${describeFailure(cause, cluster)}`
+    const refusal = explainRefusal(status, `the ${phase} endpoint ${endpoint}`)
+    const message = refusal ? formatProblem(refusal) : `${what} ${describeFailure(cause, cluster)}`
     throw new AdmissionError('HTTP_UNAVAILABLE', message, { status })
   }
 }

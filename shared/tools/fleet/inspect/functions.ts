@@ -25,6 +25,8 @@ export interface Fit {
   problems: Problem[]
   /** Why the webhooks of the files would not work. Only a direct call can tell before they are applied. */
   obstacle?: Problem
+  /** The status of the direct call that failed. */
+  httpStatus?: number | undefined
 }
 
 export interface ProbedFit extends Fit {

@@ -2,7 +2,7 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { findPlatformRisks, PLATFORMS } from '../../webhook/platforms.ts'
-import { listShownPlatforms } from '../recognize.ts'
+import { listShownPlatforms, readVersion } from '../recognize.ts'
 import { note, type Problem } from './problems.ts'
 
 /** Says if a cluster shows another platform than its config names, and what cannot work on that. */
@@ -26,4 +26,17 @@ export async function notePlatform(client: KubeClient, cluster: ClusterConfig): 
     note('platform', `the cluster runs on ${title}, but its config names ${named}`, fix),
     ...risks,
   ]
+}
+
+/** Says if `clusters[].kubernetes` is not the version that the cluster runs, as after an upgrade. */
+export async function noteVersion(client: KubeClient, cluster: ClusterConfig): Promise<Problem[]> {
+  if (cluster.kubernetes === undefined) return []
+  const { kubernetes } = await readVersion(client).catch((thrown) => {
+    if (thrown instanceof AdmissionError) return cluster
+    throw thrown
+  })
+  if (kubernetes === cluster.kubernetes) return []
+  const message = `the cluster runs Kubernetes ${kubernetes}, but its webhooks, scans and simulations are made for ${cluster.kubernetes}`
+  const fix = `set \`kubernetes: "${kubernetes}"\` for the cluster in the config, then deploy and sync`
+  return [note('kubernetes-version', message, fix)]
 }

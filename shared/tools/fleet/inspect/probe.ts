@@ -11,6 +11,7 @@ import { stringAt, withMetadata } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
 import type { HashPort } from '../../../ports.ts'
 import { explainForbiddenNamespace, type PlatformName } from '../../webhook/platforms.ts'
+import { explainRefusal, readRefusedStatus } from './front-door.ts'
 import { groupWebhooks, type WebhookGroup } from './probe-groups.ts'
 import { PROBE_IMAGE } from './probe-pod.ts'
 import {
@@ -21,6 +22,7 @@ import {
   readUserOnce,
   selectForPods,
 } from './probe-pods.ts'
+import { formatProblem } from './problems.ts'
 
 /** Rounds of dry runs, a pause apart. A broken webhook blocks Pods meanwhile, so they are few. */
 const MAX_ROUNDS = 4
@@ -166,12 +168,17 @@ async function tryPods(
 const UNTRUSTED =
   " (the webhooks lack the CA of the endpoint's certificate: name it in webhooks.caFile, and run `countersign sync`)"
 
+function explainFailedCall(refusal = ''): string {
+  if (refusal.includes('signed by unknown authority')) return UNTRUSTED
+  const problem = explainRefusal(readRefusedStatus(refusal))
+  return problem === undefined ? '' : `; ${formatProblem(problem)}`
+}
+
 function readDryRun({ warnings, refusal }: DryRun, group: WebhookGroup): [ProbeResult, string] {
   // The API server names the webhook only in its message.
   const unreached = /failed calling webhook "([^"]+)"/.exec(refusal ?? '')?.[1] ?? ''
   if (group.isOurWebhook(unreached)) {
-    const cause = refusal?.includes('signed by unknown authority') ? UNTRUSTED : ''
-    return ['call-failed', `was refused: ${refusal}${cause}`]
+    return ['call-failed', `was refused: ${refusal}${explainFailedCall(refusal)}`]
   }
   const answers = [...warnings.matchAll(/countersign answered ([0-9a-f]+)(?:: ([^"]*))?/g)].filter(
     ([, hash = '']) => group.isOwnAnswer(hash),

@@ -18,6 +18,7 @@ export type ProblemType =
   | 'rewrite-not-verified'
   | 'platform'
   | 'platform-excludes'
+  | 'kubernetes-version'
   | 'ca-file'
   | 'break-glass'
   | 'audit-only'

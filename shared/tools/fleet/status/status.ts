@@ -7,10 +7,12 @@ import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/applied.ts'
 import { askDirectly, type Caller, type Credentials } from '../inspect/direct.ts'
+import { explainRefusal } from '../inspect/front-door.ts'
 import {
   askThroughCluster,
   describeFiles,
   describeTooOld,
+  type Fit,
   type ProbedFit,
 } from '../inspect/functions.ts'
 import { noteLaterWebhooks } from '../inspect/later-webhooks.ts'
@@ -21,7 +23,7 @@ import {
   listBreakGlass,
   notePlatformExclusions,
 } from '../inspect/namespaces.ts'
-import { notePlatform } from '../inspect/platform.ts'
+import { notePlatform, noteVersion } from '../inspect/platform.ts'
 import type { ProbeOutcome } from '../inspect/probe.ts'
 import { groupStaticWebhooks, groupWebhooks, type WebhookGroup } from '../inspect/probe-groups.ts'
 import { listNamespaces, type Namespace } from '../inspect/probe-pods.ts'
@@ -139,12 +141,13 @@ async function getCaBundle(
 async function examine(run: Run): Promise<void> {
   const { deployment, cluster, client, hash, mask, result, commands } = run
   const { platform } = cluster
-  const [applied, namespaces, notes] = await Promise.all([
+  const [applied, namespaces, ...notes] = await Promise.all([
     readApplied(run, client, mask),
     listNamespaces(client),
     notePlatform(client, cluster),
+    noteVersion(client, cluster),
   ])
-  result.problems.push(...notes)
+  result.problems.push(...notes.flat())
   const token = applied.listed?.token
   const caBundle = await getCaBundle(run, applied)
   const { wanted } = await generateObjects(run, mask.use(token), caBundle)
@@ -163,8 +166,11 @@ async function examine(run: Run): Promise<void> {
     ...notePlatformExclusions(namespaces, applied.own, { platform, wanted }),
   )
   const fit = await probe(run, groupWebhooks(applied.own, hash), namespaces)
-  const isTooOld =
-    token && fit.outcomes.some(isUnmarked) && (await areTooOld(run, { token, caBundle }))
+  const direct =
+    token && fit.outcomes.some(isUnmarked) ? await askWhy(run, { token, caBundle }) : undefined
+  const isTooOld = direct?.obstacle?.type === 'functions-too-old'
+  const refusal = explainRefusal(direct?.httpStatus)
+  if (refusal !== undefined && fit.state === 'down') result.problems.push(refusal)
   recordFit(run, isTooOld ? { ...fit, state: 'unknown', problems: [describeTooOld()] } : fit)
   if (result.dryRun === 'failed') return
   const image = pickTestImage(selectPolicies(deployment, cluster, hash))
@@ -228,13 +234,10 @@ function isUnmarked({ result }: ProbeOutcome): boolean {
   return result === 'unmarked'
 }
 
-/** Through a webhook that fails open, functions from before the dry-run Pod look as if they were down. */
-function areTooOld(run: Run, credentials: Credentials): Promise<boolean> {
+/** A webhook that fails open hides why there was no answer: the functions may be too old, or throttled. */
+function askWhy(run: Run, credentials: Credentials): Promise<Fit | undefined> {
   const ask = (signal: AbortSignal) => askDirectly({ ...run, signal }, credentials)
-  return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).then(
-    ({ obstacle }) => obstacle?.type === 'functions-too-old',
-    () => false,
-  )
+  return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).catch(() => undefined)
 }
 
 function recordFit(run: Run, { state, reports, problems, outcomes }: ProbedFit): void {
