@@ -128,7 +128,7 @@ function checkKubernetesSink({ clusters: listed, events }: Record<string, unknow
 function toConfig(document: ConfigDocument): Config {
   const { key, ...outcomes } = document.outcomes
   const { credentials, ...registries } = document.registries
-  const { policyBundle, pin, secrets, ...rest } = document
+  const { policyBundle, pin, trialUntilDeny, secrets, ...rest } = document
   return {
     ...rest,
     outcomes: {
@@ -142,7 +142,11 @@ function toConfig(document: ConfigDocument): Config {
     ...(secrets && { secrets: toSecrets(secrets, document.kms.region) }),
     events: toEvents(document.events),
     ...(policyBundle && { policyBundle: toPolicyBundle(policyBundle) }),
-    clusters: document.clusters.map((cluster) => ({ ...(pin && { pin }), ...toCluster(cluster) })),
+    clusters: document.clusters.map((cluster) => ({
+      ...(pin && { pin }),
+      ...(trialUntilDeny && { trialUntilDeny }),
+      ...toCluster(cluster),
+    })),
   }
 }
 

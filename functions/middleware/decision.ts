@@ -25,6 +25,8 @@ export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
   phase: Phase
   /** Set for the dry run with which `countersign sync` tests the webhooks. */
   answerProbe?: AnswerProbe
+  /** Set under `trialUntilDeny`. It admits what no denying policy stands behind. */
+  onDenied?: (denial: EngineDecision) => EngineDecision
 }
 
 export type ReviewContext = Context<Env<ReviewVariables>>
@@ -117,7 +119,8 @@ export function respondToUid(
 ): Response {
   const { scope, policies } = c.get('call')
   const policySet = c.get('policySet')
-  const decision = finalizeDecision(details.decision, c.get('cluster'), policySet)
+  const reached = finalizeDecision(details.decision, c.get('cluster'), policySet)
+  const decision = (!reached.allowed && c.get('onDenied')?.(reached)) || reached
   const text = formatResponse(c.req, toReview(uid, decision, c.get('phase')), decision)
   c.set('outcome', Object.assign(details, { decision, scope, policies, policySet }))
   return respond(jsonReply(text))

@@ -9,11 +9,13 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
+import type { EngineCall } from '#shared/engine/types.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { HashPort } from '#shared/ports.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import type { DeadlineVariables } from './deadline.ts'
 import type { Bindings } from './http.ts'
+import { hasTrialEnded } from './trial.ts'
 
 /** Gives the warnings for the dry-run Pod. `problem` is what kept the policies from running. */
 export type AnswerProbe = (problem: string | undefined) => string[]
@@ -27,19 +29,21 @@ export type TryLogins = (
 
 interface ProbeRequest extends Pick<ProbeReport, 'phase' | 'policySet'>, DeadlineVariables {
   request: AdmissionRequest
+  call: EngineCall
 }
 
 /** Prepares the answer to the dry-run Pod. Older commands compare the first warning exactly. */
 export async function prepareProbeAnswer(
   path: string,
-  { phase, policySet, cluster, request, deadline }: ProbeRequest,
+  { phase, policySet, cluster, request, deadline, call }: ProbeRequest,
   bindings: Bindings,
   {
-    deployment: { config },
+    deployment,
     hash,
     tryLogins,
   }: { deployment: Deployment; hash: HashPort; tryLogins?: TryLogins },
 ): Promise<AnswerProbe> {
+  const { config } = deployment
   const answer = formatProbeAnswer(path, hash)
   const report = formatProbeReport(path, hash, {
     phase,
@@ -53,6 +57,7 @@ export async function prepareProbeAnswer(
     settings: hashSettings(config, cluster, hash),
     expires:
       bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
+    trial: hasTrialEnded(path, call, deployment) ? 'ended' : undefined,
   })
   const isAsked =
     stringAt(request.object, 'metadata', 'annotations', TRY_LOGINS_ANNOTATION) === 'true'

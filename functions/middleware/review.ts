@@ -13,7 +13,7 @@ import { type EngineCall, getPinScope } from '#shared/engine/types.ts'
 import { type AdmissionError, type ErrorCode, toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
-import { type PolicyScope, URL_HASH_SUFFIX } from '#shared/policy/types.ts'
+import { isMutatingScope, type PolicyScope, URL_HASH_SUFFIX } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
@@ -24,6 +24,7 @@ import type { StaleUrl } from './stale-webhook.ts'
 
 const loadProbe = lazy(() => import('./probe.ts'))
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
+const loadTrial = lazy(() => import('./trial.ts'))
 
 export interface ReviewOptions {
   deployment: Deployment
@@ -60,16 +61,24 @@ export function review(
     c.set('call', call)
     c.set('phase', phase)
     c.set('policySet', granted.policySet)
+    const unknown = policies.filter((name) => !granted.names[scope].has(name))
+    const url = { scope, policies, hashes, hasUnknownPolicies: unknown.length > 0 }
+    const isStale = evaluatesStale && isStaleUrl(url, granted, c.env)
+    if (call.trialUntilDeny && !isMutatingScope(scope)) {
+      const { admitOnTrial, isTrialCall } = await loadTrial()
+      const webhook = { call, path: c.req.path, isStale }
+      c.set('onDenied', (denial) =>
+        isTrialCall(webhook, deployment, c.env) ? admitOnTrial(denial) : denial,
+      )
+    }
     if ('request' in parsed) {
       c.set('request', parsed.request)
       if (isProbe(parsed.request)) {
         const { prepareProbeAnswer } = await loadProbe()
         c.set('answerProbe', await prepareProbeAnswer(c.req.path, c.var, c.env, options))
       }
-      const unknown = policies.filter((name) => !granted.names[scope].has(name))
       c.set('unknownPolicies', unknown)
-      const url = { scope, policies, hashes, hasUnknownPolicies: unknown.length > 0 }
-      if (evaluatesStale && isStale(url, granted, c.env)) {
+      if (isStale) {
         const { readStaleUrl, refuseFallback } = await loadStaleWebhook()
         call.stale = readStaleUrl(url, deployment, granted, hash)
         if (c.env.isFallback) c.env.refused ??= refuseFallback()
@@ -90,7 +99,7 @@ export function review(
  * is from before `evaluate`, and may lack a policy. Embedded policies, which deny a stale webhook,
  * answer it as they did then.
  */
-function isStale(
+function isStaleUrl(
   { policies, hashes, hasUnknownPolicies }: StaleUrl,
   { policySet }: ClusterPolicies,
   { isFallback }: Bindings,
@@ -151,6 +160,7 @@ function engineCall(
     policies,
     webhookSelects: cluster.api === undefined,
     pin: getPinScope(cluster),
+    trialUntilDeny: cluster.trialUntilDeny,
     signal,
     timeMs,
     memory: c.get('slot'),

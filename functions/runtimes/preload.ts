@@ -36,6 +36,7 @@ export function preload(
   const renewsToken = config.kms.vault?.tokenEnv !== undefined
   const stores = config.secrets?.variables.map(({ service }) => service) ?? []
   const mutations = phases.mutate ? policies.flatMap((each) => each.mutations ?? []) : []
+  const hasTrials = config.clusters.some((each) => each.trialUntilDeny)
   const chunks: Chunk[] = [
     [mutations.length > 0, () => import('#functions/middleware/mutating.ts')],
     [mutations.length > 0, () => import('#shared/engine/mutating/request.ts')],
@@ -44,7 +45,11 @@ export function preload(
       () => import('#shared/engine/mutating/schemas.ts'),
     ],
     [seals, () => import('#shared/engine/existing/controlled.ts')],
-    [config.clusters.some(getPinScope) && seals, () => import('#shared/engine/kept-tags.ts')],
+    [
+      (hasTrials || config.clusters.some(getPinScope)) && seals,
+      () => import('#shared/engine/kept-tags.ts'),
+    ],
+    [hasTrials, () => import('#functions/middleware/trial.ts')],
     [
       phases.validate !== undefined && policies.some(({ kind }) => isValidatingKind(kind)),
       () => import('#shared/engine/validating.ts'),

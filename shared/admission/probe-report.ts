@@ -26,6 +26,8 @@ export interface ProbeReport {
   settings?: string | undefined
   /** When the policy bundle in use expires, RFC 3339. */
   expires?: string | undefined
+  /** `ended` if the calling webhook still fails open for the trial of a policy that now denies. */
+  trial?: string | undefined
 }
 
 /** Writes the warning for a request with this path. */
@@ -61,7 +63,7 @@ export function listProbeReports(
 }
 
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
-const LATER_FIELDS = ['cluster', 'mode', 'config', 'settings', 'expires']
+const LATER_FIELDS = ['cluster', 'mode', 'config', 'settings', 'expires', 'trial']
 
 /** Reads the `KEY=VALUE` words of a warning. */
 export function readFields(text: string): Map<string, string> {

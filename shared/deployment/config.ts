@@ -85,6 +85,8 @@ export interface ClusterConfig {
   mode?: 'enforce' | 'audit'
   /** Its own, or else the top-level one. `workloads` when absent. */
   pin?: 'workloads' | 'pods'
+  /** From the top level: policies that do not deny are on trial. See `isOnTrial`. */
+  trialUntilDeny?: true
   limits?: { bodyBytes?: number; concurrentReviews?: number }
   /** What the cluster runs on. Admission does not use it. */
   platform?: PlatformName

@@ -3,6 +3,7 @@ import { withDigest } from '../image/reference.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
+import { findTags } from '../policy/tags.ts'
 import { policyKey } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
@@ -17,6 +18,7 @@ import { checkMirroredTags, type MirroredTags } from './mirrored-tags.ts'
 import { canCarrySeal } from './on-missing.ts'
 import {
   groupByTag,
+  isPod,
   type Pin,
   type Pinning,
   patchView,
@@ -39,9 +41,30 @@ export function toTagFacts(pins: readonly Pin[], digests: ReadonlyMap<string, st
 }
 
 /** Reads the digests that a seal gives for tags, whichever webhook's policy resolved them. */
-function readSealedDigests(facts: FactSet): Map<string, string> {
-  const tags = facts.outcomes().facts.filter((fact) => fact.function === TAG_CALL)
+function readSealedDigests(facts: FactSet, isWanted = (_: Fact) => true): Map<string, string> {
+  const tags = facts.outcomes().facts.filter((fact) => fact.function === TAG_CALL && isWanted(fact))
   return new Map(tags.map(({ image, digest }) => [image.slice(0, image.indexOf('@')), digest]))
+}
+
+/**
+ * Selects the policies whose tags were left as written by a mutate function with other policies, as
+ * while a trial begins or ends. They would have pinned those tags, so they must not deny them for
+ * having no digest. A Pod is pinned during a trial too, and gets no such allowance.
+ */
+function selectLeftByTrial(
+  policies: readonly PreparedPolicy[],
+  view: RequestView,
+  { call, instance }: EngineRun,
+  facts: FactSet,
+): PreparedPolicy[] {
+  if (!call.trialUntilDeny || isPod(view.request)) return []
+  const left = readSealedDigests(facts, ({ policyHash }) =>
+    instance.options.policies.every(({ hash }) => hash !== policyHash),
+  )
+  if (left.size === 0) return []
+  return policies.filter(
+    (each) => each.policy.mutateDigest && findTags(each, view).some(({ image }) => left.has(image)),
+  )
 }
 
 /**
@@ -75,7 +98,12 @@ export async function evaluateAsPinned(
   const { resolver } = run
   const sealed = readSealedDigests(seal.facts)
   const hasSeal = seal.opened !== undefined && canCarrySeal(view.request)
-  const { pins, open, demanding } = await planKeptTags(applied, view, run, { sealed, hasSeal })
+  const left = selectLeftByTrial(policies, view, run, seal.facts)
+  const { pins, open, demanding } = await planKeptTags(applied, view, run, {
+    sealed,
+    hasSeal,
+    left,
+  })
   const { digests, failures } = run.call.standsInForMutate
     ? await resolveAsWritten(open, { applied, view, resolver, callCache })
     : await resolvePins(open, resolver)
@@ -100,18 +128,30 @@ interface KeptTags {
   demanding: PreparedPolicy[]
 }
 
+/** What the seal says about tags. */
+interface SealedTags {
+  sealed: ReadonlyMap<string, string>
+  hasSeal: boolean
+  /** These policies keep their tags because mutate has, whatever they would do themselves. */
+  left: readonly PreparedPolicy[]
+}
+
 /** Finds the tags that stay as written, and are judged by their digests. */
 export async function planKeptTags(
   { policies, exemptions }: Pick<Applied, 'policies' | 'exemptions'>,
   view: RequestView,
   run: EngineRun,
-  { sealed, hasSeal } = { sealed: new Map<string, string>(), hasSeal: false },
+  { sealed, hasSeal, left }: SealedTags = { sealed: new Map(), hasSeal: false, left: [] },
 ): Promise<KeptTags> {
-  const keeping = await selectKeepingTags(policies, view, run)
-  const pins = planPins({ policies: keeping, exemptions }, view, keeping)
+  const keeping = [...new Set([...(await selectKeepingTags(policies, view, run)), ...left])]
+  const pins = planPins({ policies: keeping, exemptions }, view, keeping, run.call)
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
-  const demanding = policies.filter((each) => each.policy.verifyDigest && !keeping.includes(each))
+  // The digest that only a trial has resolved must not change what another policy sees.
+  const isOnlyTrial = run.call.pin === undefined
+  const demanding = policies.filter(
+    (each) => (each.policy.verifyDigest || isOnlyTrial) && !keeping.includes(each),
+  )
   return { pins, open: [...unsealed, ...elsewhere], demanding }
 }
 
@@ -122,7 +162,7 @@ async function resolveAsWritten(
 ): Promise<Pinning> {
   const pins = kept
     .filter(({ policy }) => policy.mutateDigest)
-    .map((pin) => ({ ...pin, isWritten: true }))
+    .map((pin) => ({ ...pin, isWritten: true, staysTag: false }))
   const { digests, failures } = await resolvePins(pins, options.resolver)
   return { digests: await checkMirroredTags(digests, { ...options, pins }), failures }
 }
@@ -142,5 +182,5 @@ async function planPinsOfOtherWebhooks(
   const all = await ofAllWebhooks(view.request, run)
   const pinning = all.filter(({ policy }) => policy.mutateDigest)
   const applied = await applyPolicies(pinning, view, run)
-  return planPins(applied, view, applied.policies).filter(({ image }) => tags.has(image))
+  return planPins(applied, view, applied.policies, run.call).filter(({ image }) => tags.has(image))
 }

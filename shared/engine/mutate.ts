@@ -141,7 +141,8 @@ async function pinTags(
   { facts }: IncomingSeal,
   run: EngineRun & { callCache: CallCache },
 ): Promise<Pinned> {
-  const pins = planPins(matched, view, await selectKeepingTags(matched.policies, view, run))
+  const keeping = await selectKeepingTags(matched.policies, view, run)
+  const pins = planPins(matched, view, keeping, run.call)
   const resolved = await resolvePins(pins, run.resolver)
   const mirrored = { ...run, applied: matched, view, pins }
   const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }

@@ -8,6 +8,7 @@ import type { ImagePlace } from '../image/types.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { findTags, isNewAt } from '../policy/tags.ts'
+import { isOnTrial } from '../policy/trial.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { ResolvePurpose } from '../registry/types.ts'
 import type { Applied } from './evaluation.ts'
@@ -15,12 +16,15 @@ import { selectJudgingPodImages, withoutJudgedPods } from './existing/controlled
 import type { Resolver } from './host-calls/resolver.ts'
 import type { EngineRun } from './instance.ts'
 import { describeUnpinned } from './messages/outage.ts'
+import type { EngineCall } from './types.ts'
 
 /** A tag that a policy judges with its digest. */
 export interface Pin extends ImagePlace {
   policy: CompiledPolicy
   /** False if the object keeps the tag, and is only judged as if it had the digest. */
   isWritten: boolean
+  /** True if the object keeps the tag, and not only for as long as the policy is on trial. */
+  staysTag: boolean
   /** True if an exception covers the digest only while the origin's tag points to it. */
   isExemptByTag: boolean
 }
@@ -53,8 +57,8 @@ export async function policiesToPin(
 
 /**
  * Selects the policies that leave the object's tags as they are written: all in audit mode and in
- * what a controller owns, and under `pin: pods` those that will pin and judge the same images in the
- * workload's Pods.
+ * what a controller owns, those on trial in anything but a Pod, and under `pin: pods` those that
+ * will pin and judge the same images in the workload's Pods.
  */
 export async function selectKeepingTags(
   policies: readonly PreparedPolicy[],
@@ -63,7 +67,11 @@ export async function selectKeepingTags(
 ): Promise<readonly PreparedPolicy[]> {
   if (run.call.pin === 'nothing' || isControllerOwned(view.request)) return policies
   const isTemplate = run.call.pin === 'pods' && getPodTemplate(view.request) !== undefined
-  return isTemplate ? selectJudgingPodImages(policies, view, run) : []
+  const judgingPods = isTemplate ? await selectJudgingPodImages(policies, view, run) : []
+  return policies.filter(
+    (each) =>
+      judgingPods.includes(each) || (isOnTrial(each.policy, run.call) && !isPod(view.request)),
+  )
 }
 
 /**
@@ -78,18 +86,20 @@ export function planPins(
   { policies, exemptions }: Pick<Applied, 'policies' | 'exemptions'>,
   view: RequestView,
   keeping: readonly PreparedPolicy[],
+  call: EngineCall,
 ): Pin[] {
   return policies.flatMap((prepared) => {
     const { policy } = prepared
     const isWritten = !keeping.includes(prepared)
     if (isWritten && !policy.mutateDigest) return []
+    const staysTag = !isWritten && (call.pin !== undefined || !isOnTrial(policy, call))
     const isExempt = (image: string) => exemptions.get(prepared)?.exemptsTag(image) === true
     return findTags(prepared, view)
       .filter((place) => !isWritten || isNewAt(prepared, view, place))
       .filter(({ image }) => isPod(view.request) || !isExempt(image))
       .map(({ image, pointer }) => {
         const isExemptByTag = isExempt(image) && !isExempt(`${image}@${ANY_DIGEST}`)
-        return { image, pointer, policy, isWritten, isExemptByTag }
+        return { image, pointer, policy, isWritten, staysTag, isExemptByTag }
       })
   })
 }
@@ -153,12 +163,12 @@ function byPolicy(
 }
 
 /**
- * A mirror may answer only if every pin of the tag is written. A tag that stays in the object is
+ * A mirror may answer only if no pin leaves the tag for good. A tag that stays in the object is
  * resolved again by the node, which may not see what the mirror has. An exempt tag is
  * compared with the origin's later.
  */
 function getPurpose(image: string, pins: readonly Pin[]): ResolvePurpose {
-  const needsOrigin = (pin: Pin) => pin.image === image && (!pin.isWritten || pin.isExemptByTag)
+  const needsOrigin = (pin: Pin) => pin.image === image && (pin.staysTag || pin.isExemptByTag)
   return pins.some(needsOrigin) ? 'pin' : 'write'
 }
 

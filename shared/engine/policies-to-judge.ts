@@ -39,7 +39,11 @@ export async function selectImagePolicies(view: RequestView, run: EngineRun): Pr
     concerned = concerned.filter((each) => isAffected(each, view))
   }
   const skipped = selected.filter((each) => !concerned.includes(each))
-  const leavesTags = run.call.pin !== undefined || isControllerOwned(request)
+  const { pin, trialUntilDeny } = run.call
+  const leavesTags =
+    pin !== undefined ||
+    isControllerOwned(request) ||
+    (trialUntilDeny === true && request.kind.kind !== 'Pod')
   const keepsTags = leavesTags && isNew && isPatchableIfUnowned(request)
   return { concerned, skipped, isNew, keepsTags }
 }

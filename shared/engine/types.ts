@@ -1,5 +1,6 @@
 import type { Phase } from '../admission/response.ts'
 import type { AdmissionRequest, AdmissionStatus, Decision } from '../admission/types.ts'
+import type { TrialSetting } from '../policy/trial.ts'
 import type {
   AutogenConfig,
   CompiledPolicy,
@@ -13,7 +14,7 @@ import type { KeyVersion } from '../signature/types.ts'
 export type ReviewPhase = Phase | 'image-review'
 
 /** The caller and its settings, taken from the authenticated route and never from the body. */
-export interface EngineCall {
+export interface EngineCall extends TrialSetting {
   cluster: string
   /** The kind of policy. The namespaced kinds see the policies of the request's namespace. */
   scope: PolicyScope
@@ -87,7 +88,7 @@ export function getPinScope({ mode, pin }: { mode?: string; pin?: string }): Eng
  */
 export interface EngineDecision extends Decision {
   applied?: () => readonly AppliedPolicy[]
-  /** The denial that a cluster in audit mode let in. */
+  /** The denial that audit mode or a trial let in. */
   audited?: AdmissionStatus
 }
 

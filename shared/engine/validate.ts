@@ -33,7 +33,7 @@ async function validateImages(
   if (refusal) return denied(refusal)
   const seal = await openSeal(matched, view, run)
   const findings = await judgeMatched(matched, view, seal, run)
-  const decision = toDecision([...findings, ...others], run.resolver, seal.use)
+  const decision = toDecision([...findings, ...others], run.resolver, seal.use, run.call)
   const warnings = warnOfSkipped(matched, view)
   return warnings.length === 0
     ? decision
@@ -80,7 +80,7 @@ async function validateOthers(
 ): Promise<EngineDecision> {
   const { judgeValidating } = await loadValidating()
   const findings = [...(await judgeValidating(view, run)), ...custom]
-  return toDecision(findings, run.resolver, { status: 'unused' })
+  return toDecision(findings, run.resolver, { status: 'unused' }, run.call)
 }
 
 /** A stale webhook may be the only one that sends the request, so it gets the policies of every kind. */

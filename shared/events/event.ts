@@ -168,7 +168,7 @@ function withoutPolicy(reviewed: Reviewed, message: string): PolicyEvent {
     ...common,
     id: `${common.uid}:${reviewed.phase}`,
     status: 'error',
-    action: reviewed.mode === 'audit' ? 'audit' : 'deny',
+    action: reviewed.mode === 'audit' || reviewed.decision.audited ? 'audit' : 'deny',
     message: cut(message),
     images: [],
     checks: { sealed: 0, cached: 0, live: 0 },

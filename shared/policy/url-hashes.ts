@@ -28,6 +28,18 @@ export function parseUrlHashes(segment: string): UrlHashes {
   return { policySet, selector, labelWebhooks }
 }
 
+const TRIAL_END = `-trial${URL_HASH_SUFFIX}`
+
+/** Marks the segment of a webhook that fails open because all of its policies are on trial. */
+export function markTrial(segment: string): string {
+  return segment.replace(URL_HASH_SUFFIX, TRIAL_END)
+}
+
+/** True for a segment that `markTrial` has marked, and for a path that ends in one. */
+export function hasTrialMark(path: string | undefined): boolean {
+  return path?.endsWith(TRIAL_END) === true
+}
+
 /** True for a cluster-wide policy whose webhook selects namespaces by more than their name. */
 export function selectsByLabels({ namespace, matchConstraints }: CompiledPolicy): boolean {
   return namespace === undefined && asksLabels(matchConstraints.namespaceSelector ?? {})

@@ -55,6 +55,7 @@ export async function writeAuditProject(
   policies: readonly string[],
   clusters: readonly object[] = [{ name: 'prod' }],
   registries: object = {},
+  more: object = {},
 ): Promise<string> {
   await writePolicies(path.join(folder, 'policies'), policies)
   const config = {
@@ -62,6 +63,7 @@ export async function writeAuditProject(
     endpoint: 'https://admission.shop.test',
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     registries: { plainHttp: [registryHost], ...registries },
+    ...more,
     clusters: clusters.map((each, at) => ({
       tokens: [`${at + 1}`.padStart(4, '0').padEnd(64, 'a')],
       ...each,

@@ -31,10 +31,18 @@ beforeAll(async () => {
 })
 afterAll(() => world.close())
 
-async function startCluster({ onMissing, pin }: Project, documents: object[], random: Random) {
-  const { mutating, validating, answer } = await installDocuments(world, documents, onMissing, {
-    pin,
-  })
+async function startCluster(
+  { onMissing, pin, trialUntilDeny }: Project,
+  documents: object[],
+  random: Random,
+) {
+  const { mutating, validating, answer } = await installDocuments(
+    world,
+    documents,
+    onMissing,
+    { pin },
+    { trialUntilDeny },
+  )
   const chain = await createChain([mutating, validating])
   const ports = { answer, startedAt: world.clock.now, random: () => random.next() }
   /** The answer to a request, and to those that controllers then make. */

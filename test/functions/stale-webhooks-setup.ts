@@ -2,6 +2,7 @@ import { createChain } from '#cli/emulators/apiserver/server.ts'
 import { toChainRequest } from '#cli/http/submission.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
+import type { Bindings } from '#functions/middleware/http.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { getUrlPolicySet } from '#shared/deployment/deployment.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
@@ -44,6 +45,9 @@ export interface ReleaseOptions {
   staleWebhooks?: 'evaluate' | 'deny'
   /** Whether the functions can look namespaces up. */
   api?: 'up' | 'down'
+  trialUntilDeny?: true
+  /** Members of the cluster in the config. */
+  cluster?: object
 }
 
 export type Release = Awaited<ReturnType<typeof createRelease>>
@@ -52,13 +56,17 @@ export type Release = Awaited<ReturnType<typeof createRelease>>
 export async function createRelease(
   world: World,
   documents: readonly object[],
-  { staleWebhooks = 'evaluate', api }: ReleaseOptions = {},
+  { staleWebhooks = 'evaluate', api, trialUntilDeny, cluster }: ReleaseOptions = {},
 ) {
   const server = 'https://kubernetes.example'
   const deployment = await deploymentOf(
     documents,
-    { staleWebhooks, registries: { plainHttp: [world.registry.host] } },
-    api && { api: { server, tokenEnv: 'KUBERNETES' } },
+    {
+      staleWebhooks,
+      ...(trialUntilDeny && { trialUntilDeny }),
+      registries: { plainHttp: [world.registry.host] },
+    },
+    { ...cluster, ...(api && { api: { server, tokenEnv: 'KUBERNETES' } }) },
   )
   const fetchAny: typeof fetch = async (input, init) => {
     const url = input instanceof Request ? input.url : String(input)
@@ -79,6 +87,7 @@ export async function createRelease(
   const generated = await generateWebhooks(deployment.policies, {
     target: { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` },
     policySet: getUrlPolicySet(deployment, {}, nodeHash),
+    trialUntilDeny,
   })
   const { mutating, validating }: Record<'mutating' | 'validating', JsonObject> = JSON.parse(
     JSON.stringify(generated),
@@ -95,27 +104,41 @@ export function pair(functions: Release, webhooks: Release): Rollout {
   return { mutate: functions, validate: functions, mutating: webhooks, validating: webhooks }
 }
 
-/** Starts the model of an API server, and gives the function that creates a Pod in it. */
-export async function startCluster(world: World, rollout: Rollout) {
+/** Starts the model of an API server, and gives the function that creates an object in it, or updates one. */
+export async function startApiServer(
+  world: World,
+  rollout: Rollout,
+  bindings: Partial<Bindings> | 'down' = {},
+) {
   const chain = await createChain([
     ...NAMESPACES,
     rollout.mutating.mutating,
     rollout.validating.validating,
   ])
   const answer: WebhookClient = async (call) => {
+    if (bindings === 'down') return scriptedReply({ http: { status: 502, body: '' } }, call)
     const headers = { 'content-type': 'application/json' }
     const init = { method: 'POST', headers, body: stringifyJson(call.review!) }
-    const response = await ask(rollout[call.phase].app, call.url, init, {})
+    const response = await ask(rollout[call.phase].app, call.url, init, { ...bindings })
     return scriptedReply({ http: { status: response.status, body: await response.text() } }, call)
   }
-  return (image: string, namespace = 'shop') => {
-    const object = {
+  return (object: JsonObject, oldObject?: JsonObject, dryRun = false) => {
+    const sent = oldObject
+      ? { operation: 'UPDATE' as const, object, oldObject }
+      : { operation: 'CREATE' as const, object }
+    const request = toChainRequest({ ...sent, dryRun }, chain.cluster.catalog)
+    return chain.admit(request, { answer, startedAt: world.clock.now, random: () => 0 })
+  }
+}
+
+/** Gives the function that creates a Pod in such an API server. */
+export async function startCluster(world: World, rollout: Rollout) {
+  const admit = await startApiServer(world, rollout)
+  return (image: string, namespace = 'shop') =>
+    admit({
       apiVersion: 'v1',
       kind: 'Pod',
       metadata: { name: 'web', namespace },
       spec: { containers: [{ name: 'app', image }] },
-    }
-    const request = toChainRequest({ operation: 'CREATE', object }, chain.cluster.catalog)
-    return chain.admit(request, { answer, startedAt: world.clock.now, random: () => 0 })
-  }
+    })
 }

@@ -8,6 +8,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { labelsIn, matchesNamespace } from '#shared/policy/selector.ts'
+import type { TrialSetting } from '#shared/policy/trial.ts'
 import {
   type ClusterScope,
   type CompiledPolicy,
@@ -22,7 +23,7 @@ import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.
 
 export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 
-interface JudgeOptions {
+interface JudgeOptions extends TrialSetting {
   operation: TestOperation
   /** The kind of the policies. */
   scope: ClusterScope
@@ -41,7 +42,7 @@ interface JudgeOptions {
 export async function judgeAll(
   policies: readonly CompiledPolicy[],
   inputs: Inputs,
-  { operation, scope, mutating, options, pin, signal }: JudgeOptions,
+  { operation, scope, mutating, options, pin, trialUntilDeny, signal }: JudgeOptions,
 ): Promise<JudgedResource[]> {
   const isValidating = scope === 'vpol'
   const mutations = new TestEngine(mutating, options, signal)
@@ -61,7 +62,9 @@ export async function judgeAll(
       judged.push({ object, verdicts, mutated: request.object ?? object })
       continue
     }
-    const verdicts = [...(await requests.evaluate(request, { pin: pin && !isValidating }))]
+    const verdicts = [
+      ...(await requests.evaluate(request, { pin: pin && !isValidating, trialUntilDeny })),
+    ]
     if (isValidating) {
       verdicts.push(...listSkipped(forRequests, verdicts, request, inputs))
       if (forJson.length > 0) verdicts.push(...(await payloads.evaluate(toPayloadRequest(object))))
@@ -128,8 +131,11 @@ class TestEngine {
   }
 
   /** Runs the validate phase; with `pin`, runs mutate first, as a cluster does. */
-  async evaluate(request: AdmissionRequest, { pin } = { pin: false }): Promise<Verdicts> {
-    const calls = this.#createCalls()
+  async evaluate(
+    request: AdmissionRequest,
+    { pin, trialUntilDeny }: Partial<JudgeOptions> = {},
+  ): Promise<Verdicts> {
+    const calls = this.#createCalls().map((call) => ({ ...call, trialUntilDeny }))
     const final = pin ? (await this.mutate(request, calls)).request : request
     const decisions = await Promise.all(calls.map((call) => this.#engine.validate(final, call)))
     return decisions.flatMap(appliedIn)

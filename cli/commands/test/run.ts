@@ -16,6 +16,7 @@ import { findMissingOptIn, isPolicyKind, POLICY_GROUP } from '#shared/policy/doc
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
+import type { TrialSetting } from '#shared/policy/trial.ts'
 import {
   type CompiledPolicy,
   getClusterScope,
@@ -40,7 +41,7 @@ export interface TestRun {
   faults?: readonly Diagnostic[]
 }
 
-export interface RunOptions {
+export interface RunOptions extends TrialSetting {
   /** Policy loader options from the config: keys, logins and trusted roots. */
   load: LoadOptions
   engine: (test: TestDocument, inputs: Inputs) => Promise<TestEngineOptions>
@@ -91,7 +92,7 @@ const NOT_OPTED_IN =
 
 async function evaluateTest(
   test: TestDocument,
-  { load, engine, pin, strict, signal, warn }: RunOptions,
+  { load, engine, pin, trialUntilDeny, strict, signal, warn }: RunOptions,
 ): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
   const inputs = await readInputs(test, warn)
   const found = classifyPolicies(inputs, load)
@@ -114,7 +115,7 @@ async function evaluateTest(
     for (const { policies, keys, noun, scope, judged: known } of meant) {
       const operation =
         result.operation ?? (scope === 'ivpol' ? undefined : inputs.operation) ?? 'CREATE'
-      const how = { operation, scope, mutating, options, pin, signal }
+      const how = { operation, scope, mutating, options, pin, trialUntilDeny, signal }
       const judged = known.get(operation) ?? (await judgeAll(policies, inputs, how))
       known.set(operation, judged)
       const unscored = found.unscored[scope === 'ivpol' ? 'image' : 'validating']

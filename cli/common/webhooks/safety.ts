@@ -1,6 +1,12 @@
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
-import { type CompiledPolicy, isMutatingKind, isValidatingKind } from '#shared/policy/types.ts'
+import { isOnTrial } from '#shared/policy/trial.ts'
+import {
+  type CompiledPolicy,
+  isMutatingKind,
+  isValidatingKind,
+  policyKeys,
+} from '#shared/policy/types.ts'
 import { listPlatformNotes, PLATFORMS } from '#shared/tools/webhook/platforms.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
@@ -45,6 +51,15 @@ export function getSafetyNotes(
     notes.push(
       'every webhook fails open: while the functions are down, everything is admitted unverified',
     )
+  }
+  const onTrial = policyKeys(policies.filter((each) => isOnTrial(each, cluster)))
+  if (onTrial.length > 0 && !forceIgnore) {
+    notes.push(
+      `the webhooks of ${onTrial.join(', ')} fail open while their policies do not deny: regenerate the webhooks when you go to Deny`,
+    )
+  }
+  if (onTrial.length > 0 && imagePolicy) {
+    notes.push('ImagePolicyWebhook has no trial: it refuses Pods while the functions are down')
   }
   if (mode === 'audit' && !forceIgnore) {
     notes.push(

@@ -82,6 +82,12 @@ export const CONFIG = z
       .describe(
         "What the functions do when a webhook was generated from other policies than theirs. With evaluate, URLs carry a hash of the policies, and such a webhook gets all of the cluster's policies evaluated, so you can deploy and sync in either order. With deny, a URL that names an unknown policy is denied. Defaults to deny.",
       ),
+    trialUntilDeny: z
+      .boolean()
+      .exactOptional()
+      .describe(
+        'An image policy or ValidatingPolicy without the action Deny is on trial: it pins only Pods, its webhooks fail open, and its failures are also warnings. Defaults to false.',
+      ),
     endpoint: ENDPOINT.describe(
       'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',
     ),

@@ -39,6 +39,7 @@ export function toWebhookOptions(
     ...(forceIgnore !== undefined && { forceIgnore }),
     ...(excludeBootstrap !== undefined && { excludeBootstrap }),
     timeouts,
+    trialUntilDeny: cluster.trialUntilDeny,
     platform: cluster.platform,
     policySet: getUrlPolicySet(deployment, cluster, hash),
     onMissing: deployment.config.outcomes.onMissing,

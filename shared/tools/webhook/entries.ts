@@ -1,5 +1,6 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import type { Environment } from '../../cel/compile/environment.ts'
+import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { selectConditions } from './conditions.ts'
@@ -76,9 +77,11 @@ export async function preparePolicies(
       const offloaded = selectConditions(source, environment, reserved)
       const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
       for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
+      const isOpen =
+        options.forceIgnore || base.failurePolicy === 'Ignore' || isOnTrial(base, options)
       return {
         source,
-        failure: options.forceIgnore || base.failurePolicy === 'Ignore' ? 'ignore' : 'fail',
+        failure: isOpen ? 'ignore' : 'fail',
         isFineGrained:
           offloaded.isFineGrained ||
           isExact(base) ||

@@ -1,7 +1,9 @@
 import { loadRegex } from '../../cel/regex/load.ts'
 import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
+import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
+import { markTrial } from '../../policy/url-hashes.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
@@ -153,7 +155,9 @@ async function buildConfiguration(
   const webhooks = entries
     .map((entry, index) => {
       // The policies of one entry have the same selector, and so the same segment.
-      const segment = entry.sources[0] && hashes?.get(entry.sources[0])
+      const own = entry.sources[0] && hashes?.get(entry.sources[0])
+      const isTrial = entry.sources.every(({ base }) => isOnTrial(base, options))
+      const segment = own && isTrial ? markTrial(own) : own
       return buildWebhook(entry, { name: names[index] ?? '', segment }, phase, options)
     })
     .filter(({ rules }) => rules.length > 0)

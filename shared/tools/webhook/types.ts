@@ -1,4 +1,5 @@
 import type { PlatformName } from '../../cluster/types.ts'
+import type { TrialSetting } from '../../policy/trial.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 
 export type WebhookPhase = 'mutate' | 'validate'
@@ -60,7 +61,7 @@ export type WebhookTarget =
   | { kind: 'url'; base: ByPhase }
   | { kind: 'service'; namespace: string; name: string; port?: number; path?: ByPhase }
 
-export interface WebhookOptions {
+export interface WebhookOptions extends TrialSetting {
   target: WebhookTarget
   /**
    * The hash of the cluster's policies and exceptions, under `staleWebhooks: evaluate`. With it, each

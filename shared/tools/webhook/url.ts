@@ -1,6 +1,6 @@
 import { stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
-import { POLICY_SCOPES, type PolicyScope } from '../../policy/types.ts'
+import { POLICY_SCOPES, type PolicyScope, URL_HASH_SUFFIX } from '../../policy/types.ts'
 import type { WebhookPhase } from './types.ts'
 
 /** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
@@ -39,4 +39,10 @@ export function toScope(segment: string | undefined): PolicyScope | undefined {
 /** True for a path segment that needs no escaping. */
 export function isUrlToken(text: string): boolean {
   return /^(?!\.{1,2}$)[A-Za-z0-9._~-]+$/.test(text)
+}
+
+/** The scope, the phase and the policy names in a webhook's URL. */
+export function getRoute(webhook: JsonObject): string[] {
+  const segments = parseWebhookUrl(webhook)?.path.split('/').slice(4) ?? []
+  return segments.filter((segment) => !segment.endsWith(URL_HASH_SUFFIX))
 }

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
+import { minimal } from '#test/cli/config/parse-setup.ts'
 import {
   image,
   PEM,
@@ -193,6 +194,33 @@ spec: { template: { spec: { containers: [{ name: a, image: "${image(from)}" }] }
     expect(out).toContain('1 passed')
     expect(code).toBe(0)
   })
+
+  test.each([
+    [true, 'fail'],
+    [false, 'pass'],
+  ])(
+    'with trialUntilDeny: %s, --pin makes a Deployment %s a policy that needs the digest of one that audits',
+    async (trialUntilDeny, expected) => {
+      const demanding = policy().replace('verifyDigest: false', 'mutateDigest: false')
+      const template = {
+        metadata: { labels: { a: 'b' } },
+        spec: { containers: [{ name: 'a', image: image('signed') }] },
+      }
+      const files = {
+        'policy.yaml': `${demanding}---\n${policy({ name: 'tried', spec: '  validationActions: [Audit]' })}`,
+        'resources.yaml': JSON.stringify({
+          apiVersion: 'apps/v1',
+          kind: 'Deployment',
+          metadata: { name: 'web' },
+          spec: { template },
+        }),
+        'kyverno-test.yaml': testFile(result('web', expected).replace('Pod', 'Deployment')),
+        'countersign.yaml': JSON.stringify({ ...minimal, trialUntilDeny }),
+      }
+      const { out, err } = await run(files, '--pin', '--config', '@/countersign.yaml')
+      expect(out, err).toContain('1 passed, 0 failed')
+    },
+  )
 
   test('policies about JSON are tested with a payload', async () => {
     const json = `apiVersion: policies.kyverno.io/v1

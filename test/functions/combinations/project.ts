@@ -15,6 +15,7 @@ export interface Project {
   exceptions: object[]
   pin: 'workloads' | 'pods'
   onMissing: 'verify' | 'deny'
+  trialUntilDeny: boolean
   /** The rewrite, if there is one, leads to a name that a denying policy verifies. */
   isSound: boolean
   description: string
@@ -47,6 +48,8 @@ export function drawProject(random: Random, { keys, registry: { host } }: World)
     ),
     pin: random.pick(['workloads', 'pods'] as const),
     onMissing: random.pick(['verify', 'deny'] as const),
+    trialUntilDeny: random.chance(0.5),
+    tries: random.chance(0.4),
   }
   const { cache, rewrites, hasAutogen, relies, defaults, injects, conditions, pin, onMissing } =
     settings
@@ -77,6 +80,9 @@ export function drawProject(random: Random, { keys, registry: { host } }: World)
   const policies = [
     verifying('signed', signedPaths, `${SIGNATURES} > 0`),
     forCache && verifying('cached', ['cache'], ...forCache),
+    // Nobody meets this policy, and it must stop nobody.
+    settings.tries &&
+      verifying('tried', ['origin', 'cache'], 'false', { validationActions: ['Audit'] }),
     relies && verifying('relies', signedPaths, "i.contains('/')"),
     injects &&
       inAnyWebhook(
@@ -120,6 +126,7 @@ export function drawProject(random: Random, { keys, registry: { host } }: World)
     exceptions,
     pin,
     onMissing,
+    trialUntilDeny: settings.trialUntilDeny,
     isSound: !rewrites || cache === 'glob' || cache === 'policy',
     description: JSON.stringify({ ...settings, images: exceptions.map(({ spec }) => spec.images) }),
   }

@@ -4,6 +4,7 @@ import { createMutateApp } from '#functions/mutate.ts'
 import { createValidateApp } from '#functions/validate.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import type { TrialSetting } from '#shared/policy/trial.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
@@ -82,10 +83,12 @@ export async function installDocuments(
   documents: readonly object[],
   onMissing: Installation['onMissing'],
   cluster: object = {},
+  trial: TrialSetting = {},
 ): Promise<Pick<Installation, 'mutating' | 'validating' | 'answer'>> {
   const deployment = await deploymentOf(
     documents,
     {
+      ...trial,
       outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] }, onMissing },
       registries: { plainHttp: [world.registry.host] },
     },
@@ -109,7 +112,7 @@ export async function installDocuments(
     return scriptedReply({ http: { status: response.status, body: await response.text() } }, call)
   }
   const target = { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` } as const
-  const generated = await generateWebhooks(deployment.policies, { target, onMissing })
+  const generated = await generateWebhooks(deployment.policies, { target, onMissing, ...trial })
   const { mutating, validating } = JSON.parse(JSON.stringify(generated))
   return { mutating, validating, answer }
 }

@@ -61,7 +61,7 @@ export function createPlanner(
   }
   return (cluster) => {
     const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
-    const webhooks = [namespaceSelector, objectSelector, forceIgnore]
+    const webhooks = [namespaceSelector, objectSelector, forceIgnore, cluster.trialUntilDeny]
     const key = JSON.stringify([
       cluster.policies,
       cluster.exceptions,

@@ -25,7 +25,7 @@ import type { AuditedPolicy } from './report.ts'
 export interface AuditedCluster
   extends Pick<
     ClusterConfig,
-    'name' | 'pin' | 'mode' | 'policies' | 'exceptions' | 'platform' | 'webhooks'
+    'name' | 'pin' | 'trialUntilDeny' | 'mode' | 'policies' | 'exceptions' | 'platform' | 'webhooks'
   > {
   /** What applies to image reviews, if the cluster has them. */
   reviewed?: Pick<AuditedCluster, 'policies' | 'exceptions'> | undefined
@@ -70,6 +70,7 @@ export async function planAudit(
     ...(namespaceSelector && { namespaceSelector }),
     ...(objectSelector && { objectSelector }),
     ...(forceIgnore && { forceIgnore }),
+    trialUntilDeny: cluster.trialUntilDeny,
   }
   const environment = webhookEnvironment(undefined, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })

@@ -1,9 +1,11 @@
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { hasTrialMark } from '../../../policy/url-hashes.ts'
 import { configurationName, DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '../../webhook/names.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { hasSafeSelector } from '../../webhook/selectors.ts'
+import { parseWebhookUrl } from '../../webhook/url.ts'
 import { isWrittenBySync } from './managed-fields.ts'
 import {
   getKind,
@@ -33,7 +35,11 @@ export function findUnstatedChoices(
     .map(getBaseName)
     .find((name) => name !== DEFAULT_BASE_NAME)
   const service = clients.map(formatService).find(Boolean)
-  const isOpen = failsOpen(byHand) && !failsOpen(wanted)
+  // The webhook of a trial fails open without any flag.
+  const enforcing = listDenyingWebhooks(byHand).filter(
+    (each) => !hasTrialMark(parseWebhookUrl(each)?.path),
+  )
+  const isOpen = failsOpen(enforcing) && !failsOpen(listDenyingWebhooks(wanted))
   const hasCompanion = !byHand.every(isWebhookConfiguration)
   const isUnsafe =
     webhooks.length > 0 &&
@@ -56,8 +62,7 @@ export function findUnstatedChoices(
     )
 }
 
-function failsOpen(objects: readonly JsonObject[]): boolean {
-  const webhooks = listDenyingWebhooks(objects)
+function failsOpen(webhooks: readonly JsonObject[]): boolean {
   return webhooks.length > 0 && webhooks.every(({ failurePolicy }) => failurePolicy === 'Ignore')
 }
 

@@ -1,6 +1,7 @@
 import type { ProbeReport } from '../../../admission/probe-report.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { hashAccess, hashSettings } from '../../../deployment/settings-hash.ts'
+import { isOnTrial } from '../../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
 import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
 import type { Subject } from '../inspect/wanted.ts'
@@ -40,9 +41,11 @@ export function listEndingExceptions(
 export function judgeFiles(
   { files, exceptions }: Pick<ClusterStatus, 'files' | 'exceptions'>,
   policies: readonly CompiledPolicy[],
-  { mode, notAfter, imageReview, webhooks }: ClusterConfig,
+  cluster: ClusterConfig,
   now: number,
 ): Problem[] {
+  const { mode, notAfter, imageReview, webhooks } = cluster
+  const onTrial = policyKeys(policies.filter((each) => isOnTrial(each, cluster)))
   const ignoring = policyKeys(
     policies.filter(({ failurePolicy }) => failurePolicy === 'Ignore'),
   ).filter((key) => files.deny.includes(key))
@@ -63,6 +66,12 @@ export function judgeFiles(
           'failing-open',
           `with failurePolicy: Ignore, these policies admit while the functions are down: ${ignoring.join(', ')}`,
         ),
+    onTrial.length > 0 &&
+      !webhooks?.forceIgnore &&
+      note(
+        'failing-open',
+        `these policies are on trial, so their webhooks fail open: ${onTrial.join(', ')}`,
+      ),
     imageReview !== undefined &&
       note(
         'not-tested',

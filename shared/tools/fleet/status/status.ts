@@ -38,7 +38,7 @@ import {
   noteRewrites,
 } from './files.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
-import { judgeWebhooks } from './webhooks.ts'
+import { judgeStaticWebhooks, judgeWebhooks } from './webhooks.ts'
 
 /** How long a direct call may take that only explains a failure, milliseconds. */
 const EXPLAIN_MS = 5000
@@ -198,6 +198,7 @@ async function probeStatic(
     fit.outcomes.some((each) => results.includes(each.result))
   if (has('answered', 'call-failed', 'not-evaluated')) {
     result.webhooks = 'static'
+    result.problems.push(...judgeStaticWebhooks(fit.reports, cluster))
     return recordFit(run, fit)
   }
   const found = 'the cluster has no webhooks of this config'

@@ -1,5 +1,10 @@
+import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
+import { readReach } from '../../webhook/reach.ts'
+import { getRoute } from '../../webhook/url.ts'
 import type { Applied, Change, Differences } from '../inspect/applied.ts'
 import {
   describeObject,
@@ -53,6 +58,21 @@ export function judgeWebhooks(
   return { state: (worst && STATES[worst.type]) ?? 'current', problems }
 }
 
+/** Static webhooks cannot be read, but the functions see from their URLs that a trial has opened them. */
+export function judgeStaticWebhooks(
+  reports: readonly ProbeReport[],
+  { name, webhooks }: ClusterConfig,
+): Problem[] {
+  if (webhooks?.forceIgnore || !reports.some(({ trial }) => trial === 'ended')) return []
+  return [
+    fail(
+      'failing-open',
+      'the static webhooks still fail open for the trial of a policy that now denies',
+      `replace their files with those of \`countersign webhooks --cluster ${name} --flavour static\``,
+    ),
+  ]
+}
+
 const STATES: Partial<Record<ProblemType, WebhooksState>> = {
   'webhooks-missing': 'missing',
   'failing-open': 'failing-open',
@@ -73,15 +93,31 @@ function describePause(object: JsonObject, kubectl: string): Problem {
   )
 }
 
-/** The names of the webhooks that fail open against the files. `--force-ignore` gives them other names. */
+/**
+ * The names of the webhooks that fail open against the files. `--force-ignore` and a trial give them
+ * other names, so they are also known by the policies that they name.
+ */
 function findOpened(stored: readonly JsonObject[], wanted: readonly JsonObject[]): string[] {
   const closed = listDenyingWebhooks(wanted).filter((each) => !failsOpen(each))
   const areAllClosed = closed.length === listDenyingWebhooks(wanted).length
+  const policies = new Set(closed.flatMap(listPolicies))
+  const isWantedClosed = (webhook: JsonObject) =>
+    closed.some(({ name }) => name === webhook.name) ||
+    listPolicies(webhook).some((each) => policies.has(each))
   return listDenyingWebhooks(stored)
-    .filter(
-      (each) => failsOpen(each) && (areAllClosed || closed.some(({ name }) => name === each.name)),
-    )
+    .filter((each) => failsOpen(each) && (areAllClosed || isWantedClosed(each)))
     .map((each) => stringAt(each, 'name'))
+}
+
+/** Namespaced policies of one name differ in the namespace that their webhooks select. */
+function listPolicies(webhook: JsonObject): string[] {
+  const [scope, , ...names] = getRoute(webhook)
+  const { matchExpressions = [] } = readReach(webhook).namespaceSelector
+  const own = matchExpressions.find(
+    ({ key, operator }) => key === NAMESPACE_NAME_LABEL && operator === 'In',
+  )
+  const namespace = scope?.startsWith('n') && own?.values
+  return names.map((name) => `${scope} ${namespace} ${name}`)
 }
 
 function failsOpen({ failurePolicy }: JsonObject): boolean {

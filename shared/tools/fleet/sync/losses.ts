@@ -4,11 +4,11 @@ import { canonicalJson, type JsonObject } from '../../../json.ts'
 import { findGaps } from '../../webhook/gaps.ts'
 import { keepsDigestsOnly } from '../../webhook/keep-digests.ts'
 import { readReach } from '../../webhook/reach.ts'
+import { getRoute } from '../../webhook/url.ts'
 import { type Deployed, describeDeployed } from '../inspect/functions.ts'
 import { listUncovered } from '../inspect/namespaces.ts'
 import { getContent, getWebhooks, listDenyingWebhooks } from '../inspect/objects.ts'
 import { listNamespaces } from '../inspect/probe-pods.ts'
-import { getRoute } from './plan.ts'
 import type { Plan, SyncRun } from './types.ts'
 
 // What the new webhooks take from the stored ones.

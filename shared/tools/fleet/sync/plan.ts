@@ -1,7 +1,6 @@
 import { stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
-import { URL_HASH_SUFFIX } from '../../../policy/types.ts'
-import { parseWebhookUrl } from '../../webhook/url.ts'
+import { getRoute } from '../../webhook/url.ts'
 import { listChanges } from '../inspect/applied.ts'
 import {
   BINDING,
@@ -121,10 +120,4 @@ function replaces(webhook: JsonObject, old: JsonObject): boolean {
     MATCHING.every((field) => isJsonEqual(webhook[field] ?? null, old[field] ?? null)) &&
     getRoute(old).every((segment) => named.includes(segment))
   )
-}
-
-/** The scope, the phase and the policy names in a webhook's URL. */
-export function getRoute(webhook: JsonObject): string[] {
-  const segments = parseWebhookUrl(webhook)?.path.split('/').slice(4) ?? []
-  return segments.filter((segment) => !segment.endsWith(URL_HASH_SUFFIX))
 }

@@ -46,7 +46,8 @@ export async function pinRequest(
     (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
   )
   const applied = await applyPolicies(await policiesToPin(pinning, view, run), view, run)
-  const pins = planPins(applied, view, await selectKeepingTags(applied.policies, view, run))
+  const keeping = await selectKeepingTags(applied.policies, view, run)
+  const pins = planPins(applied, view, keeping, run.call)
   const { resolved, standIns } = await resolveTags(pins, view, run)
   const callCache = new ScanCallCache(run)
   const digests = await checkMirroredTags(resolved, { ...run, applied, view, pins, callCache })

@@ -140,7 +140,12 @@ export function getEngine(
   const instance = { ...ports, select }
   const signal = services?.deadline() ?? NO_DEADLINE
   const enabled = cluster?.exceptions && { exceptions: new Set(cluster.exceptions) }
-  const common = { cluster: 'scan', signal, pin: getPinScope(cluster ?? {}) }
+  const common = {
+    cluster: 'scan',
+    signal,
+    pin: getPinScope(cluster ?? {}),
+    trialUntilDeny: cluster?.trialUntilDeny,
+  }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
   return (route) => {
     const call: EngineCall = { ...common, ...enabled, ...route }

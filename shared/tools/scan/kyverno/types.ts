@@ -3,13 +3,14 @@ import type { HttpClient } from '../../../cluster/types.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
 import type { EngineRun } from '../../../engine/instance.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
+import type { TrialSetting } from '../../../policy/trial.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest, PolicyChoice } from '../ports.ts'
 import type { FailingField, SkippedPolicy } from '../report.ts'
 
 /** The part of a cluster's config that verdicts depend on. */
-export interface JudgedCluster {
+export interface JudgedCluster extends TrialSetting {
   mode?: string
   pin?: string
   /** The keys of the policies that apply. All apply if this is absent. */

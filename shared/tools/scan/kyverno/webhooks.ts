@@ -39,7 +39,11 @@ export async function getWebhooks(
   policies: readonly CompiledPolicy[],
   cluster: JudgedCluster = {},
 ): Promise<ScanWebhook[]> {
-  const options: WebhookOptions = { ...cluster.webhooks, target: { kind: 'url', base: '' } }
+  const options: WebhookOptions = {
+    ...cluster.webhooks,
+    trialUntilDeny: cluster.trialUntilDeny,
+    target: { kind: 'url', base: '' },
+  }
   const environment = webhookEnvironment(undefined, await loadRegex())
   const { sources } = groupPolicySources(policies)
   // A policy that can never match is reported by the scan like any other that matched nothing.

@@ -16,6 +16,8 @@ export interface Setup {
   proposed?: Policies
   cluster?: object
   registries?: object
+  /** Other members of the config. */
+  config?: object
 }
 
 const toTexts = (policies: Policies) =>
@@ -43,6 +45,7 @@ export async function startAudits() {
       toTexts(policies),
       clusters,
       registries,
+      setup.config,
     )
     const [dump, next] = [path.join(folder, 'dump.json'), path.join(folder, 'next')]
     const items = [storedNamespace('shop'), ...objects]

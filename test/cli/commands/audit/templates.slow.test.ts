@@ -463,3 +463,31 @@ test.each([
   const { output = /no output/ } = blockUnder(readPage(`docs/guides/${page}`), heading)
   expect(shown).toMatch(output)
 })
+
+describe('the what-if before a trial ends', () => {
+  const config = { trialUntilDeny: true }
+  const tried = policyText(world.keys, { spec: '  validationActions: [Audit]' })
+
+  test('follows the tag of a template, although its Pod is pinned to a signed image', async () => {
+    const image = signed.pinned
+    const pod = runningPod('web-0', [[image, image]], of('StatefulSet', 'web'))
+    const setup = { policies: [tried], proposed: [policyText(world.keys)], config }
+    const { found } = await audit([pod, workload('StatefulSet', 'web', 'bad')], setup)
+    expect(found).toEqual(['web cannot-restart new', 1])
+  })
+
+  test.each([
+    ['loses', config, ['a fail new', 1]],
+    ['keeps, without the key,', {}, [0]],
+  ])(
+    'says that a denying policy %s the evidence of one that audits',
+    async (_, config, expected) => {
+      const relying = policyText(world.keys, {
+        name: 'relies',
+        validations: '    - expression: "true"',
+      })
+      const setup = { policies: [tried], proposed: [tried, relying], config }
+      expect((await audit([runningPod('a', [runs(signed)])], setup)).found).toEqual(expected)
+    },
+  )
+})

@@ -25,7 +25,7 @@ export interface Scene {
   /** The stored versions, by name. */
   old?: JsonObject[]
   user?: UserInfo
-  cluster?: { pin: string }
+  cluster?: { pin: string; trialUntilDeny?: boolean | undefined }
   load?: LoadOptions
   live: Live
 }
@@ -59,7 +59,11 @@ export async function playInEngine(scene: Scene): Promise<Verdicts> {
     now: () => START,
   })
   const call = (scope: EngineCall['scope']) =>
-    callFor({ scope, pin: getPinScope(scene.cluster ?? {}) })
+    callFor({
+      scope,
+      pin: getPinScope(scene.cluster ?? {}),
+      trialUntilDeny: scene.cluster?.trialUntilDeny,
+    })
   const verdicts: Verdicts = {}
   for (const written of scene.objects) {
     const old = scene.old?.find((each) => getName(each) === getName(written))

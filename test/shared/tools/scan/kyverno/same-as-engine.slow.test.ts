@@ -260,14 +260,14 @@ const ROWS: Row[] = [
 ]
 
 describe('the scan says what the engine says about updates, owners and mirror Pods', () => {
-  const play = (documents: object[], pin: string) =>
+  const play = (documents: object[], pin: string, trialUntilDeny?: true) =>
     expectSame({
       documents,
       existing: [ROLLOUTS],
       objects: listObjects(0),
       old: listObjects(1),
       user: NODE,
-      cluster: { pin },
+      cluster: { pin, trialUntilDeny },
     })
 
   test.each([...PINNING_ROWS, ...ROWS])('with %s', async (_, documents, object, verdict) => {
@@ -276,5 +276,17 @@ describe('the scan says what the engine says about updates, owners and mirror Po
 
   test.each(PINNING_ROWS)('with %s under pin: pods', async (_, documents) => {
     await play(documents(), 'pods')
+  })
+
+  test('with a policy on trial, whose digests another policy does not get', async () => {
+    const validationConfigurations = { mutateDigest: false, required: false }
+    const documents = [
+      signed({ validationActions: ['Audit'] }),
+      checking('true', { ...only('apps', 'deployments'), validationConfigurations }),
+    ]
+    expect(await play(documents, 'workloads', true)).toMatchObject({
+      'pod-unsigned': ['warn signed'],
+      'deployment-signed': ['fail checks'],
+    })
   })
 })
