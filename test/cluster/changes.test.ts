@@ -15,6 +15,7 @@ import { underLoad } from './parts/load.ts'
 import { outcomesOf, pod } from './parts/objects.ts'
 import { matching, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
+import { goFromTrialToDeny } from './parts/trial.ts'
 import { validatingPolicy } from './parts/validating.ts'
 import { type Result, succeeded } from './parts/workspace.ts'
 
@@ -136,6 +137,11 @@ describeCluster('changes to a running installation', () => {
     )
     expect(stage.functions.calls.at(-1)?.status).toBe(404)
   })
+
+  test(
+    'a new project stops no Pod during its trial, and no signed one on its way to Deny',
+    goFromTrialToDeny,
+  )
 
   test('under evaluate, policies change and roll back under load in either order, without a wrong verdict', async () => {
     const { project } = stage

@@ -208,7 +208,7 @@ function changeDirectory(folder: string): NextStep[] {
 }
 
 const AUDIT_NOTE = `The policy starts with the action Audit. Set its validationActions to [Deny] to reject unsigned images.
-Even under Audit, the webhooks block Pods and workloads while the functions are down, unless the cluster has webhooks.forceIgnore: true in the config.
+Until then it only warns, and Pods are admitted even while the functions are down.
 `
 
 function formatFiles(io: Io, folder: string, files: readonly NewFile[]): string[] {

@@ -70,6 +70,8 @@ kms:
 policies: policies
 # Lets you deploy changed policies and update the clusters' webhooks in either order.
 staleWebhooks: evaluate
+# A policy that does not deny stops nothing: it warns, pins only Pods, and its webhooks fail open.
+trialUntilDeny: true
 # The URL that clusters call.
 endpoint: ${endpoint}
 outcomes:

@@ -46,6 +46,7 @@ describe('init', () => {
     const config = await read('countersign.yaml')
     expect(config).toContain(hashOf(tokenIn(out)))
     expect(config).toContain('\nstaleWebhooks: evaluate\n')
+    expect(config).toContain('\ntrialUntilDeny: true\n')
     expect(config).toContain('endpoint: https://a.example.com/x\n')
     expect(await read('policies/signed-images.yaml')).toContain('validationActions: [Audit]')
     const guide = await read('README.md')

@@ -111,8 +111,9 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
     async deploy(
       folder: string,
       settings: Record<string, Partial<LambdaOptions>> = {},
+      phases = readdirSync(folder),
     ): Promise<void> {
-      for (const phase of readdirSync(folder)) {
+      for (const phase of phases) {
         const entry = path.join(folder, phase, 'index.mjs')
         const lambda = await startLambda({
           entry,

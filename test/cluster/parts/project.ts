@@ -14,6 +14,7 @@ import { type Result, succeeded, type Workspace } from './workspace.ts'
 export interface Setup {
   policies: readonly object[]
   staleWebhooks?: 'evaluate'
+  trialUntilDeny?: boolean
   policyBundle?: object
   /** Members of `outcomes` in the config. */
   outcomes?: object
@@ -71,6 +72,7 @@ export function createProject(
     write({
       policies,
       staleWebhooks,
+      trialUntilDeny,
       policyBundle,
       outcomes,
       events,
@@ -80,6 +82,7 @@ export function createProject(
       const config = {
         policies: 'policies',
         staleWebhooks,
+        trialUntilDeny,
         policyBundle,
         endpoint: functions.url,
         outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] }, ...outcomes },
@@ -104,14 +107,14 @@ export function createProject(
       workspace.write('policies/all.yaml', policies.map((each) => stringify(each)).join('---\n'))
     },
 
-    /** Deploys the files, built once. Each build has its own folder, since functions that still answer load chunks from theirs. */
-    async deploy(): Promise<void> {
+    /** Deploys the files to all functions or `only` some, built once. Each build has its own folder, since functions that still answer load chunks from theirs. */
+    async deploy(...only: string[]): Promise<void> {
       const sources = ['countersign.yaml', 'policies/all.yaml'].map((name) =>
         readFileSync(inside(name), 'utf8'),
       )
       const out = `build-${sha256(sources.join())}`
       if (!existsSync(inside(out))) await build(out)
-      await functions.deploy(inside(out, 'lambda'))
+      await functions.deploy(inside(out, 'lambda'), {}, only.length > 0 ? only : undefined)
     },
 
     /** What `countersign webhooks` prints. Paths in the flags have to be absolute. */
