@@ -18,6 +18,7 @@ import { type CompiledPolicy, isImageScope, policyId } from '#shared/policy/type
 import type { KmsPort } from '#shared/ports.ts'
 import { type Result, tryKeys, trySealingKey, trySecrets } from './keys.ts'
 import {
+  denies,
   listOwnPolicies,
   listPolicyResults,
   selectForQuestion,
@@ -139,7 +140,11 @@ async function judgePod(
     (decision) => listPolicyResults(decision, policies, signed),
     () => toResults(policies, { state: 'error', code: 'DEADLINE_EXCEEDED' }),
   )
-  return [...judged, ...toResults(withheld, { state: 'withheld' })]
+  const mark = (result: Result) =>
+    c.var.cluster.mode !== 'audit' && denies(result, policies)
+      ? { ...result, effect: 'deny' }
+      : result
+  return [...judged.map(mark), ...toResults(withheld, { state: 'withheld' })]
 }
 
 function once<T>(open: () => Promise<T>): () => Promise<T> {

@@ -10,6 +10,7 @@ import {
   type CompiledPolicy,
   getDraft,
   isImagePolicy,
+  isMutatingKind,
   POLICY_SCOPES,
   policyId,
   policyKey,
@@ -112,6 +113,14 @@ export function listPolicyResults(
     const own = records.find((each) => each.policy === found.policy)
     return policy ? { type: 'policy', name: policyId(policy), ...judge(found, own, signed) } : []
   })
+}
+
+/** Whether the result denies its Pod in a cluster that enforces. */
+export function denies({ name, state }: Result, policies: readonly CompiledPolicy[]): boolean {
+  const policy = policies.find((each) => policyId(each) === name)
+  if (!policy?.validationActions.includes('Deny')) return false
+  const isIgnored = isMutatingKind(policy.kind) && policy.failurePolicy === 'Ignore'
+  return state === 'rejected' || (state === 'error' && !isIgnored)
 }
 
 function judge(

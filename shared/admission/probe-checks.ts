@@ -30,7 +30,7 @@ export function parseCheckQuestion(text: string): CheckQuestion {
 
 const TYPES = ['call', 'policy', 'key', 'seal', 'secret'] as const
 const STATES = ['ok', 'rejected', 'error', 'exempt', 'withheld', 'limited'] as const
-const DETAILS = ['attestor', 'code', 'host', 'cause'] as const
+const DETAILS = ['attestor', 'code', 'host', 'cause', 'effect'] as const
 
 /** A message, characters: the API server passes on 4,096 for all warnings of a request. */
 const MAX_MESSAGE_CHARS = 300
@@ -56,6 +56,8 @@ export interface CheckResult {
   status?: number | undefined
   /** `unsigned`, `missing-field` or `image-not-found` for a policy; the `SecretFailure` of a secret. */
   cause?: string | undefined
+  /** `deny` if the policy's result would deny the Pod, and not only audit it. */
+  effect?: string | undefined
   /** What a denial would say. It is for people only. */
   message?: string | undefined
 }

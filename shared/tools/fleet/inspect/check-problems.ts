@@ -6,13 +6,17 @@ import { isRunning } from './check-pod.ts'
 import { fail, note, type Problem, type ProblemType } from './problems.ts'
 import type { Subject } from './wanted.ts'
 
-/** The problems of these findings, with their fixes. One that was not tried has none. */
-export function describeFindings(findings: readonly CheckFinding[], subject: Subject): Problem[] {
+/** The problems of these findings, which are some of `all`, with their fixes. One that was not tried has none. */
+export function describeFindings(
+  findings: readonly CheckFinding[],
+  subject: Subject,
+  all = findings,
+): Problem[] {
   const { deployment, cluster, hash } = subject
   const policies = selectPolicies(deployment, cluster, hash).filter(({ autogen }) => !autogen)
   return findings.flatMap((finding) => {
     const [first] = finding.evidence
-    if (first === undefined || isExplainedByKey(finding, findings)) return []
+    if (first === undefined || isExplainedByKey(finding, all)) return []
     if (finding.type === 'seal' || finding.type === 'secret')
       return describeShared(finding, first, policies, subject)
     const policy = policies.find((each) => policyId(each) === finding.name)
