@@ -16,6 +16,8 @@ export interface Config {
   exceptions?: ExceptionOptions
   /** What a webhook gets that was generated from other policies. `deny` when absent. */
   staleWebhooks?: 'evaluate' | 'deny'
+  /** What `deploy` does if the new version fails its check. `warn` when absent. */
+  deployCheck?: 'stop' | 'warn'
   /** One base URL for all functions, or one for each. See `expandEndpoint`. */
   endpoint: string | { mutate: string; validate: string; imageReview?: string }
   outcomes: {

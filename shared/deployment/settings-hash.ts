@@ -24,6 +24,8 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
     'clusters.webhooks',
   ],
   ...['clusters.imageReview.allowTTLSeconds', 'clusters.imageReview.denyTTLSeconds'],
+  // Only `deploy` reads this.
+  'deployCheck',
   // The controller is another function, which answers no request.
   'clusters.controller',
   // Each login has its own copy of these.

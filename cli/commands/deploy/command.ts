@@ -7,7 +7,9 @@ import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { saveConfig } from '#cli/config/edit.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { deployAws } from './aws.ts'
+import { CheckFailed } from './check.ts'
 import { deployCloudflare } from './cloudflare.ts'
 import { isOfOtherDeployment, planEndpoint } from './endpoint.ts'
 import type { Job } from './job.ts'
@@ -25,6 +27,7 @@ const TARGETS = {
 interface Flags {
   config: string
   target: keyof typeof TARGETS
+  force?: boolean
 }
 
 /** `countersign deploy` is what `npm run deploy` runs in a project of `init --target`. */
@@ -38,15 +41,35 @@ export function deployCommand(cli: Cli): Command {
         .makeOptionMandatory(),
     )
     .addOption(configOption('required'))
+    .option('--force', 'accept that the new version rejects running images')
     .addHelpText('after', HELP)
     .action(cli.action('deploy', (args: string[], flags: Flags) => run(cli.io, args, flags)))
 }
 
 async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitCode> {
+  try {
+    return await deploy(io, args, flags)
+  } catch (thrown) {
+    if (thrown instanceof CheckFailed) return 1
+    throw thrown
+  }
+}
+
+/**
+ * npm puts every argument after the script's `--`. Without `deployCheck: stop` there is nothing to
+ * force, so the flag stays that of osls or Helm.
+ */
+function takeForce(args: readonly string[], { deployCheck }: Config, { force = false }: Flags) {
+  const rest = deployCheck === 'stop' ? args.filter((each) => each !== '--force') : args
+  return { args: rest, isForced: force || rest.length < args.length }
+}
+
+async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<ExitCode> {
   const { config: configFile, target } = flags
   const folder = path.dirname(configFile)
   let { config } = await readConfig(configFile)
-  const job: Job = { io, tools: new Tools(io, folder), configFile, folder, config, args }
+  const tools = new Tools(io, folder)
+  const job: Job = { io, tools, configFile, folder, config, ...takeForce(args, config, flags) }
   if (target !== 'server' && findPlaceholders(config).some((each) => each.path === 'endpoint')) {
     io.err(
       'The build will note that the endpoint is a placeholder. Leave it: the URL that the platform assigns is recorded for you.\n',
@@ -86,11 +109,16 @@ It runs the project's \`npm run build\`, and then these tools in the folder of t
   server       no build; kubectl for the Secrets from secrets.env, controller.env, tls.crt and
                tls.key, and helm upgrade --install with values.yaml and the arguments
 
+It asks the serving and the new version whether they can use their keys, secrets and registries, and
+how they judge images that run in the clusters of your kubeconfig. With \`deployCheck: stop\` in the
+config, deploy fails if the new version does worse. Otherwise it only warns.
+
 If the config's endpoint is still a placeholder, deploy replaces it with the URLs that the platform
 assigned, and deploys once more. It never changes another endpoint. It changes no webhooks: run
 \`countersign sync\` afterwards.
 
-Exit codes: 0 deployed, 2 bad input, a tool failed, or the endpoint is still a placeholder.
+Exit codes: 0 deployed, 1 the new version failed its check, 2 bad input, a tool failed, a version
+could not be asked, or the endpoint is still a placeholder.
 
 Examples:
   $ countersign deploy --target aws

@@ -15,6 +15,8 @@ export interface Job {
   config: Config
   /** The user's arguments for the target's tool. */
   args: readonly string[]
+  /** True if the check accepts that the new version rejects images which the serving one admits. */
+  isForced?: boolean
   /** True if the project was just deployed, and only its endpoint has changed since. */
   isRepeat?: boolean
 }

@@ -72,6 +72,8 @@ policies: policies
 staleWebhooks: evaluate
 # A policy that does not deny stops nothing: it warns, pins only Pods, and its webhooks fail open.
 trialUntilDeny: true
+# A deployment fails if the new version cannot verify what the serving one can.
+deployCheck: stop
 # The URL that clusters call.
 endpoint: ${endpoint}
 outcomes:

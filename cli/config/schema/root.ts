@@ -88,6 +88,12 @@ export const CONFIG = z
       .describe(
         'An image policy or ValidatingPolicy without the action Deny is on trial: it pins only Pods, its webhooks fail open, and its failures are also warnings. Defaults to false.',
       ),
+    deployCheck: z
+      .enum(['stop', 'warn'])
+      .exactOptional()
+      .describe(
+        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, or denies running images that the serving version admits. With stop, the command fails, and the serving version stays where the platform allows that. Defaults to warn.',
+      ),
     endpoint: ENDPOINT.describe(
       'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',
     ),

@@ -1,0 +1,151 @@
+import type { CheckResult } from '#shared/admission/probe-checks.ts'
+import { type CheckFinding, listFindings } from '#shared/tools/fleet/inspect/check-findings.ts'
+import { isRunning } from '#shared/tools/fleet/inspect/check-pod.ts'
+import { describeFindings } from '#shared/tools/fleet/inspect/check-problems.ts'
+import type { PodAnswer } from '#shared/tools/fleet/inspect/checks.ts'
+import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
+import { type ClusterAnswers, hasResults, type Reply } from './questions.ts'
+
+/** Something that is wrong with a version. */
+export interface Fault {
+  /**
+   * `broken`: it cannot do its work. `rejection`: it denies running images, which may be meant.
+   * `earlier`: it was so before this deployment. `note`: it may be harmless.
+   */
+  kind: 'broken' | 'rejection' | 'earlier' | 'note'
+  message: string
+}
+
+/** Lists the faults of a version. Without an answer from `before`, it is judged as `status` would. */
+export function compareReplies(before: Reply | undefined, after: Reply): Fault[] {
+  const faults = listFaults(before?.state === 'answered' ? before.clusters : [], after)
+  // Whatever is wrong with it, a version that serves nobody is worse.
+  return before?.state === 'down' ? faults.map((each) => ({ ...each, kind: 'note' })) : faults
+}
+
+function listFaults(before: readonly ClusterAnswers[], after: Reply): Fault[] {
+  if (after.state === 'down') return [{ kind: 'broken', message: after.reason }]
+  if (after.state === 'too-old')
+    return [{ kind: 'broken', message: 'the functions do not answer the questions of this check' }]
+  const found = after.clusters.flatMap((now) => {
+    const { name } = now.subject.cluster
+    const old = before.find(({ subject }) => subject.cluster.name === name)
+    return compareCluster(old, now).map((fault) => ({ ...fault, name }))
+  })
+  return groupsOf(found, ({ kind, message }) => `${kind} ${message}`).map((same) => ({
+    kind: same[0].kind,
+    message: `${[...new Set(same.map(({ name }) => name))].join(', ')}: ${same[0].message}`,
+  }))
+}
+
+function compareCluster(old: ClusterAnswers | undefined, now: ClusterAnswers): Fault[] {
+  const before = old && hasResults(old) ? old : undefined
+  if (!hasResults(now)) {
+    const why = now.answers[0]?.message
+    const wasSo = old !== undefined && !before && old.answers[0]?.message === why
+    const message = `the functions judge nothing${why ? `: ${why}` : ''}`
+    return now.answers.length === 0 ? [] : [{ kind: wasSo ? 'earlier' : 'broken', message }]
+  }
+  const findings = toFindings(now)
+  const earlier = before && {
+    findings: toFindings(before),
+    results: before.answers.flatMap(({ results }) => results),
+  }
+  const judged = findings.flatMap((finding) =>
+    describeFindings([finding], now.subject, findings).map((problem) => ({
+      finding,
+      kind: classify(finding, problem.level === 'fail', earlier),
+      message: formatProblem(problem),
+    })),
+  )
+  const broken = judged.filter(({ kind }) => kind === 'broken').map(({ finding }) => finding)
+  const denials = (before ? listNewDenials(before, now) : []).filter(
+    ({ result }) =>
+      !broken.some(
+        ({ type, name }) => result.state === 'error' && (name === result.name || type === 'secret'),
+      ),
+  )
+  const isDenying = ({ type, name }: CheckFinding) =>
+    type === 'policy' && denials.some(({ result }) => result.name === name)
+  return [
+    ...judged.filter(({ finding }) => !isDenying(finding)),
+    ...groupsOf(denials, ({ result }) => result.name).map(describeDenials),
+  ]
+}
+
+function toFindings({ subject, sample, answers }: ClusterAnswers): CheckFinding[] {
+  return listFindings(subject, sample, answers)
+}
+
+/** What the serving version has said. Only the results name the policies that the files have dropped. */
+interface Earlier {
+  findings: readonly CheckFinding[]
+  results: readonly CheckResult[]
+}
+
+/** `isFailure` says that `status` would exit with 1 for it. */
+function classify(
+  finding: CheckFinding,
+  isFailure: boolean,
+  before: Earlier | undefined,
+): Fault['kind'] {
+  const { id, type, state } = finding
+  if (before && wasFailing(finding, before)) return 'earlier'
+  if (type === 'key' || type === 'seal' || type === 'secret') return 'broken'
+  const hasWorked = before?.findings.some((old) => old.id === id && old.state === 'ok')
+  if (type === 'registry' && hasWorked) return 'broken'
+  if (!isFailure) return 'note'
+  if (state === 'fails') return 'broken'
+  // Where the serving version has answered, the Pods themselves are compared.
+  return before === undefined ? 'rejection' : 'note'
+}
+
+function wasFailing({ id, type, evidence: [now] }: CheckFinding, before: Earlier): boolean {
+  const old = before.findings.find((each) => each.id === id && each.state !== 'not-tried')
+  if (old !== undefined) return old.evidence[0]?.state === now?.state
+  // An outage of a key service or a registry is the same one for a policy that is new or renamed.
+  return before.results.some(
+    (was) =>
+      was.state === 'error' &&
+      was.code === now?.code &&
+      (type === 'key'
+        ? was.message === now?.message
+        : type === 'registry' && was.host === now?.host),
+  )
+}
+
+interface Denial {
+  pod: string
+  result: CheckResult
+}
+
+/** One entry for each policy that denies a running Pod which the serving version admits. */
+function listNewDenials(before: ClusterAnswers, now: ClusterAnswers): Denial[] {
+  return now.answers.flatMap((answer) => {
+    const old = before.answers.find(({ pod }) => pod === answer.pod)
+    const wasAdmitted = old !== undefined && old.results.length > 0 && listDenying(old).length === 0
+    if (!isRunning(answer.pod) || !wasAdmitted) return []
+    const byPolicy = groupsOf(listDenying(answer), ({ name }) => name)
+    return byPolicy.map(([result]) => ({ pod: answer.pod.name, result }))
+  })
+}
+
+/** Validate has less time than mutate, and needs none of it for what mutate has sealed. */
+function listDenying({ results }: PodAnswer): CheckResult[] {
+  const isLate = ({ phase, code, name }: CheckResult) =>
+    phase === 'validate' &&
+    code === 'DEADLINE_EXCEEDED' &&
+    results.some((each) => each.phase === 'mutate' && each.type === 'policy' && each.name === name)
+  return results.filter((each) => each.effect === 'deny' && !isLate(each))
+}
+
+function describeDenials(denials: readonly [Denial, ...Denial[]]): Fault {
+  const { name, message, code } = denials[0].result
+  const why = message ?? code
+  const pods = `${denials.length === 1 ? 'Pod' : 'Pods'} ${denials.map(({ pod }) => pod).join(', ')}`
+  return {
+    kind: 'rejection',
+    message: `policy ${name} denies the running ${pods}, which the previous version admitted${why ? `: ${why}` : ''}`,
+  }
+}

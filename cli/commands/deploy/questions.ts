@@ -1,0 +1,100 @@
+import pLimit from 'p-limit'
+import { loadDeployment } from '#cli/common/deployment.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
+import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { listTrusted, type Trusted } from '#shared/deployment/trusted.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import { withTimeout } from '#shared/timeout.ts'
+import { askForChecks, type PodAnswer } from '#shared/tools/fleet/inspect/checks.ts'
+import { listNamespaces } from '#shared/tools/fleet/inspect/probe-pods.ts'
+import { NO_SAMPLE, type Sample, sampleRunningPods } from '#shared/tools/fleet/inspect/sample.ts'
+import { listPodPolicies } from '#shared/tools/fleet/inspect/sampled-pod.ts'
+import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { Job } from './job.ts'
+import { type Version, VersionDown } from './rollout.ts'
+
+/** Clusters that are read at once. Each costs a kubectl process. */
+const CLUSTERS_READ_AT_ONCE = 20
+/** Clusters that a version is asked about at once. The questions take concurrency from real reviews. */
+const CLUSTERS_ASKED_AT_ONCE = 2
+/** For reading one cluster, milliseconds. */
+const READ_TIMEOUT_MS = 30_000
+
+/** What both versions are asked. The running Pods are chosen once, so that the answers compare. */
+export interface Questions {
+  clusters: ClusterQuestions[]
+  /** What the new version accepts. */
+  trusted: Trusted[]
+}
+
+export interface ClusterQuestions {
+  subject: Subject
+  sample: Sample
+  /** Why none of its running Pods could be chosen. */
+  unread?: string
+}
+
+/** `too-old`: the version is of a release that knows no checks. `down`: it fails whatever it is asked. */
+export type Reply =
+  | { state: 'answered'; clusters: ClusterAnswers[]; trusted: Trusted[] | undefined }
+  | { state: 'too-old' }
+  | { state: 'down'; reason: string }
+
+export interface ClusterAnswers extends ClusterQuestions {
+  answers: PodAnswer[]
+}
+
+/** Chooses running Pods that the new policies cover. A cluster that cannot be read stops nothing. */
+export async function prepareQuestions({ io, configFile }: Job): Promise<Questions> {
+  // The build has printed the warnings about the files.
+  const { deployment } = await loadDeployment(configFile, () => undefined)
+  const read = async (subject: Subject): Promise<ClusterQuestions> => {
+    if (listPodPolicies(subject).length === 0) return { subject, sample: NO_SAMPLE }
+    try {
+      const sample = await withTimeout(io.signal, READ_TIMEOUT_MS, 'reading it', async (signal) => {
+        const client = await connectCluster(subject.cluster, { ...io, signal })
+        const namespaces = await listNamespaces(client)
+        return sampleRunningPods({ ...subject, client, now: Date.now() }, namespaces)
+      })
+      if (sample.seen !== 'none') return { subject, sample }
+      return { subject, sample, unread: 'this login may not list Pods' }
+    } catch (thrown) {
+      refuseInterrupted(io.signal)
+      return { subject, sample: NO_SAMPLE, unread: toAdmissionError(thrown, 'reading it').message }
+    }
+  }
+  const subjects = deployment.config.clusters.map((cluster) => ({
+    deployment,
+    cluster,
+    hash: nodeHash,
+  }))
+  const clusters = await pLimit(CLUSTERS_READ_AT_ONCE).map(subjects, read)
+  return { clusters, trusted: listTrusted(deployment, nodeHash) }
+}
+
+/** Throws what the version's calls throw, apart from `VersionDown`. */
+export async function askVersion(version: Version, questions: Questions): Promise<Reply> {
+  const limit = pLimit(CLUSTERS_ASKED_AT_ONCE)
+  try {
+    const trusted = await version.listTrusted?.()
+    const clusters = await limit.map(questions.clusters, async (each) => ({
+      ...each,
+      answers: await askForChecks(each.subject, each.sample, {
+        send: (pod) => version.send(each.subject.cluster, pod),
+        asksAll: true,
+      }),
+    }))
+    const canAnswer = trusted !== undefined || clusters.some(hasResults)
+    return canAnswer ? { state: 'answered', clusters, trusted } : { state: 'too-old' }
+  } catch (thrown) {
+    limit.clearQueue()
+    if (thrown instanceof VersionDown) return { state: 'down', reason: thrown.message }
+    throw thrown
+  }
+}
+
+/** False if the version does not know the cluster, or has no policies to judge by. */
+export function hasResults({ answers }: ClusterAnswers): boolean {
+  return answers.some(({ results }) => results.length > 0)
+}

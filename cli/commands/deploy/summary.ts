@@ -1,0 +1,43 @@
+import { policyKey } from '#shared/policy/types.ts'
+import { listFindings } from '#shared/tools/fleet/inspect/check-findings.ts'
+import { isRunning } from '#shared/tools/fleet/inspect/check-pod.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
+import type { ClusterAnswers } from './questions.ts'
+
+const count = (number: number, one: string, many = `${one}s`) =>
+  `${number} ${number === 1 ? one : many}`
+
+/** Says how much the new version was asked. */
+export function summarize(clusters: readonly ClusterAnswers[]): string {
+  const tried = clusters
+    .flatMap(({ subject, sample, answers }) => listFindings(subject, sample, answers))
+    .filter(({ state }) => state !== 'not-tried')
+  const countTried = (...types: string[]) =>
+    new Set(
+      tried.filter(({ type }) => types.includes(type)).map((each) => each.registry ?? each.id),
+    ).size
+  const pods = clusters.flatMap(({ answers }) => answers.filter(({ pod }) => isRunning(pod)))
+  const read = clusters.filter(({ unread }) => unread === undefined)
+  const parts = [
+    count(countTried('key', 'seal'), 'key'),
+    count(countTried('secret'), 'stored secret'),
+    count(countTried('registry'), 'registry', 'registries'),
+  ]
+  return `Checked the new version: ${parts.join(', ')}, and ${count(pods.length, 'running Pod')} from ${read.length} of ${count(clusters.length, 'cluster')}.`
+}
+
+/** Names what the check could not look at. */
+export function listUntried(clusters: readonly ClusterAnswers[]): string[] {
+  const notes = clusters.flatMap(({ subject: { cluster }, sample, unread }) => {
+    const reasons =
+      unread === undefined
+        ? sample.idle.map(
+            (each) => `policy ${policyKey(each)} covers no image that was seen to run`,
+          )
+        : [`no running image was tried: ${unread}`]
+    return reasons.map((reason) => ({ cluster: cluster.name, reason }))
+  })
+  return groupsOf(notes, ({ reason }) => reason).map(
+    (same) => `${same.map(({ cluster }) => cluster).join(', ')}: ${same[0].reason}`,
+  )
+}

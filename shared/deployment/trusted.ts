@@ -1,0 +1,105 @@
+import { toHex, utf8 } from '../bytes.ts'
+import {
+  type CompiledException,
+  type CompiledPolicy,
+  type PolicyAttestor,
+  policyKey,
+} from '../policy/types.ts'
+import type { HashPort } from '../ports.ts'
+import type { ClusterConfig } from './config.ts'
+import type { Deployment } from './deployment.ts'
+
+/** A key, a token or an exception that a deployment accepts. Removing one is a revocation. */
+export interface Trusted {
+  /** Later releases compare this hash with their own, so what goes into it must not change. */
+  id: string
+  /** Such as "the key of attestor release in policy signed". It reveals no token. */
+  name: string
+}
+
+type Entry = [name: string, content: unknown]
+
+/** Lists all that lets a caller or an image in, and that an operator may have to take back. */
+export function listTrusted(
+  { config, policies }: Pick<Deployment, 'config' | 'policies'>,
+  hash: HashPort,
+): Trusted[] {
+  const { key } = config.outcomes
+  const bundleKey = config.policyBundle?.key
+  const written = policies.filter(({ autogen }) => autogen === undefined)
+  const entries: Entry[] = [
+    ...config.clusters.flatMap(listCredentials),
+    ...(key.kind === 'kms' ? [key.key] : key.secrets.map(({ id }) => id)).map(
+      (each): Entry => ['a sealing key', ['seal', each]],
+    ),
+    ...(bundleKey === undefined ? [] : ['kms' in bundleKey ? bundleKey.kms : bundleKey.pem]).map(
+      (each): Entry => ['the key of policy bundles', ['bundle', each]],
+    ),
+    ...written.flatMap((policy) => [
+      ...policy.attestors.flatMap((attestor) =>
+        listSigners(attestor).map(
+          (signer): Entry => [
+            `a key or signer of attestor ${attestor.name} in policy ${policyKey(policy)}`,
+            ['signer', policyKey(policy), signer],
+          ],
+        ),
+      ),
+      ...policy.exceptions.flatMap((each) => listExemptions(policy, each, config.clusters)),
+    ]),
+  ]
+  return entries.map(([name, content]) => {
+    // A checkout on Windows has other line ends in its PEM files.
+    const text = JSON.stringify(content).replaceAll('\\r', '')
+    return { id: toHex(hash.sha256(utf8(text))).slice(0, 16), name }
+  })
+}
+
+/** The names of what `before` accepts, and `after` does not. */
+export function findRevoked(before: readonly Trusted[], after: readonly Trusted[]): string[] {
+  const kept = new Set(after.map(({ id }) => id))
+  return [...new Set(before.filter(({ id }) => !kept.has(id)).map(({ name }) => name))]
+}
+
+function listCredentials({ name, tokens, bearer = [], mtls }: ClusterConfig): Entry[] {
+  const certificates = [...(mtls?.fingerprints ?? []), ...(mtls?.subjects ?? [])]
+  return [
+    ...[...tokens, ...bearer].map((each): Entry => [`a token of cluster ${name}`, [name, each]]),
+    ...certificates.map((each): Entry => [`a client certificate of cluster ${name}`, [name, each]]),
+  ]
+}
+
+/** An attestor's own hash would also change with each newer trusted root. */
+function listSigners(attestor: PolicyAttestor): readonly unknown[] {
+  switch (attestor.kind) {
+    case 'cosign-key':
+      return [attestor.key]
+    case 'cosign-keyless':
+      return attestor.identities
+    case 'cosign-certificate':
+      return [[attestor.certificate, attestor.chain]]
+    case 'notary':
+      return (attestor.trustedIdentities ?? ['*']).map((identity) => [attestor.certs, identity])
+    case 'unresolved':
+      return [attestor.hash]
+  }
+}
+
+/** One entry for each cluster, image and value, so that an exception that only grows revokes nothing. */
+function listExemptions(
+  policy: CompiledPolicy,
+  { name, matchConditions, images, allowedValues, expiresAt }: CompiledException,
+  clusters: readonly ClusterConfig[],
+): Entry[] {
+  const conditions = matchConditions.map(({ expression }) => expression.source)
+  const exempted = [...(images ?? []), ...(allowedValues ?? [])]
+  return clusters
+    .filter(({ exceptions }) => exceptions?.includes(name) ?? true)
+    .flatMap((cluster) =>
+      (exempted.length === 0 ? [null] : exempted).map(
+        (each): Entry => [
+          `the exception ${name}`,
+          ['exception', cluster.name, policyKey(policy), name, conditions, each, expiresAt],
+        ],
+      ),
+    )
+}

@@ -1,0 +1,345 @@
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { CheckFailed, deployChecked } from '#cli/commands/deploy/check.ts'
+import { type Rollout, type Version, VersionDown } from '#cli/commands/deploy/rollout.ts'
+import { Tools } from '#cli/commands/deploy/tools.ts'
+import { CommandError } from '#cli/common/errors.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { runningPod } from '#test/fakes/running.ts'
+import { startSecrets } from '#test/fakes/secrets.ts'
+import { requireTeam } from '#test/fakes/validating.ts'
+import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
+import { recorder } from '../harness.ts'
+import { createProject, type Release } from './deploy-setup.ts'
+
+let world: World
+let images: Record<'signed' | 'unsigned', PushedImage>
+
+beforeAll(async () => {
+  world = await createWorld()
+  images = {
+    signed: await world.push('shop/signed', ['release']),
+    unsigned: await world.push('shop/unsigned', []),
+  }
+})
+afterAll(() => world.close())
+
+const signed = (options: Parameters<typeof policyText>[1] = {}) => policyText(world.keys, options)
+const good = (more: Partial<Release> = {}): Release => ({ policies: [signed()], ...more })
+const audited = (options = {}) => signed({ spec: '  validationActions: [Audit]', ...options })
+const wrongKey = (more = {}) => good({ policies: [signed({ attestors: ['other'] })], ...more })
+const TYPO = { validations: '    - expression: object.spec.contaners.size() > 0' }
+const REFUSED = {
+  fetch: async () => Response.json({ errors: [{ code: 'DENIED' }] }, { status: 403 }),
+}
+const NO_SEAL = { env: { SEAL: '' } }
+const WARNS = { config: { deployCheck: undefined } }
+const EXCEPTION = {
+  apiVersion: 'policies.kyverno.io/v1',
+  kind: 'PolicyException',
+  metadata: { name: 'legacy', namespace: 'shop' },
+  spec: {
+    policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed' }],
+    matchConditions: [{ name: 'old', expression: "object.metadata.name == 'unsigned'" }],
+  },
+}
+
+const TOO_OLD: Partial<Version> = {
+  send: async () => ({ allowed: false, message: '', warnings: '' }),
+  listTrusted: async () => undefined,
+}
+const failWith = (error: Error): Partial<Version> => ({ send: () => Promise.reject(error) })
+
+interface Scenario {
+  /** There is no serving version if this is null. */
+  before?: Release | null
+  after: Release
+  serving?: Partial<Version>
+  next?: Partial<Version>
+  /** The cluster's login may not list Pods if this is null. */
+  pods?: (keyof typeof images)[] | null
+  isForced?: boolean
+  /** `stages` can check first. `reverts` can only go back, and `replaces` not even that. */
+  platform?: 'stages' | 'reverts' | 'replaces'
+  on?: Partial<Record<'deploy' | 'promote', () => void>>
+}
+
+/** Returns how the command would end, what was done to the platform, and all that was printed. */
+async function deploy(scenario: Scenario) {
+  const { before = good(), after, pods = ['signed'], platform = 'stages', on } = scenario
+  const running = pods?.map((name) =>
+    runningPod(name, [[images[name].pinned, images[name].pinned]]),
+  )
+  const { release, folder, configFile, env } = await createProject(world, running)
+  const old = before && { ...(await release('v1', before)).version, ...scenario.serving }
+  const { version, config } = await release('v2', after)
+  const steps: string[] = []
+  const step = (name: 'deploy' | 'promote' | 'goBack') => async () => {
+    steps.push(name)
+    if (name !== 'goBack') on?.[name]?.()
+  }
+  let isStaged = false
+  const rollout: Rollout = {
+    findServing: async () => old ?? undefined,
+    deploy(keepsServing) {
+      isStaged = keepsServing && platform === 'stages'
+      return step('deploy')()
+    },
+    findNew: async () => ({
+      ...version,
+      ...scenario.next,
+      ...(isStaged && { promote: step('promote') }),
+      ...(platform === 'reverts' && { goBack: step('goBack') }),
+    }),
+  }
+  const { io, ran } = recorder({ env })
+  const { isForced = false } = scenario
+  const job = { io, tools: new Tools(io, folder), configFile, folder, config, args: [], isForced }
+  const code = await deployChecked(job, rollout).then(
+    () => 0,
+    (thrown) => {
+      if (thrown instanceof CheckFailed) return 1
+      if (!(thrown instanceof CommandError)) throw thrown
+      ran.err += thrown.message
+      return 2
+    },
+  )
+  return { result: [code, ...steps].join(' '), said: ran.err + ran.out }
+}
+
+type Row = [name: string, scenario: () => Scenario, result: string, said: RegExp]
+
+function testRows(rows: Row[]): void {
+  test.each(rows)('%s', async (_, scenario, result, said) => {
+    expect(await deploy(scenario())).toEqual({ result, said: expect.stringMatching(said) })
+  })
+}
+
+const [PASSES, STOPS] = ['0 deploy promote', '1 deploy']
+
+describe('the new version gets traffic', () => {
+  testRows([
+    [
+      'if it answers as the serving one does',
+      () => ({ after: good(), pods: ['signed', 'unsigned'] }),
+      PASSES,
+      /^Checked .* 1 key, 0 stored secrets, 1 registry, and 2 running Pods from 1 of 1 cluster\.\nServing now: the new version \(v2\)\.\n$/,
+    ],
+    [
+      'if only a policy that audits rejects',
+      () => ({ after: { policies: [signed(), audited({ name: 'trial', attestors: ['other'] })] } }),
+      PASSES,
+      /warning: prod: policy trial rejects/,
+    ],
+    [
+      'if the cluster only audits',
+      () => ({ after: wrongKey({ cluster: { mode: 'audit' } }) }),
+      PASSES,
+      /warning: prod: policy signed rejects/,
+    ],
+    [
+      'if the registry refused the serving one too, also under another policy name',
+      () => ({
+        before: good(REFUSED),
+        after: { policies: [signed({ name: 'renamed' })], ...REFUSED },
+      }),
+      PASSES,
+      /as before this deployment: prod: policy renamed cannot verify/,
+    ],
+    [
+      'if the serving one has crashed, whatever is wrong with it',
+      () => ({ after: good(REFUSED), serving: failWith(new VersionDown('crashed')) }),
+      PASSES,
+      /serving version fails: crashed.*warning: prod: policy signed cannot verify/s,
+    ],
+    [
+      'if the serving one is of an earlier release, beside one old unsigned workload',
+      () => ({ after: good(), serving: TOO_OLD, pods: ['signed', 'unsigned'] }),
+      PASSES,
+      /earlier release and cannot answer/,
+    ],
+    [
+      'if --force accepts its rejections',
+      () => ({ after: wrongKey(), isForced: true }),
+      PASSES,
+      /accepted by --force: prod: policy signed denies the running Pod shop\/signed/,
+    ],
+    [
+      'if no Pod may be listed, and that is said',
+      () => ({ after: wrongKey(), pods: null }),
+      PASSES,
+      /prod: no running image was tried: this login may not list Pods.*from 0 of 1 cluster/s,
+    ],
+    [
+      'if its policy covers nothing, and that is said',
+      () => ({
+        after: { policies: [signed({ spec: '  matchImageReferences: [{glob: "ghcr.oi/*"}]' })] },
+      }),
+      PASSES,
+      /policy signed covers no image/,
+    ],
+  ])
+})
+
+describe('the deployment is stopped', () => {
+  const newRule = requireTeam('team', ['pods'], { spec: { validationActions: ['Deny'] } })
+  testRows([
+    [
+      'by a wrong key, and says that the removed one still holds',
+      () => ({ after: wrongKey() }),
+      STOPS,
+      /error: prod: policy signed denies the running Pod shop\/signed.*--force.*previous version \(v1\).*still holds.*\n {2}a key or signer of attestor release in policy signed\n/s,
+    ],
+    [
+      'by going from Audit to Deny while an unsigned image runs',
+      () => ({ before: { policies: [audited()] }, after: good(), pods: ['signed', 'unsigned'] }),
+      STOPS,
+      /denies the running Pod shop\/unsigned,/,
+    ],
+    [
+      'by a ValidatingPolicy that denies what runs',
+      () => ({ after: { policies: [signed(), newRule] } }),
+      STOPS,
+      /policy vpol:team denies/,
+    ],
+    [
+      'by a removed exception, and says that it and a removed token still hold',
+      () => ({
+        before: { policies: [signed(), EXCEPTION] },
+        after: good({ cluster: { tokens: [hashOf('next')] } }),
+        pods: ['unsigned'],
+      }),
+      STOPS,
+      /still holds.*\n {2}a token of cluster prod\n {2}the exception shop\/legacy\n/,
+    ],
+    [
+      'by a registry that refuses it, despite --force',
+      () => ({ after: good(REFUSED), isForced: true }),
+      STOPS,
+      /^error: prod: policy signed cannot verify .*\nThe deployment was stopped.*\nChecked/,
+    ],
+    [
+      'by a sealing key that it lacks, also without a cluster',
+      () => ({ after: good(NO_SEAL), pods: null }),
+      STOPS,
+      /error: prod: the functions cannot use the sealing key/,
+    ],
+    [
+      'by a typo, despite --force',
+      () => ({ after: { policies: [signed(TYPO)] }, isForced: true }),
+      STOPS,
+      /error: prod: policy signed ends in an error .*contaners/,
+    ],
+    [
+      'if it crashes',
+      () => ({ after: good(), next: failWith(new VersionDown('v2 has crashed')) }),
+      STOPS,
+      /error: v2 has crashed/,
+    ],
+    [
+      'by a fault that an earlier release cannot be asked about',
+      () => ({ after: good(REFUSED), serving: TOO_OLD }),
+      STOPS,
+      /previous version \(v1\)\.\nAny key, token or exception that you have removed still holds/,
+    ],
+    [
+      'before anything is changed, if the serving version cannot be asked',
+      () => ({ after: good(), serving: failWith(new CommandError('no right')) }),
+      '2',
+      /nothing was deployed.*no right.*deployCheck: warn/,
+    ],
+    [
+      'if the new version cannot be asked',
+      () => ({ after: wrongKey(), next: failWith(new CommandError('no right')) }),
+      '2 deploy',
+      /did not finish\. Serving now: v1\..*still holds.*no right/s,
+    ],
+  ])
+
+  test('by a stored secret that both versions lose', async () => {
+    const secrets = await startSecrets()
+    onTestFinished(secrets.close)
+    secrets.values.set('seal', btoa('s'.repeat(32)))
+    const variables = { SEAL: { secretsManager: 'seal' } }
+    const stored = good({ config: { secrets: { variables } }, env: secrets.env })
+    const on = { deploy: () => secrets.values.clear() }
+    expect(await deploy({ before: stored, after: stored, on })).toEqual({
+      result: STOPS,
+      said: expect.stringMatching(
+        /previous version now fails too: .*variable SEAL.*Both versions/s,
+      ),
+    })
+  })
+})
+
+test('a right that is lost after the traffic has moved fails the command', async () => {
+  let isLost = false
+  const after = good({ fetch: (...call) => (isLost ? REFUSED.fetch() : fetch(...call)) })
+  const promote = () => {
+    isLost = true
+  }
+  expect(await deploy({ after, on: { promote } })).toEqual({
+    result: '1 deploy promote',
+    said: expect.stringMatching(/cannot verify.*The check failed\. Serving now: the new version/s),
+  })
+})
+
+describe('a new version that has the traffic already and fails', () => {
+  const platform = 'reverts'
+  const rotated = { cluster: { tokens: [hashOf('next')] } }
+  const added = { cluster: { tokens: [hashOf('token'), hashOf('next')] } }
+  testRows([
+    [
+      'is taken back, also if it has added a token',
+      () => ({ after: good({ ...REFUSED, ...added }), platform }),
+      '1 deploy goBack',
+      /Serving now: the previous version \(v1\)/,
+    ],
+    [
+      'stays if it has removed a token',
+      () => ({ after: good({ ...REFUSED, ...rotated }), platform }),
+      STOPS,
+      /Serving now: the new version \(v2\).*would bring back a token of cluster prod/,
+    ],
+    [
+      'stays if it has removed a key',
+      () => ({ after: wrongKey(), platform }),
+      STOPS,
+      /would bring back a key or signer/,
+    ],
+    [
+      'stays if the previous one cannot say what it accepts',
+      () => ({ after: good(REFUSED), serving: TOO_OLD, platform }),
+      STOPS,
+      /new version \(v2\).*cannot say which keys/,
+    ],
+    [
+      'stays if the platform cannot go back',
+      () => ({ after: good(REFUSED), platform: 'replaces' }),
+      STOPS,
+      /new version \(v2\).*deploy the previous files/,
+    ],
+    [
+      'fails a first deployment',
+      () => ({ before: null, after: good(NO_SEAL), pods: null }),
+      STOPS,
+      /sealing key.*There is no earlier one/s,
+    ],
+  ])
+})
+
+describe('without deployCheck: stop, deploy only warns', () => {
+  testRows([
+    [
+      'of a wrong key',
+      () => ({ after: wrongKey(WARNS) }),
+      '0 deploy',
+      /^warning: prod: policy signed denies .*deployCheck: stop.*Serving now: the new version/s,
+    ],
+    [
+      'that it cannot ask',
+      () => ({ after: good(WARNS), serving: failWith(new CommandError('no right')) }),
+      '0 deploy',
+      /^warning: the new version is not checked: no right\n$/,
+    ],
+  ])
+})
