@@ -4,6 +4,7 @@ import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { SYNC_RULES } from '#shared/tools/fleet/inspect/objects.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { openGuide } from './parts/guide.ts'
+import { startNeighbours } from './parts/neighbours.ts'
 import { type KubeObject, pod } from './parts/objects.ts'
 import { matching, ownWebhooks } from './parts/policies.ts'
 import { MISSING } from './parts/programs.ts'
@@ -193,6 +194,42 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     expect((await fleet.sync()).error).toMatch(
       /^the validate .* before it reached them.*minimum cpu.*put back/,
     )
+  })
+
+  test('beside a verifier that refuses the Pod, a namespace that it skips is tried, and then an image that runs', async () => {
+    const { api, send } = fleet.one
+    const running = fleet.images.signed.tag
+    const leaveOut = (values: string[]) => ({
+      matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'NotIn', values }],
+    })
+    const names = ['a', 'b', 'c', 'd', 'e', 'f', 'verifier']
+    for (const name of names) await api('POST', '/api/v1/namespaces', { metadata: { name } })
+    onTestFinished(async () => {
+      for (const name of names) await send('DELETE', `/api/v1/namespaces/${name}`)
+    })
+    const neighbours = await startNeighbours(workspace, fleet.tls, api)
+    await neighbours.denyPods(
+      leaveOut(['verifier']),
+      ({ spec }) => !spec.containers![0]!.image.startsWith(running),
+    )
+    await install()
+    const status = await fleet.project.shell('countersign status --cluster one -o json')
+    expect(JSON.parse(status.stdout).clusters[0].dryRun).toBe('answered')
+
+    // As `clusters add` proposes it.
+    fleet.write({ webhooks: { namespaceSelector: leaveOut(['verifier']) } })
+    expect((await fleet.sync()).error).toMatch(
+      /neighbour-0.example.com.*pass in one namespace that Countersign's webhooks cover.*put back/,
+    )
+    const created = JSON.parse(await api('POST', '/api/v1/namespaces/f/pods', pod(running)))
+    const path = `/api/v1/namespaces/f/pods/${created.metadata.name}`
+    onTestFinished(async () => void (await send('DELETE', `${path}?gracePeriodSeconds=0`)))
+    await api('PATCH', `${path}/status`, { status: { phase: 'Running' } })
+    const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/sync'
+    const listPods = { apiGroups: [''], resources: ['pods'], verbs: ['list'] }
+    await api('PATCH', role, { rules: [...SYNC_RULES, listPods] })
+    onTestFinished(async () => void (await api('PATCH', role, { rules: SYNC_RULES })))
+    await install()
   })
 
   test('a sync that is cut off after any write leaves right verdicts, and the next one finishes', async () => {

@@ -6,8 +6,8 @@ import type { Api } from './api.ts'
 import type { KubeObject } from './objects.ts'
 import type { Workspace } from './workspace.ts'
 
-/** The JSON patch that a webhook has for an object. */
-export type Mutation = (object: KubeObject) => object[]
+/** The JSON patch that a webhook has for an object, or else its denial. */
+export type Mutation = (object: KubeObject) => object[] | 'denied'
 
 export type Neighbours = Awaited<ReturnType<typeof startNeighbours>>
 
@@ -17,14 +17,14 @@ export async function startNeighbours(workspace: Workspace, tls: DevCertificates
   const server = createServer({ key: tls.key, cert: tls.cert }, async (incoming, outgoing) => {
     const { request, ...review } = JSON.parse((await readRequestBody(incoming)).toString('utf8'))
     const patch = mutations[Number.parseInt(incoming.url!.slice(1), 10)]!(request.object)
-    const change = patch.length > 0 && {
-      patchType: 'JSONPatch',
-      patch: btoa(JSON.stringify(patch)),
-    }
+    const allowed = patch !== 'denied'
+    const change = allowed &&
+      patch.length > 0 && {
+        patchType: 'JSONPatch',
+        patch: btoa(JSON.stringify(patch)),
+      }
     outgoing.setHeader('content-type', 'application/json')
-    outgoing.end(
-      JSON.stringify({ ...review, response: { uid: request.uid, allowed: true, ...change } }),
-    )
+    outgoing.end(JSON.stringify({ ...review, response: { uid: request.uid, allowed, ...change } }))
   })
   workspace.onClose(() => closeServer(server))
   const port = await listenLocally(server)
@@ -72,6 +72,14 @@ export async function startNeighbours(workspace: Workspace, tls: DevCertificates
 
   return {
     inForce,
+
+    /** Adds a mutating webhook that denies some new Pods, as Kyverno does when it verifies images. */
+    async denyPods(namespaceSelector: object, denies: (pod: KubeObject) => boolean): Promise<void> {
+      await register('mutating', 'pods', { namespaceSelector }, (pod) =>
+        denies(pod) ? 'denied' : [],
+      )
+      await inForce()
+    },
 
     /** Adds a webhook that changes the new Pods of one namespace. */
     async mutatePods(namespace: string, mutation: Mutation): Promise<void> {

@@ -9,6 +9,7 @@ import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.t
 import { AdmissionError } from '../../../errors.ts'
 import { stringAt, withMetadata } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
+import { matchesLabels } from '../../../policy/selector.ts'
 import type { HashPort } from '../../../ports.ts'
 import { explainForbiddenNamespace, type PlatformName } from '../../webhook/platforms.ts'
 import { explainRefusal, readRefusedStatus } from './front-door.ts'
@@ -23,6 +24,7 @@ import {
   selectForPods,
 } from './probe-pods.ts'
 import { formatProblem } from './problems.ts'
+import { generateWithRunningImages, RefusingWebhooks } from './refusing-webhooks.ts'
 
 /** Rounds of dry runs, a pause apart. A broken webhook blocks Pods meanwhile, so they are few. */
 const MAX_ROUNDS = 4
@@ -119,15 +121,50 @@ export async function probeGroups(
     return run
   }
   const outcomes: ProbeOutcome[] = []
-  for (const group of groups) {
-    const forPods = selectForPods(group.webhooks)
-    const tried = await tryPods(group, generatePods(forPods, namespaces, getUser), send, (pod) =>
-      meetsAnyConditions(forPods, pod, getUser),
-    )
-    const text = `the ${group.name} webhooks were not tested: ${explainNoPod(forPods, namespaces)}`
-    outcomes.push(tried ?? { group, result: 'not-sent', text, reports: [] })
-  }
+  for (const group of groups)
+    outcomes.push(await probeGroup(group, { client, all, namespaces, getUser, send }))
   return outcomes
+}
+
+interface Sender {
+  client: KubeClient
+  all: readonly Namespace[]
+  /** Those in which the platform allows writes. */
+  namespaces: readonly Namespace[]
+  getUser: () => Promise<JsonObject | undefined>
+  send: (pod: JsonObject) => Promise<DryRun>
+}
+
+async function probeGroup(
+  group: WebhookGroup,
+  { client, all, namespaces, getUser, send }: Sender,
+): Promise<ProbeOutcome> {
+  const forPods = selectForPods(group.webhooks)
+  const refusing = new RefusingWebhooks(client, namespaces)
+  const isMatched = (pod: JsonObject) => meetsAnyConditions(forPods, pod, getUser)
+  const generate = (some: readonly Namespace[]) => generatePods(forPods, some, getUser)
+  const sendAndLearn = async (pod: JsonObject) => {
+    const run = await send(pod)
+    refusing.add(run.refusal)
+    return run
+  }
+  const pods = refusing.putSkippedFirst(generate(namespaces))
+  let tried = await tryPods(group, pods, sendAndLearn, isMatched)
+  // The only namespace that the other webhook skips may be one that ours leave out.
+  if (tried?.result === 'refused' && !refusing.isEmpty) {
+    const uncovered = all
+      .filter(
+        ({ labels }) => !forPods.some((each) => matchesLabels(each.namespaceSelector, labels)),
+      )
+      .map(({ name }) => name)
+    const running = generateWithRunningImages(client, uncovered, (namespace) =>
+      generate(namespaces.filter(({ name }) => name === namespace)),
+    )
+    const again = await tryPods(group, running, send, isMatched)
+    if (again && again.result !== 'refused' && again.result !== 'not-allowed') tried = again
+  }
+  const text = `the ${group.name} webhooks were not tested: ${explainNoPod(forPods, namespaces)}`
+  return tried ?? { group, result: 'not-sent', text, reports: [] }
 }
 
 export function askForLogins(pod: JsonObject): JsonObject {
@@ -196,7 +233,7 @@ function readDryRun({ warnings, refusal }: DryRun, group: WebhookGroup): [ProbeR
     return ['unmarked', `was denied by functions that are older than this command: ${refusal}`]
   return [
     refusal.includes(NOT_ALLOWED) ? 'not-allowed' : 'refused',
-    `was refused before it reached them: ${refusal}; let the Pod ${PROBE_POD}, whose image is ${PROBE_IMAGE}, pass in one namespace`,
+    `was refused before it reached them: ${refusal}; let the Pod ${PROBE_POD}, whose image is ${PROBE_IMAGE}, pass in one namespace that Countersign's webhooks cover`,
   ]
 }
 
