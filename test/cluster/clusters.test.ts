@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { hashToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
@@ -216,6 +216,55 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
       'failed',
     ])
     expect(snapshot()).toEqual(after)
+  })
+
+  test('names the namespaces of controllers that fail closed on Pods, and excludes the one that is its own', async () => {
+    const byName = (operator: string, ...values: string[]) => ({
+      matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator, values }],
+    })
+    const rules = (resource: string) => [
+      { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: [resource] },
+    ]
+    const controllers = {
+      kyverno: { namespaceSelector: byName('NotIn', 'kyverno') },
+      default: { namespaceSelector: byName('NotIn', 'default') },
+      'opt-in': { namespaceSelector: byName('In', 'shop') },
+      'fails-open': { namespaceSelector: byName('NotIn', 'fails-open'), failurePolicy: 'Ignore' },
+      'other-kinds': { rules: rules('podtemplates') },
+      'kube-system': {},
+    }
+    for (const name of Object.keys(controllers))
+      await us.send('POST', '/api/v1/namespaces', { metadata: { name } })
+    const where = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations'
+    await us.api('POST', where, {
+      metadata: { name: 'others' },
+      webhooks: Object.entries(controllers).map(([namespace, settings]) => ({
+        name: `${namespace}.example.com`,
+        clientConfig: { service: { namespace, name: 'nowhere' } },
+        rules: rules('pods'),
+        sideEffects: 'None',
+        admissionReviewVersions: ['v1'],
+        ...settings,
+      })),
+    })
+    onTestFinished(async () => void (await us.send('DELETE', `${where}/others`)))
+    const listNamed = async (flags: string) =>
+      (await succeeds(`clusters add shop-us ${flags}`)).match(
+        /\w+ namespace \S+(?=, whose webhook)/g,
+      )
+    expect(await listNamed('--dry-run --no-exclusions')).toEqual([
+      'cover namespace default',
+      'cover namespace kyverno',
+      'cover namespace opt-in',
+    ])
+    expect((await listNamed('--yes'))?.sort()).toEqual([
+      'cover namespace default',
+      'cover namespace opt-in',
+      'exclude namespace kyverno',
+    ])
+    expect(entries()[0].webhooks.namespaceSelector).toEqual(
+      byName('NotIn', 'kube-flannel', 'kyverno'),
+    )
   })
 
   test('a placeholder that is in use stays, and an existing cluster loses no coverage', async () => {

@@ -27,7 +27,10 @@ export function clustersCommand(cli: Cli): Command {
     .option('--pull-secret-namespaces <names>', 'for pull-secrets, separated by commas', splitList)
     .option('--test-namespace <name>', "where the controller's sync may create its dry-run Pod")
     .addOption(new Option('--store <place>', "where to save the accounts' tokens").choices(STORES))
-    .option('--no-exclusions', 'cover the namespaces of network, DNS and storage plugins too')
+    .option(
+      '--no-exclusions',
+      'cover the namespaces of plugins and of other admission controllers too',
+    )
     .action(
       cli.action('clusters add', (names: string[], flags: AddFlags) =>
         addClusters(cli.io, names, flags),

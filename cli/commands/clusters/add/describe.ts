@@ -1,8 +1,11 @@
 import { getTokenFile } from '#cli/common/logins/token-files.ts'
 import { API_SERVER, getRejection } from '#cli/config/schema/values.ts'
+import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { matchesLabels, NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
+import { findControllerNamespaces } from '#shared/tools/fleet/admission-controllers.ts'
 import { findPluginNamespaces } from '#shared/tools/fleet/recognize.ts'
-import { PLATFORMS } from '#shared/tools/webhook/platforms.ts'
+import { grouped } from '#shared/tools/grouped.ts'
+import { PLATFORMS, type PlatformName } from '#shared/tools/webhook/platforms.ts'
 import type { Plan } from '../carry-out.ts'
 import { type Entry, getCaFileName } from '../entries.ts'
 import { excludeNamespaces } from './entry.ts'
@@ -68,44 +71,83 @@ export function describeCluster(
   return keys
 }
 
-/** Leaves the plugins' namespaces out of a new cluster's webhooks. An existing cluster keeps its coverage. */
-export async function describePlugins(
+/** A namespace whose Pods should not wait for the functions. */
+interface Needed {
+  namespace: string
+  /** False if other workloads may run there, so that the user has to decide. */
+  isCertain: boolean
+  /** What the plan says if the namespace is excluded, and if it is not. */
+  change: string
+  warning: string
+}
+
+/**
+ * Leaves the namespaces of plugins and of other admission controllers out of a new cluster's
+ * webhooks. An existing cluster keeps its coverage.
+ */
+export async function describeExclusions(
   plan: Plan,
   { found }: Selected,
   settings: Partial<Entry>,
   excludes: boolean,
 ): Promise<Partial<Entry>> {
   const { webhooks, platform = found.platform } = settings
-  const all = await findPluginNamespaces(found.client, platform).catch(ifForbidden)
-  if (all === undefined)
-    plan.warnings.push(
-      'the login may not list workloads, so no network, DNS or storage plugin was looked for',
-    )
+  const all = [
+    ...(await listPlugins(plan, found.client, platform)),
+    ...(await listControllers(plan, found.client, platform)),
+  ]
   const byName = {
     matchExpressions:
       webhooks?.namespaceSelector?.matchExpressions.filter(
         ({ key }) => key === NAMESPACE_NAME_LABEL,
       ) ?? [],
   }
-  const covered = (all ?? []).filter(({ namespace }) =>
+  const covered = all.filter(({ namespace }) =>
     matchesLabels(byName, { [NAMESPACE_NAME_LABEL]: namespace }),
   )
-  const excluded = covered.filter(({ isWellKnown }) => excludes && isWellKnown)
-  for (const each of covered) {
-    const what = `namespace ${each.namespace} (${each.plugin})`
-    if (excluded.includes(each))
-      plan.changes.push(`exclude ${what}, which the cluster needs in order to start`)
-    else
-      plan.warnings.push(
-        `the webhooks cover ${what}: if the cluster needs it in order to start, exclude it in webhooks.namespaceSelector`,
-      )
+  const excluded: string[] = []
+  for (const [namespace, same] of grouped(covered, (each) => each.namespace)) {
+    const certain = same.find(({ isCertain }) => excludes && isCertain)
+    if (certain === undefined) plan.warnings.push(...same.map(({ warning }) => warning))
+    else {
+      plan.changes.push(certain.change)
+      excluded.push(namespace)
+    }
   }
-  return excluded.length === 0
-    ? {}
-    : {
-        webhooks: excludeNamespaces(
-          webhooks,
-          excluded.map(({ namespace }) => namespace),
-        ),
-      }
+  return excluded.length === 0 ? {} : { webhooks: excludeNamespaces(webhooks, excluded) }
+}
+
+async function listPlugins(plan: Plan, client: KubeClient, platform?: PlatformName) {
+  const all = await findPluginNamespaces(client, platform).catch(ifForbidden)
+  if (all === undefined)
+    plan.warnings.push(
+      'the login may not list workloads, so no network, DNS or storage plugin was looked for',
+    )
+  return (all ?? []).map(({ namespace, plugin, isWellKnown }): Needed => {
+    const what = `namespace ${namespace} (${plugin})`
+    return {
+      namespace,
+      isCertain: isWellKnown,
+      change: `exclude ${what}, which the cluster needs in order to start`,
+      warning: `the webhooks cover ${what}: if the cluster needs it in order to start, exclude it in webhooks.namespaceSelector`,
+    }
+  })
+}
+
+async function listControllers(plan: Plan, client: KubeClient, platform?: PlatformName) {
+  const all = await findControllerNamespaces(client, platform).catch(ifForbidden)
+  if (all === undefined)
+    plan.warnings.push(
+      'the login may not list webhook configurations, so no other admission controller was looked for',
+    )
+  return (all ?? []).map(({ namespace, webhook, isOwn }): Needed => {
+    const what = `namespace ${namespace}, whose webhook ${webhook} fails closed`
+    const why = "that controller and Countersign can block each other's Pods"
+    return {
+      namespace,
+      isCertain: isOwn,
+      change: `exclude ${what}, since ${why}`,
+      warning: `the webhooks cover ${what}, so ${why}: if nothing else runs there, exclude it in webhooks.namespaceSelector`,
+    }
+  })
 }

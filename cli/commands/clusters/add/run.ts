@@ -15,7 +15,7 @@ import { carryOut, noteFailure, type Plan } from '../carry-out.ts'
 import { chooseStore } from '../credentials.ts'
 import { type Entry, preview, readDocument } from '../entries.ts'
 import { planLogin } from './accounts.ts'
-import { describeCluster, describePlugins } from './describe.ts'
+import { describeCluster, describeExclusions } from './describe.ts'
 import { inheritSettings, listChanges, type Wanted } from './entry.ts'
 import { describeLogins } from './logins.ts'
 import { type Selected, selectClusters } from './select.ts'
@@ -102,7 +102,12 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
     plan.changes.unshift(`replace the placeholder ${replaces}`)
   Object.assign(
     keys,
-    await describePlugins(plan, selected, entry ?? keys, entry === undefined && flags.exclusions),
+    await describeExclusions(
+      plan,
+      selected,
+      entry ?? keys,
+      entry === undefined && flags.exclusions,
+    ),
   )
   const logins = await describeLogins(plan, found, { ...entry, ...keys }, flags)
   const store = flags.store ?? chooseStore(checkConfig(run.planned), flags.config)

@@ -1,0 +1,58 @@
+import type { KubeClient } from '../../cluster/kube-client.ts'
+import { stringAt } from '../../json/fields.ts'
+import { type Labels, matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
+import { compareTexts } from '../../policy/types.ts'
+import type { PlatformName } from '../webhook/platforms.ts'
+import type { WebhookReach } from '../webhook/reach.ts'
+import { getSafeSelector } from '../webhook/selectors.ts'
+import { parseWebhookUrl } from '../webhook/url.ts'
+import { listNamespaces, selectForPods } from './inspect/probe-pods.ts'
+import { getServiceNamespace, listAllWebhooks } from './inspect/refusing-webhooks.ts'
+
+export interface ControllerNamespace {
+  namespace: string
+  /** The name of one of the controller's webhooks. */
+  webhook: string
+  /** True if the webhook gets the Pods of any new namespace, and not those of this one. */
+  isOwn: boolean
+}
+
+/** The labels of a namespace that nobody has labelled. No real one has an empty name. */
+const NEW_NAMESPACE = { [NAMESPACE_NAME_LABEL]: '' }
+
+/**
+ * The namespaces of other admission controllers whose webhooks fail closed on new Pods, as far as
+ * the safe selectors of this platform still cover them. Only an administrator can make a webhook.
+ */
+export async function findControllerNamespaces(
+  client: KubeClient,
+  platform?: PlatformName,
+): Promise<ControllerNamespace[]> {
+  const [namespaces, webhooks] = await Promise.all([
+    listNamespaces(client),
+    listAllWebhooks(client),
+  ])
+  const blocking = webhooks
+    .filter((webhook) => parseWebhookUrl(webhook) === undefined)
+    .flatMap((webhook) => selectForPods([webhook]).map((reach) => ({ webhook, reach })))
+    .filter(({ reach }) => reach.failurePolicy === 'Fail')
+  const selector = getSafeSelector(platform)
+  return namespaces
+    .filter(({ labels }) => matchesLabels(selector, labels))
+    .flatMap(({ name, labels }) => {
+      const here = blocking
+        .filter(({ webhook }) => getServiceNamespace(webhook) === name)
+        .map(({ webhook, reach }) => ({
+          namespace: name,
+          webhook: stringAt(webhook, 'name'),
+          isOwn: name !== 'default' && gets(reach, NEW_NAMESPACE) && !gets(reach, labels),
+        }))
+      return here.find(({ isOwn }) => isOwn) ?? here[0] ?? []
+    })
+    .sort((a, b) => compareTexts(a.namespace, b.namespace))
+}
+
+/** True if the webhook gets a Pod without labels in a namespace with these. */
+function gets({ namespaceSelector, objectSelector }: WebhookReach, labels: Labels): boolean {
+  return matchesLabels(namespaceSelector, labels) && matchesLabels(objectSelector, {})
+}
