@@ -180,8 +180,10 @@ describeCluster('policies', () => {
       await expect.poll(() => ns.audited()).toMatch(/image-policy-exceptions=.*default\/image/)
     })
 
-    test('an exception that has expired excuses nothing', async () => {
-      expect(await ns.refusal('create -f -', pod(images.alsoUnsigned.tag))).toContain(DENIED)
+    test('an exception that has expired excuses nothing, and the denial names it', async () => {
+      const refusal = await ns.refusal('create -f -', pod(images.alsoUnsigned.tag))
+      expect(refusal).toContain(DENIED)
+      expect(refusal).toContain('exception default/expired ended at 2020-01-01T00:00:00Z')
     })
 
     test('an excused namespace takes an image as it is written', async () => {

@@ -45,7 +45,7 @@ export async function withExceptions(
   const priorities = attached.flatMap(({ name, priority }) => (priority ? [[name, priority]] : []))
   const content = [policy.hash, ...reaching.map((each) => each.content), ...priorities]
   const hash = toHex(await sha256(utf8(JSON.stringify(content))))
-  return { ...policy, hash, exceptions: attached.filter((_, at) => !reaching[at]?.hasExpired) }
+  return { ...policy, hash, exceptions: attached }
 }
 
 /**

@@ -20,7 +20,7 @@ export interface LoadedException {
   refs: readonly PolicyRef[]
   /** Canonical JSON of name and spec. Part of the hash of each policy it is attached to. */
   content: string
-  /** It is attached to no policy. It stays in their hashes, so that the same files always give the same. */
+  /** It gets no other notes. It is still attached, so that a denial can name it. */
   hasExpired: boolean
 }
 
@@ -60,7 +60,7 @@ export async function loadException(
   const { name, namespace } = read.metadata
   const hasExpired = options.now !== undefined && isExpired(spec, options.now)
   if (hasExpired)
-    addNote(notes, [...specPath, 'expiresAt'], 'the exception has expired, so it is left out')
+    addNote(notes, [...specPath, 'expiresAt'], 'the exception has expired, so it exempts nothing')
   else addScopeNote(spec, specPath, notes)
   if (!hasExpired) addExceptionImageNotes(spec, !refs.every(isValidatingRef), specPath, notes)
   const conditions = (checked: ReadonlyMap<string, CheckedExpression>) =>

@@ -63,8 +63,8 @@ export interface LoadOptions {
   /** Accepts policies with evaluation mode JSON. They apply to files and cannot be deployed. */
   jsonMode?: boolean
   /**
-   * Epoch milliseconds: exceptions that have expired by then are left out, and pinned certificates
-   * get a warning. Without it expiry is checked only at request time.
+   * Epoch milliseconds: exceptions and pinned certificates that have expired by then get a warning.
+   * The policies do not depend on it, since expiry is checked at request time.
    */
   now?: number
 }

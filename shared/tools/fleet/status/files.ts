@@ -30,7 +30,7 @@ export function listEndingExceptions(
   const all = policies.flatMap(({ exceptions }) => exceptions)
   return [...new Map(all.map(({ name, expiresAt }) => [name, expiresAt]))]
     .flatMap(([name, at]) =>
-      at !== undefined && at - now <= ENDS_SOON_MS && (enabled?.includes(name) ?? true)
+      at !== undefined && at >= now && at - now <= ENDS_SOON_MS && (enabled?.includes(name) ?? true)
         ? { name, expiresAt: new Date(at).toISOString() }
         : [],
     )

@@ -37,7 +37,6 @@ export async function loadDocuments(
   const written = distinct(documents.filter(({ object }) => isOwnKind(stringAt(object, 'kind'))))
   const exceptions = distinct(documents.filter((each) => exemptsKinds(each, isOwnKind)))
   const inputs = [...written.values(), ...exceptions.values()]
-  // Without a time, exceptions that have ended are kept, so that a failure can name them.
   const compiled = await compileKyvernoPolicies(inputs, { ...load, jsonMode: true })
   const policies = compiled.policies.filter(
     (each) => cluster?.policies?.includes(policyKey(each)) ?? true,

@@ -132,18 +132,14 @@ describe('an exception', () => {
   })
 
   test.each([
-    { name: 'ended', expiresAt: '2026-11-29T23:59:59Z', left: [] },
-    {
-      name: 'ends at this moment, which still counts',
-      expiresAt: '2026-11-30T00:00:00Z',
-      left: ['shop/excuse'],
-    },
-    { name: 'ends later', expiresAt: '2026-11-30T00:00:00.001Z', left: ['shop/excuse'] },
-  ])('that $name', async ({ expiresAt, left }) => {
+    { name: 'ended', expiresAt: '2026-11-29T23:59:59Z', hasEnded: true },
+    { name: 'ends at this moment, which still counts', expiresAt: '2026-11-30T00:00:00Z' },
+    { name: 'ends later', expiresAt: '2026-11-30T00:00:00.001Z' },
+  ])('that $name stays attached, so that a denial can name it', async ({ expiresAt, hasEnded }) => {
     const { names, warnings } = await attached([exceptionDocument({ expiresAt }), policyDocument()])
-    expect(names).toEqual([left])
-    const expired = note('spec.expiresAt', 'the exception has expired, so it is left out')
-    expect(warnings).toEqual(left.length === 0 ? [expired] : [])
+    expect(names).toEqual([['shop/excuse']])
+    const expired = note('spec.expiresAt', 'the exception has expired, so it exempts nothing')
+    expect(warnings).toEqual(hasEnded ? [expired] : [])
   })
 
   test('leaves the hash of its policy as it is when it ends, so that no deployment looks outdated', async () => {
@@ -151,14 +147,6 @@ describe('an exception', () => {
     const hashAt = async (now: string) =>
       (await attached(documents, { now: Date.parse(now) })).policies[0]!.hash
     expect(await hashAt('2027-01-01')).toBe(await hashAt('2025-01-01'))
-  })
-
-  test('that has ended stays where nobody says what time it is: the engine looks again', async () => {
-    const { names } = await attached(
-      [exceptionDocument({ expiresAt: '2020-01-01T00:00:00Z' }), policyDocument()],
-      {},
-    )
-    expect(names).toEqual([['shop/excuse']])
   })
 })
 
