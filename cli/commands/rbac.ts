@@ -82,9 +82,10 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
 /** A user may write the policies only after this step, so a missing folder is a warning. */
 async function readPolicies(io: Io, { config }: Flags): Promise<readonly CompiledPolicy[]> {
   const settings = await readPolicySettings(config)
-  if (settings !== undefined && existsSync(settings.policies))
-    return (await loadPolicyFolder(settings.policies, settings.options, onStderr(io, 'rbac')))
-      .policies
+  if (settings !== undefined && existsSync(settings.policies)) {
+    const loaded = await loadPolicyFolder(settings.policies, settings.options, onStderr(io, 'rbac'))
+    return [...loaded.policies, ...loaded.background]
+  }
   io.err('countersign rbac: no policies found, so what they match or read is not granted\n')
   return []
 }

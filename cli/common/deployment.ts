@@ -9,7 +9,7 @@ import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { createDeployment, hashDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { type CompiledPolicy, type LoadedPolicies, policyKey } from '#shared/policy/types.ts'
 import type { Io } from './io.ts'
 
 export interface DeploymentFiles {
@@ -42,18 +42,29 @@ export async function readDeployment(configFile: string): Promise<DeploymentFile
 
 /**
  * Makes the policies' file names relative to the config's folder, so that the deployment's hash and
- * bundles do not depend on the location of the project or the working directory.
+ * bundles do not depend on the location of the project or the working directory. A policy for the
+ * background is shipped only if a controller audits or the config names it or its exceptions.
  */
-function portable({ config, policies }: Deployment, folder: string): Promise<Deployment> {
+function portable(
+  { config, policies, background = [] }: Deployment,
+  folder: string,
+): Promise<Deployment> {
   const fromFolder = <T extends { source: string }>(each: T): T => ({
     ...each,
     source: path.relative(folder, each.source).replaceAll(path.sep, '/'),
   })
-  const moved = policies.map((policy) => ({
+  const move = (policy: CompiledPolicy) => ({
     ...fromFolder(policy),
     exceptions: policy.exceptions.map(fromFolder),
-  }))
-  return hashDeployment(config, moved)
+  })
+  const isNeeded = (policy: CompiledPolicy) =>
+    config.clusters.some(
+      (cluster) =>
+        cluster.controller?.audit ||
+        cluster.policies?.includes(policyKey(policy)) ||
+        policy.exceptions.some(({ name }) => cluster.exceptions?.includes(name)),
+    )
+  return hashDeployment(config, policies.map(move), background.filter(isNeeded).map(move))
 }
 
 /** Prints a command's warnings about files on standard error, where they spoil no piped output. */
@@ -68,19 +79,20 @@ export function onStderr(io: Io, command: string): ReportNote {
 export async function loadDeployment(
   configFile: string,
   tell: ReportNote,
+  { isForAudit = false } = {},
 ): Promise<DeploymentFiles> {
   const { config, folder, trust, rootWarnings, policyOptions } = await readConfig(configFile).catch(
     withErrorsOfPolicies(configFile, tell),
   )
   const policies = resolveFrom(folder, config.policies)
   const loaded = await loadPolicyFolder(policies, policyOptions, tell)
-  if (loaded.policies.length === 0) {
+  if (loaded.policies.length === 0 && !(isForAudit && loaded.background.length > 0)) {
     const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/guides/leaving.md)`
     throw new AdmissionError('POLICY_INVALID', message, {
       errors: loaded.warnings.map(toDiagnostic),
     })
   }
-  const deployment = await buildDeployment(config, loaded.policies, configFile)
+  const deployment = await buildDeployment(config, loaded, configFile)
   const warnings = [...loaded.warnings.map(toDiagnostic), ...trust.notes()]
   const trustedRoots = (config.trust ?? []).map((entry) => resolveFrom(folder, entry.trustedRoot))
   return { deployment, policies, trustedRoots, warnings, rootWarnings: rootWarnings() }
@@ -142,11 +154,11 @@ export function findCluster(
 
 async function buildDeployment(
   config: Config,
-  policies: readonly CompiledPolicy[],
+  { policies, background }: LoadedPolicies,
   configFile: string,
 ): Promise<Deployment> {
   try {
-    return await createDeployment(config, policies)
+    return await createDeployment(config, policies, background)
   } catch (thrown) {
     throw locateErrors(await readYaml(configFile), thrown)
   }

@@ -26,7 +26,7 @@ const PINNING_MS = 60_000
  * code with an error for each.
  */
 export async function pinKeys(
-  { config, policies }: Deployment,
+  { config, policies, background = [] }: Deployment,
   { kms, cloud, now }: { kms: KmsPort; cloud: CloudKeyPort; now: () => number },
 ): Promise<Deployment> {
   if (config.kms.verifyRemotely === true) {
@@ -36,7 +36,7 @@ export async function pinKeys(
   }
   const ofBundles = config.policyBundle?.key
   const all = [
-    ...policies.flatMap(listKeyUses),
+    ...[...policies, ...background].flatMap(listKeyUses),
     ...(ofBundles && 'kms' in ofBundles ? [{ reference: ofBundles.kms, allVersions: false }] : []),
   ]
   const uses = new Map(all.map((use) => [JSON.stringify(use), use]))
@@ -73,7 +73,7 @@ export async function pinKeys(
     keys: [...keys.values()],
     ...(versions.size > 0 && { cloud: [...versions.values()] }),
   }
-  return createDeployment({ ...config, kms: { ...config.kms, pinned: pins } }, policies)
+  return createDeployment({ ...config, kms: { ...config.kms, pinned: pins } }, policies, background)
 }
 
 /** The references of a policy's keys in key services. */

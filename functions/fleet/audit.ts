@@ -16,12 +16,12 @@ interface Options extends Omit<AuditOptions, 'live' | 'context' | 'now'> {
 
 /** `auditFleet` with the adapters of the config. Throws `CONFIG_INVALID` if its registry logins are not set. */
 export async function auditClusters(
-  { config, policies }: Pick<Deployment, 'config' | 'policies'>,
+  { config, policies, background = [] }: Omit<Deployment, 'hash'>,
   targets: readonly AuditTarget[],
   { platform: given, live, ...options }: Options,
 ): Promise<AuditReport> {
   const platform = withSecrets(config, given)
-  return auditFleet(policies, targets, {
+  return auditFleet([...policies, ...background], targets, {
     ...options,
     live: deduplicateCalls(live ?? (await openLive(config, platform, createKms(platform)))),
     context: createContextPorts(config, platform),

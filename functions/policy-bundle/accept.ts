@@ -61,7 +61,7 @@ async function prepare(payload: PolicyPayload, hash: string, config: Config): Pr
   const { pinned, policies } = payload
   checkPolicies(config, policies)
   const own = pinned === undefined ? config : { ...config, kms: { ...config.kms, pinned } }
-  const deployment = await toDeployment(own, policies)
+  const deployment = await toDeployment(own, payload)
   for (const [index, policy] of policies.entries()) {
     if (index % BATCH === BATCH - 1) await yieldToEventLoop()
     await checkRuns(policy)
@@ -166,10 +166,10 @@ function checkReference(reference: string, name: string, { kms }: Config): void 
 
 async function toDeployment(
   config: Config,
-  policies: readonly CompiledPolicy[],
+  { policies, background }: PolicyPayload,
 ): Promise<Deployment> {
   try {
-    return await createDeployment(config, policies)
+    return await createDeployment(config, policies, background)
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     throw refused(thrown.message)

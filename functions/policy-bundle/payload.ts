@@ -37,6 +37,8 @@ export interface PolicyPayload {
   expiresAt?: number
   pinned?: PinnedKeys
   policies: readonly CompiledPolicy[]
+  /** The policies that only an audit judges by. */
+  background?: readonly CompiledPolicy[]
 }
 
 export function getAudience({
@@ -72,6 +74,7 @@ export function readPayload(bytes: Uint8Array): PolicyPayload {
     ...(expiresAt !== undefined && { expiresAt: instant(expiresAt, 'expiresAt') }),
     ...(pinned !== undefined && { pinned: readPinned(pinned) }),
     policies: readPolicies(policies, roots),
+    ...(value.background !== undefined && { background: readBackground(value.background) }),
   }
 }
 
@@ -84,6 +87,7 @@ const MEMBERS = [
   'pinned',
   'policies',
   'roots',
+  'background',
 ]
 
 function json(bytes: Uint8Array): { [key: string]: JsonValue } {
@@ -138,6 +142,17 @@ function readPolicies(
     if (error !== undefined) throw refused(`policies[${index}]: ${error}`)
   }
   return policies
+}
+
+function readBackground(list: JsonValue): readonly CompiledPolicy[] {
+  if (!Array.isArray(list) || !list.every(isJsonObject))
+    throw refused('its list of background policies is invalid')
+  for (const [index, { admission, ...policy }] of list.entries()) {
+    const error = admission === false ? findShapeError(policy) : 'admission is not false'
+    if (error !== undefined) throw refused(`background[${index}]: ${error}`)
+  }
+  // Every field was checked above.
+  return list as unknown as CompiledPolicy[]
 }
 
 /** Unpacking precedes the shape check and throws TypeError on missing or malformed attestors. */

@@ -144,8 +144,10 @@ const MEMBERS: Readonly<Record<Required, ShapeGuard>> = {
   exceptions: isList,
 }
 
-/** The optional fields. `mode` is excluded because JSON mode policies are never deployed. */
-const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>, ShapeGuard>> = {
+/** The optional fields. Policies with `mode` or `admission` are excluded, since they never decide a request. */
+const OPTIONAL: Readonly<
+  Record<Exclude<keyof CompiledPolicy, Required | 'mode' | 'admission'>, ShapeGuard>
+> = {
   namespace: isNonEmptyText,
   autogen: among('defaults', 'cronjobs', 'extract'),
   mutations: listOf(

@@ -15,11 +15,16 @@ import { findImageReviewErrors, toImageReviewCluster } from './image-review-poli
 export async function createDeployment(
   config: Config,
   policies: readonly CompiledPolicy[],
+  background: readonly CompiledPolicy[] = [],
 ): Promise<Deployment> {
-  const names = new Set(policies.map(policyKey))
+  const all = [...policies, ...background]
+  const names = new Set(all.map(policyKey))
   const errors = [
     ...config.clusters.flatMap((cluster, index) => missingPolicies(cluster, index, names)),
-    ...config.clusters.flatMap((cluster, index) => missingExceptions(cluster, index, policies)),
+    ...config.clusters.flatMap((cluster, index) => missingExceptions(cluster, index, all)),
+    ...config.clusters.flatMap((cluster, index) =>
+      onlyBackground(cluster, index, policies, background),
+    ),
     ...config.clusters.flatMap((cluster, index) => missingClusterApi(cluster, index, policies)),
     ...config.clusters.flatMap((cluster, index) => unselectedReviews(cluster, index, policies)),
     ...config.clusters.flatMap((cluster, index) => findImageReviewErrors(cluster, index, policies)),
@@ -29,18 +34,34 @@ export async function createDeployment(
     const lines = errors.map(({ path, message }) => `${path}: ${message}`)
     throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { errors })
   }
-  return hashDeployment(config, policies)
+  return hashDeployment(config, policies, background)
 }
 
 /** Builds and hashes a Deployment without checking that the config and policies are consistent. */
 export async function hashDeployment(
   config: Config,
   policies: readonly CompiledPolicy[],
+  background: readonly CompiledPolicy[] = [],
 ): Promise<Deployment> {
-  // Both are JSON by construction; interfaces just have no index signature.
-  const content = { config, policies } as unknown as JsonValue
-  const hash = toHex(await sha256(utf8(canonicalJson(content))))
-  return { config, policies, hash }
+  const content = { config, policies, ...(background.length > 0 && { background }) }
+  // JSON by construction; interfaces just have no index signature.
+  const hash = toHex(await sha256(utf8(canonicalJson(content as unknown as JsonValue))))
+  return { ...content, hash }
+}
+
+/** Rejects a list that leaves a cluster with no policy at admission. A project that only audits has none anyway. */
+function onlyBackground(
+  { policies: listed = [] }: ClusterConfig,
+  index: number,
+  policies: readonly CompiledPolicy[],
+  background: readonly CompiledPolicy[],
+): Diagnostic[] {
+  const lists = (some: readonly CompiledPolicy[]) =>
+    some.some((policy) => listed.includes(policyKey(policy)))
+  if (policies.length === 0 || lists(policies) || !lists(background)) return []
+  const message =
+    'all of these policies are switched off at admission, so the cluster would admit everything: add one that is not'
+  return [{ path: `clusters[${index}].policies`, message }]
 }
 
 function missingPolicies(

@@ -10,7 +10,9 @@ import type { ClusterConfig, Config } from './config.ts'
 export interface Deployment {
   config: Config
   policies: readonly CompiledPolicy[]
-  /** SHA-256 hex of both. It identifies the deployment in log lines. */
+  /** The policies that only an audit judges by. Absent if there are none. */
+  background?: readonly CompiledPolicy[]
+  /** SHA-256 hex of all that. It identifies the deployment in log lines. */
   hash: string
 }
 
@@ -81,8 +83,13 @@ export function parseDeployment(text: string): Deployment {
   if (!parsed?.config || !parsed.policies || !parsed.hash || !parsed.roots) {
     throw new TypeError('the bundle holds no deployment; `countersign build` makes bundles')
   }
-  const { config, hash, policies, roots } = parsed
-  return { config, policies: unpackPolicies({ policies, roots }), hash }
+  const { config, hash, policies, roots, background } = parsed
+  return {
+    config,
+    policies: unpackPolicies({ policies, roots }),
+    hash,
+    ...(background && { background }),
+  }
 }
 
 /** The policy with the trusted root of each attestor replaced. */

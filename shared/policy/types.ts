@@ -193,6 +193,8 @@ export interface CompiledPolicy {
   timeoutSeconds?: number
   /** `evaluation.background.enabled: false`: an audit leaves the policy out. */
   background?: false
+  /** `evaluation.admission.enabled: false`: only an audit judges by it. It is kept apart from the others. */
+  admission?: false
   /**
    * Set so that a function from before trusted identities refuses the policy's bundle: it refuses
    * unknown members here, but would ignore those of an attestor and trust every signer.
@@ -297,6 +299,8 @@ export function compareTexts(a: string, b: string): number {
 /** The result of loading policy documents. */
 export interface LoadedPolicies {
   policies: readonly CompiledPolicy[]
+  /** The policies that are for the background only. */
+  background: readonly CompiledPolicy[]
   errors: readonly PolicyError[]
   warnings: readonly PolicyError[]
 }

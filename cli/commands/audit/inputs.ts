@@ -49,6 +49,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
   const { deployment, policies: ownFolder } = await loadDeployment(
     options.config,
     onStderr(io, 'audit'),
+    { isForAudit: true },
   )
   const { config } = deployment
   const clusters = findClusters(config, options.cluster, options.config)
@@ -59,7 +60,8 @@ export async function loadInputs(io: Io, options: InputOptions) {
       ? undefined
       : await loadProposed(io, options.policies, options, clusters)
   const dump = options.filename && (await readDump(io, options.filename, clusters))
-  if (dump) refuseIfNothingToJudge(dump, options, proposed ?? deployment.policies, first)
+  const own = [...deployment.policies, ...(deployment.background ?? [])]
+  if (dump) refuseIfNothingToJudge(dump, options, proposed ?? own, first)
   const webhooks = new Map<string, AppliedWebhooks>()
   const connect = async (cluster: ClusterConfig) => {
     const client = await connectCluster(cluster, io, options)
@@ -113,14 +115,15 @@ async function loadProposed(
   clusters: readonly ClusterConfig[],
 ) {
   const { config, policyOptions } = await readConfig(options.config)
-  const { policies } = await loadPolicyFolder(folder, policyOptions, onStderr(io, 'audit'))
+  const loaded = await loadPolicyFolder(folder, policyOptions, onStderr(io, 'audit'))
+  const policies = [...loaded.policies, ...loaded.background]
   if (policies.length === 0) throw badInput(`--policies ${folder}: no policy found`)
   const audited = config.clusters.map((each) => {
     if (clusters.some(({ name }) => name === each.name)) return each
     const { imageReview: _, ...other } = each
     return { ...other, policies: [], exceptions: [] }
   })
-  await createDeployment({ ...config, clusters: audited }, policies)
+  await createDeployment({ ...config, clusters: audited }, loaded.policies, loaded.background)
   for (const key of policyKeys(policies)) {
     if (clusters.some((each) => each.policies?.includes(key) ?? true)) continue
     io.err(`countersign audit: policy ${key} is left out: no audited cluster lists it\n`)

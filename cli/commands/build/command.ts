@@ -24,7 +24,7 @@ import { hashDeployment } from '#shared/deployment/create.ts'
 import { type Deployment, getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
-import { policyKey, policyKeys } from '#shared/policy/types.ts'
+import { type CompiledPolicy, policyKey, policyKeys } from '#shared/policy/types.ts'
 import { BUDGETS, compare, kilobytes, type Measured } from './budgets.ts'
 import { CEL_BUDGETS, type CelBundle, measureCelBundles } from './cel-sizes.ts'
 import { coldStartMs } from './cold-start.ts'
@@ -239,7 +239,7 @@ Examples:
  * others. Throws `CommandError` listing every unknown name.
  */
 async function selectClusters(
-  { config, policies }: Deployment,
+  { config, policies, background = [] }: Deployment,
   names: readonly string[],
   configFile: string,
 ): Promise<Deployment> {
@@ -250,9 +250,7 @@ async function selectClusters(
     throw new CommandError(message)
   }
   const clusters = config.clusters.filter(({ name }) => names.includes(name))
-  const granted = clusters.map(
-    (cluster) => getClusterPolicies({ policies }, cluster, nodeHash).granted,
-  )
-  const own = policies.filter((policy) => granted.some((keys) => keys.has(policyKey(policy))))
-  return hashDeployment({ ...config, clusters }, own)
+  const isOwn = (policy: CompiledPolicy) =>
+    clusters.some((cluster) => cluster.policies?.includes(policyKey(policy)) ?? true)
+  return hashDeployment({ ...config, clusters }, policies.filter(isOwn), background.filter(isOwn))
 }

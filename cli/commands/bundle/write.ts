@@ -31,7 +31,7 @@ export interface BundleSigner {
  * same deployment and times.
  */
 export function createPayload(
-  { config, policies }: Deployment,
+  { config, policies, background }: Deployment,
   { sequence, issuedAt, expiresAt }: BundleTimes,
 ): Bytes {
   const { pinned } = config.kms
@@ -43,6 +43,7 @@ export function createPayload(
     ...(expiresAt !== undefined && { expiresAt: new Date(expiresAt).toISOString() }),
     ...(pinned !== undefined && { pinned }),
     ...packPolicies(policies),
+    ...(background !== undefined && { background }),
   }
   // JSON by construction; interfaces just have no index signature.
   return utf8(stringifyJson(payload as unknown as JsonValue))

@@ -134,7 +134,11 @@ class DevServer implements App {
 
   async use({ deployment, warnings }: DeploymentFiles): Promise<void> {
     const config = await toDevConfig(deployment.config, this.#identity.token)
-    const local: Deployment = await createDeployment(config, deployment.policies)
+    const local: Deployment = await createDeployment(
+      config,
+      deployment.policies,
+      deployment.background,
+    )
     const platform = serverPlatform(this.#env, this.#log ?? createDevLog(this.#io, local))
     this.#app = createApp(local, platform, ALL_PHASES)
     this.#io.err(listErrors(warnings))

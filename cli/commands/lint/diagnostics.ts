@@ -155,7 +155,7 @@ export async function lintReferences(file: string): Promise<LintDiagnostic[]> {
 async function deploymentDiagnostics(
   file: string,
   read: ConfigFiles | undefined,
-  { policies, errors }: LoadedPolicies,
+  { policies, background, errors }: LoadedPolicies,
 ): Promise<LintDiagnostic[]> {
   // A policy that failed to load must not be reported again as missing.
   if (read === undefined || errors.length > 0) return []
@@ -168,7 +168,7 @@ async function deploymentDiagnostics(
     ]
   }
   try {
-    await createDeployment(read.config, policies)
+    await createDeployment(read.config, policies, background)
     return []
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown

@@ -89,15 +89,21 @@ class Loader {
     for (const found of current) this.#addExceptionNotes(found, exceptions, found === current[0])
     const loaded = this.#exceptions.map(({ exception }) => exception)
     const definitions = await this.#takeDefinitions()
-    const policies = await Promise.all(
+    const all = await Promise.all(
       this.#policies
         .sort(comparePolicies)
         .map(async (policy) =>
           withExceptions(await withSchemas(policy, definitions), loaded, exceptions),
         ),
     )
+    const policies = all.filter(({ admission }) => admission !== false)
     for (const policy of policies) this.#addCoverageNotes(policy, policies)
-    return { policies: policies.map(toSharedShape), errors: this.#errors, warnings: this.#warnings }
+    return {
+      policies: policies.map(toSharedShape),
+      background: all.filter(({ admission }) => admission === false),
+      errors: this.#errors,
+      warnings: this.#warnings,
+    }
   }
 
   /**

@@ -50,7 +50,7 @@ const NO_HTTP = new Map([
 
 /**
  * Compiles a policy and its autogen variants, without exceptions. Empty if the policy is invalid or
- * disabled for admission. `source` is `file.yaml:12`.
+ * switched off. `source` is `file.yaml:12`.
  */
 export async function compilePolicy(
   { value, path }: SourceObject,
@@ -82,6 +82,10 @@ export async function compilePolicy(
   if (errors.count > 0 || policy === undefined) return []
   if (spec.evaluation?.admission?.enabled === false) {
     const at = [...specPath, 'evaluation', 'admission', 'enabled']
+    if (policy.background !== false && !isMutatingKind(kind) && !isJsonMode(value)) {
+      addNote(notes, at, 'the policy is switched off at admission, so only an audit judges by it')
+      return compileForBackground(policy, value, document, builder)
+    }
     const more = spec.evaluation.mutateExisting?.enabled
       ? ', and existing objects are not mutated'
       : ''
@@ -125,6 +129,25 @@ export async function compilePolicy(
   }
   if (errors.count > 0) return []
   return isAllowed ? Promise.all(policies.map(allowUnverified)) : policies
+}
+
+/**
+ * Such a policy denies nothing. A variant that does not compile is left out, because it must not
+ * stop a deployment, and the audit still judges the Pods.
+ */
+async function compileForBackground(
+  policy: CompiledPolicy,
+  value: Record<string, unknown>,
+  document: PolicyDocument,
+  builder: Builder,
+): Promise<CompiledPolicy[]> {
+  const policies = [policy]
+  for (const variant of variantsOf(own(value, 'spec'), policy.kind)) {
+    const errors = new Diagnostics()
+    const compiled = await compileVariant(value, variant, document, { ...builder, errors })
+    if (compiled !== undefined) policies.push(compiled)
+  }
+  return policies.map((each) => ({ ...each, admission: false, validationActions: ['Audit'] }))
 }
 
 /** Takes the spec as written, because Kyverno's autogen works on it without our defaults. */

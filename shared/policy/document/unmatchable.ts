@@ -5,7 +5,8 @@ import type { LabelSelector, MatchConstraints, ResourceRule } from '../types.ts'
 import type { PolicyDocument } from './schema.ts'
 import { type Diagnostics, formatPath, type Path } from './shape.ts'
 
-const SWITCH = 'to switch a policy off, write evaluation.admission.enabled: false'
+const SWITCH =
+  'to switch a policy off, write evaluation.admission.enabled: false and evaluation.background.enabled: false'
 
 /** Adds an error for each reason why a policy can never match, and so would protect nothing. */
 export function addUnmatchableErrors(

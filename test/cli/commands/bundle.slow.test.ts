@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { readConfig } from '#cli/config/files.ts'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
+import { adoptPayload } from '#functions/policy-bundle/accept.ts'
+import { policyKeys } from '#shared/policy/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { forbids } from '#test/functions/policy-bundle/setup.ts'
@@ -61,6 +64,27 @@ describe('bundle', () => {
     expect(out).toContain('valid bundle:')
     expect(out).toContain('policies     tags')
     expect(out).toContain(data.bundle)
+  })
+
+  test.each([
+    ['is carried apart from the others for a controller that audits', { audit: true }, ['later']],
+    [
+      'is left out if no controller audits, so that older functions take the bundle',
+      { sync: true },
+      [],
+    ],
+  ])('a policy for the background only %s', async (_, tasks, carried) => {
+    const controller = { server: 'https://api.shop.test', tokenEnv: 'KUBE', ...tasks }
+    const later = forbids('b', { evaluation: { admission: { enabled: false } } }, 'later')
+    await project({
+      policies: [forbids('a'), later],
+      members: { clusters: [{ name: 'prod', tokens: [hashOf('x')], controller }] },
+    })
+    expect(JSON.parse((await make('--output', 'json')).out).policies).toEqual(['tags'])
+    const { payload } = JSON.parse(await readFile(at('out/prod.json'), 'utf8'))
+    const { config } = await readConfig(at('countersign.yaml'))
+    const { deployment } = await adoptPayload(Buffer.from(payload, 'base64'), config)
+    expect(policyKeys(deployment.background ?? [])).toEqual(carried)
   })
 
   test('signs the same payload for the same policies, whatever the order of their files', async () => {

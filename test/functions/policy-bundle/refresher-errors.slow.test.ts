@@ -104,6 +104,21 @@ describe('the last good bundle stays when what is stored', () => {
       /unknown fields: except/,
     ],
     [
+      'holds a policy for the background among those for admission',
+      ({ bundle }) =>
+        bundle({ ...NEXT, change: (p) => Object.assign(first(p), { admission: false }) }),
+      /policies\[0\]: .*admission/,
+    ],
+    [
+      'holds a malformed policy for the background',
+      ({ bundle }) =>
+        bundle({
+          ...NEXT,
+          change: (p) => Object.assign(p, { background: [{ admission: false }] }),
+        }),
+      /background\[0\]: /,
+    ],
+    [
       'holds no policy',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => Object.assign(p, { policies: [] }) }),
       /contains no policies/,

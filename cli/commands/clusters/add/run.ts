@@ -82,8 +82,9 @@ function checkFlags(flags: AddFlags): void {
 async function readPolicies(io: Io, { config }: AddFlags): Promise<readonly CompiledPolicy[]> {
   const settings = await readPolicySettings(config)
   if (settings === undefined) throw badInput('the policies cannot be read: see `countersign lint`')
-  return (await loadPolicyFolder(settings.policies, settings.options, onStderr(io, 'clusters add')))
-    .policies
+  const tell = onStderr(io, 'clusters add')
+  const { policies, background } = await loadPolicyFolder(settings.policies, settings.options, tell)
+  return [...policies, ...background]
 }
 
 /** Fills in the plan of one cluster. It changes nothing. */

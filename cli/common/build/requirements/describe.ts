@@ -61,9 +61,10 @@ function describeFunction(deployment: Deployment, name: FunctionName): FunctionR
   const { config } = deployment
   const clusters = selectVerifiedClusters(config.clusters, name)
   // A policy bundle can move a key to another policy, and so to another cluster.
-  const policies = config.policyBundle
+  const atAdmission = config.policyBundle
     ? deployment.policies
     : clusters.flatMap((cluster) => selectPolicies(deployment, cluster))
+  const policies = [...atAdmission, ...((name === 'controller' && deployment.background) || [])]
   return {
     callerTimeoutSeconds: getCallerTimeout(deployment, name),
     variables: listVariables(config, name),

@@ -12,6 +12,7 @@ import {
   isMutatingKind,
   policyKey,
 } from '../../../policy/types.ts'
+import { grouped } from '../../grouped.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
 import type { Term } from '../../webhook/platforms.ts'
@@ -76,13 +77,16 @@ export async function planAudit(
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
   const entries = await groupIntoEntries(prepared)
   const listRoutes = (isAudited: (policy: CompiledPolicy) => boolean) =>
-    entries
-      .filter((entry) => entry.sources.some(({ base }) => isAudited(base)))
-      .map((entry) => ({
-        scope: entry.identity.route,
-        granted: new Set(entry.sources.map(({ key }) => key)),
-        namespace: entry.sources[0]?.base.namespace,
-      }))
+    entries.flatMap((entry) =>
+      // A policy that is not there at admission must give the others no evidence for `required`.
+      [...grouped(entry.sources, ({ base }) => base.admission).values()]
+        .filter((some) => some.some(({ base }) => isAudited(base)))
+        .map((some) => ({
+          scope: entry.identity.route,
+          granted: new Set(some.map(({ key }) => key)),
+          namespace: some[0].base.namespace,
+        })),
+    )
   return {
     policies: new Map(sources.map(({ key, base }) => [key, planPolicy(base, exceptions)])),
     routes: listRoutes((policy) => whySkipped(policy) === undefined),
@@ -150,5 +154,6 @@ export function refuseIfAllSkipped(plans: readonly AuditPlan[]): void {
 export function describePolicy(policy: CompiledPolicy): AuditedPolicy {
   const { kind, validationActions, category, severity } = policy
   const skipped = whySkipped(policy)
-  return { key: policyKey(policy), kind, validationActions, category, severity, skipped }
+  const marks = policy.admission === false && { isBackgroundOnly: true as const }
+  return { key: policyKey(policy), kind, validationActions, category, severity, skipped, ...marks }
 }

@@ -32,6 +32,29 @@ export interface ClusterAudit {
   unlisted?: readonly UnlistedResource[]
   /** The resources of workloads of which a dump has no object. The cluster may have none either. */
   notInDump?: readonly string[]
+  /** Set if the cluster has image policies. */
+  coverage?: ImageCoverage
+  /** The audited image policies and ValidatingPolicies that have judged nothing. */
+  unusedPolicies?: readonly UnusedPolicy[]
+}
+
+/** How many distinct running images the image policies judge, wherever those images run. */
+export interface ImageCoverage {
+  /** All of them, also in the namespaces that the webhooks leave out. */
+  images: number
+  /** Those that a policy judges which denies in this cluster. */
+  denying: number
+  /** Those that only other policies judge. */
+  auditing: number
+  /** An image policy is left out of the audit, and may cover more. */
+  isPartial?: true
+}
+
+export interface UnusedPolicy {
+  key: string
+  kind: string
+  /** Why, and what to check. */
+  message: string
 }
 
 export interface UnlistedResource {
@@ -103,6 +126,8 @@ export interface AuditFinding {
   isBreakGlass?: boolean | undefined
   /** For `skip`: the exceptions, as `namespace/name`. */
   exceptions?: readonly string[] | undefined
+  /** The exceptions that would have applied, had they not ended. */
+  endedExceptions?: readonly string[] | undefined
   /** For `skip`: the exception asks for a pass in policy reports. */
   reportResult?: 'pass' | undefined
 }
@@ -118,6 +143,8 @@ export interface AuditedPolicy {
   /** From the annotations `policies.kyverno.io/category` and `policies.kyverno.io/severity`. */
   category?: string | undefined
   severity?: string | undefined
+  /** It is switched off at admission, so it denies nothing whatever its document says. */
+  isBackgroundOnly?: true
   /** Why the audit left the policy out. */
   skipped?: string | undefined
 }
@@ -133,7 +160,8 @@ export interface AuditedException {
   allowedValues?: readonly string[]
   /** RFC 3339. Absent if it never ends. */
   expiresAt?: string
-  /** What is admitted only because of it. */
+  hasEnded?: true
+  /** What is admitted only because of it or, after its end, fails without it. */
   workloads: readonly { cluster: string; namespace: string; kind: string; name: string }[]
 }
 

@@ -67,8 +67,9 @@ function describeNotGranted(options: RbacOptions): string[] {
 /** An audit lists what policies match, and the sink gets it to see that it was stored. */
 function listTaskNeeds({ tasks, policies, sinkReports }: RbacOptions): ResourceNeed[] {
   if (tasks.includes('events')) {
-    const reported = sinkReports ? listNeeds(policies, ['CREATE', 'UPDATE']) : []
-    return [...reported, ...listParentNeeds(policies)]
+    const atAdmission = policies.filter(({ admission }) => admission !== false)
+    const reported = sinkReports ? listNeeds(atAdmission, ['CREATE', 'UPDATE']) : []
+    return [...reported, ...listParentNeeds(atAdmission)]
   }
   if (!tasks.includes('audit')) return []
   const audited = policies.filter((each) => !each.autogen && whySkipped(each) === undefined)

@@ -54,6 +54,17 @@ test.each<{ name: string; keys: string[]; config?: object; grants: string[] }>([
   expect(await listGrants({ config, policies }, /signing-keys/)).toEqual(grants)
 })
 
+test('only the controller may read the key of a policy for the background', async () => {
+  const { config, policies, hash } = await load({})
+  const own = { ...controller({}).controller, audit: true, intervalMinutes: 10 }
+  const clusters = config.clusters.map((each) => ({ ...each, controller: own }))
+  const deployment = { config: { ...config, clusters }, policies: [], background: policies, hash }
+  const readers = Object.entries(describeRequirements(deployment).functions)
+    .filter(([, { permissions }]) => permissions.some(({ purpose }) => purpose === 'signing-keys'))
+    .map(([name]) => name)
+  expect(readers).toEqual(['controller'])
+})
+
 test('a pinned key needs no permission, and the sealing key still does', async () => {
   const deployment = await load({})
   const key = { keyId: 'alias/images', region: 'eu-west-1', spki: '' }

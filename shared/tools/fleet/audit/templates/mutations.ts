@@ -109,7 +109,12 @@ function createRunner(
     variants.some(({ kind }) => POLICY_SCOPES[kind] === scope),
   )
   const instance = createInstanceState({
-    policies: [...variants, ...[...images.policies.values()].map(({ policy }) => policy)],
+    policies: [
+      ...variants,
+      ...[...images.policies.values()].flatMap(({ policy }) =>
+        policy.admission === false ? [] : policy,
+      ),
+    ],
     live: async () => live,
     context: async () => context,
     outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },

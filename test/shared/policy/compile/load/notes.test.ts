@@ -114,20 +114,23 @@ describe('notes', () => {
     for (const { code } of warnings) expect(code).toBe('POLICY_NOTE')
   })
 
-  test('a policy that is switched off at admission is left out, and that is said', async () => {
-    const { policies, errors, warnings } = await load([
-      policyDocument({
-        evaluation: { admission: { enabled: false }, background: { enabled: true } },
-      }),
-    ])
-    expect(policies).toEqual([])
-    expect(errors).toEqual([])
-    expect(said(warnings)).toEqual([
-      {
-        code: 'POLICY_NOTE',
-        path: 'spec.evaluation.admission.enabled',
-        message: 'the policy is switched off at admission, so it is left out',
-      },
-    ])
-  })
+  test.each([
+    [true, 'only an audit judges by it', ['Audit']],
+    [false, 'it is left out', undefined],
+  ])(
+    'a policy that is switched off at admission, with background %s, decides no request',
+    async (enabled, effect, actions) => {
+      const { policies, background, errors, warnings } = await load([
+        policyDocument({ evaluation: { admission: { enabled: false }, background: { enabled } } }),
+      ])
+      expect([policies, errors, background[0]?.validationActions]).toEqual([[], [], actions])
+      expect(said(warnings)).toEqual([
+        {
+          code: 'POLICY_NOTE',
+          path: 'spec.evaluation.admission.enabled',
+          message: `the policy is switched off at admission, so ${effect}`,
+        },
+      ])
+    },
+  )
 })
