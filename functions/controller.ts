@@ -3,7 +3,9 @@ import type { ClusterConfig, ControllerConfig } from '#shared/deployment/config.
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { withTimeout } from '#shared/timeout.ts'
+import { describeEnded } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
+import { describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import { type AuditFinding, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
 import { judgeLogin } from '#shared/tools/fleet/inspect/logins.ts'
 import { checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
@@ -138,12 +140,19 @@ async function audit(job: Job): Promise<void> {
   }
   const count = (matches: (finding: AuditFinding) => boolean) =>
     result.workloads.filter(({ findings }) => findings.some(matches)).length
-  const { unlisted = [] } = result
-  run.warnings.push(...describeUnlisted(report).map((line) => `audit: ${line}`))
+  const { unlisted = [], coverage, unusedPolicies } = result
+  const warnings = [
+    ...describeUnlisted(report),
+    ...describeUnused(result),
+    ...describeEnded(report),
+  ]
+  run.warnings.push(...warnings.map((line) => `audit: ${line}`))
   run.audit = {
     pods: result.pods,
     findings: count((finding) => finding.type !== 'unknown' && needsAction(finding)),
     unknown: count(isUnknown) + unlisted.filter(isUnknown).length,
+    ...(coverage && { coverage }),
+    ...(unusedPolicies && { unusedPolicies: unusedPolicies.map(({ key }) => key) }),
   }
   if (!controller.reports) return
   const api = controller.reports === true ? 'auto' : controller.reports

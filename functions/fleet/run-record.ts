@@ -1,4 +1,5 @@
 import { METRICS_NAMESPACE } from '#functions/middleware/metrics.ts'
+import type { ImageCoverage } from '#shared/tools/fleet/audit/report.ts'
 import type { FunctionsState } from '#shared/tools/fleet/inspect/functions.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
 
@@ -14,7 +15,13 @@ export interface ControllerRun {
   /** Whether the functions answer, and run the controller's policies. */
   functions?: FunctionsState
   /** `findings` and `unknown` count workloads and other objects; `unknown` also failed lists. */
-  audit?: { pods: number; findings: number; unknown: number }
+  audit?: {
+    pods: number
+    findings: number
+    unknown: number
+    coverage?: ImageCoverage
+    unusedPolicies?: string[]
+  }
   reports?: { created: number; updated: number; unchanged: number; removed: number }
   warnings: string[]
   /** A run has succeeded if there is none. */

@@ -61,6 +61,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   unjudged?: readonly string[]
   /** Says of each exception that would have applied when it ended; never empty. */
   ended?: readonly string[]
+  /** The names of those exceptions. */
+  endedExceptions?: readonly string[]
   /** The errors of outside calls that the message of an error reports. */
   causes?: readonly AdmissionError[]
   /** The verifications made for the images. */

@@ -33,6 +33,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       reasons: finding.reasons,
       exceptions: finding.exceptions ?? [],
       exempted: finding.exempted,
+      endedExceptions: finding.endedExceptions,
     }
   })
 }

@@ -151,4 +151,6 @@ export interface AppliedPolicy {
   exceptions: readonly string[]
   /** The exception of each image that is exempt by itself. */
   exempted?: ReadonlyMap<string, string> | undefined
+  /** The exceptions that would have applied to a failure, had they not ended. */
+  endedExceptions?: readonly string[] | undefined
 }

@@ -10,6 +10,7 @@ import { newKey } from '#test/functions/policy-bundle/setup.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { openGuide } from './parts/guide.ts'
 import { pod } from './parts/objects.ts'
+import { exception } from './parts/policies.ts'
 import { freePort } from './parts/ports.ts'
 import { isMissing } from './parts/programs.ts'
 import type { Setup } from './parts/project.ts'
@@ -41,10 +42,10 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     variables = [`KUBE_TOKEN=${token.trim()}`, `WEBHOOK_TOKEN=${read('cluster.token')}`]
   }
 
-  async function runOnce() {
+  async function runOnce({ hasNotes = false } = {}) {
     const command = [...BUILT, 'controller', '--once', '--config=countersign.yaml']
     const { code, stdout, stderr } = await stage.workspace.run('env', [...variables, ...command])
-    expect(stderr).toBe('')
+    if (!hasNotes) expect(stderr).toBe('')
     expect(stdout).not.toContain(read('cluster.token'))
     return { code, ...recordsOf(stdout).at(-1) }
   }
@@ -63,6 +64,23 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     await configure({ audit: true })
     const audit = { pods: 1, findings: 1, unknown: 0 }
     expect(await runOnce()).toMatchObject({ code: 1, audit, errors: [] })
+    const policies = [
+      stage.policy('mistyped', { matchImageReferences: [{ glob: 'registry.test/*' }] }),
+      stage.policy('signed', { evaluation: { admission: { enabled: false } } }),
+      exception('over', { images: ['*'], expiresAt: '2020-01-01T00:00:00Z' }),
+    ]
+    await configure({ audit: true }, {}, { policies })
+    expect(await runOnce({ hasNotes: true })).toMatchObject({
+      audit: {
+        ...audit,
+        coverage: { images: 1, denying: 0, auditing: 1 },
+        unusedPolicies: ['mistyped'],
+      },
+      warnings: expect.arrayContaining([
+        expect.stringContaining('policy mistyped judges nothing'),
+        expect.stringMatching(/over ended 2020-01-01T00:00:00Z, and is still needed by 1 workload/),
+      ]),
+    })
     await configure({ audit: true, reports: true })
     expect(await runOnce()).toMatchObject({ code: 1, reports: { created: 1 }, errors: [] })
     expect(await runOnce()).toMatchObject({ reports: { created: 0, unchanged: 1 } })

@@ -13,6 +13,7 @@ import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
 import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
+import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import {
   type AuditReport,
   describeUnforeseen,
@@ -113,6 +114,14 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
         escapePlain(`countersign audit: cluster ${cluster.name}: ${describeWebhooks(cluster)}\n`),
       )
     for (const line of describeUnlisted(report)) io.err(escapePlain(`countersign audit: ${line}\n`))
+    // Policy reports are about workloads, so they have no place for the count.
+    const isReports = output === 'openreports' || output === 'policyreport'
+    for (const cluster of report.clusters)
+      for (const line of [
+        ...(isReports ? describeCoverage(cluster) : []),
+        ...describeUnused(cluster),
+      ])
+        io.err(escapePlain(`countersign audit: cluster ${cluster.name}: ${line}\n`))
     for (const line of describeUnforeseen(report)) io.err(`countersign audit: ${line}\n`)
     for (const { key, skipped } of report.policies)
       if (skipped) io.err(escapePlain(`countersign audit: policy ${key} is left out: ${skipped}\n`))

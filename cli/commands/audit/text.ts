@@ -4,6 +4,7 @@ import { counted, numberText } from '#shared/numbers.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
+import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import type {
   AuditedWorkload,
   AuditFinding,
@@ -70,6 +71,8 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
   out.heading(name, `${counted(pods, 'Pod')} in ${counted(owners.length, 'workload')}${others}`)
   const unprotected = describeWebhooks(cluster)
   if (unprotected) out.line('  ', [cluster.webhooks === 'missing' ? 'red' : 'dim', unprotected])
+  for (const line of describeCoverage(cluster)) out.line(`  ${line}`)
+  for (const line of describeUnused(cluster)) out.line('  ', ['yellow', line])
   printUnlisted(out, cluster)
   const all = workloads.flatMap((workload) =>
     workload.findings.map((finding) => ({ workload, finding })),
@@ -101,8 +104,9 @@ function printExceptions(out: Printer, { exceptions, clusters }: AuditReport): v
     const names = workloads.map(
       (each) => `${clusters.length > 1 ? `${each.cluster}: ` : ''}${formatName(each)}`,
     )
+    const type = exception.hasEnded ? 'fail' : 'skip'
     if (names.length === 0) out.line(['dim', '    nothing that was audited depends on it'])
-    else out.line('    ', [TYPES.skip.style, 'skip'], `  ${nameFirst(names, out)}`)
+    else out.line('    ', [TYPES[type].style, type], `  ${nameFirst(names, out)}`)
   }
 }
 
@@ -173,6 +177,12 @@ function printSummary(out: Printer, { clusters, isWhatIf, exceptions }: AuditRep
     out.line(`${counted(old, noun)} with findings under the current policies too (--verbose)`)
   const unlisted = clusters.flatMap((cluster) => cluster.unlisted ?? []).length
   if (unlisted > 0) out.line(`${counted(unlisted, 'resource')} could not be listed`)
+  const unused = clusters.flatMap(({ unusedPolicies = [] }) => unusedPolicies)
+  const names = [...new Set(unused.map(({ key }) => key))]
+  if (names.length > 0) {
+    const where = clusters.length > 1 ? ' in at least one cluster' : ''
+    out.line(['yellow', `Policies that judge nothing${where}: ${nameFirst(names, out)}`])
+  }
   const bare = clusters.filter(({ webhooks }) => webhooks === 'missing').length
   if (bare > 0) out.line(['red', `${counted(bare, 'cluster')} without webhooks`])
   if (unread > 0) out.line(['red', `${counted(unread, 'cluster')} could not be audited`])

@@ -17,9 +17,12 @@ export function withEndedExceptions(
       const { name, expiresAt = now } = exception
       const hasEnded = expiresAt < now && (call.exceptions?.has(name) ?? true)
       if (!hasEnded || !wouldApply({ name, expiresAt }, finding, view)) return []
-      return `exception ${name} ended at ${new Date(expiresAt).toISOString().replace('.000', '')}`
+      const at = new Date(expiresAt).toISOString().replace('.000', '')
+      return { name, remark: `exception ${name} ended at ${at}` }
     })
-    return ended.length === 0 ? finding : { ...finding, ended }
+    if (ended.length === 0) return finding
+    const endedExceptions = ended.map(({ name }) => name)
+    return { ...finding, ended: ended.map(({ remark }) => remark), endedExceptions }
   })
 }
 

@@ -2,6 +2,7 @@ import { packageVersion } from '#cli/common/package.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
+import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import {
   type AuditReport,
   type ClusterAudit,
@@ -100,9 +101,21 @@ function renderOutcome(report: AuditReport, findings: Findings, status?: StatusR
     </header>
     ${renderList('unread', unread, renderUnread)}
     ${renderList('unread', describeUnlisted(report), (line) => printable(`In ${line}`))}
+    ${renderList('unread', listByCluster(report, describeUnused), (line) => printable(line, 1000))}
+    ${renderList('muted', listByCluster(report, describeCoverage), (line) => printable(line))}
     ${renderList('muted', describeUnforeseen(report), (line) => line)}
     ${renderList('muted', skipped, ({ key, skipped }) => printable(`Policy ${key} is not audited: ${skipped}`))}
   </section>`
+}
+
+/** Clusters of which the same is said share a sentence. */
+function listByCluster({ clusters }: AuditReport, describe: (cluster: ClusterAudit) => string[]) {
+  const said = clusters.flatMap((cluster) => describe(cluster).map((line) => ({ cluster, line })))
+  return [...grouped(said, ({ line }) => line)].map(([line, same]) => {
+    const [{ cluster }] = same
+    const others = same.length > 1 ? ` and ${numberText(same.length - 1)} more` : ''
+    return `In cluster ${cluster.name}${others}, ${line}`
+  })
 }
 
 function renderNew({ exitCode }: AuditReport, findings: Findings): Markup {
@@ -158,7 +171,7 @@ function renderExceptions({ exceptions }: AuditReport): Markup | false {
         <td>${printable(describeCovered(each))}</td>${renderFigure('Workloads', numberText(each.workloads.length))}`,
     advice,
   })
-  const note = 'What each exception covers, and how many workloads are admitted only because of it.'
+  const note = 'What each exception covers, and how many workloads depend on it.'
   return renderCard('exceptions', 'Exceptions', note, table)
 }
 

@@ -17,8 +17,9 @@ import type { StoredObject } from './objects/stored.ts'
 import { addObjects, type JudgedObject } from './objects/workloads.ts'
 import type { SharedPlan } from './plans.ts'
 import type { ListedPod, PodGroup } from './pod-groups.ts'
-import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
-import type { ClusterAudit } from './report.ts'
+import { type AuditedCluster, type AuditPlan, refuseIfAllSkipped, whySkipped } from './policies.ts'
+import { countCoverage, listUnusedPolicies } from './policy-coverage.ts'
+import type { ClusterAudit, ImageCoverage } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import type { Template } from './templates/list.ts'
 import { createPodMutator } from './templates/mutations.ts'
@@ -66,6 +67,12 @@ export async function auditCluster(
   const running = groupByOwner(pods)
   const stored = objects ? addObjects(running, validated, objects) : running
   const { unlisted, notInDump } = contents
+  const ofTemplates = templates.flatMap((each) => [each, ...each.validated])
+  const unusedPolicies = listUnusedPolicies(
+    [shared.plan, shared.objects.plan].flatMap(listPolicies),
+    [...pods, ...validated, ...(objects ?? []), ...ofTemplates].map(({ verdict }) => verdict),
+    unlisted,
+  )
   return {
     name: cluster.name,
     pods: pods.length,
@@ -73,7 +80,25 @@ export async function auditCluster(
     ...(objects && { objects: objects.length }),
     ...((objects || unlisted.length > 0) && { unlisted }),
     ...(notInDump.length > 0 && { notInDump }),
+    ...(shared.plan.policies.size > 0 && { coverage: getCoverage(pods, run) }),
+    ...(unusedPolicies.length > 0 && { unusedPolicies }),
   }
+}
+
+function listPolicies({ policies }: AuditPlan) {
+  return [...policies.values()].map(({ policy }) => policy)
+}
+
+/** A what-if asks what the policies would deny, whatever the cluster's mode is today. */
+function getCoverage(
+  pods: readonly JudgedPod[],
+  { cluster, shared: { plan }, isWhatIf }: AuditRun,
+): ImageCoverage {
+  const denies = (key: string) =>
+    (isWhatIf || cluster.mode !== 'audit') &&
+    plan.policies.get(key)?.policy.validationActions.includes('Deny') === true
+  const isPartial = listPolicies(plan).some((policy) => whySkipped(policy) !== undefined)
+  return { ...countCoverage(pods, denies), ...(isPartial && { isPartial }) }
 }
 
 /** What judging the Pods, the templates and the other objects share. */

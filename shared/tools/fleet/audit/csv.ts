@@ -1,6 +1,7 @@
 import { writeCsvRow } from '../../reports/csv.ts'
 import { describeCovered, describeEnd } from './exceptions.ts'
 import { getRunningReference } from './pod.ts'
+import { describeCoverage } from './policy-coverage.ts'
 import type { AuditReport } from './report.ts'
 
 const COLUMNS = [
@@ -10,7 +11,7 @@ const COLUMNS = [
 
 /**
  * Writes a row for each finding, each resource that was not listed and each exception, and one of
- * type `unknown` for each cluster that was not read.
+ * type `unknown` for each cluster that was not read. The last rows say what the policies cover.
  */
 export function* writeAuditCsv({ clusters, exceptions }: AuditReport): Generator<string> {
   yield writeCsvRow(COLUMNS)
@@ -51,5 +52,12 @@ export function* writeAuditCsv({ clusters, exceptions }: AuditReport): Generator
       ...['', namespace, 'PolicyException', name, 'exception', exception.policies.join(' ')],
       ...['', message, '', '', ''],
     ])
+  }
+  for (const cluster of clusters) {
+    const toRow = (type: string, policy: string, message: string) =>
+      writeCsvRow([cluster.name, '', '', '', type, policy, '', message, '', '', ''])
+    for (const { key, message } of cluster.unusedPolicies ?? [])
+      yield toRow('unused-policy', key, message)
+    for (const message of describeCoverage(cluster)) yield toRow('coverage', '', message)
   }
 }

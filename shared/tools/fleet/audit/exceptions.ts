@@ -1,11 +1,13 @@
 import type { AppliedPolicy } from '../../../engine/types.ts'
+import { counted } from '../../../numbers.ts'
+import { withRemarks } from '../../../policy/denial-message.ts'
 import { isExpired } from '../../../policy/exemption.ts'
 import { type CompiledPolicy, compareTexts, policyKey } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
 import type { Container } from './pod.ts'
 import type { AuditedCluster } from './policies.ts'
 import { selectContainers, toRunningImages } from './replay.ts'
-import type { AuditedException, ClusterAudit, PodFinding } from './report.ts'
+import type { AuditedException, AuditReport, ClusterAudit, PodFinding } from './report.ts'
 
 /** The `skip` finding of a result that exceptions had a part in, unless it is a failure. */
 export function listSkips(
@@ -27,7 +29,22 @@ export function listSkips(
   ]
 }
 
-/** The exceptions that any of the clusters enables for these policies, and what depends on each. */
+/** Names, in the failures of a result, the exceptions that would have applied had they not ended. */
+export function markEnded(findings: PodFinding[], result: AppliedPolicy | undefined): PodFinding[] {
+  const { endedExceptions } = result ?? {}
+  if (endedExceptions === undefined) return findings
+  const remarks = endedExceptions.map((name) => `exception ${name} has ended`)
+  return findings.map((each) => ({
+    ...each,
+    message: withRemarks(each.message, remarks),
+    endedExceptions,
+  }))
+}
+
+/**
+ * The exceptions that any of the clusters enables for these policies, and what depends on each. One
+ * that has ended is listed as long as something fails without it.
+ */
 export function listExceptions(
   policies: readonly CompiledPolicy[],
   configs: readonly AuditedCluster[],
@@ -36,16 +53,18 @@ export function listExceptions(
 ): AuditedException[] {
   const uses = clusters.flatMap(({ name: cluster, workloads }) =>
     workloads.flatMap(({ namespace, kind, name, findings }) =>
-      [...new Set(findings.flatMap(({ exceptions = [] }) => exceptions))].map((exception) => ({
-        exception,
-        workload: { cluster, namespace, kind, name },
-      })),
+      [...new Set(findings.flatMap((each) => each.exceptions ?? each.endedExceptions ?? []))].map(
+        (exception) => ({
+          exception,
+          workload: { cluster, namespace, kind, name },
+        }),
+      ),
     ),
   )
   const usesByName = grouped(uses, ({ exception }) => exception)
   const enabled = policies
     .flatMap((policy) => policy.exceptions.map((exception) => ({ policy, exception })))
-    .filter(({ exception }) => !isExpired(exception, now))
+    .filter(({ exception }) => !isExpired(exception, now) || usesByName.has(exception.name))
     .filter(({ exception }) =>
       configs.some(({ exceptions }) => exceptions?.includes(exception.name) ?? true),
     )
@@ -61,6 +80,7 @@ export function listExceptions(
         ...(images && { images }),
         ...(allowedValues && { allowedValues }),
         ...(expiresAt !== undefined && { expiresAt: new Date(expiresAt).toISOString() }),
+        ...(isExpired(exception, now) && { hasEnded: true as const }),
         workloads: (usesByName.get(name) ?? []).map(({ workload }) => workload),
       }
     })
@@ -78,7 +98,17 @@ export function describeCovered({ conditions, images, allowedValues }: AuditedEx
 }
 
 /** When an exception ends, in words. */
-export function describeEnd({ expiresAt }: AuditedException): string {
+export function describeEnd({ expiresAt, hasEnded }: AuditedException): string {
   if (expiresAt === undefined) return 'never ends'
-  return `ends ${expiresAt.replace('.000Z', 'Z')}`
+  return `${hasEnded ? 'ended' : 'ends'} ${expiresAt.replace('.000Z', 'Z')}`
+}
+
+/** A sentence for each exception that has ended, and that something still depends on. */
+export function describeEnded({ exceptions }: Pick<AuditReport, 'exceptions'>): string[] {
+  return exceptions
+    .filter(({ hasEnded }) => hasEnded)
+    .map(
+      (each) =>
+        `exception ${each.name} ${describeEnd(each)}, and is still needed by ${counted(each.workloads.length, 'workload')}`,
+    )
 }

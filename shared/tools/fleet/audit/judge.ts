@@ -7,7 +7,7 @@ import { pinnedDigest } from '../../../image/pin.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import type { KeyVersion } from '../../../signature/types.ts'
 import { withTimeout } from '../../../timeout.ts'
-import { listSkips } from './exceptions.ts'
+import { listSkips, markEnded } from './exceptions.ts'
 import {
   dropDebugContainers,
   getRunningReference,
@@ -20,6 +20,7 @@ import {
   type PlannedPolicy,
   whySkipped,
 } from './policies.ts'
+import { type PolicyUse, toPolicyUse } from './policy-use.ts'
 import { isJudgedAs, listJudged, Replay, selectContainers, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
 import { explainRestart, listRestartImages } from './restart.ts'
@@ -36,6 +37,8 @@ export interface PodVerdict {
   passed: readonly string[]
   findings: readonly PodFinding[]
   evidence: readonly Evidence[]
+  /** Absent if no policy was evaluated. */
+  uses?: readonly PolicyUse[]
 }
 
 /** A signature or attestation of a running digest that an attestor verified. */
@@ -110,6 +113,7 @@ async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promi
   const passed: string[] = []
   const findings: PodFinding[] = []
   const evidence: Evidence[] = []
+  const uses: PolicyUse[] = []
   for (const key of new Set([...asRunning.keys(), ...asRestarted.keys()])) {
     const planned = plan.policies.get(key)
     if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
@@ -118,13 +122,15 @@ async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promi
     const own = running ? toFindings(running, pod) : []
     if (own.length === 0 && result && result.status !== 'pass' && result.status !== 'skip')
       own.push(await explainRestart({ result, images }, running, planned.policy, run))
-    const found = markUserDependent(own, planned, running)
+    const ended = running?.result.endedExceptions ? running.result : result
+    const found = markUserDependent(markEnded(own, ended), planned, running)
     if (running) found.push(...listSkips(running.result, running.containers))
     findings.push(...found)
     if (found.length === 0 && running?.result.status === 'pass') passed.push(key)
     if (running) evidence.push(...listEvidence(running, pod))
+    if (running) uses.push(toPolicyUse(running.result, pod.containers, running.containers))
   }
-  return { passed, findings, evidence }
+  return { passed, findings, evidence, uses }
 }
 
 /** Adds what the policies that `kubectl debug` has to pass say about the Pod's debug containers. */
@@ -137,17 +143,20 @@ async function addDebugContainers(
   const passed = new Set(created.passed)
   const findings = [...created.findings]
   const evidence = [...created.evidence]
+  const uses = [...(created.uses ?? [])]
   for (const [key, first] of await replay.run(pod.containers.map(getRunningReference))) {
     const planned = plan.policies.get(key)
     if (planned === undefined || !judgesDebugContainers(planned.policy)) continue
     const running = await retryWithTags(first, planned.policy, run)
-    const found = markUserDependent(toFindings(running, pod), planned, running)
+    const own = markEnded(toFindings(running, pod), running.result)
+    const found = markUserDependent(own, planned, running)
     found.push(...listSkips(running.result, running.containers))
     findings.push(...found.flatMap((each) => dropReported(each, created.findings)))
     if (found.length > 0) passed.delete(key)
     evidence.push(...listEvidence(running, pod))
+    uses.push(toPolicyUse(running.result, pod.containers, running.containers))
   }
-  return { ...created, passed: [...passed], findings, evidence }
+  return { passed: [...passed], findings, evidence, uses }
 }
 
 /** The request that adds a debug container has the other containers too, which are reported once. */
@@ -168,20 +177,22 @@ async function judgeTemplate(plan: AuditPlan, run: PodRun): Promise<PodVerdict> 
   const passed: string[] = []
   const findings: PodFinding[] = []
   const evidence: Evidence[] = []
+  const uses: PolicyUse[] = []
   for (const [key, result] of await replay.run(pod.containers.map(({ image }) => image))) {
     const planned = plan.policies.get(key)
     if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
     const created = withJudgedDigests(result, run)
     const own = await toTemplateFindings(result, planned.policy, run)
     const found = [
-      ...markUserDependent(own, planned, created),
+      ...markUserDependent(markEnded(own, result), planned, created),
       ...listSkips(result, pod.containers),
     ]
     findings.push(...found)
     if (found.length === 0 && result.status === 'pass') passed.push(key)
     evidence.push(...listEvidence(created, pod))
+    uses.push(toPolicyUse(result))
   }
-  return { passed, findings, evidence }
+  return { passed, findings, evidence, uses }
 }
 
 /** A cluster does not record who created a Pod, so a result that depends on that is unknown. */

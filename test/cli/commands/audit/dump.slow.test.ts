@@ -658,6 +658,7 @@ describe('output', () => {
       'cluster,namespace,kind,name,type,policy,new,message,images,reasons,pods',
       expect.stringMatching(/^prod,kube-system,Pod,dns,not-covered,/),
       expect.stringMatching(/^prod,shop,Pod,'=web.*,fail,signed,,every image must be signed,/),
+      'prod,,,,coverage,,,a denying policy covers 1 of 2 running images,,,',
       '',
     ])
   })

@@ -53,11 +53,36 @@ test.each<[string, Setup, (string | number)[]]>([
   ])
 })
 
-test('an exception that has ended exempts nothing, and is not listed', async () => {
-  const policies = [SIGNED, exception({ expiresAt: '2020-01-01T00:00:00Z' })]
-  const { found, report } = await audit(PODS, { policies })
-  expect(found).toEqual(['legacy fail', 1])
-  expect(report.exceptions).toEqual([])
+describe('an exception that has ended', () => {
+  const ENDED = { expiresAt: '2020-01-01T00:00:00Z' }
+
+  test.each<[string, Setup]>([
+    ['an image policy', { policies: [SIGNED, exception(ENDED)] }],
+    ['one image', { policies: [SIGNED, exception({ ...ENDED, images: [unsigned.tagged] })] }],
+    ['a ValidatingPolicy', { policies: [team(), ofTeam(ENDED)] }],
+    [
+      'a cluster that names it',
+      { policies: [SIGNED, exception(ENDED)], cluster: { exceptions: ['shop/waiver'] } },
+    ],
+  ])('for %s exempts nothing, and is listed with what fails without it', async (_, setup) => {
+    const { found, report, workloads } = await audit(PODS, setup)
+    expect(found).toEqual(['legacy fail', 1])
+    expect(workloads[0]?.findings[0]?.message).toContain('(exception shop/waiver has ended)')
+    expect(report.exceptions).toMatchObject([{ hasEnded: true, workloads: [{ name: 'legacy' }] }])
+  })
+
+  test.each([
+    ['nothing fails', PODS.slice(1), {}],
+    ['it never covered what fails', PODS, { images: ['other.test/*'] }],
+  ])('is not listed if %s', async (_, pods, spec) => {
+    const { report } = await audit(pods, { policies: [SIGNED, exception({ ...ENDED, ...spec })] })
+    expect(report.exceptions).toEqual([])
+  })
+
+  test('is named in the text', async () => {
+    const { out } = await run(PODS, { policies: [SIGNED, exception(ENDED)] })
+    expect(out).toMatch(/ended 2020-01-01T00:00:00Z\n.*\n {4}fail {2}shop\/Pod\/legacy/)
+  })
 })
 
 test('an exception that the cluster does not enable is not listed', async () => {

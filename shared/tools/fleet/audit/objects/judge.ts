@@ -7,11 +7,12 @@ import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
 import { isImagePolicy } from '../../../../policy/types.ts'
 import { withTimeout } from '../../../../timeout.ts'
-import { listSkips } from '../exceptions.ts'
+import { listSkips, markEnded } from '../exceptions.ts'
 import type { JudgePorts, PodVerdict } from '../judge.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
 import { splitDebugRequest } from '../pod.ts'
 import type { PlannedPolicy } from '../policies.ts'
+import { toPolicyUse } from '../policy-use.ts'
 import { listFailing, toRunningImage } from '../replay.ts'
 import type { PodFinding } from '../report.ts'
 import { AUDIT_SCOPE } from '../tags.ts'
@@ -128,10 +129,10 @@ function toVerdict(
     if (result.autogen !== undefined && controller !== undefined) continue
     const { readsUser } = policies.get(result.policy) ?? {}
     const finding = toFinding(result, readsUser)
-    if (finding !== undefined) findings.push(finding)
+    if (finding !== undefined) findings.push(...markEnded([finding], result))
     else if (result.status === 'pass') passed.push(result.policy)
   }
-  return { passed, findings, evidence: [] }
+  return { passed, findings, evidence: [], uses: results.map((each) => toPolicyUse(each)) }
 }
 
 function toFinding(

@@ -1,0 +1,79 @@
+import { counted, numberText } from '../../../numbers.ts'
+import { matchesPodCreation } from '../../../policy/match.ts'
+import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
+import type { PodVerdict } from './judge.ts'
+import { getRunningReference } from './pod.ts'
+import { whySkipped } from './policies.ts'
+import type { ClusterAudit, ImageCoverage, RunningImage, UnusedPolicy } from './report.ts'
+
+// Counts what the policies have judged, so that an audit is not clean because they matched nothing.
+
+/** Counts distinct images. One that is judged in some of its Pods only counts as in the worst. */
+export function countCoverage(
+  pods: readonly { images: readonly RunningImage[]; verdict: PodVerdict }[],
+  denies: (policy: string) => boolean,
+): ImageCoverage {
+  const [all, notDenied, notJudged] = [new Set<string>(), new Set<string>(), new Set<string>()]
+  for (const { images, verdict } of pods) {
+    for (const image of images.map(getRunningReference)) {
+      const uses = verdict.uses?.filter((each) => each.images.includes(image)) ?? []
+      all.add(image)
+      if (uses.length === 0) notJudged.add(image)
+      if (!uses.some(({ policy }) => denies(policy))) notDenied.add(image)
+    }
+  }
+  return {
+    images: all.size,
+    denying: all.size - notDenied.size,
+    auditing: notDenied.size - notJudged.size,
+  }
+}
+
+/** The audited policies that have judged nothing in any of these verdicts. An empty cluster has none. */
+export function listUnusedPolicies(
+  policies: readonly CompiledPolicy[],
+  verdicts: readonly PodVerdict[],
+  unlisted: ClusterAudit['unlisted'] = [],
+): UnusedPolicy[] {
+  const distinct = [...new Set(verdicts)]
+  // What could not be judged at all may be what a policy is about.
+  const isUnread = ({ findings }: PodVerdict) =>
+    findings.some(({ type, policy }) => type === 'unknown' && policy === undefined)
+  if (distinct.length === 0 || distinct.some(isUnread)) return []
+  const uses = distinct.flatMap((verdict) => verdict.uses ?? [])
+  return policies.flatMap((policy) => {
+    const { kind, matchConstraints } = policy
+    const key = policyKey(policy)
+    const own = uses.filter((each) => each.policy === key && each.kind === kind)
+    const isUnlisted =
+      !matchesPodCreation(matchConstraints) && unlisted.some((each) => each.policies.includes(key))
+    if (whySkipped(policy) || isUnlisted || own.some(({ hasJudged }) => hasJudged)) return []
+    const isExempt = own.some(({ hasExceptions }) => hasExceptions)
+    return { key, kind, message: explainUnused(policy, isExempt) }
+  })
+}
+
+function explainUnused(policy: CompiledPolicy, isExempt: boolean): string {
+  if (isExempt) return 'exceptions exempt all that it matches'
+  return isImagePolicy(policy)
+    ? 'it matches no image of a Pod or workload that the webhooks cover; check its matchImageReferences, matchConstraints and matchConditions'
+    : 'it matches no audited object that the webhooks cover; check its matchConstraints and matchConditions'
+}
+
+/** A sentence for each policy that judges nothing in a cluster. */
+export function describeUnused({ unusedPolicies = [] }: ClusterAudit): string[] {
+  return unusedPolicies.map(({ key, message }) => `policy ${key} judges nothing: ${message}`)
+}
+
+/** The sentence on how many running images are covered. There is none without an image policy. */
+export function describeCoverage({ coverage }: ClusterAudit): string[] {
+  if (coverage === undefined) return []
+  const { images, denying, auditing, isPartial } = coverage
+  return [
+    [
+      `a denying policy covers ${numberText(denying)} of ${counted(images, 'running image')}`,
+      auditing > 0 ? `, and a policy that does not deny covers ${numberText(auditing)} more` : '',
+      isPartial ? ', not counting the policies that are not audited' : '',
+    ].join(''),
+  ]
+}

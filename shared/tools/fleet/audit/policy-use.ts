@@ -1,0 +1,36 @@
+import type { AppliedPolicy } from '../../../engine/types.ts'
+import { isImagePolicy } from '../../../policy/types.ts'
+import { getRunningReference } from './pod.ts'
+import { isJudgedAs, listJudged } from './replay.ts'
+import type { RunningImage } from './report.ts'
+
+/** What one policy did with a Pod or another object. */
+export interface PolicyUse {
+  policy: string
+  kind: string
+  /** False if it found no image to judge, or exceptions left it nothing. */
+  hasJudged: boolean
+  hasExceptions: boolean
+  /** The running references of the containers' images that it has judged. */
+  images: readonly string[]
+}
+
+/** `judgedAs` has the containers as they were judged, which may be by the digests of their tags. */
+export function toPolicyUse(
+  result: AppliedPolicy,
+  containers: readonly RunningImage[] = [],
+  judgedAs: readonly RunningImage[] = containers,
+): PolicyUse {
+  const { policy, kind, status, isExempt, exceptions } = result
+  const judged = listJudged(result)
+  const hasFailed = status === 'fail' || status === 'error'
+  return {
+    policy,
+    kind,
+    hasJudged: hasFailed || (isImagePolicy(result) ? judged.length > 0 : !isExempt),
+    hasExceptions: exceptions.length > 0,
+    images: containers
+      .filter((own, at) => judged.some((image) => isJudgedAs(judgedAs[at] ?? own, image)))
+      .map(getRunningReference),
+  }
+}
