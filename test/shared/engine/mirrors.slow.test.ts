@@ -501,3 +501,28 @@ test.each([
   expect(loginsAt(first)).toEqual([`config:${first.host}`])
   expect(loginsAt(world.registry)).toEqual([`${user}:${world.registry.host}`])
 })
+
+test('a mirror resolves the tag that a policy on trial leaves in a template, as it will under Deny', async () => {
+  const one = await image()
+  await sign(await copy(one))
+  const tried = policyText(world.keys, { spec: '  validationActions: [Audit]' })
+  const engine = await createEngine([tried.replace(', pods/ephemeralcontainers', '')], {
+    askOrigin: false,
+  })
+  const spec = { template: { spec: { containers: [{ name: 'app', image: one.tagged }] } } }
+  const request = requestFor({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'web', namespace: 'shop' },
+    spec,
+  })
+  const call = callFor({ trialUntilDeny: true })
+  for (const decision of [
+    await engine.mutate(request, call),
+    await engine.validate(request, call),
+  ]) {
+    expect(decision.applied?.().map(({ status }) => status)).toEqual(['pass'])
+    expect(decision.patch.filter(({ path }) => path.startsWith('/spec'))).toEqual([])
+  }
+  expect(world.registry.requests).toEqual([])
+})
