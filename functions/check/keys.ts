@@ -52,8 +52,9 @@ export function tryKeys(
 
 export function trySealingKey({ config, platform, signal, permit }: KeyOptions): Promise<Result> {
   const { now = Date.now } = platform
+  const { key } = config.outcomes
   const derive = async () => {
-    permit()
+    if (key.kind === 'kms' || key.secrets.some(({ env }) => isStored(config, env))) permit()
     return loadKeyRing(config, platform, createKms(platform)).current(now(), signal)
   }
   return toResult({ type: 'seal', name: '' }, derive())

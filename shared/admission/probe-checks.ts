@@ -77,11 +77,14 @@ function formatRest(result: CheckResult): string {
   const fields = (['phase', 'type', ...DETAILS, 'status', 'state'] as const).flatMap((key) =>
     result[key] === undefined ? [] : `${key}=${encodeURIComponent(result[key])}`,
   )
-  // A quote would end the warning in its header.
-  const message = result.message?.replace(/\s+/g, ' ').replace(/\\?"|\\/g, "'")
-  return [...fields, ...(message ? [`message=${truncate(message, MAX_MESSAGE_CHARS)}`] : [])].join(
-    ' ',
-  )
+  if (!result.message) return fields.join(' ')
+  // A quote would end the warning in its header, and a header is not read as UTF-8.
+  const message = truncate(result.message, MAX_MESSAGE_CHARS)
+    .replace(/\s+/g, ' ')
+    .replace(/\\?"|\\/g, "'")
+    .replaceAll('…', '...')
+    .replace(/[^ -~]/g, '?')
+  return [...fields, `message=${message}`].join(' ')
 }
 
 /** Finds the results in `Warning` headers, or in warnings on lines of their own. */

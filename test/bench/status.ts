@@ -19,13 +19,17 @@ import { closedPort } from '#test/cluster/parts/ports.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { storedNamespace } from '#test/fakes/running.ts'
+import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { createWorld } from '#test/fakes/world.ts'
 import { CLI } from './peers/programs.ts'
 
 const CLUSTERS = 30
 const DELAY_MS = 100
 const RUNS = 5
+
+/** Running Pods in each cluster, of this many workloads. */
+const PODS = 200
+const WORKLOADS = 40
 
 /** All clusters may take this many times as long as one. */
 const MAX_RATIO = 3
@@ -45,9 +49,17 @@ export async function printStatus(): Promise<boolean> {
       policies: 'policies',
       endpoint: `https://127.0.0.1:${await closedPort()}`,
       outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
+      registries: { plainHttp: [world.registry.host] },
       clusters: names.map((name) => ({ name, tokens: [hashOf(getToken(name))] })),
     })
-    const url = await startApiServers(workspace, config)
+    const { pinned } = await world.push('shop/api', ['release'])
+    const pods = Array.from({ length: PODS }, (_, at) =>
+      runningPod(`web-${at}`, [[pinned, pinned]], {
+        namespace: 'default',
+        owner: ['apps/v1', 'StatefulSet', `web-${at % WORKLOADS}`],
+      }),
+    )
+    const url = await startApiServers(workspace, config, pods)
     for (const name of names)
       workspace.write(`contexts/${name}.json`, {
         clusters: [{ cluster: { server: `${url}/${name}` } }],
@@ -78,12 +90,17 @@ async function timeStatus(workspace: Workspace, args: readonly string[]): Promis
   const { code, stdout, stderr } = await workspace.run(process.execPath, [CLI, 'status', ...args], {
     env,
   })
-  if (code !== 0) throw new Error(`status ended with ${code}: ${stderr}${stdout}`)
+  if (code !== 0 || stdout.includes('not tried'))
+    throw new Error(`status ended with ${code}: ${stderr}${stdout}`)
   return (performance.now() - started) / 1000
 }
 
 /** Serves each cluster below its name, with current webhooks that lead to the real functions. */
-async function startApiServers(workspace: Workspace, config: string): Promise<string> {
+async function startApiServers(
+  workspace: Workspace,
+  config: string,
+  pods: JsonObject[],
+): Promise<string> {
   const { deployment } = await readDeployment(config)
   const env = { SEAL: btoa('s'.repeat(32)) }
   const platform = { env, log() {}, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
@@ -99,6 +116,7 @@ async function startApiServers(workspace: Workspace, config: string): Promise<st
     const [, name, ...rest] = new URL(request.url ?? '', 'http://api').pathname.split('/')
     const wanted = stored.get(name!)!
     if (rest.at(-1) === 'namespaces') return [{ items: [storedNamespace('default')] }, []]
+    if (request.method === 'GET' && rest.at(-1) === 'pods') return [{ items: pods }, []]
     if (request.method === 'GET')
       return [{ items: wanted.filter((each) => RESOURCES[getKind(each)] === rest.at(-1)) }, []]
     const pod = JSON.parse((await readRequestBody(request)).toString())

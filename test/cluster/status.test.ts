@@ -12,16 +12,22 @@ import { hashOf } from '#test/fakes/review.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import type { Outage } from './parts/functions.ts'
-import { workload } from './parts/objects.ts'
+import { pod, workload } from './parts/objects.ts'
 import { exception, trusting } from './parts/policies.ts'
 import { MISSING } from './parts/programs.ts'
 import { ADMISSION, type Files, type Fleet, startFleet, TOKENS } from './parts/sync.ts'
+import { validatingPolicy } from './parts/validating.ts'
+import { lockRegistry, PASSWORD, runInStrictNamespace, writeLogin } from './parts/verdicts.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
 
 const MUTATING = `${ADMISSION}/mutatingwebhookconfigurations/mutate.countersign.dev`
 const VALIDATING = `${ADMISSION}/validatingwebhookconfigurations/validate.countersign.dev`
+const RUNNING = '/api/v1/namespaces/default/pods'
 const ANY_TOKEN = new RegExp(Object.values(TOKENS).join('|'))
 const OPEN = { webhooks: { forceIgnore: true } }
+
+/** This machine does not trust the certificate, and the login of a sync may not list Pods. */
+const USUAL_NOTES = ['certificate', 'policy-not-tried']
 
 let fleet: Fleet
 
@@ -29,7 +35,9 @@ const shell = (line: string) => fleet.project.shell(line)
 const replace = (path: string, field: string, value: unknown) =>
   fleet.one.send('PATCH', path, [{ op: 'add', path: field, value }], 'application/json-patch+json')
 const listProblems = ({ problems }: ClusterStatus) =>
-  problems.filter(({ type }) => type !== 'certificate').map(({ level, type }) => `${level} ${type}`)
+  problems
+    .filter(({ type }) => !USUAL_NOTES.includes(type))
+    .map(({ level, type }) => `${level} ${type}`)
 
 async function status(flags = '--cluster one') {
   const { code, stdout, stderr } = await shell(`countersign status -o json ${flags}`)
@@ -261,8 +269,20 @@ describe.skipIf(MISSING.length > 0)('status', () => {
         await fleet.one.objects(),
         await fleet.one.api('GET', '/api/v1/pods').then((text) => JSON.parse(text).items),
       ])
-    const before = await stored()
     const [, script = '', shown = ''] = /```sh\n(.*?)```\n\n```text\n(.*?)```/s.exec(guide)!
+    // The guide's reader may list Pods, and a sync may not.
+    const viewer = 'clusterrolebinding viewer --clusterrole system:node --user sync'
+    const members = [fleet.one, fleet.two]
+    for (const each of members) succeeded(await each.kubectl(`create ${viewer}`))
+    onTestFinished(async () => {
+      for (const each of members) await each.kubectl('delete clusterrolebinding viewer')
+    })
+    for (const each of members)
+      await each.api('POST', RUNNING, pod(fleet.images.signed.pinned, { name: 'web' }))
+    onTestFinished(async () => {
+      for (const each of members) await each.send('DELETE', `${RUNNING}/web`)
+    })
+    const before = await stored()
     const { code, stdout } = await shell(script)
     // Names, versions, hashes and dates differ, and so do the widths of the columns.
     const varying = /^(one|two|prod-\w+)|\d+\.\d+\.\S+|[0-9a-f]{12}|\d{4}-\d\d-\d\d| +/gm
@@ -503,5 +523,73 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     expect(page).toMatch(
       /<main class="report">\s*<section class="card" id="status">.*?>one<.*?>missing<.*?>two<.*?>protected</s,
     )
+  })
+
+  // This comes last, because it leaves Pods, quotas and other functions behind.
+  test('stays at 0 in a strict cluster, and names each mistake that was deployed', async () => {
+    const { one, registry, images, functions, kms } = fleet
+    const locked = await lockRegistry(fleet)
+    await one.clear()
+    await runInStrictNamespace(fleet, {
+      api: images.signed.pinned,
+      old: images.unsigned.pinned,
+      locked: images.alsoSigned.pinned.replace(registry.host, locked),
+    })
+    const hosts = [registry.host, locked]
+    const credentials = [{ host: locked, usernameEnv: 'ROBOT', passwordEnv: 'PASSWORD' }]
+    const config = {
+      kms: { region: kms.region, endpoints: [kms.url] },
+      registries: { allow: hosts, plainHttp: hosts, credentials },
+    }
+    const release = async (password: string, field: string, signed: object = {}) => {
+      const only = (glob: string) => ({ matchImageReferences: [{ glob }] })
+      const inKms = trusting({ kms: fleet.kmsKey('release') })
+      const policies = [
+        fleet.policy('signed', signed),
+        fleet.policy('locked', only(`${locked}/*`)),
+        fleet.policy('in-kms', { ...only(`${registry.host}/kms/*`), attestors: inKms }),
+        validatingPolicy({ name: 'few' }, [`object.spec.${field}.size() < 9`, 'too many']),
+      ]
+      Object.assign(functions.env, { ROBOT: 'robot', PASSWORD: password })
+      await deploy({ policies, config })
+      await install({ policies, config })
+    }
+    const look = async (user?: string) => {
+      const found = await status(`--cluster one --kubeconfig ${writeLogin(fleet, user)}`)
+      const said = found.problems
+        .filter(
+          ({ level, type }) => level !== 'note' || /^policy-(fails|rejects|not-tried)/.test(type),
+        )
+        .map(({ level, message, fix }) => `${level} ${message}: ${fix}`)
+      return { code: found.code, said, states: new Set(found.checks.map(({ state }) => state)) }
+    }
+    await release(PASSWORD, 'containers')
+    const rbac = 'rbac --cluster one --for sync audit --name ci --test-namespace default'
+    succeeded(await one.kubectl('apply -f -', (await fleet.project.countersign(rbac)).stdout))
+    const ci = 'system:serviceaccount:countersign-system:ci'
+    const healthy = { code: 0, said: [], states: new Set(['ok']) }
+    expect(await Promise.all([look(), look(ci), look('sync')])).toMatchObject([
+      healthy,
+      healthy,
+      { code: 0, said: [expect.stringMatching(/could not list Pods.*: in-kms, locked, signed/)] },
+    ])
+
+    kms.fail({ kind: 'error', type: 'AccessDeniedException', times: 1000 })
+    onTestFinished(() => kms.fail(undefined))
+    await release('expired', 'container', {
+      attestors: trusting({ data: await registry.newKey('wrong') }),
+    })
+    const named = [
+      /^fail policy in-kms cannot verify.* attestor team: .*access denied.*kms:GetPublicKey/,
+      /^fail policy locked cannot verify Pod shop\/locked.*401.*correct its password/,
+      /^fail policy signed rejects all 2 workloads.*correct the key/,
+      /^fail ValidatingPolicy few ends in an error for all 3 workloads.*no such key: container/,
+    ].map((pattern) => expect.stringMatching(pattern))
+    for (const found of await Promise.all([look(), look(ci)]))
+      expect([found.code, found.said.length, found.said]).toEqual([
+        1,
+        4,
+        expect.arrayContaining(named),
+      ])
   })
 })

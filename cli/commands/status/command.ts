@@ -56,7 +56,8 @@ const HELP = `
 For all clusters at once, status compares the webhooks with the files, looks for break-glass
 namespaces, and creates a Pod as a dry run. The functions answer that Pod through the cluster's API
 server, and say which version, policies and mode they run. A cluster with static webhooks is judged
-by the Pod alone. Status writes nothing and needs no token.
+by the Pod alone. Further dry runs have the functions try their keys, and judge a sample of the
+running Pods without their caches. Status writes nothing and needs no token.
 
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 

@@ -1,3 +1,4 @@
+import { expect } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
@@ -8,6 +9,7 @@ import { createDeployment } from '#shared/deployment/create.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { listFindings } from '#shared/tools/fleet/inspect/check-findings.ts'
 import { describeFindings } from '#shared/tools/fleet/inspect/check-problems.ts'
 import { type AskOptions, askForChecks } from '#shared/tools/fleet/inspect/checks.ts'
@@ -63,7 +65,13 @@ export async function startFunctions(world: World, setup: Setup) {
   const texts = setup.policies.map((each) =>
     typeof each === 'string' ? each : JSON.stringify(each),
   )
-  const deployment = await createDeployment(config, await world.load(texts))
+  const files = texts.map((text, at) => ({ name: `policy-${at}.yaml`, text }))
+  const { policies, errors } = await loadPolicies(
+    files,
+    config.kms.vault && { kmsVault: config.kms.vault },
+  )
+  expect(errors).toEqual([])
+  const deployment = await createDeployment(config, policies)
   const logs: Record<string, unknown>[] = []
   const platform: Platform = {
     log: (line) => logs.push(line),

@@ -1,10 +1,14 @@
 import type { CheckResult } from '../../../admission/probe-checks.ts'
-import { findUnknownReads, listMatchedResources } from '../../../policy/analysis/unknown-fields.ts'
+import {
+  findUnknownReads,
+  findUnknownWrites,
+  listMatchedResources,
+} from '../../../policy/analysis/unknown-fields.ts'
 import { everyExpression } from '../../../policy/prepare.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../policy/types.ts'
 import { groupsOf } from '../../grouped.ts'
 import { isRunning } from './check-pod.ts'
-import type { PodAnswer } from './checks.ts'
+import { type AskedResult, isLimited, listResults, type PodAnswer } from './checks.ts'
 import type { Sample } from './sample.ts'
 import { listPodPolicies } from './sampled-pod.ts'
 import type { Subject } from './wanted.ts'
@@ -17,6 +21,7 @@ export interface CheckFinding {
   /** A `policyId`, or the variable of a secret. */
   name: string
   registry?: string
+  attestor?: string
   /**
    * `fails`: it cannot be used, or ends in an error for every Pod. `rejects-all`: an image policy
    * rejects all that it covers. `doubtful`: it failed, but may work for other Pods.
@@ -26,7 +31,7 @@ export interface CheckFinding {
   evidence: Evidence[]
 }
 
-export interface Evidence extends CheckResult {
+export interface Evidence extends AskedResult {
   answer: PodAnswer
 }
 
@@ -43,7 +48,8 @@ export function listFindings(
       if (type === 'call' || type === 'policy') return []
       const evidence = same.filter(({ state }) => state === 'error')
       const id = [type, name, attestor].join(' ').trim()
-      return [{ id, type, name, state: evidence.length > 0 ? 'fails' : 'ok', evidence }]
+      const state = evidence.length > 0 ? 'fails' : 'ok'
+      return [{ id, type, name, ...(attestor && { attestor }), state, evidence }]
     },
   )
   const ofPolicies = listPodPolicies(subject).flatMap((policy) => {
@@ -52,16 +58,30 @@ export function listFindings(
       (each) => each.type === 'policy' && each.name === name && isTelling(each, policy, subject),
     )
     const groups = sample.groups.filter((group) => group.policy === name)
+    // A Pod that got no verdict, as past the rate limit, might have passed.
+    const sampled = new Set(groups.flatMap(({ pods }) => pods.map((pod) => pod.name)))
+    const isCutShort = answers.some(
+      (answer) => sampled.has(answer.pod.name) && lacksVerdict(answer, name),
+    )
     const registries = groups.flatMap(({ registry, pods }) => {
       const asked = own.filter(({ answer }) => pods.some((pod) => pod.name === answer.pod.name))
-      return registry ? judgeRegistry(name, registry, asked) : []
+      return registry ? judgeRegistry(name, registry, asked, isCutShort) : []
     })
     const found = judgePolicy(policy, own)
     const isUntried = groups.length > 0 && !own.some(({ answer }) => isRunning(answer.pod))
-    const state = isUntried && found.state === 'ok' ? 'not-tried' : found.state
+    const lesser = isCutShort && found.state !== 'ok' ? 'doubtful' : found.state
+    const state = isUntried && found.state === 'ok' ? 'not-tried' : lesser
     return [...registries, { ...found, id: `policy ${name}`, type: 'policy' as const, name, state }]
   })
   return [...ofKeys, ...ofPolicies]
+}
+
+/** A Pod that the policy does not match has no result either, and lacks nothing. */
+function lacksVerdict(answer: PodAnswer, policy: string): boolean {
+  const { results } = answer
+  const isWithheld = results.some(({ name, state }) => name === policy && state === 'withheld')
+  const isUnasked = results.length === 0 || isLimited(answer) || isWithheld
+  return isUnasked && listResults(answer, policy).length === 0
 }
 
 /** False for a result that says nothing about the policy, since it is due to how it was asked. */
@@ -76,7 +96,7 @@ function isTelling(result: Evidence, policy: CompiledPolicy, { cluster }: Subjec
   )
   if (code === 'DEADLINE_EXCEEDED' && phase === 'validate' && isJudgedByMutate) return false
   const lacksPullSecrets =
-    answer.isRelayed && cluster.pullSecrets?.namespaces.includes(answer.pod.namespace.name)
+    result.isRelayed && cluster.pullSecrets?.namespaces.includes(answer.pod.namespace.name)
   return !(lacksPullSecrets && isRegistryError(result))
 }
 
@@ -94,13 +114,18 @@ function byPod(results: readonly Evidence[]): Evidence[] {
   )
 }
 
-function judgeRegistry(name: string, registry: string, results: readonly Evidence[]): CheckFinding {
+function judgeRegistry(
+  name: string,
+  registry: string,
+  results: readonly Evidence[],
+  isCutShort: boolean,
+): CheckFinding {
   const about = { id: `registry ${name} ${registry}`, type: 'registry' as const, name, registry }
   const evidence = results.filter(isRegistryError)
   if (evidence.length === 0)
     return { ...about, state: results.length > 0 ? 'ok' : 'not-tried', evidence }
   const pods = evidence.map(({ answer }) => answer.pod)
-  const isAll = results.every(({ answer }) => pods.includes(answer.pod))
+  const isAll = !isCutShort && results.every(({ answer }) => pods.includes(answer.pod))
   // A registry may refuse a repository that has never existed as it refuses a wrong password.
   const isLost = pods.some((pod) => pod.wasVerified || (isAll && pod.hasDigests))
   return { ...about, state: isLost ? 'fails' : 'doubtful', evidence }
@@ -131,15 +156,19 @@ function judgePolicy(
 
 /** An error about one Pod may come from what only that Pod lacks, such as a label. */
 function isIndependentOfPod({ cause, code, status, answer }: Evidence, policy: CompiledPolicy) {
-  if (cause === 'missing-field') return answer.pod.wasVerified || readsUnknownField(policy)
-  if (isRunning(answer.pod)) return true
-  return code === undefined || status === 401 || status === 403
+  if (code !== undefined) return isRunning(answer.pod) || status === 401 || status === 403
+  if (namesUnknownField(policy)) return true
+  // A patch may rightly count on a list that real Pods have.
+  const isAboutShape = cause === 'missing-field' || policy.mutations !== undefined
+  return !isAboutShape || (isImagePolicy(policy) && answer.pod.wasVerified === true)
 }
 
-function readsUnknownField(policy: CompiledPolicy): boolean {
-  const resources = listMatchedResources([
-    { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
-  ])
+function namesUnknownField(policy: CompiledPolicy): boolean {
+  const pods = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
+  const resources = listMatchedResources([pods]) ?? []
   const asts = everyExpression(policy).map(({ ast }) => ast)
-  return findUnknownReads(asts, policy.variables, resources ?? []).flat().length > 0
+  const written = (policy.mutations ?? []).flatMap(({ patchType, expression }) =>
+    patchType === 'ApplyConfiguration' ? findUnknownWrites(expression.ast, resources) : [],
+  )
+  return [...findUnknownReads(asts, policy.variables, resources).flat(), ...written].length > 0
 }

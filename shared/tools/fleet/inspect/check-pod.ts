@@ -1,6 +1,6 @@
 import { CHECK_ANNOTATION, PROBE_POD } from '../../../admission/probe.ts'
 import type { CheckQuestion } from '../../../admission/probe-checks.ts'
-import { withMetadata } from '../../../json/fields.ts'
+import { objectsAt, withMetadata } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
 import { labelsIn, matchesLabels, NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
@@ -27,8 +27,27 @@ export function createTestPod(
   const namespace = namespaces.find(
     (each) => (own ?? each.name) === each.name && matchesLabels(namespaceSelector, each.labels),
   ) ?? { name, labels: { ...chosen, [NAMESPACE_NAME_LABEL]: name } }
-  const object = createProbePod(namespace.name, chooseLabels(objectSelector))
+  const labels = { app: PROBE_POD, ...chooseLabels(objectSelector) }
+  const object = withUsualFields(createProbePod(namespace.name, labels))
   return { name: `${namespace.name}/${PROBE_POD}`, namespace, object, images: [PROBE_IMAGE] }
+}
+
+/** No API server fills in the defaults of a Pod that is only asked about, and policies count on them. */
+function withUsualFields(pod: JsonObject): JsonObject {
+  const amounts = { cpu: '100m', memory: '128Mi' }
+  const containers = objectsAt(pod, 'spec', 'containers').map((container) => ({
+    ...container,
+    imagePullPolicy: 'IfNotPresent',
+    resources: { requests: amounts, limits: amounts },
+  }))
+  const spec = {
+    containers,
+    dnsPolicy: 'ClusterFirst',
+    restartPolicy: 'Always',
+    securityContext: {},
+    serviceAccountName: 'default',
+  }
+  return { ...pod, spec }
 }
 
 /**

@@ -14,7 +14,7 @@ export function describeFindings(
 ): Problem[] {
   const { deployment, cluster, hash } = subject
   const policies = selectPolicies(deployment, cluster, hash).filter(({ autogen }) => !autogen)
-  return findings.flatMap((finding) => {
+  const problems = findings.flatMap((finding) => {
     const [first] = finding.evidence
     if (first === undefined || isExplainedByKey(finding, all)) return []
     if (finding.type === 'seal' || finding.type === 'secret')
@@ -24,6 +24,8 @@ export function describeFindings(
     const level = denies(policy, subject) && finding.state !== 'doubtful' ? fail : note
     return level(...describeOfPolicy(finding, first, policy, subject))
   })
+  // A Pod with images of two registries is in the findings of both.
+  return [...new Map(problems.map((each) => [each.level + each.message, each])).values()]
 }
 
 function denies({ validationActions }: CompiledPolicy, { cluster }: Subject): boolean {

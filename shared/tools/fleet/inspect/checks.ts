@@ -37,10 +37,13 @@ export interface AskOptions {
 /** What came of asking about one Pod. Without a result, the reply is an ordinary one, or a refusal. */
 export interface PodAnswer extends Omit<CheckReply, 'warnings'> {
   pod: AskedPod
-  /** It was asked about from another namespace, so its pull secrets were not used. */
+  results: AskedResult[]
+}
+
+/** The name of a secret is that of its variable, if the config has it. */
+export interface AskedResult extends CheckResult {
+  /** The question came from another namespace than its Pod's, so no pull secret was used. */
   isRelayed: boolean
-  /** The name of a secret is that of its variable, if the config has it. */
-  results: CheckResult[]
 }
 
 /**
@@ -70,7 +73,12 @@ export async function askForChecks(
       if (!asksAll && isSettled(group, answers)) continue
       const pod = group.pods.find((each) => !answers.has(each))
       if (pod === undefined || (!wanted.has(pod) && left-- <= 0)) continue
-      wanted.set(pod, [...(wanted.get(pod) ?? []), group.policy])
+      // No Pod is asked about twice, so its answer has to serve every group that has it.
+      const sharing = groups.filter(({ pods }) => pods.includes(pod))
+      wanted.set(
+        pod,
+        sharing.map(({ policy }) => policy),
+      )
     }
     await askAll(wanted)
     wanted = new Map()
@@ -94,24 +102,40 @@ function listTestPods(
   return new Map([...distinct.values()].slice(0, MAX_TEST_PODS))
 }
 
+/** After these errors, each further Pod would only wait for the same service. */
+const OUTAGES = [
+  'DEADLINE_EXCEEDED',
+  'REGISTRY_UNREACHABLE',
+  'REGISTRY_THROTTLED',
+  'KMS_UNAVAILABLE',
+]
+
 /** Further Pods are worth asking about only while an image policy rejects, or any policy fails. */
 function isSettled(
   { policy, registry, pods }: SampleGroup,
   answers: ReadonlyMap<AskedPod, PodAnswer>,
 ): boolean {
+  const isOpen = ({ state, code = '' }: CheckResult) =>
+    state === 'error'
+      ? !OUTAGES.includes(code)
+      : state === 'exempt' || (state === 'rejected' && registry !== '')
   return pods.some((pod) => {
     const answer = answers.get(pod)
     if (answer === undefined) return false
-    const states = listStates(answer, policy)
-    const isOpen = (state: string) =>
-      state === 'error' || state === 'exempt' || (state === 'rejected' && registry !== '')
-    return !states.some(isOpen)
+    if (answer.results.length === 0 || isLimited(answer)) return true
+    const results = listResults(answer, policy)
+    return results.length > 0 && !results.some(isOpen)
   })
 }
 
-function listStates({ results }: PodAnswer, policy: string): CheckResult['state'][] {
-  return results.flatMap(({ type, name, state }) =>
-    type === 'policy' && name === policy ? state : [],
+export function isLimited({ results }: PodAnswer): boolean {
+  return results.some(({ state }) => state === 'limited')
+}
+
+/** What each function has said of one policy, unless it was withheld. */
+export function listResults({ results }: PodAnswer, policy: string): CheckResult[] {
+  return results.filter(
+    ({ type, name, state }) => type === 'policy' && name === policy && state !== 'withheld',
   )
 }
 
@@ -123,22 +147,32 @@ async function askAbout(
 ): Promise<PodAnswer> {
   const askIn = async (namespace: string): Promise<PodAnswer> => {
     const { warnings, ...reply } = await send(createCheckPod(pod, namespace))
-    const results = listCheckResults(warnings, isOwn).map((each) => nameSecret(each, subject))
-    return { ...reply, pod, isRelayed: namespace !== pod.namespace.name, results }
+    const isRelayed = namespace !== pod.namespace.name
+    const results = listCheckResults(warnings, isOwn).map((each) => ({
+      ...nameSecret(each, subject),
+      isRelayed,
+    }))
+    return { ...reply, pod, results }
   }
   const own = await askIn(pod.namespace.name)
-  const countJudged = (answer: PodAnswer) =>
-    policies.filter((policy) => listStates(answer, policy).some((each) => each !== 'withheld'))
-      .length
-  const isLimited = own.results.some(({ state }) => state === 'limited')
-  // A test Pod need not match its policies.
-  const isAnswered = isRunning(pod) ? countJudged(own) === policies.length : own.results.length > 0
-  if (isAnswered || isLimited || fallback === undefined || fallback === pod.namespace.name)
+  // Pod Security is checked between the phases, and may refuse what an injector has added.
+  const hasValidate = own.results.some(({ phase }) => phase === 'validate')
+  const isAnswered = policies.every(
+    (policy) =>
+      (hasValidate || (policy.startsWith('mpol:') && own.results.length > 0)) &&
+      // A test Pod need not match its policies.
+      (!isRunning(pod) || listResults(own, policy).length > 0),
+  )
+  if (isAnswered || isLimited(own) || fallback === undefined || fallback === pod.namespace.name)
     return own
   const relayed = await askIn(fallback)
-  const isBetter =
-    own.results.length === 0 ? relayed.results.length > 0 : countJudged(relayed) > countJudged(own)
-  return isBetter ? relayed : own
+  const getSubject = ({ phase, type, name, attestor }: CheckResult) =>
+    [phase, type, name, attestor].join()
+  const known = new Set(own.results.map(getSubject))
+  const added = relayed.results.filter(
+    (each) => each.state === 'limited' || !known.has(getSubject(each)),
+  )
+  return { ...own, results: [...own.results, ...added] }
 }
 
 function nameSecret(result: CheckResult, { deployment, hash }: Subject): CheckResult {

@@ -1,6 +1,7 @@
-import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { collectionPath } from '../../../cluster/path.ts'
 import { getClusterPolicies } from '../../../deployment/deployment.ts'
+import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { matchesLabels } from '../../../policy/selector.ts'
@@ -58,8 +59,8 @@ export async function sampleRunningPods(
 ): Promise<Sample> {
   const { deployment, cluster, hash, client, now } = subject
   const policies = listPodPolicies(subject)
-  if (policies.length === 0) return NO_SAMPLE
   const namespaces = await selectCovered(subject, all)
+  if (policies.length === 0) return { ...NO_SAMPLE, namespaces }
   const byName = new Map(namespaces.map((each) => [each.name, each]))
   const { exceptions } = getClusterPolicies(deployment, cluster, hash)
   const cover = await createCoverage(policies, { now, exceptions })
@@ -130,14 +131,14 @@ function chooseNamespaces(
   return [...new Set([...ofPolicies, ...spread])].slice(0, MAX_FURTHER_NAMESPACES)
 }
 
-/** Undefined if the login may not list these Pods. */
+/** Undefined if the API server refuses, as it does to a login that may not list these Pods. */
 async function listPage(client: KubeClient, namespace: string, limit: number) {
   const path = collectionPath({ apiVersion: 'v1', resource: 'pods', namespace })
   try {
     const { body } = await client.send({ path, query: { limit: `${limit}` } })
     return { items: objectsAt(body, 'items'), isAll: !fieldAt(body, 'metadata', 'continue') }
   } catch (thrown) {
-    if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined
+    if (thrown instanceof AdmissionError && thrown.status !== undefined) return undefined
     throw thrown
   }
 }

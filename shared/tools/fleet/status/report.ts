@@ -1,5 +1,6 @@
 import type { LoginResult } from '../../../admission/probe-logins.ts'
 import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { CheckFinding } from '../inspect/check-findings.ts'
 import type { Problem } from '../inspect/problems.ts'
 
 /** What `countersign status -o json` prints. */
@@ -29,6 +30,8 @@ export interface ClusterStatus {
   certificates: { host: string; expiresAt: string }[]
   /** The logins that were tried. */
   logins: LoginResult[]
+  /** What came of each key, stored secret, registry and policy that the functions were asked to try. */
+  checks: Omit<CheckFinding, 'id' | 'evidence'>[]
   problems: Problem[]
 }
 

@@ -28,6 +28,7 @@ import type { ProbeOutcome } from '../inspect/probe.ts'
 import { groupStaticWebhooks, groupWebhooks, type WebhookGroup } from '../inspect/probe-groups.ts'
 import { listNamespaces, type Namespace } from '../inspect/probe-pods.ts'
 import { type Commands, fail, type Problem, unknown } from '../inspect/problems.ts'
+import { sampleRunningPods } from '../inspect/sample.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import {
@@ -38,6 +39,7 @@ import {
   noteRewrites,
 } from './files.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
+import { askForVerdicts } from './verdicts.ts'
 import { judgeStaticWebhooks, judgeWebhooks } from './webhooks.ts'
 
 /** How long a direct call may take that only explains a failure, milliseconds. */
@@ -83,6 +85,7 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
     exceptions: listEndingExceptions(policies, cluster, now),
     certificates: [],
     logins: [],
+    checks: [],
     problems: [],
   }
   try {
@@ -175,7 +178,27 @@ async function examine(run: Run): Promise<void> {
   if (result.dryRun === 'failed') return
   const image = pickTestImage(selectPolicies(deployment, cluster, hash))
   const search = { ...run, cluster: cluster.name, namespaces, platform, image }
-  result.problems.push(...(await noteLaterWebhooks(applied.all, search)))
+  const [later] = await Promise.all([
+    noteLaterWebhooks(applied.all, search),
+    recordVerdicts(run, fit, namespaces),
+  ])
+  result.problems.push(...later)
+}
+
+/** Functions that are down, too old or those of another cluster are asked nothing more. */
+async function recordVerdicts(
+  run: Run,
+  { outcomes }: ProbedFit,
+  namespaces: readonly Namespace[],
+): Promise<void> {
+  const { result } = run
+  const isPointless = ({ type }: Problem) =>
+    type === 'functions-down' || type === 'functions-too-old' || type === 'other-cluster'
+  if (result.problems.some(isPointless)) return
+  const sample = await sampleRunningPods(run, namespaces)
+  const { checks, problems } = await askForVerdicts(run, sample, outcomes)
+  result.checks = checks
+  result.problems.push(...problems)
 }
 
 function probe(run: Run, groups: readonly WebhookGroup[], namespaces: readonly Namespace[]) {
@@ -199,7 +222,8 @@ async function probeStatic(
   if (has('answered', 'call-failed', 'not-evaluated')) {
     result.webhooks = 'static'
     result.problems.push(...judgeStaticWebhooks(fit.reports, cluster))
-    return recordFit(run, fit)
+    recordFit(run, fit)
+    return recordVerdicts(run, fit, namespaces)
   }
   const found = 'the cluster has no webhooks of this config'
   const fix = `run \`${commands.sync}\``

@@ -1,0 +1,88 @@
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import { stringAt } from '../../../json/fields.ts'
+import { type CompiledPolicy, isImagePolicy, policyId, policyKeys } from '../../../policy/types.ts'
+import { explainForbiddenNamespace } from '../../webhook/platforms.ts'
+import { type CheckFinding, listFindings } from '../inspect/check-findings.ts'
+import { describeFindings } from '../inspect/check-problems.ts'
+import { askForChecks, isLimited, type PodAnswer, type SendPod } from '../inspect/checks.ts'
+import { createAsDryRun, type ProbeOutcome } from '../inspect/probe.ts'
+import { DEPLOY, note, type Problem } from '../inspect/problems.ts'
+import type { Sample } from '../inspect/sample.ts'
+import { listPodPolicies } from '../inspect/sampled-pod.ts'
+import type { Subject } from '../inspect/wanted.ts'
+import type { ClusterStatus } from './report.ts'
+
+/** Has the functions try their keys and judge the sample, by dry-run Pods through the cluster. */
+export async function askForVerdicts(
+  subject: Subject & { client: KubeClient },
+  sample: Sample,
+  outcomes: readonly ProbeOutcome[],
+): Promise<Pick<ClusterStatus, 'checks' | 'problems'>> {
+  const { client, cluster } = subject
+  const send: SendPod = async (pod) => {
+    const namespace = stringAt(pod, 'metadata', 'namespace')
+    if (explainForbiddenNamespace(cluster.platform, namespace))
+      return { allowed: false, message: `the platform manages ${namespace}`, warnings: '' }
+    const { warnings, refusal } = await createAsDryRun(pod, client)
+    return { allowed: refusal === undefined, message: refusal ?? '', warnings }
+  }
+  // The last group is called last, so a Pod that has reached it has passed everything else.
+  const answered = outcomes.filter(({ result }) => result === 'answered')
+  const answers = await askForChecks(subject, sample, {
+    send,
+    isOwn: (hash) => outcomes.some(({ group }) => group.isOwnReport(hash)),
+    fallback: answered.at(-1)?.namespace,
+  })
+  const findings = listFindings(subject, sample, answers)
+  const context = { subject, sample, answers, findings, hasAnswered: answered.length > 0 }
+  return {
+    checks: findings.map(({ id: _id, evidence: _evidence, ...rest }) => rest),
+    problems: [...describeFindings(findings, subject), ...noteUntried(context)],
+  }
+}
+
+interface Asked {
+  subject: Subject
+  sample: Sample
+  answers: readonly PodAnswer[]
+  findings: readonly CheckFinding[]
+  /** The functions have answered the ordinary dry-run Pod. */
+  hasAnswered: boolean
+}
+
+/** Names the policies that were not tried, and why. */
+function noteUntried({ subject, sample, answers, findings, hasAnswered }: Asked): Problem[] {
+  const policies = listPodPolicies(subject)
+  const describe = (why: string, some: readonly CompiledPolicy[], fix?: string) =>
+    some.length === 0
+      ? []
+      : [note('policy-not-tried', `${why}: ${policyKeys(some).join(', ')}`, fix)]
+  const rbac = `countersign rbac --cluster ${subject.cluster.name} --for sync audit`
+  const results = answers.flatMap((each) => each.results)
+  if (results.length === 0)
+    return hasAnswered
+      ? describe('the functions are too old to try their keys and these policies', policies, DEPLOY)
+      : describe('no dry-run Pod was answered, so these policies were not tried', policies)
+  if (answers.some(isLimited))
+    return describe(
+      'the functions have had too many checks, so these policies were not tried in full',
+      policies,
+      'run status again in a minute',
+    )
+  if (sample.seen === 'none')
+    return describe(
+      'this login could not list Pods, so these policies were not tried on running images',
+      policies.filter(isImagePolicy),
+      `use a login that may, such as that of \`${rbac}\``,
+    )
+  const untried = new Set(
+    findings.filter(({ state }) => state === 'not-tried').map(({ name }) => name),
+  )
+  return describe(
+    'the functions gave no verdict on the running Pods that these policies cover',
+    policies.filter((policy) => untried.has(policyId(policy))),
+    results.some(({ isRelayed }) => isRelayed)
+      ? "use a login that may create Pods in those Pods' namespaces"
+      : `run \`countersign audit --cluster ${subject.cluster.name}\`, which judges them with your own logins`,
+  )
+}
