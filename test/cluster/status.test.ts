@@ -348,6 +348,51 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     })
   })
 
+  test('notes a policy that judges nothing, and an ended exception while its Pod runs', async () => {
+    const { one, images } = fleet
+    const ended = (name: string, image: string) =>
+      exception(name, { images: [image], expiresAt: '2020-01-01T00:00:00Z' })
+    const policies = [
+      fleet.policy('signed'),
+      fleet.policy('mistyped', { matchImageReferences: [{ glob: 'registry.test/shops/*' }] }),
+      ended('needed', images.unsigned.tag),
+      ended('needless', 'a/b'),
+    ]
+    await one.clear()
+    await expect.poll(async () => (await one.verdicts()).unsigned).toBe('admitted')
+    await one.api('POST', RUNNING, pod(images.signed.pinned, { name: 'api' }))
+    await one.api('POST', RUNNING, pod(images.unsigned.pinned, { name: 'legacy' }))
+    onTestFinished(async () => {
+      for (const name of ['api', 'legacy']) await one.send('DELETE', `${RUNNING}/${name}`)
+      await deploy()
+    })
+    await deploy({ policies })
+    await install({ policies })
+    const look = async (user?: string) => {
+      const { code, problems } = await status(
+        `--cluster one --kubeconfig ${writeLogin(fleet, user)}`,
+      )
+      const said = problems.filter(({ type }) => /^(unused|exception)-/.test(type))
+      return [code, ...said.map(({ message }) => message)]
+    }
+    const unused = (pods: string) =>
+      `policy mistyped judges nothing in the ${pods} that the webhooks cover`
+    expect(await Promise.all([look(), look('sync')])).toEqual([
+      [
+        0,
+        unused('2 running Pods'),
+        'exception default/needed ended at 2020-01-01T00:00:00.000Z, so it no longer exempts the running Pod default/legacy',
+      ],
+      [
+        0,
+        expect.stringMatching(/^exception default\/needed .* not all Pods were read/),
+        expect.stringMatching(/^exception default\/needless .* not all Pods were read/),
+      ],
+    ])
+    await one.send('DELETE', `${RUNNING}/legacy`)
+    expect(await look()).toEqual([0, unused('1 running Pod')])
+  })
+
   test(
     'ends at the timeout although the login plugin has a child that goes on',
     FULL_ONLY,

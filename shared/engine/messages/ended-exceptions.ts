@@ -12,23 +12,37 @@ export function withEndedExceptions(
 ): Finding[] {
   return findings.map((finding) => {
     if (finding.status !== 'fail' && finding.status !== 'error') return finding
-    const now = instance.options.now()
-    const ended = finding.prepared.policy.exceptions.flatMap((exception) => {
-      const { name, expiresAt = now } = exception
-      const hasEnded = expiresAt < now && (call.exceptions?.has(name) ?? true)
-      if (!hasEnded || !wouldApply({ name, expiresAt }, finding, view)) return []
-      const at = new Date(expiresAt).toISOString().replace('.000', '')
-      return { name, remark: `exception ${name} ended at ${at}` }
-    })
+    const ended = listEndedExceptions(finding, view, instance.options.now(), call.exceptions)
     if (ended.length === 0) return finding
-    const endedExceptions = ended.map(({ name }) => name)
-    return { ...finding, ended: ended.map(({ remark }) => remark), endedExceptions }
+    const remarks = ended.map(
+      ({ name, expiresAt }) =>
+        `exception ${name} ended at ${new Date(expiresAt).toISOString().replace('.000', '')}`,
+    )
+    return { ...finding, ended: remarks, endedExceptions: ended.map(({ name }) => name) }
   })
 }
 
+export type EndedException = Required<Pick<CompiledException, 'name' | 'expiresAt'>>
+
+/** What has failed. Without an image or reasons, all images of the policy count. */
+type Failure = Pick<Finding, 'prepared' | 'image' | 'reasons'>
+
+/** The enabled exceptions of a policy that would have applied. `now` is epoch milliseconds. */
+export function listEndedExceptions(
+  failure: Failure,
+  view: RequestView,
+  now: number,
+  enabled: ReadonlySet<string> | undefined,
+): EndedException[] {
+  return failure.prepared.policy.exceptions
+    .map(({ name, expiresAt = now }) => ({ name, expiresAt }))
+    .filter(({ name, expiresAt }) => expiresAt < now && (enabled?.has(name) ?? true))
+    .filter((exception) => wouldApply(exception, failure, view))
+}
+
 function wouldApply(
-  { name, expiresAt }: Required<Pick<CompiledException, 'name' | 'expiresAt'>>,
-  { prepared, image, reasons }: Finding,
+  { name, expiresAt }: EndedException,
+  { prepared, image, reasons }: Failure,
   view: RequestView,
 ): boolean {
   const exemption = prepared.exceptions?.about(view, expiresAt, new Set([name]))

@@ -23,6 +23,8 @@ export type ProblemType =
   | 'break-glass'
   | 'audit-only'
   | 'exception-ends'
+  | 'exception-ended'
+  | 'unused-policy'
   | 'access-ends'
   | 'certificate'
   | 'trusted-root'

@@ -45,6 +45,8 @@ export interface Sample {
   pods: number
   /** The image policies for Pods that cover no image of those. An exempt image counts as covered. */
   idle: CompiledPolicy[]
+  /** For each exception that has ended, one Pod of each workload that it would exempt. */
+  ended?: ReadonlyMap<string, readonly SampledPod[]>
   /** The namespaces that the webhooks cover. */
   namespaces: readonly Namespace[]
 }
@@ -78,7 +80,19 @@ export async function sampleRunningPods(
   )
   const busy = new Set(covered.map(({ policy }) => policy))
   const idle = policies.filter((each) => isImagePolicy(each) && !busy.has(policyId(each)))
-  return { groups, seen, pods: running.length, idle: seen === 'none' ? [] : idle, namespaces }
+  const ended = new Map<string, SampledPod[]>()
+  for (const name of new Set(covered.flatMap((each) => each.ended))) {
+    const pods = covered.filter((each) => each.ended.includes(name)).map(({ pod }) => pod)
+    ended.set(name, [...new Set(pods)])
+  }
+  return {
+    groups,
+    seen,
+    ended,
+    pods: running.length,
+    idle: seen === 'none' ? [] : idle,
+    namespaces,
+  }
 }
 
 async function selectCovered(subject: Subject, all: readonly Namespace[]): Promise<Namespace[]> {

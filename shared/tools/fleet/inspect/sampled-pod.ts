@@ -1,4 +1,5 @@
 import { applyConditions } from '../../../engine/evaluation.ts'
+import { listEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import { apiHost, isReference, parseReference } from '../../../image/reference.ts'
 import { objectAt, objectsAt, stringAt, withMetadata } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
@@ -93,6 +94,8 @@ export interface Covered {
   policy: string
   registry: string
   isExempt: boolean
+  /** The exceptions that would exempt the Pod, had they not ended. */
+  ended: readonly string[]
 }
 
 /** Returns the function that tells which policies cover a Pod, and by the images of which registries. */
@@ -127,18 +130,31 @@ export async function createCoverage(
       enabled: exceptions,
       lookups,
     })
-    return [
-      ...applied.policies.flatMap((each) => listCovered(each, view, false)),
-      ...applied.findings.flatMap(({ prepared, exempt }) => listCovered(prepared, view, !!exempt)),
+    const judging = [
+      ...applied.policies.map((prepared) => ({ prepared, isExempt: false })),
+      ...applied.findings.map(({ prepared, exempt }) => ({ prepared, isExempt: !!exempt })),
     ]
+    return judging.flatMap(({ prepared, isExempt }) => {
+      const ended = isExempt
+        ? []
+        : listEndedExceptions({ prepared, reasons: [] }, view, now, exceptions).map(
+            ({ name }) => name,
+          )
+      const policy = policyId(prepared.policy)
+      return listRegistries(prepared, view).map((registry) => ({
+        policy,
+        registry,
+        isExempt,
+        ended,
+      }))
+    })
   }
 }
 
-function listCovered(prepared: PreparedPolicy, view: RequestView, isExempt: boolean): Covered[] {
-  const policy = policyId(prepared.policy)
+function listRegistries(prepared: PreparedPolicy, view: RequestView): string[] {
   const images = isImagePolicy(prepared.policy) ? getImages(prepared, view) : undefined
   const registries = images?.status === 'ok' ? images.all.map(getRegistry) : ['']
-  return [...new Set(registries)].map((registry) => ({ policy, registry, isExempt }))
+  return [...new Set(registries)]
 }
 
 export function getRegistry(image: string): string {

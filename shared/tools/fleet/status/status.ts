@@ -31,6 +31,7 @@ import { type Commands, fail, type Problem, unknown } from '../inspect/problems.
 import { sampleRunningPods } from '../inspect/sample.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
+import { noteCoverage } from './coverage.ts'
 import {
   judgeFiles,
   judgeSettings,
@@ -198,7 +199,7 @@ async function recordVerdicts(
   const sample = await sampleRunningPods(run, namespaces)
   const { checks, problems } = await askForVerdicts(run, sample, outcomes)
   result.checks = checks
-  result.problems.push(...problems)
+  result.problems.push(...problems, ...noteCoverage(run, sample))
 }
 
 function probe(run: Run, groups: readonly WebhookGroup[], namespaces: readonly Namespace[]) {
