@@ -1,9 +1,11 @@
 import { counted, numberText } from '../../../numbers.ts'
 import { matchesPodCreation } from '../../../policy/match.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
+import { grouped } from '../../grouped.ts'
 import type { PodVerdict } from './judge.ts'
 import { getRunningReference } from './pod.ts'
 import { whySkipped } from './policies.ts'
+import type { PolicyUse } from './policy-use.ts'
 import type { ClusterAudit, ImageCoverage, RunningImage, UnusedPolicy } from './report.ts'
 
 // Counts what the policies have judged, so that an audit is not clean because they matched nothing.
@@ -40,11 +42,13 @@ export function listUnusedPolicies(
   const isUnread = ({ findings }: PodVerdict) =>
     findings.some(({ type, policy }) => type === 'unknown' && policy === undefined)
   if (distinct.length === 0 || distinct.some(isUnread)) return []
-  const uses = distinct.flatMap((verdict) => verdict.uses ?? [])
+  const uses = new Set<PolicyUse>()
+  for (const verdict of distinct) for (const use of verdict.uses ?? []) uses.add(use)
+  const byPolicy = grouped([...uses], ({ kind, policy }) => `${kind} ${policy}`)
   return policies.flatMap((policy) => {
     const { kind, matchConstraints } = policy
     const key = policyKey(policy)
-    const own = uses.filter((each) => each.policy === key && each.kind === kind)
+    const own = byPolicy.get(`${kind} ${key}`) ?? []
     const isUnlisted =
       !matchesPodCreation(matchConstraints) && unlisted.some((each) => each.policies.includes(key))
     if (whySkipped(policy) || isUnlisted || own.some(({ hasJudged }) => hasJudged)) return []

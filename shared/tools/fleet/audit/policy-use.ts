@@ -34,3 +34,14 @@ export function toPolicyUse(
       .map(getRunningReference),
   }
 }
+
+/** Returns `toPolicyUse` for objects. Equal uses are one value, since every object keeps one for each policy. */
+export function sharePolicyUses(): (result: AppliedPolicy) => PolicyUse {
+  const known = new Map<string, PolicyUse>()
+  return (result) => {
+    const use = toPolicyUse(result)
+    const key = `${use.kind} ${use.policy} ${use.hasJudged} ${use.hasExceptions}`
+    if (!known.has(key)) known.set(key, use)
+    return known.get(key) ?? use
+  }
+}

@@ -12,7 +12,7 @@ import type { JudgePorts, PodVerdict } from '../judge.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
 import { splitDebugRequest } from '../pod.ts'
 import type { PlannedPolicy } from '../policies.ts'
-import { toPolicyUse } from '../policy-use.ts'
+import { sharePolicyUses } from '../policy-use.ts'
 import { listFailing, toRunningImage } from '../replay.ts'
 import type { PodFinding } from '../report.ts'
 import { AUDIT_SCOPE } from '../tags.ts'
@@ -63,6 +63,7 @@ function createJudge(plan: VariantPlan, { live, context, now, signal }: JudgePor
     }),
   )
   const { routes, exceptions } = plan
+  const toUse = sharePolicyUses()
   const apply = async (
     { request, namespace, granted: listedFor }: StoredObject,
     own: AbortSignal,
@@ -96,7 +97,7 @@ function createJudge(plan: VariantPlan, { live, context, now, signal }: JudgePor
       const results = await withTimeout(signal, OBJECT_TIMEOUT_MS, 'the policies', (own) =>
         applyAsAdmitted(object, own),
       )
-      return toVerdict(results, object, plan)
+      return { ...toVerdict(results, object, plan), uses: results.map(toUse) }
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, `auditing a ${object.self.kind}`)
       const finding = { type: 'unknown' as const, message, images: [], reasons: [] }
@@ -132,7 +133,7 @@ function toVerdict(
     if (finding !== undefined) findings.push(...markEnded([finding], result))
     else if (result.status === 'pass') passed.push(result.policy)
   }
-  return { passed, findings, evidence: [], uses: results.map((each) => toPolicyUse(each)) }
+  return { passed, findings, evidence: [] }
 }
 
 function toFinding(
