@@ -95,6 +95,8 @@ function isTelling(result: Evidence, policy: CompiledPolicy, { cluster }: Subjec
     (each) => each.phase === 'mutate' && each.type === 'policy' && each.name === result.name,
   )
   if (code === 'DEADLINE_EXCEEDED' && phase === 'validate' && isJudgedByMutate) return false
+  // An extractor may read the variables and arguments that were left out.
+  if (result.isRelayed && policy.images.length > 0 && state !== 'ok') return false
   const lacksPullSecrets =
     result.isRelayed && cluster.pullSecrets?.namespaces.includes(answer.pod.namespace.name)
   return !(lacksPullSecrets && isRegistryError(result))

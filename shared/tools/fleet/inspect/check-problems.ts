@@ -74,7 +74,7 @@ function describeOfPolicy(
 ): [type: ProblemType, message: string, fix: string] {
   const { type, state, registry, evidence } = finding
   const name = `${isImagePolicy(policy) ? 'policy' : policy.kind} ${policyKey(policy)}`
-  const why = first.message ?? first.code ?? "the functions' log has the error"
+  const why = first.message ?? first.code ?? '`countersign audit` shows the error'
   const pod = isRunning(first.answer.pod) ? `Pod ${first.answer.pod.name}` : 'the test Pod'
   const advice = adviseOnError(first, policy, subject)
   const who = nameFunctions(finding)
