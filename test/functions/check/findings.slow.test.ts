@@ -1,0 +1,238 @@
+import { describe, expect, test } from 'vitest'
+import type { JsonObject } from '#shared/json.ts'
+import { sampleRunningPods } from '#shared/tools/fleet/inspect/sample.ts'
+import { labelling } from '#test/fakes/pod-mutations.ts'
+import { podWith } from '#test/fakes/world.ts'
+import {
+  createKms,
+  images,
+  inKms,
+  KMS,
+  pods,
+  refuse,
+  sealed,
+  signed,
+  useImages,
+  validating,
+  world,
+} from './fixtures.ts'
+import { listing, NAMESPACES, running, type Setup, startFunctions } from './setup.ts'
+
+useImages()
+
+type Row = [
+  name: string,
+  setup: () => Setup,
+  pods: () => JsonObject[],
+  said: string[],
+  text?: RegExp,
+]
+
+const ROWS: Row[] = [
+  ['a signed image', () => ({ policies: [signed()] }), () => pods('signed'), []],
+  [
+    'old unsigned workloads beside a signed one',
+    () => ({ policies: [signed()] }),
+    () => pods('unsigned', 'old', 'signed'),
+    [],
+  ],
+  [
+    'one old unsigned workload alone',
+    () => ({ policies: [signed()] }),
+    () => pods('unsigned'),
+    ['note policy-rejects'],
+    /countersign audit/,
+  ],
+  [
+    'only unsigned workloads',
+    () => ({ policies: [signed()] }),
+    () => pods('unsigned', 'old'),
+    ['fail policy-rejects'],
+    /all 2 workloads/,
+  ],
+  [
+    'a wrong key',
+    () => ({ policies: [signed()] }),
+    () => pods('other'),
+    ['fail policy-rejects'],
+    /policy signed rejects Pod shop\/other.*correct the key/,
+  ],
+  [
+    'a wrong key in a policy that audits',
+    () => ({ policies: [signed('  validationActions: [Audit]')] }),
+    () => pods('other'),
+    ['note policy-rejects'],
+  ],
+  [
+    'a wrong key in audit mode',
+    () => ({ policies: [signed()], cluster: { mode: 'audit' } }),
+    () => pods('other'),
+    ['note policy-rejects'],
+  ],
+  [
+    'a wrong key in a policy that selects namespaces by label',
+    () => ({
+      policies: [
+        signed('    namespaceSelector: {matchLabels: {tier: prod}}').replace(
+          /( {2}matchImageReferences.*\n)(.*\n)/,
+          '$2$1',
+        ),
+      ],
+    }),
+    () => pods('other'),
+    ['fail policy-rejects'],
+  ],
+  [
+    'unsigned images where no webhook looks',
+    () => ({ policies: [signed()] }),
+    () => [running('a', images.other, { namespace: 'kube-system' })],
+    [],
+  ],
+  [
+    'a registry that refuses',
+    () => ({ policies: [signed()], platform: { fetch: refuse('/v2/shop') } }),
+    () => pods('signed'),
+    ['fail registry-fails'],
+    /the functions cannot read from 127.*correct its password/,
+  ],
+  [
+    'a registry that refuses under onMissing: deny',
+    () => ({
+      policies: [signed()],
+      platform: { fetch: refuse('/v2/shop') },
+      config: { outcomes: { onMissing: 'deny', key: { secrets: [{ id: 'a', env: 'SEAL' }] } } },
+    }),
+    () => pods('signed'),
+    ['fail registry-fails'],
+    /the mutate function/,
+  ],
+  [
+    'a repository that refuses an image that was verified before',
+    () => ({ policies: [signed()], platform: { fetch: refuse('/shop/old') } }),
+    () => [...pods('signed'), sealed(running('old', images.old))],
+    ['fail registry-fails'],
+  ],
+  [
+    'a repository that refuses one old workload',
+    () => ({ policies: [signed()], platform: { fetch: refuse('/shop/old') } }),
+    () => pods('old', 'signed'),
+    ['note registry-fails'],
+  ],
+  [
+    'a registry that is not allowed',
+    () => ({ policies: [signed()], config: { registries: {} } }),
+    () => pods('signed'),
+    ['fail registry-fails'],
+    /registries\.allow/,
+  ],
+  [
+    'a Pod with a mistyped tag',
+    () => ({ policies: [signed()] }),
+    () => [podWith([`${images.signed.reference}:typo`])],
+    [],
+  ],
+  [
+    'a key that may not be read',
+    () => ({ policies: [inKms()], config: KMS, platform: { kms: createKms({ read: false }) } }),
+    () => pods('signed'),
+    ['fail key-fails'],
+    /attestor release.*awskms:.*alias\/release.*kms:GetPublicKey/,
+  ],
+  [
+    'such a key while nothing runs',
+    () => ({ policies: [inKms()], config: KMS, platform: { kms: createKms({ read: false }) } }),
+    () => [],
+    ['fail key-fails'],
+  ],
+  [
+    'a sealing key that is not set',
+    () => ({ policies: [signed()], platform: { env: { SEAL: '' } } }),
+    () => pods('signed'),
+    ['fail key-fails'],
+    /sealing key.*SEAL/,
+  ],
+  [
+    'a typo in an image policy',
+    () => ({
+      policies: [
+        signed('', '    - expression: images.containers.all(i, object.spec.container.size() > 0)'),
+      ],
+    }),
+    () => pods('signed'),
+    ['fail policy-fails'],
+    /container/,
+  ],
+  [
+    'a typo in a ValidatingPolicy while nothing runs',
+    () => ({ policies: [validating('object.spec.container.size() > 0')] }),
+    () => [],
+    ['fail policy-fails'],
+    /ValidatingPolicy rule .*policy-0\.yaml/,
+  ],
+  [
+    'a typo in a MutatingPolicy',
+    () => ({ policies: [labelling('label', 'a', 'object.spec.container[0].name')] }),
+    () => pods('signed'),
+    ['fail policy-fails'],
+    /MutatingPolicy label/,
+  ],
+  [
+    'a label that no workload has',
+    () => ({ policies: [validating("object.metadata.labels['taem'] != ''")] }),
+    () => pods('signed', 'old'),
+    ['fail policy-fails'],
+  ],
+  [
+    'a label that only the test Pod lacks',
+    () => ({ policies: [validating("object.metadata.labels['team'] != ''")] }),
+    () => [running('a', images.old, { labels: { team: 'a' } })],
+    [],
+  ],
+  [
+    'such a label while nothing runs',
+    () => ({ policies: [validating("object.metadata.labels['team'] != ''")] }),
+    () => [],
+    ['note policy-fails'],
+  ],
+  [
+    'a ValidatingPolicy that rejects what runs',
+    () => ({ policies: [validating('false')] }),
+    () => pods('signed', 'old'),
+    [],
+  ],
+]
+
+describe('what a check finds', () => {
+  test.each(ROWS)('%s', async (_, setup, list, expected, text) => {
+    const { check } = await startFunctions(world, setup())
+    const { said, problems } = await check(list())
+    expect(said, JSON.stringify(problems)).toEqual(expected)
+    if (text) expect(`${problems[0]!.message}: ${problems[0]!.fix}`).toMatch(text)
+  })
+
+  test('the sample has a bound, names idle policies, and says whether it saw all Pods', async () => {
+    const idle = signed().replace('name: signed', 'name: idle').replace('/*', '/typo/*')
+    const { subject } = await startFunctions(world, { policies: [signed(), idle] })
+    const sample = async (count: number) => {
+      const paths: string[] = []
+      const many = Array.from({ length: count }, (_, at) =>
+        running(`p${at}`, images.old, {
+          namespace: 'default',
+          owner: ['apps/v1', 'StatefulSet', `s${at}`],
+        }),
+      )
+      const client = listing([...many, sealed(running('last', images.signed))], paths)
+      const found = await sampleRunningPods({ ...subject, client, now: 0 }, NAMESPACES)
+      const [group] = found.groups
+      return [
+        found.seen,
+        paths.length,
+        group!.pods.length,
+        group!.pods[0]!.name,
+        found.idle.map(({ name }) => name),
+      ]
+    }
+    expect(await sample(10)).toEqual(['all', 1, 5, 'shop/last', ['idle']])
+    expect(await sample(3000)).toEqual(['some', 2, 5, 'shop/last', ['idle']])
+  })
+})
