@@ -284,7 +284,7 @@ describe('loading a ValidatingPolicy', () => {
     [
       'a policy that is switched off',
       { evaluation: { admission: { enabled: false } } },
-      ['so it is left out'],
+      ['so only an audit judges by it'],
     ],
   ])('warns of %s', async (_, spec, messages) => {
     const { errors, warnings } = await load([validatingDocument(spec)])
