@@ -57,10 +57,15 @@ async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitC
 
 /**
  * npm puts every argument after the script's `--`. Without `deployCheck: stop` there is nothing to
- * force, so the flag stays that of osls or Helm.
+ * force, so osls and Helm still get their own flag of that name.
  */
-function takeForce(args: readonly string[], { deployCheck }: Config, { force = false }: Flags) {
-  const rest = deployCheck === 'stop' ? args.filter((each) => each !== '--force') : args
+function takeForce(
+  args: readonly string[],
+  { deployCheck }: Config,
+  { force = false, target }: Flags,
+) {
+  const isForTool = deployCheck !== 'stop' && (target === 'aws' || target === 'server')
+  const rest = isForTool ? args : args.filter((each) => each !== '--force')
   return { args: rest, isForced: force || rest.length < args.length }
 }
 
@@ -84,6 +89,7 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
       `Recorded the endpoint in ${configFile}; commit that. The functions hold a copy of the config, so they are deployed once more.\n`,
     )
     await TARGETS[target]({ ...job, config, isRepeat: true })
+    io.out('Serving now: a copy of the new version that has the recorded endpoint.\n')
   }
   const [placeholder] = findPlaceholders(config)
   if (placeholder !== undefined)
