@@ -2,15 +2,18 @@ import { logError } from '#functions/adapters/log.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import { createApp, type LiveLoader, type Phases } from '#functions/app.ts'
 import { renewOnRequests } from '#functions/vault-renewal.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { warmUp } from '../warm-up.ts'
-import { type LambdaHandler, toLambdaHandler } from './handler.ts'
+import { type HttpEvent, type InvocationContext, toLambdaHandler } from './handler.ts'
 import { deployment, platform } from './platform.ts'
+
+type Handler = (event: HttpEvent | JsonObject, context: InvocationContext) => Promise<object>
 
 /**
  * Returns a function's handler after warming it up. Lambda gives more CPU during initialization,
  * and initializes provisioned instances before any request arrives.
  */
-export async function start(phases: Phases, live?: LiveLoader): Promise<LambdaHandler> {
+export async function start(phases: Phases, live?: LiveLoader): Promise<Handler> {
   const shared = withSecrets(deployment.config, platform)
   const app = createApp(deployment, shared, phases, live)
   try {
@@ -19,5 +22,17 @@ export async function start(phases: Phases, live?: LiveLoader): Promise<LambdaHa
     // The function starts in any case, so that it can deny.
     logError(platform.log, thrown, 'starting')
   }
-  return toLambdaHandler(renewOnRequests(app, deployment.config, shared))
+  const handleHttp = toLambdaHandler(renewOnRequests(app, deployment.config, shared))
+  return async (event, context) =>
+    isDirect(event)
+      ? (await import('./direct.ts')).answerDirectly(app, event, context)
+      : handleHttp(event, context)
+}
+
+/**
+ * A Function URL or an API writes the event itself, always with `requestContext`. So only a caller
+ * whom IAM allows to invoke the function can send this one.
+ */
+function isDirect(event: HttpEvent | JsonObject): event is JsonObject {
+  return Object.hasOwn(Object(event), 'countersign') && !('requestContext' in event)
 }
