@@ -5,6 +5,12 @@ const { parseDocument } = require('yaml')
 const { readBuild } = require('./build.cjs')
 const { readGiven } = require('./parameters.cjs')
 const { describeService } = require('./service.cjs')
+const {
+  keepServing,
+  listFunctions,
+  readDeployedTemplate,
+  retainVersions,
+} = require('./serving.cjs')
 const { checkUrls } = require('./urls.cjs')
 
 const PROVIDER = {
@@ -34,7 +40,7 @@ module.exports = class Countersign {
       provider[name] =
         typeof value === 'object' ? { ...value, ...provider[name] } : (provider[name] ?? value)
     }
-    // A version is kept only as long as an alias points at it.
+    // Only a function with an alias needs versions.
     provider.versionFunctions = false
     // osls needs the region before it resolves variables such as `ssm:`.
     if (!this.#namesRegion()) {
@@ -47,9 +53,19 @@ module.exports = class Countersign {
         provider.region
     }
     serverless.extendConfiguration(['custom', 'controllerEnvironment'], CONTROLLER_ENVIRONMENT)
+    this.commands = {
+      'countersign-functions': {
+        usage: 'Tell countersign deploy which functions the stack has',
+        lifecycleEvents: ['list'],
+        serviceDependencyMode: 'required',
+        hasAwsExtension: true,
+      },
+    }
     this.hooks = {
       initialize: () => this.#addService(),
       'after:package:compileFunctions': () => this.#coolAliases(),
+      'before:aws:package:finalize:saveServiceState': () => this.#keepVersions(),
+      'countersign-functions:list': () => this.#saveFunctions(),
       'before:aws:deploy:deploy:createStack': () => this.#checkUrls(),
       'after:aws:info:gatherData': () => this.#saveOutputs(),
       'before:deploy:function:initialize': () => this.#checkSingleDeployment(),
@@ -105,6 +121,22 @@ module.exports = class Countersign {
     for (const id of this.#service.coldAliases) {
       delete Resources[id].Properties.ProvisionedConcurrencyConfig
     }
+  }
+
+  /** For one deployment, `countersign deploy` names the versions that the aliases have to stay on. */
+  async #keepVersions() {
+    const template = this.#serverless.service.provider.compiledCloudFormationTemplate
+    retainVersions(template)
+    const versions = process.env.COUNTERSIGN_SERVING_VERSIONS
+    if (!versions) return
+    keepServing(template, await readDeployedTemplate(this.#serverless), JSON.parse(versions))
+  }
+
+  async #saveFunctions() {
+    const file = process.env.COUNTERSIGN_OUTPUTS_FILE
+    if (!file) this.#fail('this command is for `countersign deploy`: run `osls info`')
+    const functions = await listFunctions(this.#serverless.getProvider('aws'))
+    writeFileSync(file, JSON.stringify({ functions }))
   }
 
   async #checkUrls() {

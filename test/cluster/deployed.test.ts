@@ -1,17 +1,26 @@
 import { createHash } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { stringify } from 'yaml'
 import { newToken } from '#cli/common/logins/token.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { type Account, openAccount, REGION } from './parts/aws/account.ts'
 import { type Access, isAllowed } from './parts/aws/iam.ts'
+import { runLambdas } from './parts/aws/lambda.ts'
 import { type AwsProxy, ECR, startAwsProxy } from './parts/aws/proxy.ts'
+import { tryCreating, whileAsking } from './parts/load.ts'
 import { pod } from './parts/objects.ts'
-import { DENIED, matching, trusting, UNSIGNED } from './parts/policies.ts'
+import { DENIED, matching, signedPolicy, trusting, UNSIGNED } from './parts/policies.ts'
 import { BUILT } from './parts/serve.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
-import { createTerraformProject, LACKS_TERRAFORM, startTofu } from './parts/terraform.ts'
+import {
+  createTerraformProject,
+  LACKS_TERRAFORM,
+  startTofu,
+  type TerraformProject,
+} from './parts/terraform.ts'
 import { succeeded } from './parts/workspace.ts'
 
 const ENDPOINT = 'https://admission.shop.dev'
@@ -40,9 +49,12 @@ const createConfig = (server: string) => ({
   endpoint: ENDPOINT,
   // A policy bundle changes the policies, and the webhooks stay.
   staleWebhooks: 'evaluate',
+  deployCheck: 'stop',
   kms: { region: REGION },
   outcomes: { key: { kms: 'awskms:///alias/seal' } },
   registries: {
+    allow: [ECR, stage.registry.host],
+    plainHttp: [stage.registry.host],
     credentials: [
       { provider: 'amazon', hosts: [ECR] },
       { dockerConfigEnv: 'DOCKER_LOGINS' },
@@ -60,6 +72,7 @@ const createConfig = (server: string) => ({
   clusters: [
     {
       name: 'prod-eu',
+      context: 'test',
       tokens: [createHash('sha256').update(TOKEN).digest('hex')],
       // A busy machine is not to look like an outage.
       timeouts: { mutateSeconds: 30, validateSeconds: 30 },
@@ -91,6 +104,10 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
   describeCluster('behind an API server, with the rights of its roles', () => {
     let account: Account
     let proxy: AwsProxy
+    let project: TerraformProject
+    let toolEnv: Record<string, string>
+    let config: ReturnType<typeof createConfig>
+    let webhooks: string
     let deployed: Awaited<ReturnType<Account['unpack']>>
     const folder = () => path.join(stage.workspace.folder, 'deployed')
     // It has no signature until the deployed key makes one.
@@ -108,10 +125,11 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       await account.send('s3', `/${BUNDLE}`, { method: 'PUT', headers, body: read('bundle.json') })
     }
 
+    /** Starts new instances of the first deployment. */
     function startFunctions(): Promise<void> {
-      const settings = deployed.map(({ name, env, timeoutMs, role }) => [
+      const settings = deployed.map(({ name, env, timeoutMs }) => [
         name,
-        { env: { ...env, ...proxy.assumeRole(name, role) }, timeoutMs },
+        { env: { ...env, ...proxy.logIn(name) }, timeoutMs },
       ])
       return stage.functions.deploy(folder(), Object.fromEntries(settings))
     }
@@ -133,9 +151,15 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       const tofu = await startTofu(workspace)
       account = openAccount(workspace, tofu.moto)
       proxy = await startAwsProxy(workspace, account, registry.host)
-      const project = await createTerraformProject(workspace, tofu, 'project')
+      Object.assign(
+        tofu.env,
+        await runLambdas(workspace, { account, proxy, functions: stage.functions }),
+      )
+      toolEnv = tofu.env
+      project = await createTerraformProject(workspace, tofu, 'project')
       const { server } = JSON.parse(read('.kube/config')).clusters[0].cluster
-      workspace.write('project/countersign.yaml', stringify(createConfig(server)))
+      config = createConfig(server)
+      workspace.write('project/countersign.yaml', stringify(config))
       workspace.write('project/ca.pem', tls.ca)
       workspace.write('project/main.tf', MAIN)
       writePolicy('alias/release')
@@ -168,10 +192,11 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
 
       await startFunctions()
       workspace.write('cluster.token', TOKEN)
-      const webhooks = await countersign(
+      const printed = await countersign(
         `webhooks ${CONFIG} --cluster=prod-eu --token-file=cluster.token`,
       )
-      await stage.apply(webhooks.replaceAll(ENDPOINT, stage.functions.url))
+      webhooks = printed.replaceAll(ENDPOINT, stage.functions.url)
+      await stage.apply(webhooks)
     })
 
     const VERIFYING = [
@@ -246,6 +271,126 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       expect(listRefused()).toMatchObject([
         { caller: 'validate', action: 'kms:GetPublicKey', resource: Arn },
       ])
+    })
+
+    test('only a direct invocation is answered without a token', async () => {
+      const { url, invoke } = stage.functions.get('validate')
+      const event = { countersign: 'trusted' }
+      expect(await invoke(event)).toHaveProperty(
+        'result.trusted.0.name',
+        'a token of cluster prod-eu',
+      )
+      expect(await invoke({ ...event, requestContext: {} })).toHaveProperty(
+        'result.statusCode',
+        400,
+      )
+      const posted = await fetch(url, { method: 'POST', body: JSON.stringify(event) })
+      expect([posted.status, await posted.text()]).toEqual([404, ''])
+    })
+
+    describe('npm run deploy, while Pods flow', () => {
+      const write = (name: string, text: string) => stage.workspace.write(`project/${name}`, text)
+      const whileFlowing = (step: () => Promise<unknown>) =>
+        whileAsking([step], async () => {
+          // The pause leaves the processor to OpenTofu.
+          await sleep(400)
+          const verdict = await tryCreating('Pod', inEcr(released().tag))
+          return verdict === 'admitted' ? [] : [verdict]
+        })
+      const readAlias = async (name: string) =>
+        JSON.parse(
+          await account.send(
+            'lambda',
+            `/2015-03-31/functions/countersign-prod-${name}/aliases/live`,
+          ),
+        ).FunctionVersion
+      const readRole = async () =>
+        JSON.stringify(await account.readRole(`countersign-prod-${REGION}-mutate`))
+
+      async function deploy() {
+        const line = 'cd project && npm run deploy -- -auto-approve -concise -parallelism=40'
+        const env = { ...toolEnv, npm_config_update_notifier: 'false' }
+        return stage.workspace.run('sh', ['-c', line], { env })
+      }
+
+      beforeAll(async () => {
+        const program = `#!/bin/sh\nexec ${BUILT.map((word) => `'${word}'`).join(' ')} "$@"`
+        chmodSync(write('node_modules/.bin/countersign', program), 0o700)
+        writePolicy('alias/release')
+        await publishPolicies(3)
+        await startFunctions()
+        await stage.apply(webhooks)
+        const shop = await stage.namespace('shop')
+        await shop.create(pod(released().tag, { name: 'local' }))
+        await shop.create(pod(inEcr(released().tag), { name: 'ecr' }))
+      })
+
+      test('names a wrong password, a forbidden key, a wrong key and a typo, and moves no alias', async () => {
+        // The new role has no right on ECR and the bundle, which the serving version needs.
+        const login = { host: ECR, usernameEnv: 'MIRROR_USER', passwordEnv: 'MIRROR_PASSWORD' }
+        const registries = {
+          ...config.registries,
+          credentials: config.registries.credentials.with(0, login),
+        }
+        write('countersign.yaml', stringify({ ...config, registries, policyBundle: undefined }))
+        const key = await account.call('kms', 'DescribeKey', { KeyId: 'alias/release' })
+        const narrowed = `permission_resources = { signing-keys = ["${key.KeyMetadata.Arn}"] }`
+        write('main.tf', MAIN.replace('front_door', `${narrowed}\n$&`))
+        const local = { matchImageReferences: [{ glob: `${stage.registry.host}/*` }] }
+        const mistakes = [
+          signedPolicy('forbidden', {
+            ...local,
+            attestors: trusting({ kms: 'awskms:///alias/later' }),
+          }),
+          stage.policy('wrong-key'),
+          stage.policy('typo', {
+            validations: [{ expression: 'object.spec.contaners.size() > 0' }],
+          }),
+        ]
+        write('signed/mistakes.yaml', mistakes.map((each) => stringify(each)).join('---\n'))
+        await whileFlowing(async () => {
+          const { code, stderr } = await deploy()
+          expect(stderr.match(/^error.*/gm)?.sort(), stderr).toEqual([
+            expect.stringMatching(
+              /policy forbidden cannot verify.* key of attestor team.*AccessDenied/,
+            ),
+            expect.stringMatching(`policy signed cannot verify Pod shop/ecr.* read from ${ECR}`),
+            expect.stringMatching(/policy typo ends in an error .*contaners/),
+            expect.stringMatching(/policy wrong-key denies the running Pod shop\/local/),
+          ])
+          expect(stderr).toMatch(/Serving now: the previous version .*mutate:1, .*validate:1\)/)
+          expect(stderr).toMatch(/still holds .*\n {2}the key of policy bundles/)
+          expect(code).toBe(1)
+          // Instances that start now have nothing in their caches.
+          await startFunctions()
+        })
+        expect(await Promise.all(['mutate', 'validate', 'controller'].map(readAlias))).toEqual([
+          '1',
+          '1',
+          '1',
+        ])
+        expect(existsSync(`${project.folder}/dist/terraform/serving.json`)).toBe(false)
+      })
+
+      test(
+        'moves the aliases without the mistakes, and then drops the old rights',
+        FULL_ONLY,
+        async () => {
+          write('countersign.yaml', stringify({ ...config, policyBundle: undefined }))
+          write('main.tf', MAIN)
+          rmSync(`${project.folder}/signed/mistakes.yaml`)
+          expect(await readRole()).toContain('s3:GetObject')
+          await whileFlowing(async () => {
+            const { stdout } = succeeded(await deploy())
+            expect(stdout).toMatch(/2 keys, 1 stored secret, 2 registries, and \d running Pods/)
+            expect(stdout).toContain(
+              `Serving now: the new version (countersign-prod-mutate:${await readAlias('mutate')},`,
+            )
+          })
+          expect(await readAlias('validate')).not.toBe('1')
+          expect(await readRole()).not.toMatch(/Serving|s3:GetObject/)
+        },
+      )
     })
   })
 })

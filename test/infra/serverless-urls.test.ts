@@ -250,6 +250,7 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
       const names: Json = {
         'AWS::ApiGatewayV2::DomainName': Properties?.DomainName,
         'AWS::Lambda::Function': Properties?.FunctionName,
+        'AWS::Lambda::Alias': `arn:aws:lambda:eu-west-1:111122223333:function:a:${Properties?.Name}`,
       }
       const physical = names[Type] ?? id
       return `<member><LogicalResourceId>${id}</LogicalResourceId><PhysicalResourceId>${physical}</PhysicalResourceId><ResourceType>${Type}</ResourceType><ResourceStatus>CREATE_COMPLETE</ResourceStatus></member>`
@@ -316,6 +317,95 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
       const text = await deploy(deployed(), flags(parameters))
       expect(text).toContain(expected)
       expect(text.includes(GOES_ON)).toBe(expected === GOES_ON)
+    },
+    SLOW,
+  )
+
+  /** Starts a CloudFormation that has this stack, or none, and an STS. */
+  function serveStack(deployed: Template | undefined) {
+    const escaped = JSON.stringify(deployed)?.replaceAll('&', '&amp;').replaceAll('<', '&lt;')
+    const results: Record<string, string | undefined> = {
+      GetCallerIdentity: '<Account>111122223333</Account><Arn>arn:aws:iam::111122223333:root</Arn>',
+      GetTemplate: `<TemplateBody>${escaped}</TemplateBody>`,
+      ListStackResources:
+        deployed && `<StackResourceSummaries>${list(deployed).join('')}</StackResourceSummaries>`,
+    }
+    const missing = '<Code>ValidationError</Code><Message>Stack with id a does not exist</Message>'
+    return listen(
+      createServer(async (request, response) => {
+        const [, action = ''] = /Action=(\w+)/.exec((await request.toArray()).join('')) ?? []
+        if (results[action] === undefined)
+          return response
+            .writeHead(400)
+            .end(`<ErrorResponse><Error>${missing}</Error></ErrorResponse>`)
+        return response.end(
+          `<${action}Response><${action}Result>${results[action]}</${action}Result></${action}Response>`,
+        )
+      }),
+    )
+  }
+
+  const listed = (kind: string, id: string) => ({
+    kind,
+    id,
+    arn: `arn:aws:lambda:eu-west-1:111122223333:function:countersign-prod-${kind}`,
+    alias: 'provisioned',
+  })
+
+  test.each([
+    ['no functions before the first deployment', () => undefined, []],
+    [
+      'the functions and their alias',
+      () => templates.first,
+      [listed('mutate', 'Mutate'), listed('validate', 'Validate')],
+    ],
+  ])(
+    'the plugin tells countersign deploy of %s',
+    async (_, deployed, functions) => {
+      const file = `${folder}/functions.json`
+      const env = { ...(await serveStack(deployed())), COUNTERSIGN_OUTPUTS_FILE: file }
+      const args = [
+        '--stage=prod',
+        '--region=eu-west-1',
+        '--param=memory=512',
+        '--config=serverless.yml',
+      ]
+      await succeeds(tool('osls'), ['countersign-functions', ...args], env)
+      expect(JSON.parse(await readFile(file, 'utf8'))).toEqual({ functions })
+    },
+    SLOW,
+  )
+
+  test(
+    'for the check of countersign deploy, the serving versions keep their alias and their rights',
+    async () => {
+      const versionsOf = ({ Resources }: Template) =>
+        Object.keys(Resources).filter((id) => id.startsWith('MutateLambdaVersion'))
+      // The serving stack is of an earlier release, which retained no version. It reads ECR and a bundle.
+      const deployed = structuredClone(templates.grown)
+      const [old = ''] = versionsOf(deployed)
+      expect(deployed.Resources[old]).toHaveProperty('DeletionPolicy', 'Retain')
+      Reflect.deleteProperty(deployed.Resources[old]!, 'DeletionPolicy')
+      const env = {
+        ...(await serveStack(deployed)),
+        COUNTERSIGN_SERVING_VERSIONS: '{"mutate":"3","validate":"4","image-review":"2"}',
+      }
+      const args = flags('bundles=grown memory=512 registries=none')
+      await succeeds(tool('osls'), ['package', '--package', 'out/kept', ...args], env)
+      const file = 'out/kept/cloudformation-template-update-stack.json'
+      const kept = await read(file)
+      const { Resources, Outputs } = kept
+      expect(aliasOf(kept).FunctionVersion).toBe('3')
+      const [published] = versionsOf(kept).filter((id) => id !== old)
+      expect(Outputs).toHaveProperty('MutateLambdaFunctionQualifiedArn.Value.Ref', published)
+      expect(Resources[old]).toHaveProperty('DeletionPolicy', 'Retain')
+      expect(Resources.MutateServingPolicy!.Properties.PolicyDocument).toEqual(
+        deployed.Resources.RegistryPolicy!.Properties.PolicyDocument,
+      )
+      expect(Resources.MutateKeysPolicy).toHaveProperty('DependsOn', ['MutateServingPolicy'])
+      for (const id of ['ControllerLambdaFunction', 'ControllerRole'])
+        expect(Resources[id]).toEqual(deployed.Resources[id])
+      expect(await cfnLint([`${folder}/${file}`])).toEqual({ code: 0, text: '' })
     },
     SLOW,
   )

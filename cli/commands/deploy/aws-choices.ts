@@ -45,6 +45,17 @@ async function readProfile(file: string): Promise<string | undefined> {
   )
 }
 
+/** The arguments that choose the stack, without those that only `osls deploy` takes. */
+export function selectCommonArguments(args: readonly string[]): string[] {
+  const options = { ...OPTIONS, param: { type: 'string' } } as const
+  const { tokens } = parseArgs({ args: [...args], options, strict: false, tokens: true })
+  return tokens.flatMap((each) =>
+    each.kind === 'option' && each.name in options
+      ? `--${each.name}=${each.value?.replace(/^=/, '')}`
+      : [],
+  )
+}
+
 /** The same choices as arguments of `cdk deploy`. */
 export function toCdkArguments({ stage, region, profile }: AwsChoices): string[] {
   return [

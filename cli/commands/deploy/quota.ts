@@ -1,15 +1,12 @@
-import { SignatureV4 } from '@smithy/signature-v4'
 import { z } from 'zod'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
-import { type AwsPlatform, getAwsClient, getRegion } from '#functions/adapters/aws/client.ts'
-import { describeAwsError, loadCredentials } from '#functions/adapters/aws/errors.ts'
-import { getServiceUrl } from '#functions/adapters/aws/service-url.ts'
-import { createRequestHandler } from '#functions/adapters/aws/transport.ts'
-import { KMS } from '#functions/adapters/kms/aws.ts'
+import { type AwsPlatform, getRegion } from '#functions/adapters/aws/client.ts'
+import { describeAwsError } from '#functions/adapters/aws/errors.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import type { AwsChoices } from './aws-choices.ts'
 import type { Job } from './job.ts'
+import { callLambda } from './lambda-api.ts'
 
 /** Lambda lets no function reserve the last 100 concurrent executions of an account's region. */
 const ALWAYS_UNRESERVED = 100
@@ -17,8 +14,6 @@ const ALWAYS_UNRESERVED = 100
 const DEFAULT_RESERVED = 50
 /** Milliseconds. The result is only advice, so a deployment does not wait long for it. */
 const TIMEOUT_MS = 5000
-/** The response has seven numbers. */
-const MAX_RESPONSE_BYTES = 4096
 
 const SETTINGS = z.object({
   AccountLimit: z.object({
@@ -75,23 +70,10 @@ export async function warnOfLowQuota(
 }
 
 /** Calls GetAccountSettings, and returns the limits or why it could not read them. */
-async function readLimit(platform: AwsPlatform, region: string, abortSignal: AbortSignal) {
-  // This client only lends its credentials and its SHA-256.
-  const client = getAwsClient(platform, KMS, { region })
-  await loadCredentials(client)
-  const { credentials, sha256 } = client.config
-  const { protocol, hostname, host, port } = getServiceUrl('Lambda', region, platform)
-  const request = await new SignatureV4({ service: 'lambda', region, credentials, sha256 }).sign({
-    method: 'GET',
-    protocol,
-    hostname,
-    ...(port !== '' && { port: Number(port) }),
-    path: '/2016-08-19/account-settings',
-    headers: { host },
-  })
-  const handler = createRequestHandler(nodeFetch, { maxResponseBytes: MAX_RESPONSE_BYTES })
-  const { statusCode, body } = (await handler.handle(request, { abortSignal })).response
-  if (statusCode === 403) return 'Lambda answered 403; the check needs lambda:GetAccountSettings'
-  if (statusCode !== 200) return `Lambda answered ${statusCode}`
-  return SETTINGS.parse(await new Response(body).json()).AccountLimit
+async function readLimit(platform: AwsPlatform, region: string, signal: AbortSignal) {
+  const call = { region, method: 'GET', path: '/2016-08-19/account-settings' } as const
+  const { status, json } = await callLambda(platform, call, signal)
+  if (status === 403) return 'Lambda answered 403; the check needs lambda:GetAccountSettings'
+  if (status !== 200) return `Lambda answered ${status}`
+  return SETTINGS.parse(json).AccountLimit
 }

@@ -158,7 +158,7 @@ resource "aws_lambda_alias" "live" {
 
   name             = "live"
   function_name    = aws_lambda_function.this[each.key].function_name
-  function_version = aws_lambda_function.this[each.key].version
+  function_version = try(local.serving[each.key].version, aws_lambda_function.this[each.key].version)
 }
 
 resource "aws_lambda_provisioned_concurrency_config" "this" {

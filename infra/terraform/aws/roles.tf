@@ -105,5 +105,5 @@ resource "aws_iam_role_policy" "function" {
 
   name   = "countersign"
   role   = each.value.name
-  policy = local.function_policies[each.key]
+  policy = local.role_policies[each.key]
 }

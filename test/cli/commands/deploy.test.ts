@@ -82,7 +82,9 @@ describe('deploy --target terraform', () => {
   const ONCE = [
     'npm run --silent build',
     'tofu init',
+    'tofu state pull',
     'tofu apply -auto-approve',
+    'tofu state pull',
     'tofu output -json',
   ]
 
@@ -90,7 +92,7 @@ describe('deploy --target terraform', () => {
     const { deploy, read } = await createProject('--target terraform', { tofu: printOutputs(URLS) })
     const comments = (await read('countersign.yaml')).match(/#.*/g)
     const first = await deploy('-auto-approve')
-    const again = ONCE.filter((call) => call !== 'tofu init')
+    const again = ONCE.filter((call) => !/init|state/.test(call))
     expect(first).toMatchObject({ code: 0, endpoint: URLS, calls: [...ONCE, ...again] })
     expect(first.err).toContain('placeholder. Leave it')
     const recorded = await read('countersign.yaml')
@@ -135,8 +137,8 @@ describe('deploy --target terraform', () => {
   test.each([
     ['no tool', {}, 'neither tofu nor terraform is on the PATH', 0],
     ['a failed build', { npm: 'exit 2', tofu: '' }, 'npm run ended with exit code 2', 1],
-    ['a refused plan', { tofu: '[ $1 = init ]' }, 'tofu apply ended with exit code 1', 3],
-    ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 4],
+    ['a refused plan', { tofu: '[ $1 != apply ]' }, 'tofu apply ended with exit code 1', 4],
+    ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 6],
   ])('fails with %s, and records nothing', async (_, scripts, message, count) => {
     const { deploy } = await createProject('--target terraform', scripts)
     const { code, err, calls, endpoint } = await deploy('-var=password=hidden')
@@ -150,11 +152,12 @@ test('deploy --target aws deploys the keys first, and gives its arguments to osl
   const outputs = JSON.stringify({ MutateUrl: `${URLS.mutate}/`, ValidateUrl: `${URLS.validate}/` })
   const osls = `echo '${outputs}' > "$COUNTERSIGN_OUTPUTS_FILE"`
   const { deploy } = await createProject('--target aws', { cdk: '', osls })
-  const once = ['npm run --silent build', 'cdk deploy', 'osls deploy --config own.yml']
+  const [build, listing] = ['npm run --silent build', 'osls countersign-functions --config=own.yml']
+  const stacks = ['cdk deploy', 'osls deploy --config own.yml']
   expect(await deploy('--config', 'own.yml')).toMatchObject({
     code: 0,
     endpoint: URLS,
-    calls: [...once, ...once],
+    calls: [build, listing, ...stacks, listing, build, ...stacks],
   })
 })
 
@@ -176,7 +179,7 @@ describe('deploy --target aws sends the keys where the functions go', () => {
   ])('with %s', async (args, passed, caller) => {
     const { deploy, account, read } = await prepare()
     const { code, calls } = await deploy(...args.split(' '))
-    expect([code, ...calls.slice(1)]).toEqual([0, `cdk deploy ${passed}`, `osls deploy ${args}`])
+    expect([code, ...calls.slice(2, 4)]).toEqual([0, `cdk deploy ${passed}`, `osls deploy ${args}`])
     expect(account.askedBy).toEqual([caller])
     expect(await read('profile')).toBe(args.includes('shop') ? 'shop\n' : '\n')
   })

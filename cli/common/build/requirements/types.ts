@@ -1,6 +1,9 @@
 /** `countersign build` writes this file beside the bundles. Every template reads it. */
 export const REQUIREMENTS_FILE = 'requirements.json'
 
+/** While this file is beside the Terraform module's zip files, the aliases stay where they are. */
+export const SERVING_FILE = 'serving.json'
+
 export type FunctionName = 'mutate' | 'validate' | 'image-review' | 'controller'
 
 /** What the built functions need from their platform. It names secrets, but contains none. */

@@ -55,6 +55,7 @@ export function openAccount(workspace: Workspace, moto: string) {
   return {
     moto,
     send,
+    readRole,
 
     async call(service: keyof typeof TARGETS, operation: string, input: object) {
       const headers = {

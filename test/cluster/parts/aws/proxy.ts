@@ -83,13 +83,16 @@ export async function startAwsProxy(workspace: Workspace, account: Account, regi
     NODE_EXTRA_CA_CERTS: workspace.write('ecr-ca.pem', ca),
     NODE_OPTIONS: `--import=${new URL('./reroute.mjs', import.meta.url)}`,
   }
+  /** The variables that lead a caller's calls here. */
+  const logIn = (caller: string): Record<string, string> => ({ ...env, AWS_ACCESS_KEY_ID: caller })
   return {
     calls,
+    logIn,
     ecr: { port: registryPort, ca },
-    /** Gives a caller this role. Returns the variables that lead its calls here. */
+    /** Gives a caller this role. Returns what `logIn` does. */
     assumeRole(caller: string, role: readonly Statement[]): Record<string, string> {
       roles.set(caller, role)
-      return { ...env, AWS_ACCESS_KEY_ID: caller }
+      return logIn(caller)
     },
   }
 }

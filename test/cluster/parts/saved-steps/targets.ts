@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs'
-import path from 'node:path'
 import { expect } from 'vitest'
 import { call } from '#test/fakes/served.ts'
 import { freePort } from '../ports.ts'
@@ -24,33 +23,16 @@ export interface Target {
   runController(cluster: string, saved: readonly string[]): Promise<unknown>
 }
 
-/** moto runs no code, so each deployment's functions are started here, with the rights of their roles. */
 export async function openTerraform(world: World, terminal: Terminal): Promise<Target> {
-  const { workspace, account, aws, functions } = world
+  const { workspace, functions } = world
   const folder = 'admission'
   const project = openTerraformProject(workspace, world.tofu, folder)
-  let deployments = 0
   return {
     folder,
     initFlags: '--target terraform',
     deployment: /^npm run deploy$/,
     async deploy(command) {
-      expect(await terminal.run(command)).toContain('Deployed.')
-      const names = listDeployed(project, 'aws_lambda_function').map(
-        ({ filename, function_name }) => [path.basename(filename, '.zip'), function_name],
-      )
-      const code = path.join(workspace.folder, `deployed-${deployments++}`)
-      const zips = path.join(project.folder, 'dist/terraform')
-      const deployed = await account.unpack(Object.fromEntries(names), zips, code)
-      const settings = deployed.map(({ name, env, timeoutMs, role }) => [
-        name,
-        {
-          env: { ...env, ...aws.assumeRole(name, role), ...world.network, NODE_OPTIONS: '' },
-          timeoutMs,
-          frontDoor: 'function-url',
-        },
-      ])
-      await functions.deploy(code, Object.fromEntries(settings))
+      expect(await terminal.run(command)).toMatch(/Serving now: the new version.*Deployed\./s)
       for (const { function_url } of listDeployed(project, 'aws_lambda_function_url'))
         world.hosts.set(new URL(function_url).host, Number(new URL(functions.url).port))
     },

@@ -28,6 +28,7 @@ export async function startProject(
   const traffic = createTraffic([eu, us, staging], images)
   const terminal = new Terminal(workspace, {
     ...world.tofu.env,
+    ...world.lambda,
     ...world.network,
     TF_INPUT: '1',
     // These only save time. Nothing else changes the account, as a test of the module shows.

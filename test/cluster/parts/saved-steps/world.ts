@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { ACCOUNT, openAccount, REGION } from '../aws/account.ts'
+import { runLambdas } from '../aws/lambda.ts'
 import { ECR, startAwsProxy } from '../aws/proxy.ts'
 import { type ControlPlane, startApiServer, startControlPlane } from '../control-plane.ts'
 import { startFunctions } from '../functions.ts'
@@ -42,6 +43,13 @@ export async function startWorld(workspace: Workspace) {
     NODE_EXTRA_CA_CERTS: roots,
   }
 
+  const lambda = await runLambdas(workspace, {
+    account,
+    proxy: aws,
+    functions,
+    settings: { env: { ...network, NODE_OPTIONS: '' }, frontDoor: 'function-url' },
+  })
+
   async function startCluster(name: string, start: typeof startApiServer): Promise<Cluster> {
     const own = new Workspace()
     workspace.onClose(() => own.close())
@@ -65,7 +73,20 @@ export async function startWorld(workspace: Workspace) {
     // The tokens of `clusters add --with` come from a controller.
     startCluster('staging', startControlPlane),
   ])
-  return { workspace, registry, tofu, account, aws, functions, hosts, network, eu, us, staging }
+  return {
+    workspace,
+    registry,
+    tofu,
+    account,
+    aws,
+    lambda,
+    functions,
+    hosts,
+    network,
+    eu,
+    us,
+    staging,
+  }
 }
 
 /** Starts an HTTPS proxy that leads each of these hosts to a local port, and refuses all others. */
