@@ -41,6 +41,13 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
       `nothing was deployed, because the serving version could not be asked: ${reason}. ${WITHOUT_CHECK}`,
     )
   })
+  if (reportLostPolicies(job, 'error', baseline)) {
+    job.io.err(
+      `Nothing was deployed. Serving now: the previous version (${baseline.serving?.name}).\n`,
+    )
+    reportRevoked(job, listRevoked(baseline))
+    throw new CheckFailed()
+  }
   try {
     await rollout.deploy(baseline.serving !== undefined)
     await checkNew(job, rollout, baseline)
@@ -52,7 +59,10 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
 
 async function askServing(job: Job, rollout: Rollout): Promise<Baseline> {
   const serving = await rollout.findServing()
-  const questions = await prepareQuestions(job)
+  const questions = await prepareQuestions(job, rollout)
+  for (const { subject, obstacle } of questions.clusters) {
+    if (obstacle) job.io.err(`warning: ${subject.cluster.name} is not checked: ${obstacle}\n`)
+  }
   const reply = serving && (await askVersion(serving, questions))
   if (reply?.state === 'too-old') {
     job.io.err(
@@ -63,12 +73,24 @@ async function askServing(job: Job, rollout: Rollout): Promise<Baseline> {
   return { questions, serving, reply }
 }
 
+/** Tells of webhooks that would deny every Pod, as after going back from a policy. False if there are none. */
+function reportLostPolicies({ io }: Job, label: string, { serving, questions }: Baseline): boolean {
+  const clusters = questions.clusters.filter(({ lost = [] }) => serving && lost.length > 0)
+  for (const { subject, lost = [] } of clusters) {
+    io.err(
+      `${label}: ${subject.cluster.name}: the webhooks name ${lost.join(', ')}, which the new version lacks, so it would deny all that they send; run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/clusters.md#changing-policies)\n`,
+    )
+  }
+  return clusters.length > 0
+}
+
 /** Nothing that goes wrong with the check may change what a project without `deployCheck` does. */
 async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
   const { io } = job
   const warn = (thrown: unknown) =>
     io.err(`warning: the new version is not checked: ${explain(job, thrown)}\n`)
   const baseline = await askServing(job, rollout).catch(warn)
+  if (baseline !== undefined) reportLostPolicies(job, 'warning', baseline)
   await rollout.deploy(false)
   if (baseline === undefined) return
   try {
@@ -98,7 +120,8 @@ async function checkNew(job: Job, rollout: Rollout, baseline: Baseline): Promise
     await version.promote()
     // Only now has the role lost the rights that were kept for the previous version.
     const { stopping } = await askAndCompare(job, version, baseline)
-    if (stopping.length > 0) return stop(job, { name: version.name }, baseline, stopping)
+    const { promote: _, ...promoted } = version
+    if (stopping.length > 0) return stop(job, promoted, baseline, stopping)
   }
   io.out(`Serving now: the new version (${version.name}).\n`)
 }

@@ -7,12 +7,13 @@ import { listTrusted, type Trusted } from '#shared/deployment/trusted.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { askForChecks, type PodAnswer } from '#shared/tools/fleet/inspect/checks.ts'
+import { findLostPolicies } from '#shared/tools/fleet/inspect/lost-policies.ts'
 import { listNamespaces } from '#shared/tools/fleet/inspect/probe-pods.ts'
 import { NO_SAMPLE, type Sample, sampleRunningPods } from '#shared/tools/fleet/inspect/sample.ts'
 import { listPodPolicies } from '#shared/tools/fleet/inspect/sampled-pod.ts'
 import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from './job.ts'
-import { type Version, VersionDown } from './rollout.ts'
+import { type Rollout, type Version, VersionDown } from './rollout.ts'
 
 /** Clusters that are read at once. Each costs a kubectl process. */
 const CLUSTERS_READ_AT_ONCE = 20
@@ -33,6 +34,10 @@ export interface ClusterQuestions {
   sample: Sample
   /** Why none of its running Pods could be chosen. */
   unread?: string
+  /** Why no version is asked about it. */
+  obstacle?: string | undefined
+  /** The policies that its webhooks name, and for whose lack the new version would deny every Pod. */
+  lost?: string[]
 }
 
 /** `too-old`: the version is of a release that knows no checks. `down`: it fails whatever it is asked. */
@@ -46,19 +51,24 @@ export interface ClusterAnswers extends ClusterQuestions {
 }
 
 /** Chooses running Pods that the new policies cover. A cluster that cannot be read stops nothing. */
-export async function prepareQuestions({ io, configFile }: Job): Promise<Questions> {
+export async function prepareQuestions(
+  { io, configFile }: Job,
+  rollout: Rollout,
+): Promise<Questions> {
   // The build has printed the warnings about the files.
   const { deployment } = await loadDeployment(configFile, () => undefined)
   const read = async (subject: Subject): Promise<ClusterQuestions> => {
-    if (listPodPolicies(subject).length === 0) return { subject, sample: NO_SAMPLE }
     try {
-      const sample = await withTimeout(io.signal, READ_TIMEOUT_MS, 'reading it', async (signal) => {
+      return await withTimeout(io.signal, READ_TIMEOUT_MS, 'reading it', async (signal) => {
         const client = await connectCluster(subject.cluster, { ...io, signal })
+        // A login need not have the right to read webhooks, which hold the token.
+        const lost = await findLostPolicies(subject, client).catch(() => [])
+        if (listPodPolicies(subject).length === 0) return { subject, sample: NO_SAMPLE, lost }
         const namespaces = await listNamespaces(client)
-        return sampleRunningPods({ ...subject, client, now: Date.now() }, namespaces)
+        const sample = await sampleRunningPods({ ...subject, client, now: Date.now() }, namespaces)
+        if (sample.seen !== 'none') return { subject, sample, lost }
+        return { subject, sample, lost, unread: 'this login may not list Pods' }
       })
-      if (sample.seen !== 'none') return { subject, sample }
-      return { subject, sample, unread: 'this login may not list Pods' }
     } catch (thrown) {
       refuseInterrupted(io.signal)
       return { subject, sample: NO_SAMPLE, unread: toAdmissionError(thrown, 'reading it').message }
@@ -69,7 +79,10 @@ export async function prepareQuestions({ io, configFile }: Job): Promise<Questio
     cluster,
     hash: nodeHash,
   }))
-  const clusters = await pLimit(CLUSTERS_READ_AT_ONCE).map(subjects, read)
+  const clusters = await pLimit(CLUSTERS_READ_AT_ONCE).map(subjects, async (subject) => ({
+    ...(await read(subject)),
+    obstacle: await rollout.findObstacle?.(subject.cluster),
+  }))
   return { clusters, trusted: listTrusted(deployment, nodeHash) }
 }
 
@@ -78,14 +91,14 @@ export async function askVersion(version: Version, questions: Questions): Promis
   const limit = pLimit(CLUSTERS_ASKED_AT_ONCE)
   try {
     const trusted = await version.listTrusted?.()
-    const clusters = await limit.map(questions.clusters, async (each) => ({
-      ...each,
-      answers: await askForChecks(each.subject, each.sample, {
-        send: (pod) => version.send(each.subject.cluster, pod),
+    const ask = ({ subject, sample }: ClusterQuestions) =>
+      askForChecks(subject, sample, {
+        send: (pod) => version.send(subject.cluster, pod),
         asksAll: true,
-      }),
-    }))
-    const canAnswer = trusted !== undefined || clusters.some(hasResults)
+      })
+    const asked = questions.clusters.filter(({ obstacle }) => obstacle === undefined)
+    const clusters = await limit.map(asked, async (each) => ({ ...each, answers: await ask(each) }))
+    const canAnswer = trusted !== undefined || asked.length === 0 || clusters.some(hasResults)
     return canAnswer ? { state: 'answered', clusters, trusted } : { state: 'too-old' }
   } catch (thrown) {
     limit.clearQueue()

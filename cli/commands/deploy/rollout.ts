@@ -1,3 +1,4 @@
+import { z } from 'zod'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Trusted } from '#shared/deployment/trusted.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -11,6 +12,8 @@ export interface Rollout {
   deploy(keepsServing: boolean): Promise<void>
   /** What `deploy` has made. There is none if the tool has made no function that can be asked. */
   findNew(): Promise<NewVersion | undefined>
+  /** Why no version can be asked about this cluster. It is called before any question. */
+  findObstacle?(cluster: ClusterConfig): Promise<string | undefined>
 }
 
 /** Its calls throw `VersionDown`, or else `AdmissionError` if this machine cannot ask. */
@@ -36,3 +39,11 @@ export interface NewVersion extends Version {
   /** How long its new rights may take to work, milliseconds. A failed check is repeated after that. */
   settleMs?: number
 }
+
+/** The answers to a caller whom the platform has authenticated. An earlier release gives neither. */
+export const TRUSTED = z.object({
+  trusted: z.array(z.object({ id: z.string(), name: z.string() })),
+})
+export const CHECKED = z
+  .object({ allowed: z.boolean(), message: z.string(), warnings: z.string() })
+  .catch({ allowed: false, message: '', warnings: '' })

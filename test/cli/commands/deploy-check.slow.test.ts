@@ -3,6 +3,7 @@ import { CheckFailed, deployChecked } from '#cli/commands/deploy/check.ts'
 import { type Rollout, type Version, VersionDown } from '#cli/commands/deploy/rollout.ts'
 import { Tools } from '#cli/commands/deploy/tools.ts'
 import { CommandError } from '#cli/common/errors.ts'
+import { URL_HASH_SUFFIX } from '#shared/policy/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { startSecrets } from '#test/fakes/secrets.ts'
@@ -58,9 +59,21 @@ interface Scenario {
   /** The cluster's login may not list Pods if this is null. */
   pods?: (keyof typeof images)[] | null
   isForced?: boolean
+  /** The end of the URL of a mutating webhook that the cluster has. */
+  route?: string
+  obstacle?: string
   /** `stages` can check first. `reverts` can only go back, and `replaces` not even that. */
   platform?: 'stages' | 'reverts' | 'replaces'
   on?: Partial<Record<'deploy' | 'promote', () => void>>
+}
+
+function toWebhooks(route: string | undefined): object[] {
+  const metadata = {
+    name: 'mutate.countersign.dev',
+    labels: { 'app.kubernetes.io/managed-by': 'countersign', 'countersign.dev/cluster': 'prod' },
+  }
+  const clientConfig = { url: `https://admission.shop.dev/v1/prod/token/${route}` }
+  return route === undefined ? [] : [{ metadata, webhooks: [{ name: 'a', clientConfig }] }]
 }
 
 /** Returns how the command would end, what was done to the platform, and all that was printed. */
@@ -69,7 +82,11 @@ async function deploy(scenario: Scenario) {
   const running = pods?.map((name) =>
     runningPod(name, [[images[name].pinned, images[name].pinned]]),
   )
-  const { release, folder, configFile, env } = await createProject(world, running)
+  const { release, folder, configFile, env } = await createProject(
+    world,
+    running,
+    toWebhooks(scenario.route),
+  )
   const old = before && { ...(await release('v1', before)).version, ...scenario.serving }
   const { version, config } = await release('v2', after)
   const steps: string[] = []
@@ -79,6 +96,7 @@ async function deploy(scenario: Scenario) {
   }
   let isStaged = false
   const rollout: Rollout = {
+    findObstacle: async () => scenario.obstacle,
     findServing: async () => old ?? undefined,
     deploy(keepsServing) {
       isStaged = keepsServing && platform === 'stages'
@@ -342,4 +360,49 @@ describe('without deployCheck: stop, deploy only warns', () => {
       /^warning: the new version is not checked: no right\n$/,
     ],
   ])
+})
+
+describe('a webhook that names a policy which the new version lacks', () => {
+  const route = 'mpol/mutate/first'
+  const evaluating = () => good({ config: { staleWebhooks: 'evaluate' } })
+  const advice = 'prod: the webhooks name first, .* run `countersign sync` first'
+  testRows([
+    [
+      'stops the deployment before it begins',
+      () => ({ after: good(), route }),
+      '1',
+      new RegExp(`^error: ${advice}.*\\nNothing was deployed. Serving now: the previous`),
+    ],
+    [
+      'stops it under evaluate too, if it is from before evaluate',
+      () => ({ after: evaluating(), route }),
+      '1',
+      new RegExp(advice),
+    ],
+    [
+      'stops nothing under evaluate',
+      () => ({ after: evaluating(), route: `${route}/a-b-c-d-10${URL_HASH_SUFFIX}` }),
+      PASSES,
+      /^Checked/,
+    ],
+    [
+      'stops nothing if it only pins',
+      () => ({ after: good(), route: 'ivpol/mutate/first' }),
+      PASSES,
+      /^Checked/,
+    ],
+    [
+      'is warned of without deployCheck',
+      () => ({ after: good(WARNS), route }),
+      '0 deploy',
+      new RegExp(`^warning: ${advice}`),
+    ],
+  ])
+})
+
+test('a cluster that no version can be asked about is named, and stops nothing', async () => {
+  expect(await deploy({ after: wrongKey(), obstacle: 'no token' })).toEqual({
+    result: PASSES,
+    said: expect.stringMatching(/^warning: prod is not checked: no token\n.* 0 running Pods/),
+  })
 })

@@ -40,7 +40,11 @@ export async function listen(answer: RequestListener): Promise<string> {
 }
 
 /** A project, and a kubectl that leads to a cluster with these Pods. Without Pods, it may list none. */
-export async function createProject(world: World, pods: readonly JsonObject[] | undefined) {
+export async function createProject(
+  world: World,
+  pods: readonly JsonObject[] | undefined,
+  webhooks: readonly object[] = [],
+) {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const configFile = path.join(folder, 'countersign.yaml')
@@ -50,7 +54,9 @@ export async function createProject(world: World, pods: readonly JsonObject[] | 
     metadata: { name, labels: { 'kubernetes.io/metadata.name': name } },
   }))
   const server = await listen(({ url = '' }, response) => {
-    const items = url.includes('/pods') ? pods : namespaces
+    const admission = url.includes('/mutatingwebhookconfigurations') ? webhooks : []
+    const others = url.startsWith('/apis/admissionregistration') ? admission : namespaces
+    const items = url.includes('/pods') ? pods : others
     response.writeHead(items ? 200 : 403, { 'content-type': 'application/json' })
     response.end(JSON.stringify(items ? { metadata: {}, items } : FORBIDDEN))
   })
