@@ -4,6 +4,7 @@ import type { AuditedWorkload, AuditReport } from '#shared/tools/fleet/audit/rep
 import { DENIED } from '#test/cluster/parts/policies.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { NODE, STATIC_PODS } from './parts/cluster.ts'
+import { testDeploying } from './parts/deploying.ts'
 import { createEarlierPod, type EarlierPod, FORMS } from './parts/earlier-pods.ts'
 import { REGISTRY } from './parts/images.ts'
 import { type Lab, podOf, startLab, WAIT } from './parts/lab.ts'
@@ -219,4 +220,6 @@ describe.skipIf(HAS_CGROUP_V2)('on a real node', () => {
       expect(typesOf(mirror)).toEqual(types)
     })
   })
+
+  describe('deploy, with the chart', () => testDeploying(() => lab))
 })

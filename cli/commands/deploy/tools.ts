@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcessWithoutNullStreams, type StdioOptions, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
@@ -13,6 +13,8 @@ interface RunOptions {
   /** Standard input. Without it, the program can ask the user. */
   input?: string
   env?: Readonly<Record<string, string>>
+  /** It removes what the command has made, so it runs after an interruption too. */
+  cleansUp?: boolean
 }
 
 /** Runs the user's deployment tools in the project, with the user's terminal and credentials. */
@@ -45,25 +47,36 @@ export class Tools {
     return this.#spawn(name, args, 'pipe', options)
   }
 
-  async #spawn(
-    name: string,
-    args: readonly string[],
-    stdout: 'inherit' | 'pipe',
-    { input, env }: RunOptions,
-  ): Promise<string> {
-    refuseInterrupted(this.#io.signal)
+  /** Starts a program whose three streams are the caller's. */
+  open(name: string, args: readonly string[]): ChildProcessWithoutNullStreams {
+    return this.#start(name, args, 'pipe', {}) as ChildProcessWithoutNullStreams
+  }
+
+  #start(name: string, args: readonly string[], stdio: StdioOptions, options: RunOptions) {
+    if (!options.cleansUp) refuseInterrupted(this.#io.signal)
     const program = this.find(name)
     if (program === undefined) throw new CommandError(describeMissing(name))
     const shell = program.endsWith('.cmd')
     const quote = (word: string) => (shell ? `"${word.replaceAll('"', '""')}"` : word)
     // No signal is passed on. Ctrl-C reaches the program too, and a second one makes Terraform
     // stop without saving its state.
-    const child = spawn(quote(program), args.map(quote), {
+    return spawn(quote(program), args.map(quote), {
       cwd: this.#folder,
-      env: { ...this.#io.env, PATH: this.#searched.join(path.delimiter), ...env },
-      stdio: [input === undefined ? 'inherit' : 'pipe', stdout, 'inherit'],
+      env: { ...this.#io.env, PATH: this.#searched.join(path.delimiter), ...options.env },
+      stdio,
       shell,
     })
+  }
+
+  async #spawn(
+    name: string,
+    args: readonly string[],
+    stdout: 'inherit' | 'pipe',
+    options: RunOptions,
+  ): Promise<string> {
+    const { input } = options
+    const stdin = input === undefined ? 'inherit' : 'pipe'
+    const child = this.#start(name, args, [stdin, stdout, 'inherit'], options)
     // A program may end without reading its input. Its exit code tells why.
     child.stdin?.on('error', () => undefined).end(input)
     const chunks: Buffer[] = []

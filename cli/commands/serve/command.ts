@@ -46,10 +46,16 @@ export function serveCommand(cli: Cli): Command {
       'then wait at most this long for reviews and events',
       String(DEFAULT_SHUTDOWN_TIMEOUT_SECONDS),
     )
+    .option(
+      '--answer-checks',
+      'for `deploy`: listen nowhere, and answer its questions on standard input',
+    )
     .addHelpText('after', HELP)
     .action(
       cli.action('serve', async (options: ServeOptions) =>
-        (await import('./run.ts')).serve(cli.io, options),
+        options.answerChecks
+          ? (await import('./check.ts')).answerQuestions(cli.io, options)
+          : (await import('./run.ts')).serve(cli.io, options),
       ),
     )
 }

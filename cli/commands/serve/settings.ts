@@ -25,6 +25,7 @@ export interface ServeOptions {
   metricsHost?: string
   shutdownDelay: string
   shutdownTimeout: string
+  answerChecks?: true
 }
 
 /** The validated options of `serve`. */

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync } from 'node:fs'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { vi } from 'vitest'
 import { stringify } from 'yaml'
@@ -16,8 +16,18 @@ import { buildServerImage, downloadDependencies } from './server-image.ts'
 /** A bound for what hangs, far above what a busy machine takes. */
 export const WAIT = { timeout: 240_000, interval: 500 }
 
+/** The values with which the chart fits one node without a network plugin. */
+export const VALUES = {
+  replicas: 1,
+  namespace: { manage: false },
+  service: { type: 'ClusterIP' },
+  shutdown: { delaySeconds: 0 },
+  resources: { requests: { cpu: '100m' } },
+}
+export const SEAL = Buffer.alloc(32, 9).toString('base64')
+
 const PAUSE = `${REGISTRY}/pause:1`
-const SERVER_IMAGE = { repository: `${REGISTRY}/countersign`, tag: '1' }
+export const SERVER_IMAGE = { repository: `${REGISTRY}/countersign`, tag: '1' }
 
 export type Lab = Awaited<ReturnType<typeof startLab>>
 
@@ -116,27 +126,28 @@ function writeProject({ workspace }: Sandbox, ca: string, publicKey: string): vo
   workspace.write('countersign.yaml', stringify(config))
 }
 
-/** The chart differs from ours only in `hostNetwork`, which the restricted level forbids a namespace. */
+/** The chart differs from ours in `hostNetwork`, and so an old Pod must free the port for a new one. */
+export function copyChart(to: string): void {
+  cpSync(CHART, to, { recursive: true })
+  const edit = (name: string, from: string | RegExp, put: string) => {
+    const file = path.join(to, 'templates', name)
+    writeFileSync(file, readFileSync(file, 'utf8').replace(from, put))
+  }
+  edit('_helpers.tpl', 'enableServiceLinks:', 'hostNetwork: true\n$&')
+  edit('deployment.yaml', /rollingUpdate:.*?maxSurge: 1/s, 'type: Recreate')
+}
+
 async function installChart({ workspace, run }: Sandbox): Promise<void> {
-  cpSync(CHART, path.join(workspace.folder, 'chart'), { recursive: true })
-  const helpers = readFileSync(path.join(CHART, 'templates/_helpers.tpl'), 'utf8')
-  workspace.write(
-    'chart/templates/_helpers.tpl',
-    helpers.replace('enableServiceLinks:', 'hostNetwork: true\n$&'),
-  )
+  copyChart(path.join(workspace.folder, 'chart'))
   const values = workspace.write('values.json', {
+    ...VALUES,
     image: SERVER_IMAGE,
     configInImage: true,
-    replicas: 1,
-    namespace: { manage: false },
-    service: { type: 'ClusterIP' },
-    shutdown: { delaySeconds: 0 },
   })
-  const seal = Buffer.alloc(32, 9).toString('base64')
   for (const line of [
     'kubectl create namespace countersign',
     'kubectl label namespace countersign countersign.dev/break-glass=true',
-    `kubectl create secret generic countersign -n countersign --from-literal=SEAL=${seal}`,
+    `kubectl create secret generic countersign -n countersign --from-literal=SEAL=${SEAL}`,
     'kubectl create secret tls countersign-tls -n countersign --cert=tls.crt --key=tls.key',
     `helm install countersign ./chart -n countersign -f ${values}`,
   ])

@@ -9,7 +9,8 @@ import { type RunOptions, succeeded, Workspace } from '#test/cluster/parts/works
 /** The sandbox mounts the hierarchies of cgroup v1, which such a host does not have. */
 export const HAS_CGROUP_V2 = existsSync('/sys/fs/cgroup/cgroup.controllers')
 
-const PROGRAMS = 'buildah busybox containerd crane ctr helm kube-scheduler kubelet node24 runc'
+const PROGRAMS =
+  'buildah busybox containerd crane ctr helm kube-scheduler kubelet node24 runc vault'
 const SCRIPT = fileURLToPath(new URL('sandbox.sh', import.meta.url))
 
 /** nsenter joins namespaces but no cgroups, and a runtime puts containers below its own. */

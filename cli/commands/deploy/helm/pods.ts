@@ -1,0 +1,83 @@
+import { z } from 'zod'
+import { hashPackageCode, packageVersion } from '#cli/common/package.ts'
+import { getName, objectsAt, stringAt } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type { Job } from '../job.ts'
+import { CHECKED, TRUSTED, type Version, VersionDown } from '../rollout.ts'
+import { type Place, RELEASE, readObjects } from './place.ts'
+import type { AskPod } from './session.ts'
+
+const STARTED = z.object({ version: z.string(), code: z.string() })
+
+const NEW_IMAGE =
+  'build an image of the pinned package, and name it in values.yaml (docs/guides/server.md#upgrade-the-server)'
+
+export interface ReadyPods {
+  /** Such as `ReplicaSet countersign-5d4f9c`. During a rollout, there are two. */
+  name: string
+  /** A Pod of the Deployment's present template, and one of any template. */
+  newest: JsonObject | undefined
+  any: JsonObject
+}
+
+/** The Deployment's Pods that get reviews. Undefined if there is none. */
+export async function findReadyPods(job: Job, place: Place): Promise<ReadyPods | undefined> {
+  const selector = `--selector=app.kubernetes.io/name=${RELEASE}`
+  const objects = await readObjects(job, place, ['get', 'replicasets,pods', selector])
+  const getRevision = (object: JsonObject) =>
+    Number(stringAt(object, 'metadata', 'annotations', 'deployment.kubernetes.io/revision'))
+  const sets = objects
+    .filter(({ kind }) => kind === 'ReplicaSet')
+    .sort((a, b) => getRevision(a) - getRevision(b))
+    .map((set) => ({
+      name: getName(set),
+      pod: objects.find((each) => isReady(each) && getOwner(each) === getName(set)),
+    }))
+  const serving = sets.filter(({ pod }) => pod !== undefined)
+  const any = serving[0]?.pod
+  const name = `ReplicaSet ${serving.map((each) => each.name).join(' and ')}`
+  return any && { name, any, newest: sets.at(-1)?.pod }
+}
+
+function isReady(pod: JsonObject): boolean {
+  const conditions = objectsAt(pod, 'status', 'conditions')
+  return (
+    stringAt(pod, 'metadata', 'deletionTimestamp') === '' &&
+    conditions.some(({ type, status }) => type === 'Ready' && status === 'True')
+  )
+}
+
+function getOwner(pod: JsonObject): string {
+  return stringAt(objectsAt(pod, 'metadata', 'ownerReferences')[0], 'name')
+}
+
+/** The calls of a version that runs in a Pod. */
+export function toCalls(ask: AskPod): Required<Omit<Version, 'name'>> {
+  return {
+    listTrusted: async () => TRUSTED.safeParse(await ask({ countersign: 'trusted' })).data?.trusted,
+    send: async ({ name: cluster }, pod) =>
+      CHECKED.parse(await ask({ countersign: 'check', cluster, pod })),
+  }
+}
+
+/** Like `toCalls`, for a version that must first show that it starts, and has the pinned code. */
+export function toNewCalls({ io }: Job, ask: AskPod): ReturnType<typeof toCalls> {
+  const calls = toCalls(ask)
+  let hasWarned = false
+  return {
+    ...calls,
+    async listTrusted() {
+      const started = STARTED.safeParse(await ask({ countersign: 'start' })).data
+      if (started?.version !== packageVersion()) {
+        const found = started ? `version ${started.version}` : 'an earlier release'
+        throw new VersionDown(
+          `the image has ${found} of Countersign, and the project pins ${packageVersion()}: ${NEW_IMAGE}`,
+        )
+      }
+      if (started.code !== hashPackageCode() && !hasWarned)
+        io.err(`warning: the image has other code than the pinned package: ${NEW_IMAGE}\n`)
+      hasWarned = true
+      return calls.listTrusted()
+    },
+  }
+}

@@ -1,0 +1,122 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { beforeAll, expect, test } from 'vitest'
+import { LOGIN } from '#test/clients/parts/locked-registries.ts'
+import { commitGood, listRunbookSteps, TO_POLICIES } from '#test/cluster/parts/going-back.ts'
+import { trusting } from '#test/cluster/parts/policies.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { type Lab, podOf } from './lab.ts'
+import { IMAGES, openProject, type Project } from './project.ts'
+
+const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+const WRONG_KEY = {
+  attestors: trusting({ data: publicKey.export({ type: 'spki', format: 'pem' }) }),
+}
+
+/** A change that no Pod can have before the upgrade. */
+const toNewRole = (role: string) => ({ serviceAccount: { annotations: { role } } })
+
+/** These tell one story, in their order, and replace the lab's policy. */
+export function testDeploying(getLab: () => Lab): void {
+  let lab: Lab
+  let project: Project
+  const read = (what: string) => lab.run(`kubectl get -n countersign ${what}`)
+  const readPassword = async () =>
+    atob(await read('secret countersign -o jsonpath={.data.PASSWORD}'))
+  const listObjects = () => read('pods,replicasets,configmaps,secrets -o name')
+  const tryPod = async (image: string) =>
+    (await lab.create(podOf('tried', image), '--dry-run=server')).code === 0
+  const admitsAll = async () =>
+    (await Promise.all(Object.values(IMAGES).map(tryPod))).every(Boolean)
+
+  beforeAll(async () => {
+    lab = getLab()
+    project = await openProject(lab)
+  })
+
+  test('a version that passes in a Pod of its own replaces the serving one', async () => {
+    project.write()
+    const { code, text } = await project.shell('npm run deploy')
+    expect(code, text).toBe(0)
+    expect(text).toMatch(/checking the new version in Pod.*Checked the new version.*upgraded/s)
+    expect(text).toMatch(/Serving now: the new version \(ReplicaSet countersign-\w+\)/)
+    expect(text).not.toContain('warning: the image')
+    await project.startPods()
+    expect(await listObjects()).not.toContain('-check-')
+  })
+
+  test('a wrong password, a key that may not be read, a wrong key and a typo are named, and nothing changes', async () => {
+    const before = await listObjects()
+    project.write({
+      secrets: { PASSWORD: 'mistyped' },
+      policies: {
+        signed: WRONG_KEY,
+        vault: { attestors: trusting({ kms: 'hashivault://release' }) },
+        typo: { validations: [{ expression: 'object.spec.contaners.size() > 0' }] },
+      },
+    })
+    const { code, text } = await project.shell('npm run deploy')
+    expect(code, text).toBe(1)
+    for (const line of [
+      /^error: lab: policy private cannot verify .* cannot read from 127.0.0.1:5002/m,
+      /^error: lab: policy vault cannot verify, .* cannot use the key of attestor team/m,
+      /^error: lab: policy signed denies the running Pod default\/shop-signed/m,
+      /^error: lab: policy typo .*contaners/m,
+      /still holds until a deployment succeeds:\n.*attestor team in policy signed/,
+    ])
+      expect(text).toMatch(line)
+    expect(text).not.toContain('mistyped')
+    const [, serving] = /Serving now: the previous version \(ReplicaSet (\S+)\)/.exec(text) ?? []
+    expect(before).toContain(`pod/${serving}-`)
+    await expect.poll(listObjects, { timeout: 60_000 }).toBe(before)
+    expect([await readPassword(), await admitsAll()]).toEqual([LOGIN.password, true])
+  })
+
+  test(
+    'a version that cannot start, or whose image is not there, is stopped',
+    FULL_ONLY,
+    async () => {
+      project.write({ secrets: { SEAL: 'c2hvcnQ=' } })
+      expect(await project.shell('npm run deploy')).toMatchObject({
+        code: 1,
+        text: expect.stringMatching(/error: the server fails: not started: SEAL.*previous SEAL/s),
+      })
+      project.write()
+      expect(await project.shell('npm run deploy -- --set image.tag=absent')).toMatchObject({
+        code: 1,
+        text: expect.stringContaining('cannot start: ImagePullBackOff'),
+      })
+    },
+  )
+
+  test(
+    'with another service account it is checked at once, and the Secret goes back too',
+    FULL_ONLY,
+    async () => {
+      project.write({ secrets: { PASSWORD: 'mistyped' }, values: toNewRole('a') })
+      const { code, text } = await project.shell('npm run deploy')
+      expect(code, text).toBe(1)
+      expect(text).toMatch(/gets traffic before it is checked.*Serving now: the previous version/s)
+      expect(text).not.toContain('now fails too')
+      expect(await read('serviceaccount countersign -o yaml')).not.toContain('role:')
+      expect([await readPassword(), await admitsAll()]).toEqual([LOGIN.password, true])
+    },
+  )
+
+  test('it does not go back past a replaced key, and the runbook does', FULL_ONLY, async () => {
+    project.write()
+    expect(await project.shell(commitGood('policies'))).toMatchObject({ code: 0 })
+    const secrets = { SEAL: Buffer.alloc(32, 7).toString('base64') }
+    project.write({ secrets, policies: { signed: WRONG_KEY }, values: toNewRole('b') })
+    const { code, text } = await project.shell('npm run deploy')
+    expect(code, text).toBe(1)
+    expect(text).toMatch(
+      /Serving now: the new version.* would bring back .*policy signed, the previous SEAL/,
+    )
+    expect(await tryPod(IMAGES.signed)).toBe(false)
+    for (const step of listRunbookSteps(TO_POLICIES)) {
+      const ended = await project.shell(step)
+      expect(ended.code, `${step}\n${ended.text}`).toBe(0)
+    }
+    expect(await admitsAll()).toBe(true)
+  })
+}
