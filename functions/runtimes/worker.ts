@@ -11,6 +11,8 @@ import { createApp } from '#functions/app.ts'
 import type { App } from '#functions/middleware/http.ts'
 import { renewOnRequests } from '#functions/vault-renewal.ts'
 import { parseDeployment } from '#shared/deployment/deployment.ts'
+import { VERSION_HEADER, VERSION_OVERRIDE_HEADER } from '#shared/deployment/worker-version.ts'
+import { textAt } from '#shared/json/fields.ts'
 import { MAX_WORKER_CLUSTER_MEMORY_BYTES } from '#shared/limits/cluster.ts'
 import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
 import { MAX_BODY_BYTES, MAX_WORKER_REVIEW_MEMORY_BYTES } from '#shared/limits/review.ts'
@@ -45,9 +47,9 @@ function start(env: EnvVars): App {
 
 /** Both phases and image reviews in one Worker. Cloudflare overwrites `CF-Connecting-IP`, so callers cannot write it. */
 export default {
-  fetch(request: Request, env: EnvVars, context?: Context): Promise<Response> {
+  async fetch(request: Request, env: EnvVars, context?: Context): Promise<Response> {
     app ??= start(env)
-    return handleRequest(app, request, {
+    const response = await handleRequest(app, request, {
       address: request.headers.get('cf-connecting-ip') ?? undefined,
       // Set by Cloudflare; callers cannot write it.
       certificate: () =>
@@ -56,5 +58,10 @@ export default {
         ),
       waitUntil: (work) => context?.waitUntil(work),
     })
+    // Cloudflare silently ignores an override that it cannot apply, so `deploy` needs a confirmation.
+    const asked = request.headers.get(VERSION_OVERRIDE_HEADER)
+    const version = asked && textAt(env, 'COUNTERSIGN_VERSION', 'id')
+    if (version && asked.includes(version)) response.headers.set(VERSION_HEADER, version)
+    return response
   },
 }

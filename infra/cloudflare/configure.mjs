@@ -56,7 +56,10 @@ function writeConfig(name, bundle, functions, extend = (settings) => settings) {
   const own = readConfig(file)
   const environments = Object.entries(own.env ?? {}).map(([env, settings]) => [
     env,
-    requireSecrets(`${file}: env.${env}`, extend(settings, env), functions),
+    {
+      version_metadata: template.version_metadata,
+      ...requireSecrets(`${file}: env.${env}`, extend(settings, env), functions),
+    },
   ])
   const config = {
     ...template,

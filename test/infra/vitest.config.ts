@@ -1,6 +1,6 @@
 import { suiteConfig } from '../runner/config.ts'
 import { startFirst } from '../runner/order.ts'
 
-const SLOWEST = ['serverless-urls', 'init', 'aws-parity', 'cloudflare-project']
+const SLOWEST = ['cloudflare-deploy', 'serverless-urls', 'init', 'aws-parity', 'cloudflare-project']
 
 export default suiteConfig('test/infra', startFirst('test/infra', SLOWEST))

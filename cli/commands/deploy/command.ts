@@ -111,7 +111,7 @@ It runs the project's \`npm run build\`, and then these tools in the folder of t
   aws          cdk deploy, and osls deploy with the arguments; --stage, --region and
                --aws-profile apply to both
   cloudflare   wrangler deploy with the arguments and secrets.env, and for a controller's Worker
-               with controller.env
+               with controller.env; under \`deployCheck: stop\`, wrangler versions upload first
   server       no build; kubectl for the Secrets from secrets.env, controller.env, tls.crt and
                tls.key, and helm upgrade --install with values.yaml and the arguments
 

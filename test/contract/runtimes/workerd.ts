@@ -32,7 +32,7 @@ export interface WorkerOptions {
 /** Runs a built Worker, every module of its folder, with these bindings. */
 export async function startWorker(
   entry: string,
-  bindings: Record<string, string> = {},
+  bindings: Record<string, string | Record<string, string>> = {},
   { cf = false, r2Buckets = [], outside, ca, services = {} }: WorkerOptions = {},
 ): Promise<LocalWorker> {
   const outbound = {
