@@ -7,7 +7,7 @@ import {
   type LambdaFunction,
   toName,
 } from './lambda-functions.ts'
-import type { Rollout, Version } from './rollout.ts'
+import { CHECKED, type Rollout, TRUSTED, type Version } from './rollout.ts'
 
 /** IAM takes a few seconds to apply a changed policy. Milliseconds. */
 const IAM_DELAY_MS = 10_000
@@ -69,12 +69,6 @@ export function openLambdaRollout<Deployed extends LambdaFunction>(
     },
   }
 }
-
-const TRUSTED = z.object({ trusted: z.array(z.object({ id: z.string(), name: z.string() })) })
-/** A function of an earlier release answers with an HTTP status instead. */
-const CHECKED = z
-  .object({ allowed: z.boolean(), message: z.string(), warnings: z.string() })
-  .catch({ allowed: false, message: '', warnings: '' })
 
 function toVersion(api: LambdaApi, functions: readonly AtVersion[]): Version {
   const called = functions.filter(({ kind }) => kind !== 'controller')
