@@ -148,9 +148,11 @@ async function askAndCompare(job: Job, version: NewVersion, baseline: Baseline) 
     return { reply, faults, stopping }
   }
   const first = await ask()
-  if (!first.stopping.some(({ kind }) => kind === 'broken')) return first
+  if (first.stopping.length === 0) return first
   // One failed call, or a right that is seconds old, is no reason to stop.
-  if (version.settleMs) await wait(version.settleMs, job.io.signal).catch(() => undefined)
+  const isBroken = first.stopping.some(({ kind }) => kind === 'broken')
+  if (isBroken && version.settleMs)
+    await wait(version.settleMs, job.io.signal).catch(() => undefined)
   refuseInterrupted(job.io.signal)
   return ask()
 }

@@ -1,6 +1,7 @@
 import { policyKey } from '#shared/policy/types.ts'
 import { listFindings } from '#shared/tools/fleet/inspect/check-findings.ts'
 import { isRunning } from '#shared/tools/fleet/inspect/check-pod.ts'
+import { isLimited } from '#shared/tools/fleet/inspect/checks.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { ClusterAnswers } from './questions.ts'
 
@@ -16,7 +17,9 @@ export function summarize(clusters: readonly ClusterAnswers[]): string {
     new Set(
       tried.filter(({ type }) => types.includes(type)).map((each) => each.registry ?? each.id),
     ).size
-  const pods = clusters.flatMap(({ answers }) => answers.filter(({ pod }) => isRunning(pod)))
+  const pods = clusters.flatMap(({ answers }) =>
+    answers.filter((each) => isRunning(each.pod) && !isLimited(each)),
+  )
   const read = clusters.filter(({ unread }) => unread === undefined)
   const parts = [
     count(countTried('key', 'seal'), 'key'),
@@ -28,13 +31,14 @@ export function summarize(clusters: readonly ClusterAnswers[]): string {
 
 /** Names what the check could not look at. */
 export function listUntried(clusters: readonly ClusterAnswers[]): string[] {
-  const notes = clusters.flatMap(({ subject: { cluster }, sample, unread }) => {
+  const notes = clusters.flatMap(({ subject: { cluster }, sample, unread, answers }) => {
     const reasons =
       unread === undefined
         ? sample.idle.map(
             (each) => `policy ${policyKey(each)} covers no image that was seen to run`,
           )
         : [`no running image was tried: ${unread}`]
+    if (answers.some(isLimited)) reasons.push('the functions were too busy for some of the checks')
     return reasons.map((reason) => ({ cluster: cluster.name, reason }))
   })
   return groupsOf(notes, ({ reason }) => reason).map(

@@ -188,6 +188,12 @@ describe('the new version gets traffic', () => {
       /prod: no running image was tried: this login may not list Pods.*from 0 of 1 cluster/s,
     ],
     [
+      'if it was too busy for a check, and that is said',
+      () => ({ after: good({ cluster: { limits: { concurrentReviews: 1 } } }) }),
+      PASSES,
+      /prod: the functions were too busy/,
+    ],
+    [
       'if its policy covers nothing, and that is said',
       () => ({
         after: { policies: [signed({ spec: '  matchImageReferences: [{glob: "ghcr.oi/*"}]' })] },
