@@ -10,6 +10,7 @@ import { SecretError } from '#functions/adapters/secrets/source.ts'
 import { readVariable } from '#functions/adapters/variables.ts'
 import { hashProbePath } from '#shared/admission/probe.ts'
 import type { CheckResult } from '#shared/admission/probe-checks.ts'
+import { toHex, utf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { toAdmissionError, toPublicError } from '#shared/errors.ts'
 import { type CompiledPolicy, policyId } from '#shared/policy/types.ts'
@@ -50,14 +51,26 @@ export function tryKeys(
   )
 }
 
-export function trySealingKey({ config, platform, signal, permit }: KeyOptions): Promise<Result> {
+/** No seal is made of this text, so a part of its MAC tells keys apart and vouches for nothing. */
+const FINGERPRINT_LABEL = utf8('countersign.dev/seal/fingerprint')
+
+export async function trySealingKey({
+  config,
+  platform,
+  signal,
+  permit,
+}: KeyOptions): Promise<Result> {
   const { now = Date.now } = platform
   const { key } = config.outcomes
   const derive = async () => {
     if (key.kind === 'kms' || key.secrets.some(({ env }) => isStored(config, env))) permit()
     return loadKeyRing(config, platform, createKms(platform)).current(now(), signal)
   }
-  return toResult({ type: 'seal', name: '' }, derive())
+  const deriving = derive()
+  const result = await toResult({ type: 'seal', name: '' }, deriving)
+  if (result.state !== 'ok') return result
+  const { kid, key: derived } = await deriving
+  return { ...result, fingerprint: `${kid}.${toHex(derived.mac(FINGERPRINT_LABEL)).slice(0, 8)}` }
 }
 
 /** Reads the variables that are stored in AWS. One may be another team's login, so none is named. */

@@ -30,7 +30,7 @@ export function parseCheckQuestion(text: string): CheckQuestion {
 
 const TYPES = ['call', 'policy', 'key', 'seal', 'secret'] as const
 const STATES = ['ok', 'rejected', 'error', 'exempt', 'withheld', 'limited'] as const
-const DETAILS = ['attestor', 'code', 'host', 'cause', 'effect'] as const
+const DETAILS = ['attestor', 'code', 'host', 'cause', 'effect', 'fingerprint'] as const
 
 /** A message, characters: the API server passes on 4,096 for all warnings of a request. */
 const MAX_MESSAGE_CHARS = 300
@@ -58,6 +58,8 @@ export interface CheckResult {
   cause?: string | undefined
   /** `deny` if the policy's result would deny the Pod, and not only audit it. */
   effect?: string | undefined
+  /** The ID of the sealing key, a dot, and digits that differ for other keys of that ID. */
+  fingerprint?: string | undefined
   /** What a denial would say. It is for people only. */
   message?: string | undefined
 }
@@ -79,12 +81,19 @@ function formatRest(result: CheckResult): string {
   )
   if (!result.message) return fields.join(' ')
   // A quote would end the warning in its header, and a header is not read as UTF-8.
-  const message = truncate(result.message, MAX_MESSAGE_CHARS)
+  const message = shorten(result.message)
     .replace(/\s+/g, ' ')
     .replace(/\\?"|\\/g, "'")
     .replaceAll('…', '...')
     .replace(/[^ -~]/g, '?')
   return [...fields, `message=${message}`].join(' ')
+}
+
+/** The cause stands at the end of a message, so it is the middle that goes. */
+function shorten(message: string): string {
+  const text = message.replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, '$1…')
+  if (text.length <= MAX_MESSAGE_CHARS) return text
+  return truncate(text, MAX_MESSAGE_CHARS / 3) + text.slice((-2 * MAX_MESSAGE_CHARS) / 3)
 }
 
 /** Finds the results in `Warning` headers, or in warnings on lines of their own. */

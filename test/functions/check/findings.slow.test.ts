@@ -55,7 +55,7 @@ const ROWS: Row[] = [
     () => ({ policies: [signed()] }),
     () => pods('other'),
     ['fail policy-rejects'],
-    /policy signed rejects Pod shop\/other.*correct the key/,
+    /policy signed rejects Pod shop\/other.*correct the attestors/,
   ],
   [
     'a wrong key in a policy that audits',
@@ -195,10 +195,51 @@ const ROWS: Row[] = [
     ['note policy-fails'],
   ],
   [
-    'a ValidatingPolicy that rejects what runs',
+    'a ValidatingPolicy that rejects all that runs',
     () => ({ policies: [validating('false')] }),
     () => pods('signed', 'old'),
+    ['fail policy-rejects'],
+    /all 2 workloads.*correct the policy/,
+  ],
+  [
+    'one that rejects the one old workload',
+    () => ({ policies: [validating('false')] }),
+    () => pods('old'),
     [],
+  ],
+  [
+    'one that admits only what controllers create',
+    () => ({ policies: [validating("request.userInfo.username.startsWith('system:')")] }),
+    () => pods('signed', 'old'),
+    [],
+  ],
+  [
+    'an old unsigned workload whose seal is about no image',
+    () => ({ policies: [signed()] }),
+    () => [sealed(running('old', images.old), [])],
+    ['note policy-rejects'],
+  ],
+  [
+    'an unsigned image that was verified before',
+    () => ({ policies: [signed()] }),
+    () => [sealed(running('old', images.old))],
+    ['fail policy-rejects'],
+  ],
+  [
+    'such an image beside one that passes',
+    () => ({ policies: [signed()] }),
+    () => [...pods('signed'), sealed(running('old', images.old))],
+    ['note policy-rejects'],
+    /Pod shop\/old, which was verified/,
+  ],
+  [
+    'more old unsigned workloads than are tried',
+    () => ({ policies: [signed()] }),
+    () =>
+      [...'abcdef'].map((name) =>
+        running(name, images.old, { owner: ['apps/v1', 'StatefulSet', name] }),
+      ),
+    ['note policy-rejects'],
   ],
 ]
 
@@ -208,6 +249,34 @@ describe('what a check finds', () => {
     const { said, problems } = await check(list())
     expect(said, JSON.stringify(problems)).toEqual(expected)
     if (text) expect(`${problems[0]!.message}: ${problems[0]!.fix}`).toMatch(text)
+  })
+
+  test.each([
+    { onMissing: 'deny', secret: 't', said: ['fail key-fails'] },
+    { onMissing: 'verify', secret: 't', said: ['note key-fails'] },
+    { onMissing: 'deny', secret: 's', said: [] },
+  ])('a replica with the secret $secret under $onMissing', async ({ onMissing, secret, said }) => {
+    const outcomes = { onMissing, key: { secrets: [{ id: 'a', env: 'SEAL' }] } }
+    const setup = { policies: [signed()], config: { outcomes } }
+    const first = await startFunctions(world, setup)
+    const env = { SEAL: btoa(secret.repeat(32)) }
+    const second = await startFunctions(world, { ...setup, platform: { env } })
+    const send = async (pod: JsonObject) => {
+      const [a, b] = [await first.send(pod), await second.send(pod)]
+      return { ...a, warnings: `${a.warnings}\n${b.warnings}` }
+    }
+    expect((await first.check(pods('signed'), { send })).said).toEqual(said)
+  })
+
+  test('asking until the rate limit is met turns a wrong key unknown, and not into a note', async () => {
+    const { check } = await startFunctions(world, { policies: [signed()] })
+    const all = [...'abcde'].map((name) =>
+      running(name, images.other, { owner: ['apps/v1', 'StatefulSet', name] }),
+    )
+    const said = new Set<string>()
+    await check(pods('other'))
+    for (let run = 0; run < 7; run++) for (const each of (await check(all)).said) said.add(each)
+    expect([...said]).toEqual(['fail policy-rejects', 'unknown policy-rejects'])
   })
 
   test('the sample has a bound, names idle policies, and says whether it saw all Pods', async () => {

@@ -1,7 +1,8 @@
 import { createPublicKey } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach } from 'vitest'
+import { toBase64Url, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { withMetadata } from '#shared/json/fields.ts'
+import { objectsAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { FetchPort, KmsPort } from '#shared/ports.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
@@ -40,8 +41,11 @@ export const validating = (expression: string) =>
   })
 export const pods = (...names: (keyof typeof images)[]) =>
   names.map((name) => running(name, images[name]))
-export const sealed = (pod: JsonObject) =>
-  withMetadata(pod, { annotations: { 'countersign.dev/seal': 'v1' } })
+/** With a seal that names the Pod's images, or these. Nothing opens it. */
+export function sealed(pod: JsonObject, named = objectsAt(pod, 'spec', 'containers')) {
+  const seal = `v1.a.${toBase64Url(utf8(JSON.stringify(named)))}.mac`
+  return withMetadata(pod, { annotations: { 'countersign.dev/seal': seal } })
+}
 
 /** A registry that refuses the paths with this text while `refusing.on` is set. */
 export function refuse(text: string, refusing = { on: true }): FetchPort {

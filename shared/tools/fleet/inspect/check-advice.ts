@@ -29,12 +29,14 @@ export function adviseOnError(result: Evidence, policy: CompiledPolicy, subject:
     case 'REGISTRY_NOT_FOUND':
       return adviseOnLogin(result, policy, subject)
     case 'REGISTRY_FORBIDDEN_ADDRESS':
-      return `add ${host} to registries.allow, and deploy`
+      return result.host === undefined
+        ? 'correct registries.mirrors or registries.allow as the message says, and deploy'
+        : `add ${host} to registries.allow, and deploy`
     case 'REGISTRY_THROTTLED':
       return `give the functions a login for ${host} in registries.credentials, or a mirror`
     case 'REGISTRY_UNREACHABLE':
     case 'DEADLINE_EXCEEDED':
-      return `check that ${host} is up, that the functions have a route to it, and that they trust its certificate (registries.tls)`
+      return `check that ${host} is up, that the functions have a route to it, and that they trust its certificate (registries.tls) or, if it has none, that registries.plainHttp lists it`
     case 'KMS_REFUSED':
     case 'KMS_REFERENCE_INVALID':
     case 'KEY_INVALID':

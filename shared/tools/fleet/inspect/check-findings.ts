@@ -1,4 +1,5 @@
 import type { CheckResult } from '../../../admission/probe-checks.ts'
+import { findAllChains } from '../../../cel/chains.ts'
 import {
   findUnknownReads,
   findUnknownWrites,
@@ -10,7 +11,7 @@ import { groupsOf } from '../../grouped.ts'
 import { isRunning } from './check-pod.ts'
 import { type AskedResult, isLimited, listResults, type PodAnswer } from './checks.ts'
 import type { Sample } from './sample.ts'
-import { listPodPolicies } from './sampled-pod.ts'
+import { getRegistry, listPodPolicies } from './sampled-pod.ts'
 import type { Subject } from './wanted.ts'
 
 /** What the answers say about one thing. Findings of two versions are comparable by their `id`. */
@@ -23,10 +24,13 @@ export interface CheckFinding {
   registry?: string
   attestor?: string
   /**
-   * `fails`: it cannot be used, or ends in an error for every Pod. `rejects-all`: an image policy
-   * rejects all that it covers. `doubtful`: it failed, but may work for other Pods.
+   * `fails`: it cannot be used, or ends in an error for every Pod. `rejects-all`: it rejects all
+   * that it covers. `rejects-some`: it rejects Pods that it has verified before, and passes others.
+   * `doubtful`: it failed, but may work for other Pods.
    */
-  state: 'ok' | 'fails' | 'rejects-all' | 'doubtful' | 'not-tried'
+  state: 'ok' | 'fails' | 'rejects-all' | 'rejects-some' | 'doubtful' | 'not-tried'
+  /** It is only `doubtful` because the functions have had too many checks. */
+  isLimited?: boolean
   /** The results that led to a state other than `ok`, each with its Pod. */
   evidence: Evidence[]
 }
@@ -46,8 +50,9 @@ export function listFindings(
     (same): CheckFinding[] => {
       const [{ type, name, attestor }] = same
       if (type === 'call' || type === 'policy') return []
-      const evidence = same.filter(({ state }) => state === 'error')
       const id = [type, name, attestor].join(' ').trim()
+      const errors = same.filter(({ state }) => state === 'error')
+      const evidence = errors.length > 0 ? errors : listOtherKeys(same)
       const state = evidence.length > 0 ? 'fails' : 'ok'
       return [{ id, type, name, ...(attestor && { attestor }), state, evidence }]
     },
@@ -67,13 +72,28 @@ export function listFindings(
       const asked = own.filter(({ answer }) => pods.some((pod) => pod.name === answer.pod.name))
       return registry ? judgeRegistry(name, registry, asked, isCutShort) : []
     })
-    const found = judgePolicy(policy, own)
+    const found = judgePolicy(
+      policy,
+      own,
+      groups.some(({ hasMore }) => hasMore),
+    )
     const isUntried = groups.length > 0 && !own.some(({ answer }) => isRunning(answer.pod))
-    const lesser = isCutShort && found.state !== 'ok' ? 'doubtful' : found.state
+    const isCertain = found.state === 'fails' || found.state === 'rejects-all'
+    const lesser = isCutShort && isCertain ? 'doubtful' : found.state
     const state = isUntried && found.state === 'ok' ? 'not-tried' : lesser
-    return [...registries, { ...found, id: `policy ${name}`, type: 'policy' as const, name, state }]
+    const limited = lesser !== found.state && answers.some(isLimited) && { isLimited: true }
+    const about = { id: `policy ${name}`, type: 'policy' as const, name }
+    return [...registries, { ...found, ...about, ...limited, state }]
   })
   return [...ofKeys, ...ofPolicies]
+}
+
+/** The results of functions or replicas that seal with different keys under one ID. */
+function listOtherKeys(results: readonly Evidence[]): Evidence[] {
+  const getId = ({ fingerprint }: Evidence) => fingerprint?.split('.')[0]
+  return results.filter((a) =>
+    results.some((b) => getId(a) === getId(b) && a.fingerprint !== b.fingerprint),
+  )
 }
 
 /** A Pod that the policy does not match has no result either, and lacks nothing. */
@@ -129,31 +149,52 @@ function judgeRegistry(
   const pods = evidence.map(({ answer }) => answer.pod)
   const isAll = !isCutShort && results.every(({ answer }) => pods.includes(answer.pod))
   // A registry may refuse a repository that has never existed as it refuses a wrong password.
-  const isLost = pods.some((pod) => pod.wasVerified || (isAll && pod.hasDigests))
+  const isLost = pods.some(
+    (pod) =>
+      pod.sealedImages?.some((image) => getRegistry(image) === registry) ||
+      (isAll && pod.hasDigests),
+  )
   return { ...about, state: isLost ? 'fails' : 'doubtful', evidence }
 }
 
 function judgePolicy(
   policy: CompiledPolicy,
   results: readonly Evidence[],
+  hasMore: boolean,
 ): Pick<CheckFinding, 'state' | 'evidence'> {
+  const wasVerified = ({ answer }: Evidence) => answer.pod.verifiedBy?.has(policyId(policy))
   const judged = byPod(results).filter((each) => !isRegistryError(each) || !isImagePolicy(policy))
   const running = judged.filter(({ answer }) => isRunning(answer.pod))
   const evidence = running.length > 0 ? running : judged
   const [first] = evidence
-  if (first === undefined || evidence.some(({ state }) => state === 'ok'))
-    return { state: 'ok', evidence: [] }
+  if (first === undefined || evidence.some(({ state }) => state === 'ok')) {
+    const lost = evidence.filter(
+      (each) => isImagePolicy(policy) && each.state === 'rejected' && wasVerified(each),
+    )
+    return { state: lost.length > 0 ? 'rejects-some' : 'ok', evidence: lost }
+  }
   const errors = evidence.filter(({ state }) => state === 'error')
   if (errors.length === evidence.length) {
     const isSpared = judged.some(({ state }) => state === 'ok')
     const isCertain = running.length > 1 || isIndependentOfPod(first, policy)
     return { state: isCertain && !isSpared ? 'fails' : 'doubtful', evidence }
   }
-  // A ValidatingPolicy that rejects what runs is at work, and the audit lists that.
-  if (!isImagePolicy(policy)) return { state: 'ok', evidence: [] }
-  const isOneOldWorkload =
-    evidence.length === 1 && first.cause === 'unsigned' && !first.answer.pod.wasVerified
-  return { state: isOneOldWorkload ? 'doubtful' : 'rejects-all', evidence }
+  if (!isImagePolicy(policy)) {
+    // One old workload is for the audit. The question has another creator, and may lack values.
+    const isAsCreated = !readsCreator(policy) && !evidence.some(({ isRelayed }) => isRelayed)
+    const isAll = running.length > 1 && isAsCreated
+    return isAll ? { state: 'rejects-all', evidence } : { state: 'ok', evidence: [] }
+  }
+  const areOld = evidence.every((each) => each.cause === 'unsigned' && !wasVerified(each))
+  // Among workloads that were not tried, there may be a signed one.
+  const isWeak = areOld && (evidence.length === 1 || hasMore)
+  return { state: isWeak ? 'doubtful' : 'rejects-all', evidence }
+}
+
+function readsCreator(policy: CompiledPolicy): boolean {
+  return everyExpression(policy).some(({ ast }) =>
+    findAllChains(ast, 'request').some(({ steps }) => (steps[0]?.key ?? 'userInfo') === 'userInfo'),
+  )
 }
 
 /** An error about one Pod may come from what only that Pod lacks, such as a label. */
@@ -162,7 +203,10 @@ function isIndependentOfPod({ cause, code, status, answer }: Evidence, policy: C
   if (namesUnknownField(policy)) return true
   // A patch may rightly count on a list that real Pods have.
   const isAboutShape = cause === 'missing-field' || policy.mutations !== undefined
-  return !isAboutShape || (isImagePolicy(policy) && answer.pod.wasVerified === true)
+  return (
+    !isAboutShape ||
+    (isImagePolicy(policy) && answer.pod.verifiedBy?.has(policyId(policy)) === true)
+  )
 }
 
 function namesUnknownField(policy: CompiledPolicy): boolean {

@@ -3,7 +3,7 @@ import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { adviseOnError, adviseOnSeal, adviseOnSecret } from './check-advice.ts'
 import type { CheckFinding, Evidence } from './check-findings.ts'
 import { isRunning } from './check-pod.ts'
-import { fail, note, type Problem, type ProblemType } from './problems.ts'
+import { fail, note, type Problem, type ProblemType, unknown } from './problems.ts'
 import type { Subject } from './wanted.ts'
 
 /** The problems of these findings, which are some of `all`, with their fixes. One that was not tried has none. */
@@ -21,11 +21,16 @@ export function describeFindings(
       return describeShared(finding, first, policies, subject)
     const policy = policies.find((each) => policyId(each) === finding.name)
     if (policy === undefined) return []
-    const level = denies(policy, subject) && finding.state !== 'doubtful' ? fail : note
+    const level = denies(policy, subject) ? getLevel(finding) : note
     return level(...describeOfPolicy(finding, first, policy, subject))
   })
   // A Pod with images of two registries is in the findings of both.
   return [...new Map(problems.map((each) => [each.level + each.message, each])).values()]
+}
+
+function getLevel({ state, isLimited }: CheckFinding): typeof note {
+  if (isLimited) return unknown
+  return state === 'fails' || state === 'rejects-all' ? fail : note
 }
 
 function denies({ validationActions }: CompiledPolicy, { cluster }: Subject): boolean {
@@ -56,6 +61,13 @@ function describeShared(
   const isSeal = finding.type === 'seal'
   const affected = isSeal ? policies.filter(isImagePolicy) : policies
   const level = affected.some((policy) => denies(policy, subject)) ? fail : note
+  // Validate verifies again what it cannot open, unless it has to deny that.
+  if (isSeal && first.state === 'ok')
+    return (config.outcomes.onMissing === 'deny' ? level : note)(
+      'key-fails',
+      'the functions or their replicas have different sealing keys, so validate refuses seals',
+      'give all of them the same value for each secret of outcomes.key, and restart them',
+    )
   const who = nameFunctions(finding)
   return isSeal
     ? level('key-fails', `${who} cannot use the sealing key`, adviseOnSeal(config))
@@ -99,11 +111,18 @@ function describeOfPolicy(
     return ['policy-fails', `${name} ends in an error for ${tried}: ${why}`, doubt + advice]
   }
   const audit = `\`countersign audit --cluster ${subject.cluster.name}\``
+  const correct = `correct ${isImagePolicy(policy) ? 'the attestors or attestations' : 'the policy'} in ${policy.source} and deploy`
+  if (state === 'rejects-some')
+    return [
+      'policy-rejects',
+      `${name} rejects ${pod}, which was verified when it was created: ${why}`,
+      `if that is not meant, ${correct}; ${audit} lists all such workloads`,
+    ]
   return [
     'policy-rejects',
     `${name} rejects ${tried}: ${why}`,
     state === 'doubtful'
-      ? `run ${audit}, which lists what is not signed`
-      : `correct the key or identity of its attestors in ${policy.source} and deploy, or sign the images that ${audit} lists`,
+      ? `run ${audit}, which lists what fails`
+      : `${correct}, or ${isImagePolicy(policy) ? 'sign the images' : 'fix the workloads'} that ${audit} lists`,
   ]
 }

@@ -110,15 +110,13 @@ const OUTAGES = [
   'KMS_UNAVAILABLE',
 ]
 
-/** Further Pods are worth asking about only while an image policy rejects, or any policy fails. */
+/** Further Pods are worth asking about only while the policy rejects or fails. */
 function isSettled(
-  { policy, registry, pods }: SampleGroup,
+  { policy, pods }: SampleGroup,
   answers: ReadonlyMap<AskedPod, PodAnswer>,
 ): boolean {
   const isOpen = ({ state, code = '' }: CheckResult) =>
-    state === 'error'
-      ? !OUTAGES.includes(code)
-      : state === 'exempt' || (state === 'rejected' && registry !== '')
+    state === 'error' ? !OUTAGES.includes(code) : state === 'exempt' || state === 'rejected'
   return pods.some((pod) => {
     const answer = answers.get(pod)
     if (answer === undefined) return false

@@ -112,7 +112,7 @@ function judgeOutcome(
         : unknown(
             'not-tested',
             text,
-            `let a policy match the Pod ${PROBE_POD}, whose image is ${PROBE_IMAGE}, in one namespace`,
+            `check the policies' selectors and rules, and let a policy match the Pod ${PROBE_POD}, whose image is ${PROBE_IMAGE}, in one namespace`,
           )
   }
 }

@@ -35,6 +35,8 @@ export interface SampleGroup {
   /** The registry of their images. It is empty for a policy of another kind. */
   registry: string
   pods: SampledPod[]
+  /** The policy covers further workloads there. */
+  hasMore: boolean
 }
 
 export interface Sample {
@@ -43,6 +45,8 @@ export interface Sample {
   seen: 'all' | 'some' | 'none'
   /** How many running Pods were seen in the namespaces that the webhooks cover. */
   pods: number
+  /** How many Pods were seen in other namespaces, apart from those of Kubernetes itself. */
+  elsewhere?: number
   /** The image policies for Pods that cover no image of those. An exempt image counts as covered. */
   idle: CompiledPolicy[]
   /** For each exception that has ended, one Pod of each workload that it would exempt. */
@@ -71,11 +75,13 @@ export async function sampleRunningPods(
   const workloads = [...grouped(running, ({ workload }) => workload).values()]
   const covered = workloads.flatMap(([pod]) => cover(pod).map((each) => ({ ...each, pod })))
   const judged = covered.filter(({ isExempt }) => !isExempt)
+  for (const { pod, policy, wasVerified } of judged) if (wasVerified) pod.verifiedBy.add(policy)
   const groups = [...grouped(judged, (each) => `${each.policy} ${each.registry}`).values()].map(
     (same) => ({
       policy: same[0].policy,
       registry: same[0].registry,
       pods: same.slice(0, MAX_SAMPLED_WORKLOADS).map(({ pod }) => pod),
+      hasMore: same.length > MAX_SAMPLED_WORKLOADS,
     }),
   )
   const busy = new Set(covered.map(({ policy }) => policy))
@@ -90,6 +96,9 @@ export async function sampleRunningPods(
     seen,
     ended,
     pods: running.length,
+    elsewhere: stored
+      .map((pod) => stringAt(pod, 'metadata', 'namespace'))
+      .filter((name) => !byName.has(name) && !name.startsWith('kube-')).length,
     idle: seen === 'none' ? [] : idle,
     namespaces,
   }
@@ -104,7 +113,7 @@ async function selectCovered(subject: Subject, all: readonly Namespace[]): Promi
 /** What the functions have verified before comes first, then what has run, then the newest. */
 function comparePods(a: SampledPod, b: SampledPod): number {
   return (
-    Number(b.wasVerified) - Number(a.wasVerified) ||
+    Number(b.sealedImages.length > 0) - Number(a.sealedImages.length > 0) ||
     Number(b.hasDigests) - Number(a.hasDigests) ||
     compareTexts(b.created, a.created)
   )

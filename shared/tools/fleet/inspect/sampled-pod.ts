@@ -1,3 +1,4 @@
+import { fromBase64Url } from '../../../bytes.ts'
 import { applyConditions } from '../../../engine/evaluation.ts'
 import { listEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import { apiHost, isReference, parseReference } from '../../../image/reference.ts'
@@ -6,8 +7,8 @@ import { type JsonObject, stringifyJson } from '../../../json.ts'
 import { KIB } from '../../../limits/units.ts'
 import { getImages } from '../../../policy/images.ts'
 import { matchesConstraints, matchesPodCreation } from '../../../policy/match.ts'
-import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
-import { createView, type RequestView } from '../../../policy/request-view.ts'
+import { loadRuntime, preparePolicy } from '../../../policy/prepare.ts'
+import { createView } from '../../../policy/request-view.ts'
 import { matchesLabels } from '../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../seal/annotation.ts'
@@ -35,8 +36,10 @@ export interface SampledPod {
   images: string[]
   /** Equal for the Pods of one workload, whatever their images. */
   workload: string
-  /** The functions have sealed it, and no policy has failed it. */
-  wasVerified: boolean
+  /** The images that its seal names, if no policy has failed it. */
+  sealedImages: string[]
+  /** The `policyId` of each policy whose images are all among those. */
+  verifiedBy: Set<string>
   /** Each image was pinned or pulled, and so has existed. */
   hasDigests: boolean
   created: string
@@ -73,12 +76,19 @@ export function toSampledPod(
     object: kept,
     images,
     workload: `${namespace.name}/${getWorkloadName(owner) ?? images}`,
-    wasVerified:
-      getAnnotation(stored, SEAL_ANNOTATION) !== undefined &&
-      !/"status":"(fail|error)"/.test(getAnnotation(stored, OUTCOMES_ANNOTATION) ?? ''),
+    sealedImages: selectSealed(images, stored),
+    verifiedBy: new Set(),
     hasDigests: containers.every(({ digest, configDigest }) => digest ?? configDigest),
     created: stringAt(object, 'metadata', 'creationTimestamp'),
   }
+}
+
+/** The seal is read without its key. A Pod of which no policy covered an image has one too. */
+function selectSealed(images: readonly string[], pod: JsonObject): string[] {
+  if (/"status":"(fail|error)"/.test(getAnnotation(pod, OUTCOMES_ANNOTATION) ?? '')) return []
+  const [, , body = ''] = getAnnotation(pod, SEAL_ANNOTATION)?.split('.') ?? []
+  const text = new TextDecoder().decode(fromBase64Url(body))
+  return images.filter((image) => text.includes(JSON.stringify(image)))
 }
 
 /** The ReplicaSets of a Deployment, and the Jobs of a CronJob, differ in the end of their names. */
@@ -94,6 +104,8 @@ export interface Covered {
   policy: string
   registry: string
   isExempt: boolean
+  /** The Pod's seal has each image that the policy covers. */
+  wasVerified: boolean
   /** The exceptions that would exempt the Pod, had they not ended. */
   ended: readonly string[]
 }
@@ -111,7 +123,7 @@ export async function createCoverage(
   const all = await Promise.all(policies.map(prepare))
   // A condition that needs a lookup ends in an error, and its policy counts as covering the Pod.
   const lookups = () => () => ({ kind: 'error' as const, message: 'not looked up' })
-  return ({ namespace: { name: namespace, labels }, object }) => {
+  return ({ namespace: { name: namespace, labels }, object, sealedImages }) => {
     const request = toCreation(
       { group: '', version: 'v1', kind: 'Pod' },
       { group: '', version: 'v1', resource: 'pods' },
@@ -141,7 +153,12 @@ export async function createCoverage(
             ({ name }) => name,
           )
       const policy = policyId(prepared.policy)
-      return listRegistries(prepared, view).map((registry) => ({
+      const found = isImagePolicy(prepared.policy) ? getImages(prepared, view) : undefined
+      const images = found?.status === 'ok' ? found.all : undefined
+      const wasVerified =
+        sealedImages.length > 0 && (images ?? []).every((each) => sealedImages.includes(each))
+      return [...new Set(images?.map(getRegistry) ?? [''])].map((registry) => ({
+        wasVerified,
         policy,
         registry,
         isExempt,
@@ -149,12 +166,6 @@ export async function createCoverage(
       }))
     })
   }
-}
-
-function listRegistries(prepared: PreparedPolicy, view: RequestView): string[] {
-  const images = isImagePolicy(prepared.policy) ? getImages(prepared, view) : undefined
-  const registries = images?.status === 'ok' ? images.all.map(getRegistry) : ['']
-  return [...new Set(registries)]
 }
 
 export function getRegistry(image: string): string {

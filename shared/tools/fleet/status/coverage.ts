@@ -21,7 +21,7 @@ export function noteCoverage(subject: Subject & { now: number }, sample: Sample)
 
 function noteUnused(policies: readonly CompiledPolicy[], sample: Sample, audit: string): Problem[] {
   const { groups, idle, pods, seen } = sample
-  if (pods === 0) return []
+  if (pods === 0) return noteSelectors(policies, sample)
   const where = `${counted(pods, 'running Pod')} ${seen === 'all' ? 'that the webhooks cover' : 'in a sample'}`
   return policies
     .filter((each) => isImagePolicy(each) || isAboutPodsOnly(each))
@@ -39,6 +39,22 @@ function noteUnused(policies: readonly CompiledPolicy[], sample: Sample, audit: 
         seen === 'all' ? check : `run ${audit}, which reads all Pods, and ${check}`,
       )
     })
+}
+
+/** A typo in a selector leaves only namespaces without Pods. A new cluster gets no note. */
+function noteSelectors(policies: readonly CompiledPolicy[], { elsewhere }: Sample): Problem[] {
+  if (!elsewhere) return []
+  return policies
+    .filter(
+      ({ matchConstraints }) => Object.keys(matchConstraints.namespaceSelector ?? {}).length > 0,
+    )
+    .map((policy) =>
+      note(
+        'unused-policy',
+        `policy ${policyKey(policy)} judges nothing, because the Pods that were read run in namespaces that no webhook covers`,
+        'check its namespaceSelector',
+      ),
+    )
 }
 
 /** The sample cannot tell whether a policy judges objects of other kinds. */

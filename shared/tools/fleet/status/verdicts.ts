@@ -36,7 +36,7 @@ export async function askForVerdicts(
   const findings = listFindings(subject, sample, answers)
   const context = { subject, sample, answers, findings, hasAnswered: answered.length > 0 }
   return {
-    checks: findings.map(({ id: _id, evidence: _evidence, ...rest }) => rest),
+    checks: findings.map(({ id: _id, evidence: _evidence, isLimited: _limited, ...rest }) => rest),
     problems: [...describeFindings(findings, subject), ...noteUntried(context)],
   }
 }
