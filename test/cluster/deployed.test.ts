@@ -10,6 +10,7 @@ import { type Account, openAccount, REGION } from './parts/aws/account.ts'
 import { type Access, isAllowed } from './parts/aws/iam.ts'
 import { runLambdas } from './parts/aws/lambda.ts'
 import { type AwsProxy, ECR, startAwsProxy } from './parts/aws/proxy.ts'
+import { commitGood, listRunbookSteps, TO_POLICIES } from './parts/going-back.ts'
 import { tryCreating, whileAsking } from './parts/load.ts'
 import { pod } from './parts/objects.ts'
 import { DENIED, matching, signedPolicy, trusting, UNSIGNED } from './parts/policies.ts'
@@ -307,8 +308,8 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       const readRole = async () =>
         JSON.stringify(await account.readRole(`countersign-prod-${REGION}-mutate`))
 
-      async function deploy() {
-        const line = 'cd project && npm run deploy -- -auto-approve -concise -parallelism=40'
+      async function deploy(flag = '') {
+        const line = `cd project && npm run deploy -- -auto-approve -concise -parallelism=40 ${flag}`
         const env = { ...toolEnv, npm_config_update_notifier: 'false' }
         return stage.workspace.run('sh', ['-c', line], { env })
       }
@@ -391,6 +392,22 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
           expect(await readRole()).not.toMatch(/Serving|s3:GetObject/)
         },
       )
+
+      test('the runbook goes back from a policy that denies too much', FULL_ONLY, async () => {
+        const { shell } = stage.project
+        const tryPod = () => tryCreating('Pod', inEcr(released().tag))
+        succeeded(await shell(`cd project; ${commitGood('signed')}`))
+        write('countersign.yaml', stringify({ ...config, policyBundle: undefined }))
+        const wrongKey = stage.policy('signed', { matchImageReferences: [{ glob: '*' }] })
+        write('signed/policy.yaml', stringify(wrongKey))
+        succeeded(await deploy('--force'))
+        expect(await tryPod()).toContain(DENIED)
+        const [restore = '', deployment] = listRunbookSteps(TO_POLICIES)
+        expect(deployment).toBe('npm run deploy')
+        succeeded(await shell(`cd project; ${restore.replace('policies', 'signed')}`))
+        succeeded(await deploy())
+        expect(await tryPod()).toBe('admitted')
+      })
     })
   })
 })
