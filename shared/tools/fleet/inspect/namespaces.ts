@@ -28,11 +28,17 @@ export function listBreakGlass(
   })
 }
 
-export function describeBreakGlass(namespace: string, { kubectl }: Commands): Problem {
+/** The chart's namespace has the label for good, so that the server can start while it is down. */
+const SERVER_NAMESPACE = 'countersign'
+
+export function describeBreakGlass(namespace: string, { kubectl, sync }: Commands): Problem {
+  const remove = `run \`${kubectl} label namespace ${namespace} ${BREAK_GLASS_LABEL}-\``
   return fail(
     'break-glass',
     `namespace ${namespace} is under break-glass, so nothing in it is checked`,
-    `run \`${kubectl} label namespace ${namespace} ${BREAK_GLASS_LABEL}-\``,
+    namespace === SERVER_NAMESPACE
+      ? `if Countersign runs there, keep the label, leave the namespace out with clusters[].webhooks.namespaceSelector, and run \`${sync}\`; otherwise ${remove}`
+      : remove,
   )
 }
 

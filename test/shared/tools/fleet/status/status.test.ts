@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
-import { listBreakGlass } from '#shared/tools/fleet/inspect/namespaces.ts'
+import { describeBreakGlass, listBreakGlass } from '#shared/tools/fleet/inspect/namespaces.ts'
 import { judgeSettings } from '#shared/tools/fleet/status/files.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
@@ -44,6 +44,14 @@ test.each([
 ])('status judges functions with %s', (_, change, expected) => {
   const problems = judgeSettings([{ ...REPORT, ...change }], FILES)
   expect(problems.map(({ level, type }) => `${level} ${type}`)).toEqual(expected)
+})
+
+test.each([
+  ['shop', /^run `kubectl label namespace shop/],
+  ['countersign', /^if Countersign runs there, keep the label/],
+])('the advice for break-glass in %s locks nobody out', (namespace, fix) => {
+  const commands = { kubectl: 'kubectl', sync: 'sync', doctor: 'doctor' }
+  expect(describeBreakGlass(namespace, commands).fix).toMatch(fix)
 })
 
 test('break-glass counts only in a namespace that a webhook would cover', () => {
