@@ -23,9 +23,10 @@ export async function start(phases: Phases, live?: LiveLoader): Promise<Handler>
     logError(platform.log, thrown, 'starting')
   }
   const handleHttp = toLambdaHandler(renewOnRequests(app, deployment.config, shared))
+  const instance = { app, deployment, hash: platform.hash }
   return async (event, context) =>
     isDirect(event)
-      ? (await import('./direct.ts')).answerDirectly(app, event, context)
+      ? (await import('./direct.ts')).answerDirectly(instance, event, context)
       : handleHttp(event, context)
 }
 
