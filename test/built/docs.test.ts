@@ -40,6 +40,8 @@ const RUN_ELSEWHERE = [
   'Give the controller a login',
   'List those images',
   'List what would be denied',
+  'Pin the workloads of the trial',
+  'Pin the workloads of the trial',
   'Preview the changes',
   'Remove a cluster',
   'Render and scan',

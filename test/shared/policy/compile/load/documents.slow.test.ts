@@ -188,8 +188,18 @@ spec:
   })
 
   test('nothing gives nothing', async () => {
-    expect(await loadPolicies([])).toEqual({ policies: [], errors: [], warnings: [] })
-    expect(await yaml('# only a comment\n')).toEqual({ policies: [], errors: [], warnings: [] })
+    expect(await loadPolicies([])).toEqual({
+      policies: [],
+      background: [],
+      errors: [],
+      warnings: [],
+    })
+    expect(await yaml('# only a comment\n')).toEqual({
+      policies: [],
+      background: [],
+      errors: [],
+      warnings: [],
+    })
   })
 })
 
