@@ -627,7 +627,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     const named = [
       /^fail policy in-kms cannot verify.* attestor team: .*access denied.*kms:GetPublicKey/,
       /^fail policy locked cannot verify Pod shop\/locked.*401.*correct its password/,
-      /^fail policy signed rejects all 2 workloads.*correct the key/,
+      /^fail policy signed rejects all 2 workloads.*correct the attestors/,
       /^fail ValidatingPolicy few ends in an error for all 3 workloads.*no such key: container/,
     ].map((pattern) => expect.stringMatching(pattern))
     for (const found of await Promise.all([look(), look(ci)]))
