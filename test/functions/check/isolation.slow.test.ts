@@ -111,7 +111,9 @@ describe('what a check may use and conclude', () => {
       const { check } = await startFunctions(world, { policies: [signed()], platform })
       for (let count = 2; count < CHECK_BURST; count++) await check(pods('signed'))
       const { problems } = await check(pods('unsigned', 'old', 'signed'))
-      expect(problems.map(({ level }) => level)).toEqual([state === 'rejected' ? 'unknown' : 'note'])
+      expect(problems.map(({ level }) => level)).toEqual([
+        state === 'rejected' ? 'unknown' : 'note',
+      ])
     },
   )
 
