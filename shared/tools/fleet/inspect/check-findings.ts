@@ -1,5 +1,4 @@
 import type { CheckResult } from '../../../admission/probe-checks.ts'
-import { findAllChains } from '../../../cel/chains.ts'
 import {
   findUnknownReads,
   findUnknownWrites,
@@ -8,6 +7,7 @@ import {
 import { everyExpression } from '../../../policy/prepare.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../policy/types.ts'
 import { groupsOf } from '../../grouped.ts'
+import { readsRequest } from '../audit/reads.ts'
 import { isRunning } from './check-pod.ts'
 import { type AskedResult, isLimited, listResults, type PodAnswer } from './checks.ts'
 import type { Sample } from './sample.ts'
@@ -192,9 +192,7 @@ function judgePolicy(
 }
 
 function readsCreator(policy: CompiledPolicy): boolean {
-  return everyExpression(policy).some(({ ast }) =>
-    findAllChains(ast, 'request').some(({ steps }) => (steps[0]?.key ?? 'userInfo') === 'userInfo'),
-  )
+  return everyExpression(policy).some((each) => readsRequest(each, 'userInfo'))
 }
 
 /** An error about one Pod may come from what only that Pod lacks, such as a label. */
