@@ -38,6 +38,8 @@ export interface ClusterQuestions {
   obstacle?: string | undefined
   /** The policies that its webhooks name, and for whose lack the new version would deny every Pod. */
   lost?: string[]
+  /** Why its webhooks could not be read for that. */
+  unreadWebhooks?: string
 }
 
 /** `too-old`: the version is of a release that knows no checks. `down`: it fails whatever it is asked. */
@@ -62,12 +64,16 @@ export async function prepareQuestions(
       return await withTimeout(io.signal, READ_TIMEOUT_MS, 'reading it', async (signal) => {
         const client = await connectCluster(subject.cluster, { ...io, signal })
         // A login need not have the right to read webhooks, which hold the token.
-        const lost = await findLostPolicies(subject, client).catch(() => [])
-        if (listPodPolicies(subject).length === 0) return { subject, sample: NO_SAMPLE, lost }
+        const webhooks = await findLostPolicies(subject, client).then(
+          (lost) => ({ lost }),
+          (thrown) => ({ unreadWebhooks: toAdmissionError(thrown, 'reading them').message }),
+        )
+        if (listPodPolicies(subject).length === 0)
+          return { subject, sample: NO_SAMPLE, ...webhooks }
         const namespaces = await listNamespaces(client)
         const sample = await sampleRunningPods({ ...subject, client, now: Date.now() }, namespaces)
-        if (sample.seen !== 'none') return { subject, sample, lost }
-        return { subject, sample, lost, unread: 'this login may not list Pods' }
+        if (sample.seen !== 'none') return { subject, sample, ...webhooks }
+        return { subject, sample, ...webhooks, unread: 'this login may not list Pods' }
       })
     } catch (thrown) {
       refuseInterrupted(io.signal)

@@ -31,16 +31,23 @@ export function summarize(clusters: readonly ClusterAnswers[]): string {
 
 /** Names what the check could not look at. */
 export function listUntried(clusters: readonly ClusterAnswers[]): string[] {
-  const notes = clusters.flatMap(({ subject: { cluster }, sample, unread, answers }) => {
-    const reasons =
-      unread === undefined
-        ? sample.idle.map(
-            (each) => `policy ${policyKey(each)} covers no image that was seen to run`,
-          )
-        : [`no running image was tried: ${unread}`]
-    if (answers.some(isLimited)) reasons.push('the functions were too busy for some of the checks')
-    return reasons.map((reason) => ({ cluster: cluster.name, reason }))
-  })
+  const notes = clusters.flatMap(
+    ({ subject: { cluster }, sample, unread, unreadWebhooks, answers }) => {
+      const reasons =
+        unread === undefined
+          ? sample.idle.map(
+              (each) => `policy ${policyKey(each)} covers no image that was seen to run`,
+            )
+          : [`no running image was tried: ${unread}`]
+      if (unreadWebhooks !== undefined)
+        reasons.push(
+          `the webhooks may name a policy that the new version lacks, since they could not be read: ${unreadWebhooks}`,
+        )
+      if (answers.some(isLimited))
+        reasons.push('the functions were too busy for some of the checks')
+      return reasons.map((reason) => ({ cluster: cluster.name, reason }))
+    },
+  )
   return groupsOf(notes, ({ reason }) => reason).map(
     (same) => `${same.map(({ cluster }) => cluster).join(', ')}: ${same[0].reason}`,
   )

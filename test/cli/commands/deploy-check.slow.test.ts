@@ -59,15 +59,16 @@ interface Scenario {
   /** The cluster's login may not list Pods if this is null. */
   pods?: (keyof typeof images)[] | null
   isForced?: boolean
-  /** The end of the URL of a mutating webhook that the cluster has. */
-  route?: string
+  /** The end of the URL of a mutating webhook that the cluster has. Null if its login may not read webhooks. */
+  route?: string | null
   obstacle?: string
   /** `stages` can check first. `reverts` can only go back, and `replaces` not even that. */
   platform?: 'stages' | 'reverts' | 'replaces'
   on?: Partial<Record<'deploy' | 'promote', () => void>>
 }
 
-function toWebhooks(route: string | undefined): object[] {
+function toWebhooks(route: Scenario['route']): object[] | null {
+  if (route === null) return null
   const metadata = {
     name: 'mutate.countersign.dev',
     labels: { 'app.kubernetes.io/managed-by': 'countersign', 'countersign.dev/cluster': 'prod' },
@@ -396,6 +397,12 @@ describe('a webhook that names a policy which the new version lacks', () => {
       () => ({ after: good(), route: 'ivpol/mutate/first' }),
       PASSES,
       /^Checked/,
+    ],
+    [
+      'is said to be possible if the webhooks cannot be read',
+      () => ({ after: good(), route: null }),
+      PASSES,
+      /^note: prod: the webhooks may name a policy .* could not be read: .*403/,
     ],
     [
       'is warned of without deployCheck',

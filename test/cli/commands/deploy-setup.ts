@@ -43,7 +43,7 @@ export async function listen(answer: RequestListener): Promise<string> {
 export async function createProject(
   world: World,
   pods: readonly JsonObject[] | undefined,
-  webhooks: readonly object[] = [],
+  webhooks: readonly object[] | null = [],
 ) {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   onTestFinished(() => rm(folder, { recursive: true }))
