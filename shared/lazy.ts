@@ -15,3 +15,9 @@ export function startEarly<T>(call: Promise<T>): Promise<T> {
   call.catch(() => undefined)
   return call
 }
+
+/** Wraps `run` so that it runs once; later calls get the same promise. Keep it within one request. */
+export function once<T>(run: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | undefined
+  return () => (result ??= run())
+}

@@ -14,6 +14,7 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { createInstanceState } from '#shared/engine/instance.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { once } from '#shared/lazy.ts'
 import { type CompiledPolicy, isImageScope, policyId } from '#shared/policy/types.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { type Result, tryKeys, trySealingKey, trySecrets } from './keys.ts'
@@ -145,9 +146,4 @@ async function judgePod(
       ? { ...result, effect: 'deny' }
       : result
   return [...judged.map(mark), ...toResults(withheld, { state: 'withheld' })]
-}
-
-function once<T>(open: () => Promise<T>): () => Promise<T> {
-  let opening: Promise<T> | undefined
-  return () => (opening ??= open())
 }

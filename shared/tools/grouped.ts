@@ -22,3 +22,8 @@ export function groupsOf<Item>(
 ): NonEmpty<Item>[] {
   return [...grouped(items, keyOf).values()]
 }
+
+/** The items without those whose JSON repeats an earlier one's. */
+export function distinct<Item>(items: Iterable<Item>): Item[] {
+  return groupsOf(items, (each) => JSON.stringify(each)).map(([first]) => first)
+}

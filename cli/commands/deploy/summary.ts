@@ -1,12 +1,10 @@
+import { counted } from '#shared/numbers.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { listFindings } from '#shared/tools/fleet/inspect/check-findings.ts'
 import { isRunning } from '#shared/tools/fleet/inspect/check-pod.ts'
 import { isLimited } from '#shared/tools/fleet/inspect/checks.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { ClusterAnswers } from './questions.ts'
-
-const count = (number: number, one: string, many = `${one}s`) =>
-  `${number} ${number === 1 ? one : many}`
 
 /** Says how much the new version was asked. */
 export function summarize(clusters: readonly ClusterAnswers[]): string {
@@ -22,11 +20,11 @@ export function summarize(clusters: readonly ClusterAnswers[]): string {
   )
   const read = clusters.filter(({ unread }) => unread === undefined)
   const parts = [
-    count(countTried('key', 'seal'), 'key'),
-    count(countTried('secret'), 'stored secret'),
-    count(countTried('registry'), 'registry', 'registries'),
+    counted(countTried('key', 'seal'), 'key'),
+    counted(countTried('secret'), 'stored secret'),
+    counted(countTried('registry'), 'registry', 'registries'),
   ]
-  return `Checked the new version: ${parts.join(', ')}, and ${count(pods.length, 'running Pod')} from ${read.length} of ${count(clusters.length, 'cluster')}.`
+  return `Checked the new version: ${parts.join(', ')}, and ${counted(pods.length, 'running Pod')} from ${read.length} of ${counted(clusters.length, 'cluster')}.`
 }
 
 /** Names what the check could not look at. */

@@ -2,6 +2,7 @@ import { type Bytes, fromBase64 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
+import { once } from '../../lazy.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { BUNDLE_START_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
@@ -192,12 +193,6 @@ async function imageManifestBytes(subject: Subject, registry: RegistrySession): 
     throw malformed(`manifest ${subject.digest} no longer exists`)
   }
   return manifest.bytes
-}
-
-/** Wraps `run` so that it runs once; later calls get the same promise. */
-export function once<T>(run: () => Promise<T>): () => Promise<T> {
-  let result: Promise<T> | undefined
-  return () => (result ??= run())
 }
 
 /**

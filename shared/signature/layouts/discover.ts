@@ -1,6 +1,7 @@
+import { once } from '../../lazy.ts'
 import type { RegistrySession } from '../../registry/types.ts'
 import type { FoundSignature, FoundSignatures, Subject } from '../content.ts'
-import { findBundles, once } from './bundle-referrers.ts'
+import { findBundles } from './bundle-referrers.ts'
 import { findTagAttestations, findTagSignatures } from './cosign.ts'
 
 /** Discovers, reads and parses an image's signatures once per request, for all attestors. */

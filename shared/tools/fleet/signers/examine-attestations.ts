@@ -1,6 +1,6 @@
 import type { RegistrySession, ResolvedImage } from '../../../registry/types.ts'
 import { describeTypes } from '../../../signature/verdict.ts'
-import { groupsOf } from '../../grouped.ts'
+import { distinct } from '../../grouped.ts'
 import type { KeylessSigner } from './attestor.ts'
 import type { Signature } from './identify.ts'
 import { type ExaminePorts, toContext } from './ports.ts'
@@ -73,10 +73,6 @@ export async function examineAttestations(
 
 function listElsewhere({ attestor, attestations }: KnownAttestor): readonly AttestationType[] {
   return attestor.kind !== 'notary' && attestor.source !== undefined ? attestations : []
-}
-
-function distinct(types: readonly AttestationType[]): AttestationType[] {
-  return groupsOf(types, (each) => JSON.stringify(each)).map(([first]) => first)
 }
 
 function has(types: readonly AttestationType[], type: AttestationType): boolean {

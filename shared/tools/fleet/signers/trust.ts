@@ -6,7 +6,7 @@ import type { CredentialNames } from '../../../registry/types.ts'
 import { createTrust } from '../../../signature/sigstore/trust.ts'
 import type { Trust } from '../../../signature/sigstore/types.ts'
 import type { Attestor, SigstoreTrust } from '../../../signature/types.ts'
-import { groupsOf } from '../../grouped.ts'
+import { distinct, groupsOf } from '../../grouped.ts'
 import type { Login } from '../audit/tags.ts'
 import type { AttestationType } from './report.ts'
 
@@ -107,8 +107,4 @@ export function toTrustFields(trust: SigstoreTrust, named: readonly NamedRoot[])
     ...(root !== undefined && known === undefined && { trustedRoot: { value: root } }),
     ...(Object.keys(ctlog).length > 0 && { ctlog }),
   }
-}
-
-function distinct<T>(items: readonly T[]): T[] {
-  return groupsOf(items, (each) => JSON.stringify(each)).map(([first]) => first)
 }
