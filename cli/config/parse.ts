@@ -16,6 +16,7 @@ import { findLoginErrors, resolveLogin } from './logins.ts'
 import { toSource } from './registry-credentials.ts'
 import { checkControllerSecrets } from './schema/controller.ts'
 import { checkPullSecrets } from './schema/pull-secrets.ts'
+import { checkReplacements } from './schema/replacements.ts'
 import { CONFIG, type ConfigDocument } from './schema/root.ts'
 import { checkStoredVariables } from './schema/secrets.ts'
 import { checkFields, type Issue } from './schema/values.ts'
@@ -28,6 +29,7 @@ const CHECKED_CONFIG = CONFIG.check(
   checkFields(checkKubernetesSink),
   checkFields(checkControllerSecrets),
   checkFields(checkPullSecrets),
+  checkFields(checkReplacements),
   checkFields(checkStoredVariables),
 )
 

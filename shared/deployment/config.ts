@@ -113,6 +113,8 @@ export interface ClusterConfig {
     companion?: boolean
     safeSelectors?: boolean
   }
+  /** If present, the image webhooks skip listed Pods. Admission does not use it. */
+  replacements?: { validHours: number }
   /** Its presence, even if empty, enables image reviews. */
   imageReview?: ImageReviewConfig
   /** When the cluster's access expires, RFC 3339. */
@@ -201,6 +203,8 @@ export interface ControllerConfig extends ClusterApi {
   webhookTokenEnv?: string
   audit?: boolean
   reports?: boolean | 'policyreport' | 'openreports'
+  /** Refresh the list of verified Pods. */
+  replacements?: boolean
   intervalMinutes: number
 }
 

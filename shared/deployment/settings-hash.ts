@@ -22,6 +22,7 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
     'clusters.platform',
     'clusters.kubernetes',
     'clusters.webhooks',
+    'clusters.replacements',
   ],
   ...['clusters.imageReview.allowTTLSeconds', 'clusters.imageReview.denyTTLSeconds'],
   // Only `deploy` reads this.
@@ -39,18 +40,41 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
 
 /** A hash of the config, with only this cluster. Functions report it as `settings`. */
 export function hashSettings(config: Config, cluster: ClusterConfig, hash: HashPort): string {
-  return hashJson(selectCompared({ ...config, clusters: [cluster] }, ''), hash)
+  return hashJson(selectCompared({ ...config, clusters: [cluster] }, '', UNCOMPARED), hash)
 }
 
-function selectCompared(value: unknown, prefix: string): unknown {
+/** The keys that `hashVerdictSettings` leaves out. Every other key counts, a new one too. */
+const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
+  ...UNCOMPARED,
+  // These say who may call, and how much.
+  ...['clusters.tokens', 'clusters.bearer', 'clusters.mtls', 'clusters.cidrs'],
+  ...['clusters.limits', 'clusters.timeouts', 'clusters.imageReview'],
+  // These say how a verdict is handed on or reported, and where policies and secrets are kept.
+  ...['outcomes', 'events', 'metrics', 'clusters.events', 'policyBundle', 'secrets'],
+  // A listed image has a digest, and no policy of a list reads the cluster.
+  ...['clusters.pin', 'registries.tagCacheSeconds', 'clusters.api'],
+  // Not every command reads these files, and what a registry sends is checked by its digest.
+  ...['registries.tls', 'clusters.pullSecrets.ca'],
+])
+
+/** A hash of the settings that can change whether a cluster's image policies pass a pinned image. */
+export function hashVerdictSettings(
+  config: Config,
+  cluster: ClusterConfig,
+  hash: HashPort,
+): string {
+  return hashJson(selectCompared({ ...config, clusters: [cluster] }, '', WITHOUT_VERDICT), hash)
+}
+
+function selectCompared(value: unknown, prefix: string, leftOut: ReadonlySet<string>): unknown {
   // A checkout on Windows has other line ends in its PEM files.
   if (typeof value === 'string') return value.replaceAll('\r', '')
-  if (Array.isArray(value)) return value.map((each) => selectCompared(each, prefix))
+  if (Array.isArray(value)) return value.map((each) => selectCompared(each, prefix, leftOut))
   if (!isRecord(value)) return value
   return Object.fromEntries(
     Object.entries(value)
-      .filter(([key]) => !UNCOMPARED.has(prefix + key))
-      .map(([key, each]) => [key, selectCompared(each, `${prefix}${key}.`)]),
+      .filter(([key]) => !leftOut.has(prefix + key))
+      .map(([key, each]) => [key, selectCompared(each, `${prefix}${key}.`, leftOut)]),
   )
 }
 

@@ -11,6 +11,7 @@ import { PLATFORM_NAMES } from '#shared/tools/webhook/platforms.ts'
 import { CONTROLLER } from './controller.ts'
 import { ENDPOINT } from './endpoint.ts'
 import { checkAddresses, EKS_CLUSTER, login } from './login.ts'
+import { REPLACEMENTS } from './replacements.ts'
 import {
   API_SERVER,
   checkFields,
@@ -283,6 +284,9 @@ const CLUSTER_FIELDS = z.strictObject({
   ),
   webhooks: WEBHOOKS.exactOptional().describe(
     'Settings for the webhook configurations that `countersign sync` applies and `countersign webhooks` prints.',
+  ),
+  replacements: REPLACEMENTS.exactOptional().describe(
+    "Let the API server itself admit a controller's Pod whose images a recent refresh has verified, so that it comes back during an outage.",
   ),
   imageReview: z
     .union([z.literal(true), IMAGE_REVIEW], 'expected true or an object')

@@ -20,15 +20,20 @@ export const CONTROLLER = login({
     .describe(
       "Write the audit's results to the cluster. With true, the installed CRDs decide the kind.",
     ),
+  replacements: z
+    .boolean()
+    .exactOptional()
+    .describe("Refresh the cluster's list of verified Pods. It needs no right on webhooks."),
   intervalMinutes: integer(1, MAX_INTERVAL_MINUTES).default(15).describe('Time between runs.'),
 }).check(checkFields(checkTasks))
 
-function checkTasks({ sync, audit, reports, webhookTokenEnv }: Record<string, unknown>): Issue[] {
+function checkTasks(tasks: Record<string, unknown>): Issue[] {
+  const { sync, audit, reports, replacements, webhookTokenEnv } = tasks
   if (reports && !audit) return [{ path: ['reports'], message: 'needs audit: true' }]
   if (webhookTokenEnv && !sync) return [{ path: ['webhookTokenEnv'], message: 'needs sync: true' }]
-  return sync || audit
+  return sync || audit || replacements
     ? []
-    : [{ path: [], message: 'has nothing to do: set sync or audit to true' }]
+    : [{ path: [], message: 'has nothing to do: set sync, audit or replacements to true' }]
 }
 
 /** Checks that the admission functions are not given a variable of the controller. */

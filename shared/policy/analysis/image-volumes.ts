@@ -2,6 +2,7 @@ import { CONTAINER_LISTS } from '../../admission/workloads.ts'
 import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { walk } from '../../cel/tree.ts'
+import type { CheckedExpression } from '../../cel/types.ts'
 import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
 
@@ -14,6 +15,18 @@ export const IMAGE_VOLUMES = `object.?spec.volumes
   .or(object.?spec.template.spec.volumes)
   .or(object.?spec.jobTemplate.spec.template.spec.volumes)
   .orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)`
+
+/** The same for a Pod alone, which autogen rewrites for workloads. */
+const POD_IMAGE_VOLUMES = ['has(v.image)', 'v.?image.reference.hasValue()'].flatMap((test) => [
+  `object.spec.?volumes.orValue([]).filter(v, ${test}).map(v, v.image.reference)`,
+  `object.?spec.volumes.orValue([]).filter(v, ${test}).map(v, v.image.reference)`,
+])
+
+/** True for an extractor that is known to list a Pod's image volumes, and to read nothing else. */
+export function listsImageVolumes({ source }: CheckedExpression): boolean {
+  const compact = (text: string) => text.replaceAll(/\s/g, '')
+  return [IMAGE_VOLUMES, ...POD_IMAGE_VOLUMES].some((each) => compact(each) === compact(source))
+}
 
 /** The fields that a policy's validations read, directly or through variables and extractors. */
 export interface VolumeCoverage {

@@ -1,7 +1,7 @@
 import { REVIEWED_ANNOTATION } from '../../admission/image-review.ts'
 import { present } from './fields.ts'
 import type { Group } from './groups.ts'
-import { CONSTANT, choice, type Struct, type Summary, wrap } from './summary.ts'
+import { CONSTANT, choice, type Direction, type Struct, type Summary, wrap } from './summary.ts'
 
 const TEXT: Summary = { ...CONSTANT, type: 'string' }
 
@@ -33,38 +33,53 @@ const ANNOTATIONS: Struct = {
   field: (key) => (key.includes(REVIEWED_ANNOTATION) ? wrap('optional', TEXT) : undefined),
 }
 
-const OBJECT = struct('object', {
-  apiVersion: TEXT,
-  kind: TEXT,
-  metadata: struct('object.metadata', {
-    namespace: TEXT,
-    annotations: { ...CONSTANT, type: 'map', shape: ANNOTATIONS },
-  }),
-  spec: struct('object.spec', {
-    containers: listOf(CONTAINER, 'workload'),
-    initContainers: optionalContainers('initContainers', 'workload'),
-    ephemeralContainers: optionalContainers('ephemeralContainers', 'ephemeral'),
-  }),
+const SPEC = struct('object.spec', {
+  containers: listOf(CONTAINER, 'workload'),
+  initContainers: optionalContainers('initContainers', 'workload'),
+  ephemeralContainers: optionalContainers('ephemeralContainers', 'ephemeral'),
 })
 
-const REQUEST = struct('request', {
-  namespace: TEXT,
-  kind: CONSTANT,
-  resource: CONSTANT,
-  requestKind: CONSTANT,
-  requestResource: CONSTANT,
-  object: OBJECT,
-})
+/** `object` and `request` for a Pod of which the images, the namespace and these fields are known. */
+function podInput(
+  ofMetadata: Record<string, Summary>,
+  ofRequest: Record<string, Summary>,
+): [string, Summary][] {
+  const metadata = struct('object.metadata', { namespace: TEXT, ...ofMetadata })
+  const object = struct('object', { apiVersion: TEXT, kind: TEXT, metadata, spec: SPEC })
+  const request = struct('request', {
+    namespace: TEXT,
+    kind: CONSTANT,
+    resource: CONSTANT,
+    requestKind: CONSTANT,
+    requestResource: CONSTANT,
+    object,
+    ...ofRequest,
+  })
+  return [
+    ['object', object],
+    ['request', request],
+  ]
+}
 
 const TEXTS = wrap('list', TEXT)
 
+/** The variable `exceptions`, whose lists move in this direction. */
+export function exceptionsInput(direction: Direction): Summary {
+  const item = { ...TEXTS, direction }
+  return { ...struct('exceptions', {}, item), item }
+}
+
 /** The fields that an ImageReview's stand-in request (`podRequest`) shares with the real one. */
 export const REVIEW_INPUT: ReadonlyMap<string, Summary> = new Map([
-  ['object', OBJECT],
+  ...podInput({ annotations: { ...CONSTANT, type: 'map', shape: ANNOTATIONS } }, {}),
   ['oldObject', { ...CONSTANT, missing: ['oldObject'] }],
-  ['request', REQUEST],
-  ['exceptions', { ...struct('exceptions', {}, TEXTS), item: TEXTS }],
+  ['exceptions', exceptionsInput('constant')],
 ])
+
+/** The fields that all creations of Pods share which have the same images and namespace. */
+export const CREATION_INPUT: ReadonlyMap<string, Summary> = new Map(
+  podInput({}, { operation: TEXT }),
+)
 
 /** The variable `images`, given the group that each extractor of the policy depends on. */
 export function imagesInput(extractors: Iterable<readonly [string, Group]>): Summary {

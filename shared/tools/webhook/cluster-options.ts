@@ -4,6 +4,7 @@ import {
   getClusterPolicies,
   getUrlPolicySet,
 } from '../../deployment/deployment.ts'
+import { hashVerdictSettings } from '../../deployment/settings-hash.ts'
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 import type { HashPort } from '../../ports.ts'
 import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from './names.ts'
@@ -38,6 +39,9 @@ export function toWebhookOptions(
     ...(objectSelector !== undefined && { objectSelector }),
     ...(forceIgnore !== undefined && { forceIgnore }),
     ...(excludeBootstrap !== undefined && { excludeBootstrap }),
+    ...(cluster.replacements && {
+      replacements: { settings: hashVerdictSettings(deployment.config, cluster, hash) },
+    }),
     timeouts,
     trialUntilDeny: cluster.trialUntilDeny,
     platform: cluster.platform,

@@ -200,7 +200,7 @@ function whyNotOffloaded(
  * True if the policy denies on a condition error, as the API server does. In both, a false
  * condition takes precedence over an error.
  */
-function deniesErrors({ failurePolicy, validationActions }: CompiledPolicy): boolean {
+export function deniesErrors({ failurePolicy, validationActions }: CompiledPolicy): boolean {
   return failurePolicy === 'Fail' && validationActions.includes('Deny')
 }
 

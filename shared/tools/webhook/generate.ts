@@ -15,6 +15,7 @@ import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
+import { planLists } from './replacements/lists.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import {
   checksImages,
@@ -104,6 +105,19 @@ export async function listNeededWebhooks(
     }
   }
   return needed
+}
+
+/** The lists that the webhooks of these policies ask for, and the policies that stand in their way. */
+export async function planReplacements(
+  policies: readonly CompiledPolicy[],
+  options: WebhookOptions,
+): ReturnType<typeof planLists> {
+  const { sources } = groupPolicySources(policies)
+  const environment = webhookEnvironment(options.minor, await loadRegex())
+  const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
+  // With `policySet`, a stale webhook gets all policies evaluated, so its list must end with any of them.
+  const settings = `${options.replacements?.settings} ${options.policySet ?? ''}`
+  return planLists(prepared, inMutate(prepared, options), settings)
 }
 
 /** The last segment of the URLs that name each policy. Empty without `policySet`. */

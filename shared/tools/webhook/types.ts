@@ -91,6 +91,11 @@ export interface WebhookOptions extends TrialSetting {
    * supported version are offloaded.
    */
   minor?: number
+  /** If present, image webhooks skip listed Pods. */
+  replacements?: {
+    /** A hash of the settings that a verdict depends on. */
+    settings: string
+  }
   /** What this platform would refuse to store is an error. */
   platform?: PlatformName | undefined
   /** Labels and annotations of both objects. */

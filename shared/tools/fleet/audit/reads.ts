@@ -1,9 +1,9 @@
 import { findAllChains } from '../../../cel/chains.ts'
 import type { CheckedExpression } from '../../../cel/types.ts'
-import { CelError } from '../../../cel/values.ts'
 import { isPinned } from '../../../image/pin.ts'
 import { type JsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
 import { CEL_POLICY_COST } from '../../../limits/cel.ts'
+import { isDecidedByCreation } from '../../../policy/analysis/creation.ts'
 import {
   everyExpression,
   loadRuntime,
@@ -79,21 +79,6 @@ async function findReads(policy: CompiledPolicy): Promise<Reads> {
   })
   const images = policy.images.filter(({ expression }) => !isSameInEveryReplay(expression))
   return { expressions: everyExpression({ ...policy, matchConditions, images }), extractors }
-}
-
-/** CEL drops an error only where it cannot change the result, so the Pod is passed as one. */
-function isDecidedByCreation(program: PlannedExpression): boolean {
-  const unknown = () => new CelError('not known')
-  const isOperationOnly = findAllChains(program.checked.ast, 'request').every(
-    ({ steps }) => steps[0]?.key === 'operation',
-  )
-  const activation = {
-    object: unknown,
-    namespaceObject: unknown,
-    oldObject: null,
-    request: isOperationOnly ? { operation: 'CREATE' } : unknown,
-  }
-  return program.evaluate(activation, createBudget()).kind === 'value'
 }
 
 /** True if the expression reads only the object, and not the containers, whose images vary. */

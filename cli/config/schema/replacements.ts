@@ -1,0 +1,27 @@
+import * as z from 'zod'
+import { valueAt } from '#shared/json/fields.ts'
+import { type Issue, integer } from './values.ts'
+
+/** A week. Each hour is a verb of every rule of the role, and an hour in which no revocation may arrive. */
+const MAX_VALID_HOURS = 168
+
+export const REPLACEMENTS = z.strictObject({
+  validHours: integer(1, MAX_VALID_HOURS)
+    .default(24)
+    .describe('How long a Pod stays listed after the last refresh that verified its images.'),
+})
+
+/** Checks what `replacements` needs of other keys, and they of it. */
+export function checkReplacements({ clusters, outcomes }: Record<string, unknown>): Issue[] {
+  return (Array.isArray(clusters) ? clusters : []).flatMap((cluster: unknown, at): Issue[] => {
+    if (valueAt(cluster, 'replacements') === undefined) {
+      const path = ['clusters', at, 'controller', 'replacements']
+      const message = `has no list to refresh: set clusters[${at}].replacements`
+      return valueAt(cluster, 'controller', 'replacements') === true ? [{ path, message }] : []
+    }
+    const message =
+      'cannot be used with outcomes.onMissing: deny, which would deny a Pod whose entry has expired, because mutate skips it and makes no seal: set outcomes.onMissing: verify'
+    const isDenying = valueAt(outcomes, 'onMissing') === 'deny'
+    return isDenying ? [{ path: ['clusters', at, 'replacements'], message }] : []
+  })
+}

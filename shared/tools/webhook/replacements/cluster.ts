@@ -1,0 +1,53 @@
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import type { Deployment } from '../../../deployment/deployment.ts'
+import { toImageReviewCluster } from '../../../deployment/image-review-policies.ts'
+import { reviewNeeds } from '../../../policy/analysis/review-needs.ts'
+import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
+import type { HashPort } from '../../../ports.ts'
+import { selectPolicies, toWebhookOptions } from '../cluster-options.ts'
+import { planReplacements } from '../generate.ts'
+import { parseMinor } from '../version.ts'
+import type { VerifiedList } from './lists.ts'
+import { IS_REVIEWED, type Obstacle } from './obstacles.ts'
+
+/** What the files say about a cluster's replacement Pods. */
+export interface ReplacementLists {
+  lists: readonly VerifiedList[]
+  /** At most one for each policy. */
+  obstacles: readonly Obstacle[]
+}
+
+/** The lists that a cluster's webhooks ask for, and what stands in their way. Empty without `replacements`. */
+export async function findReplacementLists({
+  deployment,
+  cluster,
+  hash,
+}: {
+  deployment: Deployment
+  cluster: ClusterConfig
+  hash: HashPort
+}): Promise<ReplacementLists> {
+  if (cluster.replacements === undefined) return { lists: [], obstacles: [] }
+  const minor = parseMinor(cluster.kubernetes)
+  const options = toWebhookOptions(deployment, cluster, hash, {
+    // No list depends on where the webhooks call.
+    target: { kind: 'url', base: '' },
+    ...(minor !== undefined && { minor }),
+  })
+  const policies = selectPolicies(deployment, cluster, hash)
+  const { lists, obstacles } = await planReplacements(policies, options)
+  const reviewed = policies
+    .filter((policy) => isReviewed(policy, cluster))
+    .map((policy) => ({ ...IS_REVIEWED, policy, selectors: {} }))
+  const others = obstacles.filter(({ policy }) => !isReviewed(policy, cluster))
+  return { lists, obstacles: [...reviewed, ...others] }
+}
+
+function isReviewed(policy: CompiledPolicy, cluster: ClusterConfig): boolean {
+  return (
+    cluster.imageReview !== undefined &&
+    isImagePolicy(policy) &&
+    (toImageReviewCluster(cluster).policies?.includes(policyKey(policy)) ?? true) &&
+    reviewNeeds(policy).isAsked
+  )
+}

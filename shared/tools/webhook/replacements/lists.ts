@@ -1,0 +1,134 @@
+import { sha256, toHex, utf8 } from '../../../bytes.ts'
+import {
+  listFallibleConditions,
+  listNeeds,
+  readsFinalizers,
+} from '../../../policy/analysis/list-needs.ts'
+import { type CompiledPolicy, policyId } from '../../../policy/types.ts'
+import { deniesErrors } from '../conditions.ts'
+import { groupIntoEntries, type Prepared } from '../entries.ts'
+import { neverFails } from '../never-fails.ts'
+import { matchesResource } from '../rules.ts'
+import type { Selectors } from '../selectors.ts'
+import { checksImages, type PolicySource } from '../sources.ts'
+import type { WebhookCondition } from '../types.ts'
+import { matchesWorkload, PODS } from '../workloads.ts'
+import {
+  type Cause,
+  describeCondition,
+  describeNeed,
+  describeOtherKind,
+  MATCHES_BINDING,
+  type Obstacle,
+} from './obstacles.ts'
+
+/** The Pods that one image webhook skips, with the webhook that pins for it. */
+export interface VerifiedList {
+  /** The resource of its rules in the role. It covers the policies and the settings. */
+  hash: string
+  /** Each must pass a Pod by itself, since any of the others may not apply to it. */
+  policies: readonly CompiledPolicy[]
+  /** Those of the webhook, with the cluster's own. */
+  selectors: Selectors
+}
+
+/** A list, and what the condition of its webhooks needs to know. */
+export interface PlannedList extends VerifiedList {
+  sources: readonly PolicySource[]
+  /** The webhook's own conditions whose errors deny a Pod. */
+  fallible: readonly WebhookCondition[]
+  /** The functions would admit every update that only removes finalizers. */
+  skipsFinalizers: boolean
+}
+
+/** A DNS label that is short, since each rule of the role repeats it. */
+const HASH_CHARS = 20
+
+/**
+ * Finds the image webhooks that may skip listed Pods, and the policies that stop such Pods anyway.
+ *
+ * @param pinning those of `policies` that get a mutating webhook
+ * @param settings a hash of all else that a verdict depends on
+ */
+export async function planLists(
+  policies: readonly Prepared[],
+  pinning: readonly Prepared[],
+  settings: string,
+): Promise<{ lists: PlannedList[]; obstacles: Obstacle[] }> {
+  const judged = await Promise.all(
+    policies.filter(({ source }) => matchesPods(source, 'CREATE')).map(judgePolicy),
+  )
+  const lists: PlannedList[] = []
+  for (const phase of [policies, pinning]) {
+    const entries = await groupIntoEntries(phase.filter(({ source }) => checksImages(source)))
+    for (const { sources, selectors } of entries) {
+      const own = judged.filter(({ source }) => sources.includes(source))
+      const qualifies = own.length > 0 && own.every(({ causes }) => causes.length === 0)
+      if (!qualifies || findList(lists, sources)) continue
+      // A pinning webhook gains nothing from a list while validate calls the functions.
+      if (phase !== policies && !own.every(({ source }) => findList(lists, [source]))) continue
+      lists.push({
+        hash: await hashList(sources, settings),
+        policies: own.map(({ source }) => source.base),
+        selectors,
+        sources,
+        fallible: own.flatMap(({ fallible }) => fallible),
+        skipsFinalizers: sources
+          .filter((source) => matchesPods(source, 'UPDATE'))
+          .every((source) => matchesPods(source, 'CREATE') && !readsFinalizers(source.base)),
+      })
+    }
+  }
+  const obstacles = policies.flatMap(({ source, failure, selectors }) => {
+    // Even behind a webhook that fails open, such a policy denies while a registry is down.
+    const blocks = failure === 'fail' || (checksImages(source) && deniesErrors(source.base))
+    const [found] = judged.find((each) => each.source === source)?.causes ?? []
+    const cause =
+      (blocks && found) || (failure === 'fail' && matchesBinding(source) && MATCHES_BINDING)
+    return cause ? [{ ...cause, policy: source.base, selectors }] : []
+  })
+  return { lists, obstacles }
+}
+
+/** The list whose entries have passed all of these policies. */
+export function findList(
+  lists: readonly PlannedList[],
+  sources: readonly PolicySource[],
+): PlannedList | undefined {
+  return lists.find((list) => sources.every((source) => list.sources.includes(source)))
+}
+
+interface Judged {
+  source: PolicySource
+  /** Empty if the policy qualifies. */
+  causes: Cause[]
+  fallible: WebhookCondition[]
+}
+
+async function judgePolicy({ source, conditions }: Prepared): Promise<Judged> {
+  const { base } = source
+  if (!checksImages(source)) return { source, causes: [describeOtherKind(base)], fallible: [] }
+  const mayFail = deniesErrors(base) ? await listFallibleConditions(base) : []
+  const names = base.matchConditions
+    .filter(({ name, expression }) => mayFail.includes(name) && !neverFails(expression.ast))
+    .map(({ name }) => name)
+  const fallible = conditions.filter(({ name }) => names.includes(name))
+  const unseen = names.filter((name) => !fallible.some((each) => each.name === name))
+  const causes = [...listNeeds(base).map(describeNeed), ...unseen.map(describeCondition)]
+  return { source, causes, fallible }
+}
+
+function matchesPods({ base }: PolicySource, operation: string): boolean {
+  return matchesWorkload(base.matchConstraints.resourceRules, PODS, [operation])
+}
+
+function matchesBinding({ base }: PolicySource): boolean {
+  const binding = { ...PODS, subresource: 'binding', isNamespaced: true }
+  return matchesResource(base.matchConstraints.resourceRules, binding, ['CREATE'])
+}
+
+/** A policy's own hash covers its keys, its trusted roots and its exceptions. */
+async function hashList(sources: readonly PolicySource[], settings: string): Promise<string> {
+  const members = sources.map(({ base }) => `${policyId(base)} ${base.hash}`).sort()
+  return toHex(await sha256(utf8(JSON.stringify([members, settings])))).slice(0, HASH_CHARS)
+}

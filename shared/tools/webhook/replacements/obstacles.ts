@@ -1,0 +1,85 @@
+import type { ListNeed } from '../../../policy/analysis/list-needs.ts'
+import { type CompiledPolicy, isMutatingKind } from '../../../policy/types.ts'
+import type { Selectors } from '../selectors.ts'
+
+/** Why a policy needs the functions for every Pod that it is about. */
+export type ObstacleReason =
+  | ListNeed['kind']
+  | 'match-condition'
+  | 'binding'
+  | 'validating-policy'
+  | 'mutating-policy'
+  | 'image-review'
+
+export interface Cause {
+  reason: ObstacleReason
+  /** A sentence without its subject, which is the policy: `reads time in spec.validations[0].expression`. */
+  message: string
+  /** What to change, as an imperative. */
+  fix: string
+}
+
+/** A policy that stops new Pods during an outage, whether they are listed or not. */
+export interface Obstacle extends Cause {
+  policy: CompiledPolicy
+  /** Those of its webhook, with the cluster's own. Pods that they leave out are not stopped. */
+  selectors: Selectors
+}
+
+const MAKE_NATIVE = 'move that check to a ValidatingAdmissionPolicy'
+
+export function describeNeed({ kind, path, what }: ListNeed): Cause {
+  if (kind === 'extractor') {
+    return {
+      reason: kind,
+      message: `has the extractor ${what}, which reads more than the images of containers and volumes`,
+      fix: 'use the extractor of image volumes that countersign init writes, or move it to a policy that does not match Pods',
+    }
+  }
+  if (kind === 'exception') {
+    return {
+      reason: kind,
+      message: `may fail in ${path} because exception ${what} applies`,
+      fix: 'write the expression as all() over the images, or let the exception skip the whole policy',
+    }
+  }
+  return {
+    reason: kind,
+    message: `reads ${what} in ${path}, and the list has only a Pod's images and the name of its namespace`,
+    fix:
+      kind === 'field'
+        ? `${MAKE_NATIVE}, or select the Pods in matchConditions`
+        : `write the value into the policy, or ${MAKE_NATIVE}`,
+  }
+}
+
+export function describeCondition(name: string): Cause {
+  return {
+    reason: 'match-condition',
+    message: `denies a Pod if its match condition ${name} fails, which only the functions evaluate`,
+    fix: 'replace the condition with a namespaceSelector or an objectSelector, or remove it',
+  }
+}
+
+export function describeOtherKind({ kind }: CompiledPolicy): Cause {
+  const isMutating = isMutatingKind(kind)
+  return {
+    reason: isMutating ? 'mutating-policy' : 'validating-policy',
+    message: `is a ${kind} that fails closed on Pods`,
+    fix: isMutating
+      ? 'replace it with a MutatingAdmissionPolicy, or set failurePolicy: Ignore'
+      : 'replace it with a policy of countersign library or a ValidatingAdmissionPolicy, or set failurePolicy: Ignore',
+  }
+}
+
+export const MATCHES_BINDING: Cause = {
+  reason: 'binding',
+  message: 'fails closed on pods/binding, so no Pod gets a node',
+  fix: 'name pods and pods/ephemeralcontainers in resourceRules, without a wildcard',
+}
+
+export const IS_REVIEWED: Cause = {
+  reason: 'image-review',
+  message: 'is also asked through ImagePolicyWebhook, which cannot skip listed Pods',
+  fix: "use the webhooks alone: take ImagePolicyWebhook out of the API server's plugins, and then remove imageReview",
+}
