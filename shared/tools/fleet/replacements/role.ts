@@ -1,0 +1,169 @@
+import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import { objectsAt, stringAt, stringsAt } from '../../../json/fields.ts'
+import { isJsonEqual, type JsonObject } from '../../../json.ts'
+import { compareTexts } from '../../../policy/types.ts'
+import { groupsOf } from '../../grouped.ts'
+import {
+  PINNED_VERB,
+  toHourVerb,
+  UNLISTED_NAME,
+  VERIFIED_ACCOUNT,
+  VERIFIED_BINDING,
+  VERIFIED_GROUP,
+  VERIFIED_ROLE,
+} from '../../webhook/replacements/names.ts'
+
+// The list of verified Pods, as a ClusterRole holds it. docs/reference/formats.md has the format.
+
+export const HOUR_MS = 3_600_000
+
+/** How far the clock of another refresh may be ahead, hours. */
+const CLOCK_SKEW_HOURS = 1
+
+/** Records what the functions ran when they last confirmed the list. */
+export const RUNNING_ANNOTATION = 'countersign.dev/confirmed'
+
+const RBAC = { apiVersion: 'rbac.authorization.k8s.io/v1', namespace: '' }
+export const CLUSTER_ROLES = { ...RBAC, resource: 'clusterroles' }
+export const CLUSTER_ROLE_BINDINGS = { ...RBAC, resource: 'clusterrolebindings' }
+
+/** The images of one Pod in one namespace, as the policies of one webhook have passed them. */
+export interface Entry {
+  /** The hash of those policies. */
+  hash: string
+  name: string
+  /** The start of its first hour and the end of its last, epoch milliseconds. */
+  from: number
+  until: number
+}
+
+export interface StoredList {
+  role: JsonObject
+  /** Those that have not expired. */
+  entries: Entry[]
+  /** The value of `RUNNING_ANNOTATION`, or the empty string. */
+  running: string
+  /** Says what the role has that no refresh writes. Such rules count for nothing in `entries`. */
+  edited?: string
+}
+
+export interface ListClock {
+  validHours: number
+  /** Epoch milliseconds. */
+  now: number
+}
+
+/** Reads the list. Undefined if the cluster has no such role. Throws as `KubeClient` does. */
+export async function readList(
+  client: KubeClient,
+  clock: ListClock,
+): Promise<StoredList | undefined> {
+  const role = await client.get(CLUSTER_ROLES, VERIFIED_ROLE)
+  return role && parseRole(role, clock)
+}
+
+/** Whether the role is given to the account that the webhooks ask about. Undefined if the login may not see that. */
+export async function isListBound(client: KubeClient): Promise<boolean | undefined> {
+  try {
+    const binding = await client.get(CLUSTER_ROLE_BINDINGS, VERIFIED_BINDING)
+    return (
+      stringAt(binding, 'roleRef', 'name') === VERIFIED_ROLE &&
+      objectsAt(binding, 'subjects').some(
+        ({ kind, namespace, name }) =>
+          kind === 'ServiceAccount' &&
+          namespace === VERIFIED_ACCOUNT.namespace &&
+          name === VERIFIED_ACCOUNT.name,
+      )
+    )
+  } catch (thrown) {
+    if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined
+    throw thrown
+  }
+}
+
+/** The hours of an entry that passes now. The previous one is there for an API server whose clock lags. */
+export function getValidity({ validHours, now }: ListClock): Pick<Entry, 'from' | 'until'> {
+  const hour = Math.floor(now / HOUR_MS) * HOUR_MS
+  return { from: hour - HOUR_MS, until: hour + validHours * HOUR_MS }
+}
+
+/** When the first of the entries expires, epoch milliseconds. Undefined if there is none. */
+export function findFirstEnd(entries: readonly Entry[]): number | undefined {
+  return entries.length === 0
+    ? undefined
+    : entries.reduce((first, { until }) => Math.min(first, until), Number.POSITIVE_INFINITY)
+}
+
+export function parseRole(role: JsonObject, clock: ListClock): StoredList {
+  const running = stringAt(role, 'metadata', 'annotations', RUNNING_ANNOTATION)
+  if (role.aggregationRule != null)
+    return { role, running, entries: [], edited: 'an aggregationRule' }
+  const rules = objectsAt(role, 'rules').map(parseRule)
+  const latest = getValidity(clock).until + CLOCK_SKEW_HOURS * HOUR_MS
+  const all = rules.flatMap((each) => each ?? [])
+  const valid = all.filter(
+    ({ from, until }) => from <= clock.now && until > clock.now && until <= latest,
+  )
+  const list = { role, running, entries: groupsOf(valid, getEntryKey).map(([first]) => first) }
+  if (rules.includes(undefined)) return { ...list, edited: 'rules that no refresh writes' }
+  return all.some(({ until }) => until > latest)
+    ? { ...list, edited: `entries that last more than ${clock.validHours} hours` }
+    : list
+}
+
+export function getEntryKey({ hash, name }: Pick<Entry, 'hash' | 'name'>): string {
+  return `${hash} ${name}`
+}
+
+/** One rule for each hash and span of hours. So no rule lacks names, which RBAC reads as every name. */
+export function formatRules(entries: readonly Entry[]): JsonObject[] {
+  const sorted = entries.toSorted(
+    (a, b) =>
+      compareTexts(a.hash, b.hash) ||
+      a.until - b.until ||
+      a.from - b.from ||
+      compareTexts(a.name, b.name),
+  )
+  return groupsOf(sorted, getRuleKey).map((same) =>
+    formatRule(
+      same[0],
+      same.map(({ name }) => name),
+    ),
+  )
+}
+
+/** Entries with the same key share a rule. */
+export function getRuleKey({ hash, from, until }: Entry): string {
+  return `${hash} ${from} ${until}`
+}
+
+export function formatRule(
+  { hash, from, until }: Omit<Entry, 'name'>,
+  names: string[],
+): JsonObject {
+  const hours = Array.from({ length: (until - from) / HOUR_MS }, (_, at) =>
+    toHourVerb(from + at * HOUR_MS),
+  )
+  return {
+    verbs: [PINNED_VERB, ...hours],
+    apiGroups: [VERIFIED_GROUP],
+    resources: [hash],
+    resourceNames: names,
+  }
+}
+
+/** Undefined unless a refresh would write exactly this rule. */
+function parseRule(rule: JsonObject): Entry[] | undefined {
+  const [hash = ''] = stringsAt(rule, 'resources')
+  const [, ...hours] = stringsAt(rule, 'verbs')
+  const names = stringsAt(rule, 'resourceNames')
+  const from = Date.parse(`${hours[0]}:00:00Z`)
+  const span = { hash, from, until: from + hours.length * HOUR_MS }
+  const isOurs =
+    /^[\w-]+$/.test(hash) &&
+    !Number.isNaN(from) &&
+    names.length > 0 &&
+    !names.includes(UNLISTED_NAME) &&
+    isJsonEqual(rule, formatRule(span, names))
+  return isOurs ? names.map((name) => ({ ...span, name })) : undefined
+}
