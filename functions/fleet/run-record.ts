@@ -22,6 +22,11 @@ export interface ControllerRun {
     coverage?: ImageCoverage
     unusedPolicies?: string[]
   }
+  /**
+   * The list of verified Pods as the run left it, also after a refresh that failed. `secondsLeft`
+   * is the time until its first entry expires, and 0 if the list protects nothing.
+   */
+  replacements?: { entries: number; secondsLeft: number }
   reports?: { created: number; updated: number; unchanged: number; removed: number }
   warnings: string[]
   /** A run has succeeded if there is none. */
@@ -38,7 +43,7 @@ export function toRunRecord(
   run: ControllerRun,
   { ms, now, metrics }: { ms: number; now: number; metrics: boolean },
 ): Record<string, unknown> {
-  const { sync, audit, errors } = run
+  const { sync, audit, replacements, errors } = run
   const functionsUnhealthy = countUnhealthy(run)
   // A task that failed gives no number, because a zero would clear its alarm.
   const values = {
@@ -46,8 +51,12 @@ export function toRunRecord(
     ...(sync && { webhookDrift: Number(sync.hadDrift) }),
     ...(functionsUnhealthy !== undefined && { functionsUnhealthy }),
     ...(audit && { auditFindings: audit.findings, auditUnknown: audit.unknown }),
+    ...(replacements && { replacementsSecondsLeft: replacements.secondsLeft }),
   }
-  const Metrics = Object.keys(values).map((Name) => ({ Name, Unit: 'Count' }))
+  const Metrics = Object.keys(values).map((Name) => ({
+    Name,
+    Unit: Name === 'replacementsSecondsLeft' ? 'Seconds' : 'Count',
+  }))
   const CloudWatchMetrics = [{ Namespace: METRICS_NAMESPACE, Dimensions: [['cluster']], Metrics }]
   return {
     level: errors.length === 0 ? 'info' : 'error',

@@ -19,6 +19,11 @@ export class ControllerMetrics {
   readonly #pods = this.#gauge('audit_pods', 'Pods in the last audit.')
   readonly #findings = this.#gauge('audit_findings', 'Workloads that fail or could not restart.')
   readonly #unknown = this.#gauge('audit_unknown', 'Workloads that could not be checked.')
+  readonly #listed = this.#gauge('replacements_entries', 'Entries in the list of verified Pods.')
+  readonly #listEnd = this.#gauge(
+    'replacements_expiry_timestamp_seconds',
+    'When the first entry of that list expires; in the past if the list protects nothing.',
+  )
 
   /** Starts a cluster's series, so that an alert also sees one that never succeeds. */
   add(cluster: string, intervalMs: number): void {
@@ -28,7 +33,7 @@ export class ControllerMetrics {
   }
 
   count(run: ControllerRun): void {
-    const { cluster, sync, audit, errors } = run
+    const { cluster, sync, audit, replacements, errors } = run
     this.#runs.inc({ cluster, outcome: errors.length === 0 ? 'success' : 'error' })
     if (errors.length === 0) this.#lastSuccess.setToCurrentTime({ cluster })
     if (sync) {
@@ -41,6 +46,11 @@ export class ControllerMetrics {
       this.#pods.set({ cluster }, audit.pods)
       this.#findings.set({ cluster }, audit.findings)
       this.#unknown.set({ cluster }, audit.unknown)
+    }
+    if (replacements) {
+      this.#listed.set({ cluster }, replacements.entries)
+      // A point in time stays true while later runs cannot read the list.
+      this.#listEnd.set({ cluster }, Math.floor(Date.now() / 1000) + replacements.secondsLeft)
     }
   }
 
