@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { ENDPOINT } from '#cli/config/schema/endpoint.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import {

@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { CommandError } from '#cli/common/errors.ts'
 import type { AwsPlatform } from '#functions/adapters/aws/client.ts'
 import { describeAwsError } from '#functions/adapters/aws/errors.ts'

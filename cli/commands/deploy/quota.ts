@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { type AwsPlatform, getRegion } from '#functions/adapters/aws/client.ts'
 import { describeAwsError } from '#functions/adapters/aws/errors.ts'

@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Trusted } from '#shared/deployment/trusted.ts'
 import type { JsonObject } from '#shared/json.ts'

@@ -1,4 +1,4 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { CommandError } from '#cli/common/errors.ts'
 import { STAGE_VARIABLE } from '#functions/middleware/metrics.ts'
 import type { LambdaFunction } from './lambda-functions.ts'

@@ -1,5 +1,5 @@
 import { parseAllDocuments } from 'yaml'
-import { z } from 'zod'
+import * as z from 'zod'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import { getName } from '#shared/json/fields.ts'
 import { isJsonEqual, isJsonObject, type JsonObject } from '#shared/json.ts'

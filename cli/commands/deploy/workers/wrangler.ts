@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { text } from 'node:stream/consumers'
-import { z } from 'zod'
+import * as z from 'zod'
 import { CommandError } from '#cli/common/errors.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { findFlag, type Job, withScratchFile } from '../job.ts'
