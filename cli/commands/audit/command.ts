@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import { repeatable } from '#cli/common/flags.ts'
+import { limitInlining } from '#cli/common/inlining.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output/file.ts'
@@ -84,6 +85,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   const outputs = [outputFile, html ?? '-'].filter((file) => file !== '-')
   const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
   await refuseOverwrite(outputs, inputs)
+  await limitInlining()
   if (options.signers) return auditSigners(io, options)
   const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))

@@ -1,8 +1,9 @@
 import { refuseInterrupted } from '#cli/common/errors.ts'
+import { limitInlining } from '#cli/common/inlining.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { findConfigIn } from '#cli/config/default-path.ts'
-import type { ScanFile, ScanInput } from '#shared/tools/scan/input.ts'
+import type { ScanInput } from '#shared/tools/scan/input.ts'
 import { scanFiles } from '#shared/tools/scan/judge/scan.ts'
 import type { ScanPorts } from '#shared/tools/scan/ports.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
@@ -12,9 +13,7 @@ import type { ScanFlags, ScanProject, ScanProjectOptions } from './options.ts'
 import { deliver } from './output/deliver.ts'
 import { createProgressReporter } from './output/progress.ts'
 
-/**
- * A smaller scan ends before V8 optimizes much, and changing a flag invalidates Node's code cache.
- */
+/** A smaller scan ends before V8 optimizes much. */
 const MIN_CHARS = 200_000
 
 export async function runScan(
@@ -33,7 +32,8 @@ async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
   const project = await openProject(io, flags)
   try {
     const input = await readScanInput(job, project, watch)
-    await limitInlining(input.files)
+    const chars = input.files.reduce((sum, { text }) => sum + text.length, 0)
+    if (chars >= MIN_CHARS) await limitInlining()
     const outcome = await getOutcome(job, input, (each) => judge(job, each, project.kyverno))
     refuseInterrupted(io.signal)
     const exitCode = await deliver(job, outcome)
@@ -80,14 +80,4 @@ async function openProject(io: Io, options: ScanProjectOptions): Promise<ScanPro
   }
   const { loadScanProject } = await import('./project/configured.ts')
   return loadScanProject(io, { ...options, config })
-}
-
-/**
- * A scan has hundreds of warm functions and no hot one. With V8's default inlining, compiling them
- * takes a third of the CPU time, which is more than the faster code saves.
- */
-async function limitInlining(files: readonly ScanFile[]): Promise<void> {
-  if (files.reduce((sum, { text }) => sum + text.length, 0) < MIN_CHARS) return
-  const { setFlagsFromString } = await import('node:v8')
-  setFlagsFromString('--max-inlined-bytecode-size-cumulative=150')
 }
