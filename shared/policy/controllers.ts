@@ -8,11 +8,20 @@ const ADDED_LABELS =
 
 type Expressions = readonly { expression: CheckedExpression }[]
 
+/** The engine asks for each owned workload. */
+const known = new WeakMap<CompiledPolicy, boolean>()
+
 /**
  * True if a policy may pass a Pod because a controller created it, in a way that evaluating the
  * template would not reveal. Such a policy must judge the workload itself, even if it has an owner.
  */
 export function mayTrustControllers(policy: CompiledPolicy): boolean {
+  const answer = known.get(policy) ?? readsControllers(policy)
+  known.set(policy, answer)
+  return answer
+}
+
+function readsControllers(policy: CompiledPolicy): boolean {
   const { matchConditions, images, variables, validations, attestors } = policy
   const judging = [
     ...images,
