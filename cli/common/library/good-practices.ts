@@ -1,3 +1,4 @@
+import { VERIFIED_GROUP } from '#shared/tools/webhook/replacements/names.ts'
 import type { Control, ControlTarget } from './control.ts'
 import { LINUX_ONLY, PODS, PODS_AND_DEBUGGING, requireOfContainers, SERVERS } from './pods.ts'
 
@@ -171,8 +172,9 @@ export const GOOD_PRACTICES: readonly Control[] = [
       'role-is-not-aggregated': '!has(dyn(object).aggregationRule)',
     },
     check: {
-      // A role without rules has null in their place.
-      expression: `(dyn(object).?rules.orValue(null) == null ? [] : object.rules).all(r, ${[
+      // A role without rules has null in their place. A refresh needs a wildcard in a group that no
+      // API server serves.
+      expression: `(dyn(object).?rules.orValue(null) == null ? [] : object.rules).all(r, r.?apiGroups.orValue([]) == ['${VERIFIED_GROUP}'] || ${[
         'apiGroups',
         'resources',
         'verbs',
