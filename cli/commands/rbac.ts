@@ -11,7 +11,13 @@ import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Account } from '#shared/tools/fleet/rbac/account.ts'
+import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { CONTROLLER_TASKS } from '#shared/tools/fleet/rbac/tasks.ts'
+import {
+  VERIFIED_ACCOUNT,
+  VERIFIED_BINDING,
+  VERIFIED_ROLE,
+} from '#shared/tools/webhook/replacements/names.ts'
 
 interface Flags {
   config: string
@@ -40,7 +46,11 @@ export function rbacCommand(cli: Cli): Command {
     .option('--name <name>', 'name of the roles and the account, for a login beside the others')
     .option('--service-account <namespace/name>', 'create and bind this service account')
     .addOption(new Option('--group <name>', 'bind this group instead').conflicts('serviceAccount'))
-    .option('--test-namespace <name>', 'where sync may create its dry-run Pod', 'default')
+    .option(
+      '--test-namespace <name>',
+      'where sync and a refresh may create their dry-run Pod',
+      'default',
+    )
     .addHelpText('after', HELP)
     .action(cli.action('rbac', (flags: Flags) => run(cli.io, flags)))
 }
@@ -56,6 +66,7 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     throw badInput(
       `--name ${flags.name}: expected lower-case letters, digits, - and ., at most 63 characters`,
     )
+  if (cluster.replacements !== undefined) refuseNamesOfList(flags)
   const tasks = flags.for && CONTROLLER_TASKS.filter((task) => flags.for?.includes(task))
   const needsPolicies =
     login === 'controller'
@@ -74,9 +85,34 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     notes.push(
       `${LOGINS[login]}.tokenFile is set: name the account of that token with --service-account`,
     )
+  if (
+    login === 'controller' &&
+    (tasks?.includes('replacements') ?? cluster.controller?.replacements)
+  ) {
+    objects.push(...Object.values(createList(cluster.name)))
+    notes.push(
+      `this includes ClusterRoleBinding ${VERIFIED_BINDING}: if that was deleted to revoke the list, applying this restores it`,
+    )
+  } else if (
+    cluster.replacements !== undefined &&
+    flags.name !== undefined &&
+    tasks?.includes('sync')
+  )
+    notes.push(
+      '`countersign sync` also refreshes the list of verified Pods: to allow that, add replacements to --for',
+    )
   for (const note of notes) io.err(`countersign rbac: ${note}\n`)
   io.out(objects.map(kubernetesYaml).join('---\n'))
   return 0
+}
+
+/** Roles of the list's name would replace it, and a right of the account that is asked about would count as an entry. */
+function refuseNamesOfList({ name, serviceAccount }: Flags): void {
+  const advice = 'belongs to the list of verified Pods: choose another name'
+  if (name === VERIFIED_ROLE || name === VERIFIED_ACCOUNT.name)
+    throw badInput(`--name ${name} ${advice}`)
+  if (serviceAccount === `${VERIFIED_ACCOUNT.namespace}/${VERIFIED_ACCOUNT.name}`)
+    throw badInput(`--service-account ${serviceAccount} ${advice}`)
 }
 
 /** A user may write the policies only after this step, so a missing folder is a warning. */
@@ -106,6 +142,9 @@ kubernetes.io/service-account-token, whose token does not expire.
 
 For scripts of version 0.3.0, the roles are also bound to that version's account in kube-system,
 which gets no token. --service-account countersign-system/NAME leaves that account out.
+
+The task replacements refreshes the list of verified Pods. With it, the output also has the list's
+empty role and its binding.
 
 The roles cover what the policies match and read. Apply them again when that changes.
 \`countersign clusters add --with\` applies them for you, and \`clusters remove\` deletes them.

@@ -2,10 +2,9 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
-import { LOGINS, type LoginWord } from '#cli/common/logins/login-rbac.ts'
 import { formatOption } from '#cli/common/output/print.ts'
 import { addClusters } from './add/run.ts'
-import type { AddFlags } from './add/types.ts'
+import { type AddFlags, WITH_WORDS, type WithWord } from './add/types.ts'
 import { STORES } from './credentials.ts'
 import { type RemoveFlags, removeClusters } from './remove/run.ts'
 
@@ -21,11 +20,11 @@ export function clustersCommand(cli: Cli): Command {
     )
     .option(
       '--with <logins>',
-      `create these accounts: ${Object.keys(LOGINS).join(',')}`,
+      `create these accounts, or the list of verified Pods: ${WITH_WORDS.join(',')}`,
       readLogins,
     )
     .option('--pull-secret-namespaces <names>', 'for pull-secrets, separated by commas', splitList)
-    .option('--test-namespace <name>', "where the controller's sync may create its dry-run Pod")
+    .option('--test-namespace <name>', 'where the controller may create its dry-run Pod')
     .addOption(new Option('--store <place>', "where to save the accounts' tokens").choices(STORES))
     .option(
       '--no-exclusions',
@@ -65,12 +64,11 @@ function splitList(text: string, earlier: readonly string[] = []): string[] {
   return [...new Set([...earlier, ...text.split(',').map((each) => each.trim())])].filter(Boolean)
 }
 
-function readLogins(text: string, earlier: readonly LoginWord[] = []): LoginWord[] {
-  const known = Object.keys(LOGINS) as LoginWord[]
+function readLogins(text: string, earlier: readonly WithWord[] = []): WithWord[] {
   const words = splitList(text, earlier)
-  if (words.length === 0 || words.some((word) => !known.some((each) => each === word)))
-    throw new InvalidArgumentError(`Allowed choices are ${known.join(', ')}.`)
-  return known.filter((each) => words.includes(each))
+  if (words.length === 0 || words.some((word) => !WITH_WORDS.some((each) => each === word)))
+    throw new InvalidArgumentError(`Allowed choices are ${WITH_WORDS.join(', ')}.`)
+  return WITH_WORDS.filter((each) => words.includes(each))
 }
 
 const EXIT_CODES =
@@ -88,6 +86,9 @@ the next \`countersign sync\`, after you have deployed.
 
 The tokens of --with go to Secrets Manager if the sealing key is in KMS, and otherwise to
 secrets.env and controller.env beside the config.
+
+--with replacements sets that key, and creates the list's role and binding. It also restores a
+binding that was deleted. Together with controller, it lets the controller refresh the list.
 
 ${EXIT_CODES}
 

@@ -110,10 +110,13 @@ function getRights(
       : (options.tasks ?? CONTROLLER_TASKS.filter((task) => controller?.[task]))
   if (tasks.length === 0)
     throw badInput(`cluster ${name} has no controller: name the tasks with --for`)
+  if (tasks.some((task) => task === 'replacements') && cluster.replacements === undefined)
+    throw badInput(`cluster ${name} has no list to refresh: set replacements in its entry first`)
   return getTaskRights({
     tasks,
     policies,
     webhooks,
+    hasList: cluster.replacements !== undefined,
     testNamespace: options.testNamespace,
     sinkReports: !config.events?.sinks.some((sink) => 'reports' in sink && sink.reports === 'none'),
   })

@@ -5,9 +5,11 @@ import { type Issue, integer } from './values.ts'
 /** A week. Each hour is a verb of every rule of the role, and an hour in which no revocation may arrive. */
 const MAX_VALID_HOURS = 168
 
+export const DEFAULT_VALID_HOURS = 24
+
 export const REPLACEMENTS = z.strictObject({
   validHours: integer(1, MAX_VALID_HOURS)
-    .default(24)
+    .default(DEFAULT_VALID_HOURS)
     .describe('How long a Pod stays listed after the last refresh that verified its images.'),
 })
 

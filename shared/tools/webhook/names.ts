@@ -67,6 +67,11 @@ export function configurationName(phase: WebhookPhase, baseName: string): string
   return getScheme(baseName).configuration(phase)
 }
 
+/** The name of the mutating configuration that sorts last, which a cluster with `replacements` has. */
+export function lastConfigurationName(baseName: string): string {
+  return `zzz.${configurationName('mutate', baseName)}`
+}
+
 async function getHash({ route, of }: EntryIdentity): Promise<string> {
   const identity = 'policy' in of ? `${route}/${of.policy.key}` : of.selectors
   return toHex(await sha256(utf8(identity))).slice(0, 2 * SHORT)

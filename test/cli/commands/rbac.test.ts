@@ -176,6 +176,14 @@ describe('rbac', () => {
     [{}, '--for pull-secrets events', 'must stand alone'],
     [{}, '--for pull-secrets', 'has no pullSecrets'],
     [{}, '--for audit --service-account a', 'expected namespace/name'],
+    [{}, '--for replacements', 'has no list to refresh'],
+    [{ replacements: {} }, '--for audit --name countersign-verified', 'belongs to the list'],
+    [{ replacements: {} }, '--for replacements --name verified-images', 'belongs to the list'],
+    [
+      { replacements: {} },
+      '--for replacements --service-account countersign-system/verified-images',
+      'belongs to the list',
+    ],
     [{}, '--for audit --name A', 'expected lower-case letters'],
     [
       { cidrs: ['203.0.113.0/24'], pullSecrets },
@@ -194,6 +202,85 @@ describe('rbac', () => {
       out: '',
       err: expect.stringContaining(message),
     })
+  })
+})
+
+describe('rbac with replacements', () => {
+  const withTasks = (tasks: object) => ({ replacements: {}, controller: { server, eks, ...tasks } })
+
+  /** Each right but `list`, as `ROLE VERBS RESOURCES NAMES`. */
+  async function listRights(cluster: object, flags = '') {
+    const { roles } = await rbac(cluster, flags)
+    return roles.flatMap(({ metadata: { namespace, name }, rules }) =>
+      rules
+        .filter(({ verbs }: { verbs: string[] }) => verbs.join() !== 'list')
+        .map(
+          ({
+            apiGroups,
+            resources,
+            verbs,
+            resourceNames = '*',
+          }: Record<string, string[] | string>) =>
+            `${namespace ?? name} ${verbs} ${resources}.${apiGroups} ${resourceNames}`,
+        ),
+    )
+  }
+
+  test('a refresh may update one role, within one API group, and has no right on webhooks', async () => {
+    const cluster = withTasks({ replacements: true })
+    expect(await listRights(cluster)).toEqual([
+      'countersign-controller get clusterroles.rbac.authorization.k8s.io countersign-verified',
+      'countersign-controller get clusterrolebindings.rbac.authorization.k8s.io countersign-verified',
+      'countersign-controller update clusterroles.rbac.authorization.k8s.io countersign-verified',
+      'countersign-controller-replacements * *.verified.countersign.dev *',
+      'default create pods. *',
+    ])
+    const [refresh, audit] = [await rbac(cluster), await rbac(cluster, '--for audit')]
+    expect(refresh.roles[0].rules).toEqual(expect.arrayContaining(audit.roles[0].rules))
+    expect(refresh.out).not.toContain('admissionregistration')
+  })
+
+  test('the role of the list has no rules, and outlives the login', async () => {
+    const { objects, err } = await rbac(withTasks({ sync: true }), '--for replacements --name ci')
+    const labels = {
+      'countersign.dev/cluster': 'prod',
+      'countersign.dev/login': 'countersign-verified',
+    }
+    const [role, binding] = objects.slice(-2)
+    expect(role).toMatchObject({
+      kind: 'ClusterRole',
+      metadata: { name: 'countersign-verified', labels },
+    })
+    expect(role).not.toHaveProperty('rules')
+    expect(binding).toMatchObject({
+      metadata: { name: 'countersign-verified', labels },
+      roleRef: { name: 'countersign-verified' },
+      subjects: [
+        { kind: 'ServiceAccount', namespace: 'countersign-system', name: 'verified-images' },
+      ],
+    })
+    expect(err).toContain('applying this restores it')
+  })
+
+  test('a sync may write the last configuration, and only read the list', async () => {
+    const rights = await listRights(withTasks({ sync: true }))
+    expect(rights.filter((right) => /zzz|verified/.test(right))).toEqual([
+      'countersign-controller get,create,patch,delete mutatingwebhookconfigurations.admissionregistration.k8s.io mutate.countersign.dev,zzz.mutate.countersign.dev',
+      'countersign-controller get clusterroles.rbac.authorization.k8s.io countersign-verified',
+      'countersign-controller get clusterrolebindings.rbac.authorization.k8s.io countersign-verified',
+      'countersign-controller-replacements delete mutatingwebhookconfigurations.admissionregistration.k8s.io zzz.mutate.countersign.dev',
+    ])
+  })
+
+  test('a login that syncs for somebody else is told that it cannot refresh', async () => {
+    const { names, err } = await rbac({ replacements: {} }, '--for sync --name ci')
+    expect(err).toContain('add replacements to --for')
+    expect(names.join()).not.toContain('countersign-verified')
+  })
+
+  test.each(['events', 'api', 'audit'])('the key changes nothing for %s', async (task) => {
+    const { out } = await rbac({ controller: { server, eks, audit: true } }, `--for ${task}`)
+    expect((await rbac(withTasks({ replacements: true }), `--for ${task}`)).out).toBe(out)
   })
 })
 

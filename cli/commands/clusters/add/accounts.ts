@@ -14,7 +14,7 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { OWN_NAMESPACE } from '#shared/tools/fleet/rbac/account.ts'
 import {
   applyAccount,
-  describeManifest,
+  describeWrite,
   listOwnObjects,
   planAccount,
   readToken,
@@ -23,6 +23,7 @@ import {
 import type { Plan } from '../carry-out.ts'
 import { findPlace } from '../credentials.ts'
 import type { Inspected } from './inspect.ts'
+import { tryWildcardRole } from './replacements.ts'
 import type { AddFlags } from './types.ts'
 
 /** For trying a new token, milliseconds. */
@@ -63,7 +64,8 @@ export async function planLogin(
     testNamespace,
   })
   const writes = await planAccount(client, objects, stored)
-  const lines = writes.map(({ action, object }) => `${action} ${describeManifest(object)}`)
+  await tryWildcardRole(client, writes)
+  const lines = writes.map(describeWrite)
   plan.changes.push(...lines.filter((line) => !plan.changes.includes(line)))
   plan.warnings.push(...notes)
   if (login?.eks !== undefined)

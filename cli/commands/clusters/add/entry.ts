@@ -19,6 +19,8 @@ export interface Wanted {
   keys: Partial<Entry>
   /** The logins to add, without their variables. */
   logins: Partial<Record<LoginWord, object>>
+  /** Whether the controller that the entry has is to refresh the list of verified Pods too. */
+  addsTask: boolean
   store: Store
   /** The name of the entry that this one takes the place of, if that is still there. */
   replaces?: string | undefined
@@ -26,7 +28,7 @@ export interface Wanted {
 
 export function listChanges(
   yaml: YamlFile,
-  { name, keys, logins, store, replaces }: Wanted,
+  { name, keys, logins, addsTask, store, replaces }: Wanted,
 ): ConfigChange[] {
   const document = readDocument(yaml)
   const { clusters } = document
@@ -36,6 +38,7 @@ export function listChanges(
     path: [...entry, key],
     value,
   }))
+  if (addsTask) changes.push({ path: [...entry, 'controller', 'replacements'], value: true })
   const taken = listVariables(document, []).map((each) => each.name)
   for (const [word, settings] of Object.entries(logins) as [LoginWord, object][]) {
     const tokenEnv = chooseVariable(name, word, taken)

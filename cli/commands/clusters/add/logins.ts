@@ -7,7 +7,7 @@ import type { Plan } from '../carry-out.ts'
 import type { Entry } from '../entries.ts'
 import type { Wanted } from './entry.ts'
 import type { Inspected } from './inspect.ts'
-import type { AddFlags } from './types.ts'
+import { type AddFlags, listWantedLogins } from './types.ts'
 
 /** The settings of those logins of `--with` that the entry lacks. Throws if one could not work. */
 export async function describeLogins(
@@ -16,7 +16,7 @@ export async function describeLogins(
   entry: Partial<Entry>,
   flags: AddFlags,
 ): Promise<Wanted['logins']> {
-  const missing = (flags.with ?? []).filter((word) => entry[LOGINS[word]] === undefined)
+  const missing = listWantedLogins(flags).filter((word) => entry[LOGINS[word]] === undefined)
   if (missing.length > 0) checkAddress(plan, found, entry, flags)
   const logins: Wanted['logins'] = {}
   for (const word of missing) {
@@ -36,7 +36,12 @@ async function getSettings(
 ): Promise<object> {
   if (word === 'controller') {
     const hasReports = (await listReportApis(client)).length > 0
-    return { sync: true, audit: true, ...(hasReports && { reports: true }) }
+    return {
+      sync: true,
+      audit: true,
+      ...(hasReports && { reports: true }),
+      ...(entry.replacements && { replacements: true }),
+    }
   }
   if (word !== 'pull-secrets') return {}
   if (flags.pullSecretNamespaces === undefined)

@@ -18,8 +18,9 @@ import { planLogin } from './accounts.ts'
 import { describeCluster, describeExclusions } from './describe.ts'
 import { inheritSettings, listChanges, type Wanted } from './entry.ts'
 import { describeLogins } from './logins.ts'
+import { describeReplacements, planList } from './replacements.ts'
 import { type Selected, selectClusters } from './select.ts'
-import type { AddFlags } from './types.ts'
+import { type AddFlags, listWantedLogins } from './types.ts'
 
 interface Run {
   io: Io
@@ -41,7 +42,7 @@ export async function addClusters(
   const yaml = await readYaml(flags.config)
   checkConfig(yaml)
   const entries = readDocument(yaml).clusters
-  const policies = flags.with === undefined ? [] : await readPolicies(io, flags)
+  const policies = listWantedLogins(flags).length === 0 ? [] : await readPolicies(io, flags)
   const { clusters, failures, placeholder } = await selectClusters(io, entries, names, flags)
   const run: Run = { io, flags, policies, entries, placeholder, planned: yaml }
   const empty = () => ({ facts: [], changes: [], warnings: [] })
@@ -110,9 +111,11 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
       entry === undefined && flags.exclusions,
     ),
   )
+  const { keys: ofList, addsTask } = describeReplacements(plan, entry, flags)
+  Object.assign(keys, ofList)
   const logins = await describeLogins(plan, found, { ...entry, ...keys }, flags)
   const store = flags.store ?? chooseStore(checkConfig(run.planned), flags.config)
-  const wanted: Wanted = { name, keys, logins, store, replaces }
+  const wanted: Wanted = { name, keys, logins, addsTask, store, replaces }
   const { yaml, config } = preview(run.planned, listChanges(run.planned, wanted))
   const cluster = config.clusters.find((each) => each.name === name)
   if (cluster === undefined) throw new TypeError(`cluster ${name} is not in the changed config`)
@@ -125,7 +128,8 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
   plan.warnings.push(...findPlatformRisks(cluster).map(({ message, fix }) => `${message}: ${fix}`))
   const job = { io, flags, found, policies: run.policies, config, cluster }
   const steps: Awaited<ReturnType<typeof planLogin>>[] = []
-  for (const word of flags.with ?? []) steps.push(await planLogin(plan, job, word))
+  for (const word of listWantedLogins(flags)) steps.push(await planLogin(plan, job, word))
+  steps.push(await planList(plan, job))
   run.planned = yaml
 
   // The config comes last, so that it never names a token or a file that is not there.

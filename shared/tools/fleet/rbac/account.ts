@@ -47,11 +47,16 @@ export interface Manifest {
 
 /** The manifests of an account with its roles, in an order in which they can be created. */
 export function createAccount(account: Account, grants: readonly Grant[]): Manifest[] {
-  const labels = { ...MANAGED_BY, [CLUSTER_LABEL]: account.cluster, [LOGIN_LABEL]: account.name }
+  const labels = getLabels(account)
   return [
     ...createSubject(account, labels),
     ...grants.flatMap((grant) => createRole(account, grant, labels)),
   ]
+}
+
+/** The labels by which `clusters remove` finds an object. */
+export function getLabels({ cluster, name }: Pick<Account, 'cluster' | 'name'>) {
+  return { ...MANAGED_BY, [CLUSTER_LABEL]: cluster, [LOGIN_LABEL]: name }
 }
 
 function createSubject({ subject, hasToken }: Account, labels: Record<string, string>): Manifest[] {

@@ -37,6 +37,10 @@ export function describeManifest({ kind, metadata: { namespace, name } }: Manife
   return `${kind} ${namespace ? `${namespace}/` : ''}${name}`
 }
 
+export function describeWrite({ action, object }: Write): string {
+  return `${action} ${describeManifest(object)}`
+}
+
 export function getCollection(kind: string, namespace = ''): Collection {
   const apiVersion = kind.includes('Role') ? `${RBAC_GROUP}/v1` : 'v1'
   return { apiVersion, resource: toPlural(kind), namespace }

@@ -1,9 +1,9 @@
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
-import { configurationName, DEFAULT_BASE_NAME } from '../../webhook/names.ts'
+import { configurationName, DEFAULT_BASE_NAME, lastConfigurationName } from '../../webhook/names.ts'
 import { whySkipped } from '../audit/policies.ts'
 import { AUDIT_RESOURCES } from '../audit/resources.ts'
-import { MUTATING, RESOURCES, SYNC_RULES, VALIDATING } from '../inspect/objects.ts'
+import { getCollection, MUTATING, RESOURCES, SYNC_RULES, VALIDATING } from '../inspect/objects.ts'
 import { isTooWide, listNeeds, listParentNeeds, type ResourceNeed } from '../needs.ts'
 import {
   type RbacRule,
@@ -14,8 +14,14 @@ import {
   WRITE_REPORTS_RULES,
 } from '../reports/rights.ts'
 import type { Grant, Rights, Rule } from './account.ts'
+import {
+  ENTRIES_RULE,
+  READ_LIST_RULES,
+  REPLACEMENTS_SUFFIX,
+  UPDATE_LIST_RULE,
+} from './replacements.ts'
 
-export const CONTROLLER_TASKS = ['sync', 'audit', 'reports'] as const
+export const CONTROLLER_TASKS = ['sync', 'audit', 'reports', 'replacements'] as const
 
 export type ControllerTask = (typeof CONTROLLER_TASKS)[number]
 
@@ -25,7 +31,9 @@ type RbacTask = ControllerTask | 'events'
 export interface RbacOptions {
   tasks: readonly RbacTask[]
   webhooks: { baseName?: string; companion?: boolean }
-  /** Where sync may create its dry-run Pod. RBAC cannot limit a right to dry runs. */
+  /** Whether the cluster has `replacements`. */
+  hasList: boolean
+  /** Where sync and a refresh may create their dry-run Pod. RBAC cannot limit a right to dry runs. */
   testNamespace: string
   /** Whether the event sink writes reports too. */
   sinkReports: boolean
@@ -47,10 +55,30 @@ export function getTaskRights(options: RbacOptions): Rights {
     return [{ namespace, suffix: '-policies', rules: missing }]
   })
   const forProbe = { namespace: testNamespace, rules: SYNC_RULES.filter(isForPods) }
+  const probes = tasks.includes('sync') || tasks.includes('replacements')
   return {
-    grants: [{ rules }, ...(tasks.includes('sync') ? [forProbe] : []), ...inNamespaces],
+    grants: [{ rules }, ...getSecondRole(options), ...(probes ? [forProbe] : []), ...inNamespaces],
     notes: describeNotGranted(options),
   }
+}
+
+/**
+ * The rules for `replacements` that have a role of their own. A policy that refuses the wildcard
+ * then stops no other right. And applying the roles of a config without the key leaves this one, so
+ * that sync can still delete the last configuration. By themselves these rules can admit nothing.
+ */
+function getSecondRole({ tasks, hasList, webhooks }: RbacOptions): Grant[] {
+  const deleteLast = {
+    apiGroups: SYNC_RULES[0].apiGroups,
+    resources: [getCollection(MUTATING).resource],
+    resourceNames: [lastConfigurationName(webhooks.baseName ?? DEFAULT_BASE_NAME)],
+    verbs: ['delete'],
+  }
+  const rules = [
+    ...(tasks.includes('replacements') ? [ENTRIES_RULE] : []),
+    ...(tasks.includes('sync') && hasList ? [deleteLast] : []),
+  ]
+  return rules.length === 0 ? [] : [{ suffix: REPLACEMENTS_SUFFIX, rules }]
 }
 
 /** A sentence for each policy that matches something to which no right is given. */
@@ -105,20 +133,26 @@ function toMissingRules(
   }))
 }
 
-function getRules(
-  task: RbacTask,
-  { webhooks, sinkReports, policies }: RbacOptions,
-): readonly Rule[] {
+const AUDIT_RULES = AUDIT_RESOURCES.map(({ group, resource, verbs }) => ({
+  apiGroups: [group],
+  resources: [resource],
+  verbs,
+}))
+
+function getRules(task: RbacTask, options: RbacOptions): readonly Rule[] {
+  const { sinkReports, policies, hasList } = options
   const needsClusterScope = policies.some(({ kind }) => kind === 'ValidatingPolicy')
   switch (task) {
     case 'sync':
-      return SYNC_RULES.filter((rule) => !isForPods(rule)).flatMap((rule) => narrow(rule, webhooks))
+      return [
+        ...SYNC_RULES.filter((rule) => !isForPods(rule)).flatMap((rule) => narrow(rule, options)),
+        // Status has the login of sync.
+        ...(hasList ? READ_LIST_RULES : []),
+      ]
     case 'audit':
-      return AUDIT_RESOURCES.map(({ group, resource, verbs }) => ({
-        apiGroups: [group],
-        resources: [resource],
-        verbs,
-      }))
+      return AUDIT_RULES
+    case 'replacements':
+      return [...AUDIT_RULES, ...READ_LIST_RULES, UPDATE_LIST_RULE]
     case 'reports':
       return [...WRITE_REPORTS_RULES, ...(needsClusterScope ? WRITE_CLUSTER_REPORTS_RULES : [])]
     case 'events':
@@ -135,16 +169,17 @@ function isForPods({ resources }: RbacRule): boolean {
 }
 
 /**
- * Limits sync's writes to our two configurations. A server-side apply names its object, so that
+ * Limits sync's writes to our configurations. A server-side apply names its object, so that
  * works for `create` too. The names of companion policies change with the policies.
  */
-function narrow(rule: RbacRule, webhooks: RbacOptions['webhooks']): Rule[] {
+function narrow(rule: RbacRule, { webhooks, hasList }: RbacOptions): Rule[] {
   const { baseName = DEFAULT_BASE_NAME, companion } = webhooks
+  const last = hasList ? [lastConfigurationName(baseName)] : []
   const verbs = rule.verbs.filter((verb) => verb !== 'list')
   const writes = rule.resources.flatMap((resource): Rule[] => {
     const own = { ...rule, resources: [resource], verbs }
     if (resource === RESOURCES[MUTATING])
-      return [{ ...own, resourceNames: [configurationName('mutate', baseName)] }]
+      return [{ ...own, resourceNames: [configurationName('mutate', baseName), ...last] }]
     if (resource === RESOURCES[VALIDATING])
       return [{ ...own, resourceNames: [configurationName('validate', baseName)] }]
     return companion && verbs.length > 0 ? [own] : []

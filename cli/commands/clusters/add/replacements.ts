@@ -1,0 +1,132 @@
+import { badInput } from '#cli/common/errors.ts'
+import { getAccountName } from '#cli/common/logins/login-rbac.ts'
+import { DEFAULT_VALID_HOURS } from '#cli/config/schema/replacements.ts'
+import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import {
+  getCollection as getWebhookCollection,
+  MUTATING,
+} from '#shared/tools/fleet/inspect/objects.ts'
+import {
+  applyAccount,
+  describeWrite,
+  getCollection,
+  listOwnObjects,
+  planAccount,
+  type Write,
+} from '#shared/tools/fleet/rbac/apply.ts'
+import {
+  createList,
+  formatSetupCommand,
+  REPLACEMENTS_SUFFIX,
+} from '#shared/tools/fleet/rbac/replacements.ts'
+import { DEFAULT_BASE_NAME, lastConfigurationName } from '#shared/tools/webhook/names.ts'
+import { VERIFIED_BINDING, VERIFIED_ROLE } from '#shared/tools/webhook/replacements/names.ts'
+import type { Plan } from '../carry-out.ts'
+import type { Entry } from '../entries.ts'
+import type { Inspected } from './inspect.ts'
+import type { AddFlags } from './types.ts'
+
+// Sets up the list of verified Pods in a cluster.
+
+/** The ValidatingAdmissionPolicy of the built-in control GP-11, as the API server quotes it. */
+const WILDCARD_POLICY = "'countersign-rbac-wildcards'"
+
+const SECOND_ROLE = getAccountName('controller') + REPLACEMENTS_SUFFIX
+
+/** The keys that `--with replacements` adds to an entry. */
+export function describeReplacements(
+  plan: Plan,
+  entry: Entry | undefined,
+  flags: AddFlags,
+): { keys: Partial<Entry>; addsTask: boolean } {
+  if (!flags.with?.includes('replacements')) return { keys: {}, addsTask: false }
+  const withController = flags.with.includes('controller')
+  const addsTask =
+    withController && entry?.controller !== undefined && !entry.controller.replacements
+  if (addsTask) plan.changes.push('add the task replacements to the controller')
+  if (entry?.replacements !== undefined) return { keys: {}, addsTask }
+  plan.changes.push(
+    `set replacements, so that verified Pods are listed for ${DEFAULT_VALID_HOURS} hours`,
+  )
+  if (!withController)
+    plan.warnings.push(
+      entry?.controller?.sync
+        ? "the controller's sync fails until it may write a third webhook configuration: run this with --with controller,replacements"
+        : 'the list expires unless it is refreshed: run `countersign sync` on a schedule, or run this with --with controller,replacements',
+    )
+  return { keys: { replacements: { validHours: DEFAULT_VALID_HOURS } }, addsTask }
+}
+
+/** Adds the role and its binding to the plan, or their deletion. Returns the step that does it. */
+export async function planList(
+  plan: Plan,
+  {
+    found: { client },
+    cluster,
+    flags,
+  }: { found: Inspected; cluster: ClusterConfig; flags: AddFlags },
+): Promise<() => Promise<void>> {
+  const isAsked = flags.with?.includes('replacements') === true
+  if (!isAsked && !flags.with?.includes('controller')) return async () => {}
+  const writes =
+    cluster.replacements === undefined
+      ? await planRemoval(client, cluster)
+      : await planCreation(plan, client, cluster, isAsked)
+  plan.changes.push(...writes.map(describeWrite))
+  return () => applyAccount(client, writes)
+}
+
+/** A role without its binding is what the emergency step leaves, so only who asks for the binding gets it back. */
+async function planCreation(
+  plan: Plan,
+  client: KubeClient,
+  { name }: ClusterConfig,
+  isAsked: boolean,
+): Promise<Write[]> {
+  const { role, binding } = createList(name)
+  const writes = await planAccount(client, [role, binding], [])
+  const isNew = writes.some(({ action, object }) => object === role && action === 'create')
+  if (isNew || !writes.some(({ object }) => object === binding)) return writes
+  if (isAsked) {
+    plan.warnings.push(
+      `with ClusterRoleBinding ${VERIFIED_BINDING}, all that is listed counts again: if you revoked something, run \`countersign sync --cluster ${name}\` first`,
+    )
+    return writes
+  }
+  plan.warnings.push(
+    `ClusterRoleBinding ${VERIFIED_BINDING} was deleted or changed, and stays so, since that is how the list is revoked: to restore it, run \`${formatSetupCommand(name)}\``,
+  )
+  return writes.filter(({ object }) => object !== binding)
+}
+
+/** What a cluster keeps after `replacements` was taken out of its entry. */
+async function planRemoval(
+  client: KubeClient,
+  { name, webhooks }: ClusterConfig,
+): Promise<Write[]> {
+  const own = await listOwnObjects(client, { cluster: name })
+  const list = own.filter(({ metadata }) => metadata.name === VERIFIED_ROLE)
+  const second = own.filter(({ metadata }) => metadata.name.startsWith(SECOND_ROLE))
+  const last = lastConfigurationName(webhooks?.baseName ?? DEFAULT_BASE_NAME)
+  // The controller's sync still has to delete that configuration.
+  const isNeeded = second.length > 0 && (await client.get(getWebhookCollection(MUTATING), last))
+  return [...list, ...(isNeeded ? [] : second)].map((object) => ({ action: 'delete', object }))
+}
+
+/** Policies often refuse a role with a wildcard, so that role is tried before anything is changed. */
+export async function tryWildcardRole(client: KubeClient, writes: readonly Write[]): Promise<void> {
+  const role = writes.find(
+    ({ object }) => object.kind === 'ClusterRole' && object.metadata.name === SECOND_ROLE,
+  )?.object
+  if (role === undefined) return
+  try {
+    await client.apply(getCollection(role.kind), role, { force: true, dryRun: true })
+  } catch (thrown) {
+    if (!(thrown instanceof KubeStatusError && thrown.message.includes(WILDCARD_POLICY)))
+      throw thrown
+    throw badInput(
+      `the cluster has GP-11 of an earlier release, which refuses the wildcard in ClusterRole ${SECOND_ROLE}: apply the output of \`countersign library good-practices\` again, with the options that you used before, and run this again`,
+    )
+  }
+}
