@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import { ownRequestsCondition } from '#shared/tools/webhook/own-requests.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
@@ -30,6 +30,31 @@ function impatient(...phases: string[]): object {
 async function labelNamespace(line: number): Promise<void> {
   const [commands] = readBlocks('operations.md', 'Let workloads in now', 'sh')
   succeeded(await stage.project.shell(commands.split('\n')[line]!.replace('shop', ns.name)))
+}
+
+/** The kinds whose controllers make Pods. */
+const SETS = ['ReplicaSet', 'ReplicationController', 'StatefulSet', 'DaemonSet', 'Job'] as const
+
+/** Has each controller refused until it waits for minutes, or a Job's for half a minute. Each write to a workload makes its controller try. */
+async function exhaustControllers(): Promise<void> {
+  const countRefusals = (kind: string) =>
+    stage.plane
+      .audit()
+      .filter(({ objectRef }) => objectRef?.namespace === ns.name && objectRef.resource === 'pods')
+      .filter(({ user }) => user.username.endsWith(`:${kind}-controller`)).length
+  let writes = 0
+  await vi.waitUntil(
+    async () => {
+      const metadata = { annotations: { writes: String(writes++) } }
+      for (const kind of SETS)
+        await stage.plane.api('PATCH', `${ns.pathOf(kind)}/${kind.toLowerCase()}/status`, {
+          metadata,
+        })
+      const others = ['replicaset', 'replication', 'statefulset', 'daemon-set']
+      return countRefusals('job') > 5 && others.every((kind) => countRefusals(kind) > 18)
+    },
+    { timeout: 60_000, interval: 20 },
+  )
 }
 
 /** The sum of our webhooks' series of a metric that the runbook names, by a word of its name. */
@@ -76,6 +101,36 @@ describeCluster('outages', () => {
             (await ns.attempt('create --dry-run=server -f -', pod(images.unsigned.tag))).stderr,
         )
         .toContain(DENIED)
+    })
+
+    test("the runbook's annotation wakes every controller, and restarts nothing", async () => {
+      const [, wake = ''] = readBlocks('operations.md', 'Let workloads in now', 'sh')
+      const annotate = async () =>
+        succeeded(await stage.project.shell(wake.replace('shop', ns.name)))
+      const listPods = async () => (await ns.list('Pod')).map(({ metadata }) => metadata.uid)
+      await annotate()
+      // Without their ServiceAccount, the workloads get no Pod before the outage.
+      for (const kind of SETS) {
+        const object = workload(kind, images.signed.tag, { name: kind.toLowerCase() })
+        object.spec.template!.spec.serviceAccountName = 'later'
+        await ns.create(object)
+      }
+      await stage.functions.while({ mutate: 'down', validate: 'down' }, async () => {
+        await ns.kubectl('create serviceaccount later')
+        await exhaustControllers()
+        expect(await listPods()).toEqual([])
+        await labelNamespace(0)
+        await annotate()
+        await expect.poll(listPods, { timeout: 15_000 }).toHaveLength(SETS.length)
+      })
+      await labelNamespace(1)
+      await ns.create(workload('Deployment', images.signed.tag))
+      await ns.create(workload('CronJob', images.signed.tag))
+      await expect.poll(listPods).toHaveLength(SETS.length + 1)
+      const before = await listPods()
+      await annotate()
+      await ns.atRest()
+      expect(await listPods()).toEqual(before)
     })
   })
 
