@@ -26,6 +26,8 @@ export interface ControlPlane {
   /** Runs kubectl with the words of `line`; what is no text goes to its standard input as JSON. */
   kubectl(line: string, input?: string | object): Promise<Result>
   audit(): AuditEvent[]
+  /** Kills the API server, and starts it again on the same etcd. */
+  restart(): Promise<void>
 }
 
 const CONTROLLERS = [
@@ -89,10 +91,11 @@ export async function startApiServer(
   const api = apiClient(server, tls.ca, token)
   const key = workspace.write('tls.key', tls.key)
   const cert = workspace.write('tls.pem', tls.cert)
-  await workspace.serve(
+  const etcd = await startEtcd(workspace)
+  const serve = () => workspace.serve(
     'kube-apiserver',
     [
-      `--etcd-servers=${await startEtcd(workspace)}`,
+      `--etcd-servers=${etcd}`,
       '--bind-address=127.0.0.1',
       '--advertise-address=127.0.0.1',
       // Endpoints may not be loopback addresses.
@@ -111,6 +114,7 @@ export async function startApiServer(
     ],
     answers(api, '/readyz'),
   )
+  let running = await serve()
   workspace.write('.kube/config', kubeconfig(server, tls.ca, token))
   return {
     api,
@@ -124,6 +128,11 @@ export async function startApiServer(
         .split('\n')
         .slice(0, -1)
         .map((line) => JSON.parse(line)),
+    async restart() {
+      running.child.kill('SIGKILL')
+      await running.ended
+      running = await serve()
+    },
   }
 }
 

@@ -1,6 +1,8 @@
 import { readFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
 import path from 'node:path'
 import { pushImage } from '#cli/emulators/publish/image.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { freePort } from './ports.ts'
 import { succeeded, type Workspace } from './workspace.ts'
 
@@ -21,7 +23,8 @@ export type Registry = Awaited<ReturnType<typeof startRegistry>>
 
 /** The registry of the Distribution project, and cosign to sign what is in it. */
 export async function startRegistry(workspace: Workspace) {
-  const host = `127.0.0.1:${await freePort()}`
+  const port = await freePort()
+  const host = `127.0.0.1:${port}`
   const url = `http://${host}`
   const config = workspace.write('registry.yaml', {
     version: '0.1',
@@ -74,15 +77,21 @@ export async function startRegistry(workspace: Workspace) {
       if (status !== 202) throw new Error(`deleting ${pinned}: the registry answered ${status}`)
     },
 
-    /** What `work` gives while the registry refuses connections (`down`), or takes them and says nothing (`silent`). */
-    async while<T>(state: 'down' | 'silent', work: () => Promise<T>): Promise<T> {
-      server.child.kill(state === 'down' ? 'SIGKILL' : 'SIGSTOP')
-      if (state === 'down') await server.ended
+    /**
+     * What `work` gives while the registry refuses connections (`down`), takes them and says nothing (`silent`), or has a front end that answers
+     * everything with this status.
+     */
+    async while<T>(state: 'down' | 'silent' | 429 | 503, work: () => Promise<T>): Promise<T> {
+      const frontEnd = createServer((_, outgoing) => outgoing.writeHead(Number(state)).end())
+      server.child.kill(state === 'silent' ? 'SIGSTOP' : 'SIGKILL')
+      if (state !== 'silent') await server.ended
+      if (typeof state === 'number') await listenLocally(frontEnd, port)
       try {
         return await work()
       } finally {
-        if (state === 'down') server = await serve()
-        else server.child.kill('SIGCONT')
+        await closeServer(frontEnd)
+        if (state === 'silent') server.child.kill('SIGCONT')
+        else server = await serve()
       }
     },
   }
