@@ -6,6 +6,7 @@ import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/ga
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import { isPlatformTerm } from '#shared/tools/webhook/platforms.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
+import { findNotListed } from '#shared/tools/webhook/replacements/conditions.ts'
 import { formatNames } from './names.ts'
 import { excerpt } from './probe.ts'
 import type { AppliedWebhooks, ProbeTarget } from './types.ts'
@@ -45,7 +46,10 @@ export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks):
     const { unsent, weaker } = findGaps(need.webhook, reaches)
     const about = (texts: string[]) => texts.map((text) => ({ need, text }))
     const beyond = cluster.api === undefined ? findMissingSelectors(need, webhooks) : []
-    return { unsent: about(unsent), others: about([...weaker, ...beyond]) }
+    return {
+      unsent: about(unsent),
+      others: about([...weaker, ...beyond, ...findOtherList(need, webhooks)]),
+    }
   })
   const fix = `deploy, then run \`countersign sync --cluster ${cluster.name}\``
   const unsent = describeDifferences(found.flatMap((each) => each.unsent))
@@ -115,6 +119,15 @@ function findWebhooksFor(need: NeededWebhook, { webhooks }: AppliedWebhooks): We
     .filter(({ phase, scope }) => phase === need.phase && scope === route)
     .filter(({ names }) => names.length === 0 || names.includes(base.name))
     .flatMap(({ reach }) => reach ?? [])
+}
+
+/** Webhooks that ask for no list, or another one, are safe, but their Pods need the functions. */
+function findOtherList({ webhook }: NeededWebhook, webhooks: readonly WebhookReach[]): string[] {
+  const needed = findNotListed(webhook)?.expression
+  const isAsked = webhooks.some((each) => findNotListed(each)?.expression === needed)
+  return needed === undefined || webhooks.length === 0 || isAsked
+    ? []
+    : ['the list of verified Pods is not asked, so none comes back during an outage']
 }
 
 /** Without cluster access, only the webhook enforces the policy's namespace selector. */

@@ -7,14 +7,35 @@ import {
   describeUntested,
   listLaterWebhooks,
   noteLaterWebhooks,
+  noteNotLast,
 } from '#shared/tools/fleet/inspect/later-webhooks.ts'
 import { listNamespaces } from '#shared/tools/fleet/inspect/probe-pods.ts'
+import { lastConfigurationName } from '#shared/tools/webhook/names.ts'
+import { findNotListed } from '#shared/tools/webhook/replacements/conditions.ts'
 import type { ProbeTarget } from './types.ts'
 
 const CHECK = 'other webhooks'
 
-/** Names other people's webhooks that rewrite pinned images. It asks the cluster only if the token came from there. */
+/** Names other people's webhooks that follow the pin. It asks the cluster only if the token came from there. */
 export async function checkLaterWebhooks(
+  io: Io,
+  options: { kubeconfig?: string },
+  target: ProbeTarget,
+  image: string | undefined,
+): Promise<Diagnosis[]> {
+  return [...checkIsLast(target), ...(await checkRewrites(io, options, target, image))]
+}
+
+function checkIsLast({ cluster, stored, applied }: ProbeTarget): Diagnosis[] {
+  const skips = applied?.needed.some(
+    ({ phase, webhook }) => phase === 'mutate' && findNotListed(webhook),
+  )
+  const name = lastConfigurationName(cluster.webhooks?.baseName)
+  const problem = skips && noteNotLast(stored?.all ?? applied?.configurations ?? [], name)
+  return problem ? [warn(CHECK, problem.message, problem.fix ?? '')] : []
+}
+
+async function checkRewrites(
   io: Io,
   options: { kubeconfig?: string },
   { cluster, stored, applied }: ProbeTarget,

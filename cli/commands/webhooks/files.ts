@@ -91,7 +91,13 @@ function objectFiles(setup: ClusterSetup): OutputFile[] {
     case 'kustomize': {
       const files = [
         ...(configurations.includes(mutating)
-          ? [{ ...objects, name: 'mutating-webhooks.yaml', objects: [mutating] }]
+          ? [
+              {
+                ...objects,
+                name: 'mutating-webhooks.yaml',
+                objects: configurations.filter((each) => each !== validating),
+              },
+            ]
           : []),
         { ...objects, name: 'validating-webhooks.yaml', objects: [validating] },
         ...(hasCompanion ? [{ ...companion, name: 'companion.yaml' }] : []),

@@ -214,7 +214,7 @@ async function getParts(inputs: SetupInputs, token: string): Promise<Parts> {
   const companion =
     options.companion &&
     webhooks &&
-    (await generateCompanionPolicies(webhooks.mutating, webhookOptions))
+    (await generateCompanionPolicies(webhooks.pinning ?? webhooks.mutating, webhookOptions))
   const folder = options.serverFolder
   const imagePolicyWebhook = wantsImagePolicyWebhook(options)
     ? setUpImagePolicyWebhook({ cluster, policies, endpoints, token, credentials, folder, ...ca })
@@ -224,6 +224,9 @@ async function getParts(inputs: SetupInputs, token: string): Promise<Parts> {
 
 const NO_MUTATING =
   'no policy needs a MutatingWebhookConfiguration: if the cluster has one from earlier image policies, delete it after you apply this'
+
+const NO_STATIC_LIST =
+  "static webhooks skip no listed Pod, although the cluster has replacements: they are called before any injector, and no object in the API is meant to switch them off. Use --flavour url or kustomize, or remove the cluster's replacements"
 
 /** The `path` of the notes that are about the cluster as a whole. */
 export function getClusterNotePath({ name }: { name: string }): string {
@@ -243,6 +246,7 @@ function collectNotes(
     ...(webhooks?.notes ?? []),
     ...(webhooks?.risks ?? []),
     ...(webhooks?.configurations.length === 1 ? about([NO_MUTATING]) : []),
+    ...(options.flavour === 'static' && cluster.replacements ? about([NO_STATIC_LIST]) : []),
     ...(companion?.notes ?? []),
     ...(webhooks ? about(getSafetyNotes(options, cluster, policies)) : []),
     ...(imagePolicyWebhook

@@ -39,9 +39,11 @@ export function toWebhookOptions(
     ...(objectSelector !== undefined && { objectSelector }),
     ...(forceIgnore !== undefined && { forceIgnore }),
     ...(excludeBootstrap !== undefined && { excludeBootstrap }),
-    ...(cluster.replacements && {
-      replacements: { settings: hashVerdictSettings(deployment.config, cluster, hash) },
-    }),
+    // Static webhooks are called before all others, and are meant to be out of reach of the API.
+    ...(cluster.replacements &&
+      !more.isStatic && {
+        replacements: { settings: hashVerdictSettings(deployment.config, cluster, hash) },
+      }),
     timeouts,
     trialUntilDeny: cluster.trialUntilDeny,
     platform: cluster.platform,

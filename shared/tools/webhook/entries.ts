@@ -7,6 +7,7 @@ import { selectConditions } from './conditions.ts'
 import type { EntryIdentity } from './names.ts'
 import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
+import { NOT_LISTED, notTheListCondition } from './replacements/conditions.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
@@ -73,7 +74,9 @@ export async function preparePolicies(
         bootstrapCondition(options),
         ownRequestsCondition(rules, selectors.namespaceSelector),
         ownedCondition([source], 'mutate'),
+        notTheListCondition(rules, options),
       ].flatMap((each) => each?.name ?? [])
+      if (options.replacements && checksImages(source)) reserved.push(NOT_LISTED)
       const offloaded = selectConditions(source, environment, reserved)
       const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
       for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })

@@ -5,6 +5,11 @@ import { keepsDigestsOnly } from './keep-digests.ts'
 import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { ownedWorkloads } from './owned.ts'
 import type { WebhookReach } from './reach.ts'
+import {
+  differOnlyInHash,
+  matchesTheList,
+  NOT_THE_LIST_CONDITION,
+} from './replacements/conditions.ts'
 import type { Webhook } from './types.ts'
 import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
@@ -111,6 +116,10 @@ function skipping(applied: WebhookReach, needed: Needed, rule: ResourceRule): st
   const mayBeSkipped = own.flatMap((condition) => ownedWorkloads(condition) ?? [])
   return applied.matchConditions.flatMap((condition) => {
     if (skipsOnlyOwnRequests(condition, own)) return []
+    // A refresh removes the entries of a list whose policies are no longer deployed.
+    if (own.some((each) => differOnlyInHash(each, condition))) return []
+    if (condition.expression === NOT_THE_LIST_CONDITION.expression && !matchesTheList([rule]))
+      return []
     // Of a shared webhook, this condition also lists the workloads of other policies.
     const isHarmless =
       ownedWorkloads(condition)?.every(

@@ -1,6 +1,5 @@
 import { loadRegex } from '../../cel/regex/load.ts'
 import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
-import { MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { markTrial } from '../../policy/url-hashes.ts'
@@ -8,6 +7,7 @@ import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
 import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
+import { longUrls, manyClients } from './limits.ts'
 import { findLockoutRisks } from './lockout.ts'
 import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
@@ -15,7 +15,10 @@ import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
-import { planLists } from './replacements/lists.ts'
+import { notListedCondition, notTheListCondition } from './replacements/conditions.ts'
+import { findList, type PlannedList, planLists } from './replacements/lists.ts'
+import { noteObstacle } from './replacements/obstacles.ts'
+import { splitOffPinning } from './replacements/pinning.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import {
   checksImages,
@@ -37,12 +40,7 @@ import type {
 } from './types.ts'
 import { createUrlSegments } from './url-segment.ts'
 import { validateWebhookConfiguration } from './validate.ts'
-
-/**
- * Webhook clients that an API server caches per kind of configuration; past that the least recently
- * used reconnect.
- */
-const WEBHOOK_CLIENTS = 200
+import { matchesWorkload, PODS } from './workloads.ts'
 
 /**
  * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output
@@ -53,14 +51,15 @@ export async function generateWebhooks(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<GeneratedWebhooks> {
-  const { sources, errors } = groupPolicySources(policies)
-  const notes: WebhookNote[] = []
-  const environment = webhookEnvironment(options.minor, await loadRegex())
-  const prepared = await preparePolicies(sources, environment, options, { notes, errors })
-  const hashes = await hashUrls(sources, options)
-  const mutating = await buildConfiguration('mutate', inMutate(prepared, options), options, hashes)
-  const validating = await buildConfiguration('validate', inValidate(prepared), options, hashes)
-  for (const configuration of [mutating, validating]) {
+  const { sources, prepared, plan, notes, errors } = await prepare(policies, options)
+  const run = { options, lists: plan.lists, hashes: await hashUrls(sources, options) }
+  const whole = await buildConfiguration('mutate', inMutate(prepared, options), run)
+  const { mutating, pinning } = splitOffPinning(whole, options)
+  const validating = await buildConfiguration('validate', inValidate(prepared), run)
+  // The last one is applied first, so that pinning does not pause while it moves there.
+  const all = [...(pinning ? [pinning] : []), mutating, validating]
+  notes.push(...plan.obstacles.map(noteObstacle))
+  for (const configuration of all) {
     errors.push(...validateWebhookConfiguration(configuration, options))
     errors.push(...longUrls(configuration))
     notes.push(...manyClients(configuration))
@@ -77,9 +76,17 @@ export async function generateWebhooks(
     others.length < prepared.length ||
     sources.some(mutates) ||
     options.isStatic
-  const configurations =
-    hasMutating && acceptsMutating(options) ? [mutating, validating] : [validating]
-  return { mutating, validating, configurations, notes, risks, errors }
+  const configurations = hasMutating && acceptsMutating(options) ? all : [validating]
+  return { mutating, ...(pinning && { pinning }), validating, configurations, notes, risks, errors }
+}
+
+async function prepare(policies: readonly CompiledPolicy[], options: WebhookOptions) {
+  const { sources, errors } = groupPolicySources(policies)
+  const notes: WebhookNote[] = []
+  const environment = webhookEnvironment(options.minor, await loadRegex())
+  const prepared = await preparePolicies(sources, environment, options, { notes, errors })
+  const plan = await planLists(prepared, inMutate(prepared, options), options)
+  return { sources, prepared, plan, notes, errors }
 }
 
 /** What one policy needs an API server to send in one phase. */
@@ -94,13 +101,12 @@ export async function listNeededWebhooks(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<NeededWebhook[]> {
-  const { sources } = groupPolicySources(policies)
-  const environment = webhookEnvironment(options.minor, await loadRegex())
-  const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
+  const { prepared, plan } = await prepare(policies, options)
+  const run = { options, lists: plan.lists }
   const needed: NeededWebhook[] = []
   for (const phase of ['validate', 'mutate'] as const) {
     for (const policy of phase === 'mutate' ? inMutate(prepared, options) : inValidate(prepared)) {
-      for (const webhook of (await buildConfiguration(phase, [policy], options)).webhooks)
+      for (const webhook of (await buildConfiguration(phase, [policy], run)).webhooks)
         if (!keepsDigestsOnly(webhook)) needed.push({ source: policy.source, phase, webhook })
     }
   }
@@ -112,12 +118,7 @@ export async function planReplacements(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): ReturnType<typeof planLists> {
-  const { sources } = groupPolicySources(policies)
-  const environment = webhookEnvironment(options.minor, await loadRegex())
-  const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
-  // With `policySet`, a stale webhook gets all policies evaluated, so its list must end with any of them.
-  const settings = `${options.replacements?.settings} ${options.policySet ?? ''}`
-  return planLists(prepared, inMutate(prepared, options), settings)
+  return (await prepare(policies, options)).plan
 }
 
 /** The last segment of the URLs that name each policy. Empty without `policySet`. */
@@ -148,12 +149,19 @@ export function ivpolsNeedingMutation(sources: readonly PolicySource[]): PolicyS
   return sources.filter(({ base }) => base.mutateDigest)
 }
 
+/** What all webhooks of a cluster are built from. */
+interface Run {
+  options: WebhookOptions
+  lists: readonly PlannedList[]
+  hashes?: ReadonlyMap<PolicySource, string>
+}
+
 async function buildConfiguration(
   phase: WebhookPhase,
   policies: readonly Prepared[],
-  options: WebhookOptions,
-  hashes?: ReadonlyMap<PolicySource, string>,
+  run: Run,
 ): Promise<WebhookConfiguration> {
+  const { options, hashes } = run
   const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
   const grouped = await groupIntoEntries(inValidate(policies))
   // Mutate has nothing to pin or seal in an object without labels.
@@ -172,7 +180,7 @@ async function buildConfiguration(
       const own = entry.sources[0] && hashes?.get(entry.sources[0])
       const isTrial = entry.sources.every(({ base }) => isOnTrial(base, options))
       const segment = own && isTrial ? markTrial(own) : own
-      return buildWebhook(entry, { name: names[index] ?? '', segment }, phase, options)
+      return buildWebhook(entry, { name: names[index] ?? '', segment }, phase, run)
     })
     .filter(({ rules }) => rules.length > 0)
     .sort((a, b) => compareTexts(a.name, b.name))
@@ -191,15 +199,12 @@ async function buildConfiguration(
       ...(annotations === undefined ? {} : { annotations: sortedByKey(annotations) }),
     },
     // Mutations come first, so that the image that is pinned and verified is the one that runs.
-    webhooks: [...(await buildMutating(policies, options, hashes)), ...webhooks, ...keeping.flat()],
+    webhooks: [...(await buildMutating(policies, run)), ...webhooks, ...keeping.flat()],
   }
 }
 
-async function buildMutating(
-  policies: readonly Prepared[],
-  options: WebhookOptions,
-  hashes: ReadonlyMap<PolicySource, string> | undefined,
-): Promise<Webhook[]> {
+async function buildMutating(policies: readonly Prepared[], run: Run): Promise<Webhook[]> {
+  const { options, hashes } = run
   const entries = groupInOrder(policies.filter(({ source }) => mutates(source)))
   const identities = entries.map(({ identity }) => identity)
   const names = await entryNames(identities, 'mutate', options.baseName ?? DEFAULT_BASE_NAME)
@@ -207,7 +212,7 @@ async function buildMutating(
     entries.map(async (entry, index): Promise<Webhook> => {
       const own = entry.sources[0] && hashes?.get(entry.sources[0])
       const segment = own && (await addRange(own, entry, entries))
-      const webhook = buildWebhook(entry, { name: names[index] ?? '', segment }, 'mutate', options)
+      const webhook = buildWebhook(entry, { name: names[index] ?? '', segment }, 'mutate', run)
       return { ...webhook, reinvocationPolicy: isReinvoked(entry) ? 'IfNeeded' : 'Never' }
     }),
   )
@@ -226,14 +231,15 @@ function buildWebhook(
   entry: Entry,
   { name, segment }: { name: string; segment: string | undefined },
   phase: WebhookPhase,
-  options: WebhookOptions,
+  run: Run,
 ): Webhook {
+  const { options } = run
   const { identity, matchPolicy, selectors } = entry
   const rules =
     phase === 'mutate'
       ? mutatingRules(toWebhookRules(entry.sources.flatMap(listMutatedForms)))
       : entry.rules
-  const conditions = getConditions({ ...entry, rules }, phase, options)
+  const conditions = getConditions({ ...entry, rules }, phase, run)
   return {
     name,
     clientConfig: getClientConfig(entry, segment, phase, options),
@@ -281,29 +287,18 @@ function getClientConfig(
 function getConditions(
   { conditions, identity, sources, rules, selectors }: Entry,
   phase: WebhookPhase,
-  options: WebhookOptions,
+  { options, lists }: Run,
 ): WebhookCondition[] {
   const bootstrap = identity.failure === 'fail' ? bootstrapCondition(options) : undefined
   const ownRequests = ownRequestsCondition(rules, selectors.namespaceSelector)
-  return [...conditions, bootstrap, ownRequests, ownedCondition(sources, phase)].filter(
-    (each) => each !== undefined,
-  )
-}
-
-/** URLs that gateways in front of functions would refuse. */
-function longUrls({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
-  return webhooks.flatMap(({ name, clientConfig }, index) => {
-    const { length } = clientConfig.url ?? clientConfig.service?.path ?? ''
-    if (length <= MAX_WEBHOOK_URL_CHARS) return []
-    const message = `the URL of ${name} has ${length} characters, and gateways allow about ${MAX_WEBHOOK_URL_CHARS}: give some of its policies a selector or a timeout of their own`
-    return [{ path: `${kind} webhooks[${index}].clientConfig`, message }]
-  })
-}
-
-/** Warns if there are more distinct client configs than the API server caches clients for. */
-function manyClients({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
-  const called = new Set(webhooks.map(({ clientConfig }) => JSON.stringify(clientConfig)))
-  if (called.size <= WEBHOOK_CLIENTS) return []
-  const message = `${called.size} webhooks are more than the ${WEBHOOK_CLIENTS} that an API server keeps connections for: policies without timeouts, match conditions and matchPolicy of their own share one`
-  return [{ path: kind, message }]
+  const mayAsk = !options.replacements?.skipsNoPod && matchesWorkload(rules, PODS, ['CREATE'])
+  const list = mayAsk ? findList(lists, sources) : undefined
+  return [
+    ...conditions,
+    bootstrap,
+    ownRequests,
+    ownedCondition(sources, phase),
+    notTheListCondition(rules, options),
+    list && notListedCondition(list, phase),
+  ].filter((each) => each !== undefined)
 }

@@ -2,6 +2,7 @@ import { CONTROLLERS } from '../../admission/workloads.ts'
 import { keepDigestsName } from './names.ts'
 import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { notOwned } from './owned.ts'
+import { NOT_LISTED } from './replacements/conditions.ts'
 import type { Webhook } from './types.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
 
@@ -67,7 +68,7 @@ export async function keepDigestsWebhooks(
  */
 function maySkipImageChanges({ matchConditions = [] }: Webhook): boolean {
   return matchConditions
-    .filter((each) => !skipsOnlyOwnRequests(each))
+    .filter((each) => !skipsOnlyOwnRequests(each) && each.name !== NOT_LISTED)
     .some(
       ({ expression }) =>
         /operation|userInfo/.test(expression) ||

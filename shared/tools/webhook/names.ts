@@ -67,9 +67,16 @@ export function configurationName(phase: WebhookPhase, baseName: string): string
   return getScheme(baseName).configuration(phase)
 }
 
+const LAST_PREFIX = 'zzz.'
+
 /** The name of the mutating configuration that sorts last, which a cluster with `replacements` has. */
-export function lastConfigurationName(baseName: string): string {
-  return `zzz.${configurationName('mutate', baseName)}`
+export function lastConfigurationName(baseName = DEFAULT_BASE_NAME): string {
+  return `${LAST_PREFIX}${configurationName('mutate', baseName)}`
+}
+
+/** The name of the other mutating configuration, given that of the last. Any other name stays as it is. */
+export function fromLastName(name: string): string {
+  return name.startsWith(LAST_PREFIX) ? name.slice(LAST_PREFIX.length) : name
 }
 
 async function getHash({ route, of }: EntryIdentity): Promise<string> {

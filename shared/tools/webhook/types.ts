@@ -95,6 +95,8 @@ export interface WebhookOptions extends TrialSetting {
   replacements?: {
     /** A hash of the settings that a verdict depends on. */
     settings: string
+    /** Leaves out the condition, and changes nothing else. */
+    skipsNoPod?: true
   }
   /** What this platform would refuse to store is an error. */
   platform?: PlatformName | undefined
@@ -111,9 +113,11 @@ export interface WebhookNote {
   message: string
 }
 
-/** Both configurations of a cluster. With errors, they are not to be applied. */
+/** The configurations of a cluster. With errors, they are not to be applied. */
 export interface GeneratedWebhooks {
   mutating: WebhookConfiguration
+  /** With `replacements`, the webhooks that pin are in this one, and not in `mutating`. */
+  pinning?: WebhookConfiguration
   validating: WebhookConfiguration
   /** Those to apply. A cluster with ValidatingPolicies alone gets no mutating one. */
   configurations: readonly WebhookConfiguration[]

@@ -3,7 +3,7 @@ import type { ClusterConfig } from '../../../deployment/config.ts'
 import { expandEndpoint, getClusterEndpoint } from '../../../deployment/endpoints.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { configurationName, DEFAULT_BASE_NAME } from '../../webhook/names.ts'
+import { configurationName, DEFAULT_BASE_NAME, lastConfigurationName } from '../../webhook/names.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
 import { findUnstatedChoices } from './choices.ts'
 import {
@@ -70,7 +70,11 @@ function getIdentity(subject: Subject): Identity {
   return {
     cluster: cluster.name,
     clusters: deployment.config.clusters.map(({ name }) => name),
-    names: [configurationName('mutate', baseName), configurationName('validate', baseName)],
+    names: [
+      configurationName('mutate', baseName),
+      lastConfigurationName(baseName),
+      configurationName('validate', baseName),
+    ],
     hasCompanion: cluster.webhooks?.companion === true,
     isOwnDeployment: (webhook) => {
       const url = parseWebhookUrl(webhook)

@@ -2,7 +2,12 @@ import type { ClusterConfig } from '../../../deployment/config.ts'
 import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { hasTrialMark } from '../../../policy/url-hashes.ts'
-import { configurationName, DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '../../webhook/names.ts'
+import {
+  configurationName,
+  DEFAULT_BASE_NAME,
+  fromLastName,
+  KYVERNO_BASE_NAME,
+} from '../../webhook/names.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { hasSafeSelector } from '../../webhook/selectors.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
@@ -68,7 +73,7 @@ function failsOpen(webhooks: readonly JsonObject[]): boolean {
 
 function getBaseName(configuration: JsonObject): string {
   const phase = getKind(configuration) === VALIDATING ? 'validate' : 'mutate'
-  const name = getName(configuration)
+  const name = fromLastName(getName(configuration))
   return name === configurationName(phase, KYVERNO_BASE_NAME)
     ? KYVERNO_BASE_NAME
     : name.replace(`${phase}.`, '')

@@ -2,7 +2,7 @@ import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.t
 import { AdmissionError } from '../../../errors.ts'
 import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { CLUSTER_LABEL, KYVERNO_LABEL } from '../../webhook/names.ts'
+import { CLUSTER_LABEL, fromLastName, KYVERNO_LABEL } from '../../webhook/names.ts'
 import { parseWebhookUrl, type WebhookUrl } from '../../webhook/url.ts'
 import {
   describeObject,
@@ -37,7 +37,7 @@ export interface Identity {
   cluster: string
   /** The names of all clusters in the config. */
   clusters: readonly string[]
-  /** The names that the config gives the two webhook configurations. */
+  /** The names that the config gives the webhook configurations. */
   names: readonly string[]
   /** True if the config asks for companion policies. */
   hasCompanion: boolean
@@ -58,7 +58,7 @@ export interface Installation {
 export function findInstallation(objects: readonly JsonObject[], identity: Identity): Installation {
   const { cluster, names, isOwnDeployment } = identity
   const configurations = objects.filter(isWebhookConfiguration)
-  // The two configurations of a base name are judged together, since one may have no webhooks.
+  // The configurations of a base name are judged together, since one may have no webhooks.
   const pairOf = (object: JsonObject) =>
     configurations.filter((each) => getPairName(each) === getPairName(object))
   const clusterOf = (object: JsonObject) =>
@@ -122,7 +122,7 @@ function callsOtherDeployment(pair: readonly JsonObject[], { isOwnDeployment }: 
 }
 
 function getPairName(object: JsonObject): string {
-  return getName(object).replace(/mutat|validat/, '')
+  return fromLastName(getName(object)).replace(/mutat|validat/, '')
 }
 
 /** By the label, or else by the URLs: under Kyverno's names, `countersign webhooks` sets none. */

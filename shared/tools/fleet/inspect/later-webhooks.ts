@@ -47,8 +47,26 @@ export function listLaterWebhooks(all: readonly JsonObject[], cluster: string): 
     .filter((each) => listPinning(each, cluster).length > 0)
     .map(getName)
     .sort()
+  return own === undefined ? [] : listWebhooksAfter(all, own)
+}
+
+/**
+ * Says why listed Pods must not skip this pinning configuration, if other webhooks follow it. They
+ * could add a tag, and the API server never reinvokes a webhook that it has skipped.
+ */
+export function noteNotLast(all: readonly JsonObject[], name: string): Problem | undefined {
+  const later = listWebhooksAfter(all, name).map((each) => each.name)
+  if (later.length === 0) return undefined
+  return note(
+    'later-webhook',
+    `listed Pods must not skip the webhooks, and so cannot come back during an outage, because a tag that one of these later webhooks adds would stay unpinned: ${later.join(', ')}`,
+    `give that configuration a name that sorts before ${name}`,
+  )
+}
+
+function listWebhooksAfter(all: readonly JsonObject[], own: string): LaterWebhook[] {
   return all
-    .filter((each) => own !== undefined && getKind(each) === MUTATING && getName(each) > own)
+    .filter((each) => getKind(each) === MUTATING && getName(each) > own)
     .flatMap((configuration) =>
       getWebhooks(configuration)
         .filter((each) => parseWebhookUrl(each) === undefined || runsMutations(each))

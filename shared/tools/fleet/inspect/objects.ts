@@ -32,7 +32,7 @@ export const SYNC_RULES = [
   { apiGroups: [''], resources: ['pods'], verbs: ['create'] },
 ] as const
 
-/** An operator sets this on either webhook configuration to keep the controller away. */
+/** An operator sets this on any webhook configuration to keep the controller away. */
 export const PAUSED_ANNOTATION = 'countersign.dev/paused'
 
 /** The labels and annotations that the generator sets. All others are left alone. */

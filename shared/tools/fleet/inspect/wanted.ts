@@ -5,13 +5,18 @@ import { expandEndpoint, getClusterEndpoint } from '../../../deployment/endpoint
 import { AdmissionError } from '../../../errors.ts'
 import { objectAt, objectsAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { HashPort } from '../../../ports.ts'
 import { selectPolicies, toWebhookOptions } from '../../webhook/cluster-options.ts'
 import { generateCompanionPolicies } from '../../webhook/companion/generate.ts'
 import { generateWebhooks } from '../../webhook/generate.ts'
 import { CLUSTER_LABEL } from '../../webhook/names.ts'
+import { findNotListed } from '../../webhook/replacements/conditions.ts'
 import { resolveTarget } from '../../webhook/target.ts'
+import type { GeneratedWebhooks, WebhookOptions } from '../../webhook/types.ts'
 import { parseMinor } from '../../webhook/version.ts'
+import { noteNotLast } from './later-webhooks.ts'
+import { formatProblem, type Problem } from './problems.ts'
 
 /** One cluster of a deployment. */
 export interface Subject {
@@ -44,12 +49,16 @@ export function chooseToken(
   return newest && { token: newest.token, isSuperseded: newest.rank < tokens.length - 1 }
 }
 
-/** The objects that the cluster needs, and their risks. Throws `CONFIG_INVALID` if it would refuse them. */
+/**
+ * The objects that the cluster needs, and their risks. Throws `CONFIG_INVALID` if it would refuse them.
+ * `notLast` says why they skip no listed Pod, because of a webhook in `stored`.
+ */
 export async function generateObjects(
   { deployment, cluster, hash }: Subject,
   token: string,
   caBundle: string | undefined,
-): Promise<{ wanted: JsonObject[]; warnings: string[] }> {
+  stored: readonly JsonObject[] = [],
+): Promise<{ wanted: JsonObject[]; warnings: string[]; notLast?: Problem }> {
   const endpoints = expandEndpoint(getClusterEndpoint(deployment.config, cluster))
   const minor = parseMinor(cluster.kubernetes)
   const options = toWebhookOptions(deployment, cluster, hash, {
@@ -58,9 +67,10 @@ export async function generateObjects(
     ...(caBundle !== undefined && { caBundle }),
   })
   const policies = selectPolicies(deployment, cluster, hash)
-  const { mutating, configurations, risks, errors } = await generateWebhooks(policies, options)
+  const { notLast, ...generated } = await generateBeside(stored, policies, options)
+  const { mutating, pinning = mutating, configurations, risks, errors } = generated
   const companion = cluster.webhooks?.companion
-    ? await generateCompanionPolicies(mutating, options)
+    ? await generateCompanionPolicies(pinning, options)
     : { objects: [], errors: [] }
   const refused = [...errors, ...companion.errors].map(({ path, message }) => `${path}: ${message}`)
   if (refused.length > 0) throw new AdmissionError('CONFIG_INVALID', refused.join('; '))
@@ -71,5 +81,21 @@ export async function generateObjects(
       labels: { ...objectAt(object, 'metadata', 'labels'), [CLUSTER_LABEL]: cluster.name },
     }),
   )
-  return { wanted, warnings: risks.map(({ path, message }) => `${path}: ${message}`) }
+  const warnings = risks.map(({ path, message }) => `${path}: ${message}`)
+  if (notLast === undefined) return { wanted, warnings }
+  return { wanted, warnings: [...warnings, formatProblem(notLast)], notLast }
+}
+
+async function generateBeside(
+  stored: readonly JsonObject[],
+  policies: readonly CompiledPolicy[],
+  options: WebhookOptions,
+): Promise<GeneratedWebhooks & { notLast?: Problem }> {
+  const generated = await generateWebhooks(policies, options)
+  const { pinning } = generated
+  const notLast =
+    pinning?.webhooks.some(findNotListed) && noteNotLast(stored, pinning.metadata.name)
+  if (!notLast || !options.replacements) return generated
+  const replacements = { ...options.replacements, skipsNoPod: true } as const
+  return { ...(await generateWebhooks(policies, { ...options, replacements })), notLast }
 }

@@ -154,7 +154,8 @@ async function examine(run: Run): Promise<void> {
   result.problems.push(...notes.flat())
   const token = applied.listed?.token
   const caBundle = await getCaBundle(run, applied)
-  const { wanted } = await generateObjects(run, mask.use(token), caBundle)
+  const { wanted, notLast } = await generateObjects(run, mask.use(token), caBundle, applied.all)
+  if (notLast) result.problems.push(notLast)
   result.breakGlass = listBreakGlass(namespaces, wanted)
   const breakGlass = result.breakGlass.map((name) => describeBreakGlass(name, commands))
   if (applied.own.length === 0) {

@@ -1,5 +1,6 @@
-import { stringAt } from '../../../json/fields.ts'
+import { getName, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
+import { fromLastName } from '../../webhook/names.ts'
 import { getRoute } from '../../webhook/url.ts'
 import { listChanges } from '../inspect/applied.ts'
 import {
@@ -28,6 +29,8 @@ export interface Write {
  *
  * Two mutating configurations would run a MutatingPolicy twice, or after the other's pin. So under
  * a new base name, the old one is deleted just before the new one is written.
+ *
+ * The configuration that sorts last runs no mutation, so pinning overlaps while it moves there or back.
  */
 export function planWrites(
   applied: readonly JsonObject[],
@@ -52,11 +55,13 @@ export function planWrites(
   const validating = [...applies(VALIDATING), ...deletes(VALIDATING)]
   const isReplaced =
     applies(MUTATING).length > 0 && [...applied, ...wanted].flatMap(getWebhooks).some(runsMutations)
-  const [early, late] = isReplaced ? [deletes(MUTATING), []] : [[], deletes(MUTATING)]
+  const early = isReplaced ? deletes(MUTATING).filter(({ object }) => !sortsLast(object)) : []
+  const late = deletes(MUTATING).filter(({ object }) => !isReplaced || sortsLast(object))
+  const keepsOld = validating.length > 0 || ofKind(MUTATING).length > 1
   const mutating = ofKind(MUTATING).flatMap(({ before, after }) => {
     if (after === undefined) return []
-    const old = before ?? early[0]?.object
-    return [{ before, after, both: validating.length > 0 ? withOldWebhooks(after, old) : after }]
+    const old = before ?? (sortsLast(after) ? undefined : early[0]?.object)
+    return [{ before, after, both: keepsOld ? withOldWebhooks(after, old) : after }]
   })
   const widened = mutating.filter(({ before, both }) => !isSameContent(before, both))
   const narrowed = mutating.filter(({ both, after }) => !isSameContent(both, after))
@@ -71,6 +76,10 @@ export function planWrites(
 
 const apply = (object: JsonObject): Write => ({ action: 'apply', object })
 const remove = (object: JsonObject): Write => ({ action: 'delete', object })
+
+function sortsLast(configuration: JsonObject): boolean {
+  return fromLastName(getName(configuration)) !== getName(configuration)
+}
 
 function distinct(writes: readonly Write[]): Write[] {
   return [...new Map(writes.map((write) => [write.object, write])).values()]

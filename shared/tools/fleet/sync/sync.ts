@@ -65,7 +65,7 @@ async function planSync(run: SyncRun, applied: Applied): Promise<SyncPlan> {
   const { cluster, mask, result } = run
   const caBundle = chooseCaBundle(run, applied)
   const { token, isCurrent } = await chooseSyncToken(run, applied, caBundle)
-  const { wanted, warnings } = await generateObjects(run, mask.use(token), caBundle)
+  const { wanted, warnings } = await generateObjects(run, mask.use(token), caBundle, applied.all)
   result.warnings.push(...warnings)
   const { changes, unstated } = compareObjects(applied, wanted, cluster)
   if (unstated.length > 0) throw new AdmissionError('CONFIG_INVALID', unstated.join('; '))

@@ -7,6 +7,7 @@ import { appliesMutations } from '../mutating.ts'
 import { failedOpenName, withStaticSuffix } from '../names.ts'
 import { NOT_API_SERVER } from '../own-requests.ts'
 import { HAS_CONTROLLER, NOT_OWNED } from '../owned.ts'
+import { NOT_LISTED, NOT_THE_LIST } from '../replacements/conditions.ts'
 import { hasUpdate, mainResources } from '../rules.ts'
 import type {
   Webhook,
@@ -84,8 +85,9 @@ export async function generateCompanionPolicies(
  */
 function mayLeaveOutUpdates({ rules, matchConditions = [], objectSelector }: Webhook): boolean {
   const isPartial =
-    matchConditions.some(({ name }) => name !== NOT_OWNED && name !== NOT_API_SERVER) ||
-    Object.keys(objectSelector).length > 0
+    matchConditions.some(
+      ({ name }) => ![NOT_OWNED, NOT_API_SERVER, NOT_LISTED, NOT_THE_LIST].includes(name),
+    ) || Object.keys(objectSelector).length > 0
   return isPartial && rules.some(hasUpdate)
 }
 

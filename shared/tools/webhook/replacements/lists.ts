@@ -11,8 +11,9 @@ import { neverFails } from '../never-fails.ts'
 import { matchesResource } from '../rules.ts'
 import type { Selectors } from '../selectors.ts'
 import { checksImages, type PolicySource } from '../sources.ts'
-import type { WebhookCondition } from '../types.ts'
+import type { WebhookCondition, WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
+import type { ListTerms } from './conditions.ts'
 import {
   type Cause,
   describeCondition,
@@ -23,9 +24,7 @@ import {
 } from './obstacles.ts'
 
 /** The Pods that one image webhook skips, with the webhook that pins for it. */
-export interface VerifiedList {
-  /** The resource of its rules in the role. It covers the policies and the settings. */
-  hash: string
+export interface VerifiedList extends Pick<ListTerms, 'hash'> {
   /** Each must pass a Pod by itself, since any of the others may not apply to it. */
   policies: readonly CompiledPolicy[]
   /** Those of the webhook, with the cluster's own. */
@@ -33,28 +32,26 @@ export interface VerifiedList {
 }
 
 /** A list, and what the condition of its webhooks needs to know. */
-export interface PlannedList extends VerifiedList {
+export interface PlannedList extends VerifiedList, ListTerms {
   sources: readonly PolicySource[]
-  /** The webhook's own conditions whose errors deny a Pod. */
-  fallible: readonly WebhookCondition[]
-  /** The functions would admit every update that only removes finalizers. */
-  skipsFinalizers: boolean
 }
 
-/** A DNS label that is short, since each rule of the role repeats it. */
+/** 80 bits. Each rule of the role repeats the hash. */
 const HASH_CHARS = 20
 
 /**
  * Finds the image webhooks that may skip listed Pods, and the policies that stop such Pods anyway.
  *
  * @param pinning those of `policies` that get a mutating webhook
- * @param settings a hash of all else that a verdict depends on
  */
 export async function planLists(
   policies: readonly Prepared[],
   pinning: readonly Prepared[],
-  settings: string,
+  { replacements, policySet = '' }: WebhookOptions,
 ): Promise<{ lists: PlannedList[]; obstacles: Obstacle[] }> {
+  if (replacements === undefined) return { lists: [], obstacles: [] }
+  // With `policySet`, a stale webhook gets all policies evaluated, so its list must end when any changes.
+  const settings = `${replacements.settings} ${policySet}`
   const judged = await Promise.all(
     policies.filter(({ source }) => matchesPods(source, 'CREATE')).map(judgePolicy),
   )

@@ -1,6 +1,7 @@
 import type { ListNeed } from '../../../policy/analysis/list-needs.ts'
-import { type CompiledPolicy, isMutatingKind } from '../../../policy/types.ts'
+import { type CompiledPolicy, isMutatingKind, policyKey } from '../../../policy/types.ts'
 import type { Selectors } from '../selectors.ts'
+import type { WebhookNote } from '../types.ts'
 
 /** Why a policy needs the functions for every Pod that it is about. */
 export type ObstacleReason =
@@ -24,6 +25,13 @@ export interface Obstacle extends Cause {
   policy: CompiledPolicy
   /** Those of its webhook, with the cluster's own. Pods that they leave out are not stopped. */
   selectors: Selectors
+}
+
+export function noteObstacle({ policy, message, fix }: Obstacle): WebhookNote {
+  return {
+    path: `policy ${policyKey(policy)} (${policy.source})`,
+    message: `stops replacement Pods during an outage, because it ${message}: ${fix}`,
+  }
 }
 
 const MAKE_NATIVE = 'move that check to a ValidatingAdmissionPolicy'

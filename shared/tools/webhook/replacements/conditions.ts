@@ -1,0 +1,154 @@
+import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
+import type { ResourceRule } from '../../../policy/types.ts'
+import { HAS_CONTROLLER } from '../owned.ts'
+import { matchesResource } from '../rules.ts'
+import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
+import {
+  HOUR_CHARS,
+  MAX_LISTED_ITEMS,
+  PINNED_VERB,
+  UNLISTED_NAME,
+  VERIFIED_ACCOUNT,
+  VERIFIED_BINDING,
+  VERIFIED_GROUP,
+  VERIFIED_ROLE,
+} from './names.ts'
+
+/** The name of the match condition that skips listed Pods. */
+export const NOT_LISTED = 'countersign.dev/not-listed'
+/** The name of the match condition that skips the role with the list, and its binding. */
+export const NOT_THE_LIST = 'countersign.dev/not-verified-role'
+
+/** What a list's condition is made of. */
+export interface ListTerms {
+  /** The resource of its rules in the role. It covers the policies and the settings. */
+  hash: string
+  /** The webhook's own conditions whose errors deny a Pod. */
+  fallible: readonly WebhookCondition[]
+  /** The functions would admit every update that only removes finalizers. */
+  skipsFinalizers: boolean
+}
+
+const all = (terms: readonly string[]) => terms.join(' && ')
+
+const IS_OWNED_POD = all([
+  "request.resource.group == ''",
+  "request.resource.resource == 'pods'",
+  "request.?subResource.orValue('') == ''",
+  "request.operation in ['CREATE', 'UPDATE']",
+  `size(object.metadata.?ownerReferences.orValue([])) <= ${MAX_LISTED_ITEMS}`,
+  HAS_CONTROLLER,
+])
+
+const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
+const FINALIZERS = 'object.metadata.?finalizers.orValue([])'
+const OLD_FINALIZERS = 'oldObject.metadata.?finalizers.orValue([])'
+
+/** Any other change, even of a label, can bring a Pod under a policy. This request cannot change the status. */
+const ONLY_REMOVES_FINALIZERS = all([
+  `size(${FINALIZERS}) < size(${OLD_FINALIZERS})`,
+  'object.spec == oldObject.spec',
+  `oldObject.metadata.all(k, ${MAY_DIFFER} || k in object.metadata)`,
+  `object.metadata.all(k, ${MAY_DIFFER} || k in oldObject.metadata && object.metadata[k] == oldObject.metadata[k])`,
+  `${FINALIZERS}.all(f, f in ${OLD_FINALIZERS})`,
+])
+
+const CONTAINERS = 'object.spec.containers'
+const INIT_CONTAINERS = 'object.spec.?initContainers.orValue([])'
+const VOLUMES = 'object.spec.?volumes.orValue([])'
+
+const IMAGES = [
+  ...[CONTAINERS, INIT_CONTAINERS].map((list) => `${list}.map(c, c.?image.orValue(''))`),
+  `${VOLUMES}.filter(v, has(v.image)).map(v, v.image.?reference.orValue(''))`,
+].join(', ')
+
+/** As `toEntryName`. */
+const ENTRY_NAME =
+  "request.namespace + ' ' + images.map(l, string(size(l)) + '=' + l.join(',')).join(' ')"
+
+/** The API server sets the timestamp after the mutating webhooks, whatever the request had. */
+const VERBS = {
+  mutate: `'${PINNED_VERB}'`,
+  validate: `string(object.metadata.creationTimestamp).substring(0, ${HOUR_CHARS})`,
+}
+
+/** Two questions to the authorizer take 700,000 of an expression's 1,000,000, so the rest is bounded. */
+function isListed({ hash, fallible }: ListTerms, phase: WebhookPhase): string {
+  const { namespace, name } = VERIFIED_ACCOUNT
+  const isAllowed = `authorizer.serviceAccount('${namespace}', '${name}').group('${VERIFIED_GROUP}').resource('${hash}').name(n).check(${VERBS[phase]}).allowed()`
+  const hasEntry = all([
+    `images.all(l, l.all(i, size(i) <= ${MAX_REFERENCE_CHARS}))`,
+    `[${ENTRY_NAME}, '${UNLISTED_NAME}'].all(n, ${isAllowed} == (n != '${UNLISTED_NAME}'))`,
+  ])
+  // A false condition hides the errors of the others, which would have denied the Pod. So this one
+  // shares them. The line break ends a comment.
+  const own = phase === 'validate' ? fallible.map(({ expression }) => `${expression}\n`) : []
+  return all([
+    `size(${CONTAINERS}) + size(${INIT_CONTAINERS}) + size(${VOLUMES}) <= ${MAX_LISTED_ITEMS}`,
+    `[[${IMAGES}]].all(images, ${hasEntry})`,
+    ...own.map((expression) => `size([${expression}]) == 1`),
+  ])
+}
+
+/** The match condition that skips a controller's new Pod if it is listed, and the removal of its finalizers. */
+export function notListedCondition(list: ListTerms, phase: WebhookPhase): WebhookCondition {
+  const ofUpdate = list.skipsFinalizers ? ONLY_REMOVES_FINALIZERS : 'false'
+  const isSkipped = `request.operation == 'UPDATE' ? ${ofUpdate} : ${isListed(list, phase)}`
+  return { name: NOT_LISTED, expression: `!(${IS_OWNED_POD} && (${isSkipped}))` }
+}
+
+export function findNotListed({
+  matchConditions = [],
+}: {
+  matchConditions?: readonly WebhookCondition[]
+}): WebhookCondition | undefined {
+  return matchConditions.find(({ name }) => name === NOT_LISTED)
+}
+
+/** True for two conditions that differ at most in the list that they ask for. */
+export function differOnlyInHash(one: WebhookCondition, other: WebhookCondition): boolean {
+  const strip = ({ expression }: WebhookCondition) =>
+    expression.replace(/\.resource\('[0-9a-f]+'\)\.name\(n\)/, '')
+  return one.name === NOT_LISTED && strip(one) === strip(other)
+}
+
+const RBAC = 'rbac.authorization.k8s.io'
+
+/** The names alone would let any role or binding past the policies, so each may grant only entries. */
+const IS_THE_LIST = all([
+  `request.resource.group == '${RBAC}'`,
+  `(${[
+    all([
+      "request.resource.resource == 'clusterroles'",
+      `request.?name.orValue('') == '${VERIFIED_ROLE}'`,
+      `(object == null || !has(object.aggregationRule) && (!has(object.rules) || object.rules == null || object.rules.all(r, r.?apiGroups.orValue([]) == ['${VERIFIED_GROUP}'])))`,
+    ]),
+    all([
+      "request.resource.resource == 'clusterrolebindings'",
+      `request.?name.orValue('') == '${VERIFIED_BINDING}'`,
+      `(object == null || object.roleRef.name == '${VERIFIED_ROLE}')`,
+    ]),
+  ].join(' || ')})`,
+])
+
+export const NOT_THE_LIST_CONDITION: WebhookCondition = {
+  name: NOT_THE_LIST,
+  expression: `!(${IS_THE_LIST})`,
+}
+
+export function matchesTheList(rules: readonly ResourceRule[]): boolean {
+  return ['clusterroles', 'clusterrolebindings'].some((resource) =>
+    matchesResource(rules, { group: RBAC, resource }, ['CREATE', 'UPDATE', 'DELETE']),
+  )
+}
+
+/**
+ * The match condition that lets a refresh and the emergency step work while the functions are down.
+ * Undefined if the webhook would get neither object.
+ */
+export function notTheListCondition(
+  rules: readonly ResourceRule[],
+  { replacements }: WebhookOptions,
+): WebhookCondition | undefined {
+  return replacements && matchesTheList(rules) ? NOT_THE_LIST_CONDITION : undefined
+}
