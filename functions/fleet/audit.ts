@@ -5,8 +5,18 @@ import { withSecrets } from '#functions/adapters/variables.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
-import { type AuditOptions, type AuditTarget, auditFleet } from '#shared/tools/fleet/audit/fleet.ts'
+import { once } from '#shared/lazy.ts'
+import { isValidatingKind } from '#shared/policy/types.ts'
+import {
+  type AuditOptions,
+  type AuditTarget,
+  auditFleet,
+  listTarget,
+} from '#shared/tools/fleet/audit/fleet.ts'
+import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import { createEntryJudge } from '#shared/tools/fleet/replacements/entries.ts'
+import type { EntryJudge } from '#shared/tools/fleet/replacements/verdicts.ts'
 
 interface Options extends Omit<AuditOptions, 'live' | 'context' | 'now'> {
   platform: Platform
@@ -18,13 +28,48 @@ interface Options extends Omit<AuditOptions, 'live' | 'context' | 'now'> {
 export async function auditClusters(
   { config, policies, background = [] }: Omit<Deployment, 'hash'>,
   targets: readonly AuditTarget[],
-  { platform: given, live, ...options }: Options,
+  options: Options,
 ): Promise<AuditReport> {
+  return auditFleet([...policies, ...background], targets, await openPorts(config, options))
+}
+
+/** One run's look at a cluster. It lists once, and asks each question of a registry or a key service once. */
+export interface OpenAudit {
+  judgeEntries: EntryJudge
+  audit(): Promise<AuditReport>
+}
+
+/**
+ * Calls nobody until one of its functions is called, and shares no cache with another run, so no
+ * older verdict renews an entry. Without `willAudit` it lists only what entries need, and `audit`
+ * has to list again. Both functions throw as `auditClusters` does.
+ */
+export function openAudit(
+  { config, policies, background = [] }: Omit<Deployment, 'hash'>,
+  target: AuditTarget,
+  { willAudit, ...options }: Omit<Options, 'proposed' | 'isUndeployed'> & { willAudit?: boolean },
+): OpenAudit {
+  const all = [...policies, ...background]
+  const getPorts = once(() => openPorts(config, options))
+  const listed = willAudit ? all : policies.filter(({ kind }) => !isValidatingKind(kind))
+  const getPlan = createPlanner(listed, undefined)
+  const list = once(() => listTarget(target, all, { getPlan, onProgress: options.onProgress }))
+  return {
+    judgeEntries: async (...call) => createEntryJudge(list, await getPorts())(...call),
+    audit: async () =>
+      auditFleet(all, [target], { ...(await getPorts()), ...(willAudit && { getListing: list }) }),
+  }
+}
+
+async function openPorts(
+  config: Deployment['config'],
+  { platform: given, live, ...options }: Options,
+): Promise<AuditOptions> {
   const platform = withSecrets(config, given)
-  return auditFleet([...policies, ...background], targets, {
+  return {
     ...options,
     live: deduplicateCalls(live ?? (await openLive(config, platform, createKms(platform)))),
     context: createContextPorts(config, platform),
     now: platform.now ?? Date.now,
-  })
+  }
 }

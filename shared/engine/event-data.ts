@@ -31,6 +31,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       images: finding.images,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),
       reasons: finding.reasons,
+      causes: finding.causes,
       exceptions: finding.exceptions ?? [],
       exempted: finding.exempted,
       endedExceptions: finding.endedExceptions,
@@ -58,5 +59,6 @@ function toCheck({ query, settled }: Learned, resolver: Resolver): AppliedCheck 
           ? 'cached'
           : 'live',
     ...('keyVersion' in settled && { keyVersion: settled.keyVersion }),
+    ...('error' in settled && { error: settled.error }),
   }
 }

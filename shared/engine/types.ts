@@ -1,5 +1,6 @@
 import type { Phase } from '../admission/response.ts'
 import type { AdmissionRequest, AdmissionStatus, Decision } from '../admission/types.ts'
+import type { AdmissionError } from '../errors.ts'
 import type { TrialSetting } from '../policy/trial.ts'
 import type {
   AutogenConfig,
@@ -107,6 +108,8 @@ export interface AppliedCheck {
   from: 'sealed' | 'cached' | 'live'
   /** A seal does not record it. */
   keyVersion?: KeyVersion | undefined
+  /** What made it inconclusive. */
+  error?: AdmissionError | undefined
 }
 
 /** Why an attestor's signature or attestation of an image did not count. */
@@ -147,6 +150,8 @@ export interface AppliedPolicy {
   images: readonly string[]
   checks: readonly AppliedCheck[]
   reasons: readonly AppliedReason[]
+  /** The errors of outside calls that the message of an error reports. */
+  causes?: readonly AdmissionError[] | undefined
   /** Exceptions that were used, `namespace/name`. */
   exceptions: readonly string[]
   /** The exception of each image that is exempt by itself. */

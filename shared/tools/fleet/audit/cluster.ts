@@ -3,24 +3,19 @@ import { AdmissionError } from '../../../errors.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import type { AttestorTally } from './attestors.ts'
-import { type Contents, listContents } from './contents.ts'
-import {
-  EXCLUDED_BY_LABELS,
-  type Exclusion,
-  type Namespaces,
-  OBJECT_EXCLUDED_BY_LABELS,
-} from './coverage.ts'
-import { createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
+import type { Contents } from './contents.ts'
+import { EXCLUDED_BY_LABELS, type Exclusion, OBJECT_EXCLUDED_BY_LABELS } from './coverage.ts'
+import { CONCURRENT_PODS, createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
+import { type Listing, type ListingOptions, refuseIfNothingAudited, toRunPorts } from './listing.ts'
 import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectJudge } from './objects/judge.ts'
 import type { StoredObject } from './objects/stored.ts'
 import { addObjects, type JudgedObject } from './objects/workloads.ts'
 import type { SharedPlan } from './plans.ts'
 import type { ListedPod, PodGroup } from './pod-groups.ts'
-import { type AuditedCluster, type AuditPlan, refuseIfAllSkipped, whySkipped } from './policies.ts'
+import { type AuditedCluster, type AuditPlan, whySkipped } from './policies.ts'
 import { countCoverage, listUnusedPolicies } from './policy-coverage.ts'
 import type { ClusterAudit, ImageCoverage } from './report.ts'
-import type { ObjectSource } from './resources.ts'
 import type { Template } from './templates/list.ts'
 import { createPodMutator } from './templates/mutations.ts'
 import { mayTellPodsApart } from './templates/owned-plan.ts'
@@ -29,33 +24,21 @@ import { addTemplates, type JudgedTemplate } from './templates/workloads.ts'
 import { markNew } from './what-if.ts'
 import { groupByOwner, type JudgedPod } from './workloads.ts'
 
-/** Pods of one cluster that are judged at once: hides latency, and does not flood a registry. */
-const CONCURRENT_PODS = 8
-
 /** Templates whose Pods are made and wait at once: enough to keep those Pods' turns filled. */
 const CONCURRENT_TEMPLATES = 8 * CONCURRENT_PODS
 
-export interface ClusterOptions extends JudgePorts {
-  getPlan: (cluster: AuditedCluster) => Promise<SharedPlan>
+export interface ClusterOptions extends JudgePorts, ListingOptions {
   tally: AttestorTally
-  /** Called as Pods are listed and judged. The audit waits for a promise that it returns. */
-  onProgress?: ((step: 'listed' | 'judged', pods: number) => Promise<void> | undefined) | undefined
 }
 
-/**
- * Audits one cluster. It lists everything first, because a list expires within minutes. Throws if
- * the cluster cannot be read, all of its policies are left out, or the signal aborts.
- */
+/** Audits one cluster. Throws if all of its policies are left out, or the signal aborts. */
 export async function auditCluster(
-  cluster: AuditedCluster,
-  source: ObjectSource,
+  listing: Listing,
   options: ClusterOptions,
 ): Promise<ClusterAudit> {
-  const shared = await options.getPlan(cluster)
-  refuseIfAllSkipped([shared.plan, shared.objects.plan, shared.mutations.plan])
-  const onPods = (count: number) => options.onProgress?.('listed', count)
-  const contents = await listContents(cluster, source, shared, onPods)
-  const run = await startRun(cluster, shared, contents.namespaces, options)
+  const { cluster, shared, contents } = listing
+  refuseIfNothingAudited(shared)
+  const run = await startRun(listing, options)
   const pods = await judgePods(contents, run)
   const objects = contents.objects && (await judgeObjects(contents.objects, run))
   const templates = await judgeTemplates(contents.templates, run)
@@ -114,15 +97,10 @@ interface AuditRun {
   judgeByImages: AuditRun['judgeObject']
 }
 
-async function startRun(
-  cluster: AuditedCluster,
-  shared: SharedPlan,
-  namespaces: Namespaces,
-  options: ClusterOptions,
-): Promise<AuditRun> {
-  const client = namespaces.toClient(options.context.cluster?.(cluster.name))
-  const context = { ...options.context, cluster: () => client }
-  const ports = { ...options, signal: withOwnListeners(options.signal), context }
+async function startRun(listing: Listing, options: ClusterOptions): Promise<AuditRun> {
+  const { cluster, shared } = listing
+  const { namespaces } = listing.contents
+  const ports = toRunPorts(listing, options)
   const exclusions = new Map<string, Exclusion | undefined>()
   const findExclusion = (namespace: string) => {
     if (!exclusions.has(namespace))

@@ -9,7 +9,7 @@ import type { AuditedCluster } from './policies.ts'
 import type { UnlistedResource } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import { shareSource } from './shared-source.ts'
-import { reserveTemplates, type Template } from './templates/list.ts'
+import { type ListedTemplates, reserveTemplates, type Template } from './templates/list.ts'
 import { listTemplatePolicies } from './templates/pods.ts'
 
 /** What an audit has read of a cluster. */
@@ -19,6 +19,8 @@ export interface Contents {
   /** Undefined without a ValidatingPolicy. */
   objects: readonly StoredObject[] | undefined
   unlisted: readonly UnlistedResource[]
+  /** Those of `unlisted` that hide templates. */
+  templateGaps: ListedTemplates['gaps']
   notInDump: readonly string[]
   namespaces: Namespaces
   findTopOwner: (pod: Owned) => Owner
@@ -39,7 +41,8 @@ export async function listContents(
   // These come after the Pods, so that the namespace and owner of a new Pod are among them.
   const policies = listTemplatePolicies(shared)
   const options = { cluster: cluster.name, isWhatIf: current !== undefined }
-  const readTemplates = policies.length > 0 ? reserveTemplates(source, options) : undefined
+  const needsTemplates = policies.length > 0 || cluster.replacements !== undefined
+  const readTemplates = needsTemplates ? reserveTemplates(source, options) : undefined
   const readOwners = reserveOwners(source)
   const { templates = [], gaps = [], notInDump = [] } = (await readTemplates?.(pods)) ?? {}
   const findTopOwner = await readOwners()
@@ -50,7 +53,16 @@ export async function listContents(
     gaps.map((gap) => ({ ...gap, policies })),
   )
   const objects = listed?.objects
-  return { pods, templates, objects, unlisted, notInDump, namespaces, findTopOwner }
+  return {
+    pods,
+    templates,
+    objects,
+    unlisted,
+    templateGaps: gaps,
+    notInDump,
+    namespaces,
+    findTopOwner,
+  }
 }
 
 /** A list that failed for ValidatingPolicies and for templates is named once. */

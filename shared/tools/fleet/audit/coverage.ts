@@ -5,6 +5,7 @@ import { AdmissionError } from '../../../errors.ts'
 import { stringAt } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
 import { type Labels, labelsIn, matchesNamespace } from '../../../policy/selector.ts'
+import type { LabelSelector } from '../../../policy/types.ts'
 import { hasStrayLabel, PLATFORMS, type Term } from '../../webhook/platforms.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '../../webhook/selectors.ts'
 import { toCreateRequest } from './pod.ts'
@@ -70,6 +71,19 @@ export class Namespaces {
     if (isSelected) return undefined
     const message = `webhooks.namespaceSelector needs the labels of namespace ${name}: ${this.#whyMissing()}`
     return { type: 'unknown', message }
+  }
+
+  /** The labels of a namespace once a break-glass label is removed. Undefined if it was not listed. */
+  getLastingLabels(name: string): Labels | undefined {
+    const object = this.#objects.get(name)
+    if (object === undefined) return undefined
+    const { [BREAK_GLASS_LABEL]: _, ...labels } = labelsIn(object)
+    return labels
+  }
+
+  /** False if the selector leaves the namespace out, and not only for its break-glass label. */
+  maySelect(selector: LabelSelector | undefined, name: string): boolean {
+    return matchesNamespace(selector, toRequestIn(name), this.getLastingLabels(name)) !== false
   }
 
   /** A client for policies. It has these namespaces, and reads anything else through `api`. */

@@ -12,6 +12,7 @@ import { AttestorTally } from './attestors.ts'
 import { auditCluster, type ClusterOptions } from './cluster.ts'
 import { listExceptions } from './exceptions.ts'
 import { getExitCode } from './exit-code.ts'
+import { type Listing, type ListingOptions, listCluster } from './listing.ts'
 import { createPlanner } from './plans.ts'
 import { describePolicy, whySkipped } from './policies.ts'
 import type { AuditReport, ClusterAudit } from './report.ts'
@@ -36,6 +37,8 @@ export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> 
   proposed?: readonly CompiledPolicy[] | undefined
   /** The deployment's own policies may not be in force yet, so they excuse no denial. */
   isUndeployed?: boolean
+  /** Gives the listing of the only target, which something else needs too. */
+  getListing?: (() => Promise<TargetListing>) | undefined
 }
 
 /**
@@ -45,7 +48,7 @@ export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> 
 export async function auditFleet(
   own: readonly CompiledPolicy[],
   asked: readonly AuditTarget[],
-  { proposed, isUndeployed, ...ports }: AuditOptions,
+  { proposed, isUndeployed, getListing, ...ports }: AuditOptions,
 ): Promise<AuditReport> {
   const targets = asked.map(
     (target): AuditTarget =>
@@ -61,7 +64,9 @@ export async function auditFleet(
   }
   const limit = pLimit(CONCURRENT_CLUSTERS)
   const clusters = await Promise.all(
-    targets.map((target) => limit(auditTarget, target, own, options)),
+    targets.map((target) =>
+      limit(auditTarget, target, getListing ?? (() => listTarget(target, own, options)), options),
+    ),
   )
   const policies = judged.filter(
     (policy) =>
@@ -109,23 +114,35 @@ export async function openSource(target: AuditTarget): Promise<ObjectSource> {
     : createApiSource(await target.connect())
 }
 
-async function auditTarget(
+export interface TargetListing extends Listing {
+  webhooks: ClusterAudit['webhooks']
+}
+
+/** Lists a cluster for these policies, which are the deployment's own. Throws if it cannot be read. */
+export async function listTarget(
   target: AuditTarget,
   policies: readonly CompiledPolicy[],
+  options: ListingOptions,
+): Promise<TargetListing> {
+  const { cluster } = target
+  const source = await openSource(target)
+  const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
+  const applied = 'objects' in target ? undefined : target.getWebhooks?.()
+  const webhooks = applied?.state
+  const addedTerms = applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
+  const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
+  const listing = await listCluster({ ...cluster, mode, reviewed, addedTerms }, source, options)
+  return { ...listing, webhooks }
+}
+
+async function auditTarget(
+  { cluster }: AuditTarget,
+  list: () => Promise<TargetListing>,
   options: ClusterOptions,
 ): Promise<ClusterAudit> {
-  const { cluster } = target
   try {
-    const source = await openSource(target)
-    const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
-    const applied = 'objects' in target ? undefined : target.getWebhooks?.()
-    const webhooks = applied?.state
-    const addedTerms = applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
-    const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
-    return {
-      ...(await auditCluster({ ...cluster, mode, reviewed, addedTerms }, source, options)),
-      webhooks,
-    }
+    const listing = await list()
+    return { ...(await auditCluster(listing, options)), webhooks: listing.webhooks }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
     return { name: cluster.name, error: message, pods: 0, workloads: [] }

@@ -1,10 +1,12 @@
 import type { ContextPorts } from '../../../cluster/types.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
 import { createInstanceState } from '../../../engine/instance.ts'
+import type { Engine } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../errors.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { KeyVersion } from '../../../signature/types.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { listSkips, markEnded } from './exceptions.ts'
@@ -30,7 +32,10 @@ import { TagLookup } from './tags.ts'
 import { toTemplateFindings, withJudgedDigests } from './templates/findings.ts'
 
 /** The time for the calls about one Pod, milliseconds: two webhooks at the longest timeout. */
-const POD_TIMEOUT_MS = 60_000
+export const POD_TIMEOUT_MS = 60_000
+
+/** Pods of one cluster that are judged at once: hides latency, and does not flood a registry. */
+export const CONCURRENT_PODS = 8
 
 /** What a cluster's policies say about a Pod. */
 export interface PodVerdict {
@@ -58,17 +63,27 @@ export interface JudgePorts {
   signal: AbortSignal
 }
 
-/** Returns the function that judges a Pod. It never rejects: an error is an `unknown` finding. */
-export function createPodJudge(plan: AuditPlan, { live, context, now, signal }: JudgePorts) {
-  const validate = createValidate(
+/** The validate phase of these image policies, without a seal. */
+export function createAuditValidate(
+  policies: readonly CompiledPolicy[],
+  { live, context, now }: Omit<JudgePorts, 'signal'>,
+): Engine['validate'] {
+  return createValidate(
     createInstanceState({
-      policies: [...plan.policies.values()].map(({ policy }) => policy),
+      policies,
       live: async () => withEverySignature(live),
       context: async () => context,
       outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
       now,
     }),
   )
+}
+
+/** Returns the function that judges a Pod. It never rejects: an error is an `unknown` finding. */
+export function createPodJudge(plan: AuditPlan, ports: JudgePorts) {
+  const { live, signal } = ports
+  const policies = [...plan.policies.values()].map(({ policy }) => policy)
+  const validate = createAuditValidate(policies, ports)
   return async (pod: RunningPod, keepsTags: boolean): Promise<PodVerdict> => {
     const judge = async (own: AbortSignal) => {
       const tags = new TagLookup(live, own)

@@ -2,9 +2,11 @@ import { findController } from '../../../admission/owner.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
+import { toEntryName } from '../../webhook/replacements/names.ts'
 import { needsPods } from '../needs.ts'
 import { PODS, readObject, type StoredObject } from './objects/stored.ts'
-import { type Owned, readOwned } from './owners.ts'
+import { getOwnerKey, type Owned, readOwned } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
 import { type RunningPod, readPod } from './pod.ts'
 import type { AuditedCluster } from './policies.ts'
@@ -32,15 +34,18 @@ export interface ListedPod extends Owned {
   isEdited: boolean
   /** Kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
+  /** Kept only with `replacements`, if a controller replaces it. Its like share the first one's. */
+  owned: JsonObject | undefined
 }
 
 export async function listPods(
-  { pin, webhooks }: AuditedCluster,
+  { pin, webhooks, replacements }: AuditedCluster,
   source: ObjectSource,
   { getKey, objects }: SharedPlan,
 ): Promise<ListedPod[]> {
   const isNeeded = objects.plan.needs.some(needsPods)
   const groups = new Map<string, PodGroup>()
+  const keepOwned = replacements && createOwnedKeeper()
   const listed = await source.list('Pod', (stored): ListedPod | undefined => {
     const pod = readPod(stored)
     if (pod === undefined) return undefined
@@ -62,9 +67,26 @@ export async function listPods(
       isEdited: isEdited(stored),
       ...readOwned(stored, pod.namespace),
       stored: isNeeded ? readObject(stored, PODS) : undefined,
+      owned: keepOwned?.(pod),
     }
   })
   return listed.filter((pod) => pod !== undefined)
+}
+
+/** A kubelet runs a static Pod whatever becomes of the mirror that its node owns. */
+function createOwnedKeeper(): (pod: RunningPod) => JsonObject | undefined {
+  const kept = new Map<string, JsonObject>()
+  return ({ namespace, object }) => {
+    const controller = findController(object)
+    if (controller === undefined || controller.kind === 'Node') return undefined
+    const key = JSON.stringify([
+      getOwnerKey(namespace, controller),
+      toEntryName(namespace, objectAt(object, 'spec')),
+      getAnnotation(object, OUTCOMES_ANNOTATION) === undefined,
+    ])
+    if (!kept.has(key)) kept.set(key, object)
+    return kept.get(key)
+  }
 }
 
 function readRevision(pod: JsonObject): string {

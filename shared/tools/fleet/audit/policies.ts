@@ -26,7 +26,15 @@ import type { AuditedPolicy } from './report.ts'
 export interface AuditedCluster
   extends Pick<
     ClusterConfig,
-    'name' | 'pin' | 'trialUntilDeny' | 'mode' | 'policies' | 'exceptions' | 'platform' | 'webhooks'
+    | 'name'
+    | 'pin'
+    | 'trialUntilDeny'
+    | 'mode'
+    | 'policies'
+    | 'exceptions'
+    | 'platform'
+    | 'webhooks'
+    | 'replacements'
   > {
   /** What applies to image reviews, if the cluster has them. */
   reviewed?: Pick<AuditedCluster, 'policies' | 'exceptions'> | undefined

@@ -1,10 +1,4 @@
-import type { CompiledPolicy } from '../../../policy/types.ts'
-
-/** The policies of a webhook that skips listed Pods, and the hash under which it looks them up. */
-export interface ListPolicies {
-  hash: string
-  policies: readonly CompiledPolicy[]
-}
+import type { VerifiedList } from '../../webhook/replacements/lists.ts'
 
 /**
  * `pass`: every policy of the list has passed these images. `unavailable`: a registry or a key
@@ -43,12 +37,12 @@ export interface JudgedEntries {
 /**
  * Lists a cluster and judges its entries. `stored` are those of the cluster's list: where the
  * listing is incomplete they are judged too, so that a revocation reaches them, and one that passes
- * is left out of the result. Throws only if the config's registry logins are not set.
+ * is left out of the result.
  *
  * `openAudit(deployment, target, { platform, signal })` in `functions/fleet/audit.ts` returns this
  * function as `judgeEntries`, beside an `audit()` that shares its listing and its verifications.
  */
 export type EntryJudge = (
-  lists: readonly ListPolicies[],
+  lists: readonly VerifiedList[],
   stored?: readonly Pick<JudgedEntry, 'hash' | 'name'>[],
 ) => Promise<JudgedEntries>

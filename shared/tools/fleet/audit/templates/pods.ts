@@ -146,7 +146,7 @@ function withReplacedImages(pod: JsonObject, shown: readonly Container[]): JsonO
   return { ...pod, spec }
 }
 
-function getRepository(image: string): string {
+export function getRepository(image: string): string {
   if (!isReference(image)) return image
   const { registry, repository } = parseReference(image)
   return `${registry}/${repository}`

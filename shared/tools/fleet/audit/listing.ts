@@ -1,0 +1,49 @@
+import { withOwnListeners } from '../../../timeout.ts'
+import { type Contents, listContents } from './contents.ts'
+import type { JudgePorts } from './judge.ts'
+import type { SharedPlan } from './plans.ts'
+import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
+import type { ObjectSource } from './resources.ts'
+
+export interface ListingOptions {
+  getPlan: (cluster: AuditedCluster) => Promise<SharedPlan>
+  /** Called as Pods are listed and judged. The audit waits for a promise that it returns. */
+  onProgress?: ((step: 'listed' | 'judged', pods: number) => Promise<void> | undefined) | undefined
+}
+
+/** What judging a listing needs. */
+export type ListingPorts = JudgePorts & Pick<ListingOptions, 'onProgress'>
+
+/** What has been read of a cluster, for the policies of a plan. */
+export interface Listing {
+  cluster: AuditedCluster
+  shared: SharedPlan
+  contents: Contents
+}
+
+/** Lists everything before anything is judged, because a list expires within minutes. */
+export async function listCluster(
+  cluster: AuditedCluster,
+  source: ObjectSource,
+  { getPlan, onProgress }: ListingOptions,
+): Promise<Listing> {
+  const shared = await getPlan(cluster)
+  // A list of verified Pods needs the verdicts of the policies that an audit leaves out.
+  if (cluster.replacements === undefined) refuseIfNothingAudited(shared)
+  const onPods = (count: number) => onProgress?.('listed', count)
+  return { cluster, shared, contents: await listContents(cluster, source, shared, onPods) }
+}
+
+export function refuseIfNothingAudited({ plan, objects, mutations }: SharedPlan): void {
+  refuseIfAllSkipped([plan, objects.plan, mutations.plan])
+}
+
+/** The ports with which policies see the namespaces as they were listed. */
+export function toRunPorts<Ports extends JudgePorts>(
+  { cluster, contents }: Listing,
+  ports: Ports,
+): Ports {
+  const client = contents.namespaces.toClient(ports.context.cluster?.(cluster.name))
+  const context = { ...ports.context, cluster: () => client }
+  return { ...ports, signal: withOwnListeners(ports.signal), context }
+}

@@ -1,0 +1,80 @@
+import { toAdmissionError } from '../../../errors.ts'
+import { objectAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
+import { grouped } from '../../grouped.ts'
+import type { VerifiedList } from '../../webhook/replacements/lists.ts'
+import { toEntryName } from '../../webhook/replacements/names.ts'
+import type { Listing, ListingPorts } from '../audit/listing.ts'
+import { createNameJudge } from './judge.ts'
+import type { EntryJudge, JudgedEntry } from './verdicts.ts'
+import { listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
+
+/** What a cluster shows of the entries that each list needs. */
+interface Candidates {
+  gaps: string[]
+  /** The top owners, by the entry's name. */
+  find: (list: VerifiedList) => Map<string, string[]>
+}
+
+/** Returns the judge of a cluster's entries. `list` gives the audit's listing of that cluster. */
+export function createEntryJudge(list: () => Promise<Listing>, ports: ListingPorts): EntryJudge {
+  return async (lists, stored = []) => {
+    if (lists.length === 0) return { entries: [], isComplete: true, gaps: [] }
+    const { gaps, find } = await listCandidates(list, ports)
+    const entries: JudgedEntry[][] = []
+    for (const each of lists) {
+      const { hash } = each
+      const judge = await createNameJudge(each.policies, ports)
+      const shown = find(each)
+      const unseen = gaps.length === 0 ? [] : stored.filter((entry) => entry.hash === hash)
+      const names = new Set([...shown.keys(), ...unseen.map(({ name }) => name)])
+      const judged = await Promise.all(
+        [...names].map(async (name) => {
+          return { hash, name, workloads: shown.get(name) ?? [], verdict: await judge(name) }
+        }),
+      )
+      entries.push(
+        judged.filter(({ name, verdict }) => shown.has(name) || verdict.status !== 'pass'),
+      )
+    }
+    return { entries: entries.flat(), isComplete: gaps.length === 0, gaps }
+  }
+}
+
+async function listCandidates(
+  list: () => Promise<Listing>,
+  ports: ListingPorts,
+): Promise<Candidates> {
+  try {
+    const listing = await list()
+    const { namespaces, templateGaps } = listing.contents
+    const pods = (await listReplacedWorkloads(listing, ports)).flatMap(listPods)
+    return {
+      gaps: templateGaps.map(({ resource, message }) => `${resource} were not listed: ${message}`),
+      // A Pod for which the webhook is not called needs no entry.
+      find({ selectors: { namespaceSelector, objectSelector = {} } }) {
+        const selected = pods.filter(
+          ({ namespace, labels }) =>
+            matchesLabels(objectSelector, labels) &&
+            namespaces.maySelect(namespaceSelector, namespace),
+        )
+        const byName = [...grouped(selected, ({ name }) => name)]
+        return new Map(
+          byName.map(([name, same]) => [name, [...new Set(same.map((each) => each.workload))]]),
+        )
+      },
+    }
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, 'listing the workloads')
+    return { gaps: [`the Pods and workloads were not listed: ${message}`], find: () => new Map() }
+  }
+}
+
+function listPods({ namespace, owner, running, next }: ReplacedWorkload) {
+  const workload = `${namespace}/${owner.kind}/${owner.name}`
+  return [...next.map(({ object }) => object), ...running].flatMap((pod: JsonObject) => {
+    const name = toEntryName(namespace, objectAt(pod, 'spec'))
+    return name === undefined ? [] : { namespace, workload, name, labels: labelsIn(pod) }
+  })
+}

@@ -1,0 +1,172 @@
+import pLimit from 'p-limit'
+import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
+import { AdmissionError, toAdmissionError } from '../../../errors.ts'
+import { isPinned } from '../../../image/pin.ts'
+import { isReference } from '../../../image/reference.ts'
+import { getImages } from '../../../policy/images.ts'
+import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
+import { createView } from '../../../policy/request-view.ts'
+import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
+import { withOwnListeners, withTimeout } from '../../../timeout.ts'
+import { groupsOf } from '../../grouped.ts'
+import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/judge.ts'
+import type { ListingPorts } from '../audit/listing.ts'
+import { toCreateRequest } from '../audit/pod.ts'
+import type { AuditPlan } from '../audit/policies.ts'
+import { createPodKey } from '../audit/reads.ts'
+import { Replay } from '../audit/replay.ts'
+import { type EntryPod, readEntryPod } from './entry-pod.ts'
+import { assumeVerified, isOutage, isRefused } from './outage.ts'
+import type { EntryVerdict } from './verdicts.ts'
+
+type EntryPorts = Omit<ListingPorts, 'context'>
+
+/** Judges an entry by its name. It never rejects. */
+export type NameJudge = (name: string) => Promise<EntryVerdict>
+
+/** Policies that are evaluated in one request, and so give each other evidence for `required`. */
+interface Group {
+  policies: readonly CompiledPolicy[]
+  plan: AuditPlan
+  validate: Engine['validate']
+}
+
+const EVERY_POD = {
+  resourceRules: [
+    { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
+  ],
+  excludeResourceRules: [],
+}
+
+/** Returns the judge of one list. Entries that its policies cannot tell apart are judged once. */
+export async function createNameJudge(
+  written: readonly CompiledPolicy[],
+  given: EntryPorts,
+): Promise<NameJudge> {
+  const ports = { ...given, signal: withOwnListeners(given.signal) }
+  const groups = groupsOf(written, getScopeKey).map((some) =>
+    createGroup(some.map(applyToEveryPod), ports),
+  )
+  const policies = groups.flatMap((group) => group.policies)
+  const prepared = await Promise.all(
+    policies.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
+  )
+  const getKey = await createPodKey(policies)
+  const limit = pLimit(CONCURRENT_PODS)
+  const verdicts = new Map<string, Promise<EntryVerdict>>()
+  const judge = async (pod: EntryPod): Promise<EntryVerdict> => {
+    await ports.onProgress?.('judged', 0)
+    try {
+      return (
+        refuseImages(pod, prepared) ??
+        (await withTimeout(ports.signal, POD_TIMEOUT_MS, 'verifying the images', async (signal) => {
+          const all = await Promise.all(
+            groups.map((group) => judgeGroup(pod, group, { ...ports, signal })),
+          )
+          return findWorst(all.flat())
+        }))
+      )
+    } catch (thrown) {
+      const error = toAdmissionError(thrown, 'verifying the images')
+      return { status: isOutage(error) ? 'unavailable' : 'rejected', message: error.message }
+    }
+  }
+  return async (name) => {
+    const pod = readEntryPod(name)
+    if (pod === undefined) return { status: 'rejected', message: 'no Pod has such an entry' }
+    const key = JSON.stringify(pod.images) + getKey(pod)
+    const verdict = verdicts.get(key) ?? limit(judge, pod)
+    verdicts.set(key, verdict)
+    return verdict
+  }
+}
+
+/** Equal for policies that apply to the same Pods. Any other may be absent when its evidence is needed. */
+function getScopeKey({ kind, namespace, matchConstraints, matchConditions }: CompiledPolicy) {
+  const conditions = matchConditions.map(({ expression }) => expression.source)
+  return JSON.stringify([kind, namespace, matchConstraints, conditions])
+}
+
+/** An entry holds for a Pod with any name, labels and creator, so nothing may spare it a policy. */
+function applyToEveryPod(policy: CompiledPolicy): CompiledPolicy {
+  return { ...policy, matchConstraints: EVERY_POD, matchConditions: [], exceptions: [] }
+}
+
+function createGroup(policies: readonly CompiledPolicy[], ports: EntryPorts): Group {
+  const routes = policies.slice(0, 1).map(({ kind, namespace }) => ({
+    scope: POLICY_SCOPES[kind],
+    namespace,
+  }))
+  return {
+    policies,
+    plan: { policies: new Map(), routes, exceptions: undefined },
+    // A policy that reads the cluster or a service after all gets an error, and so no entry.
+    validate: createAuditValidate(policies, { ...ports, context: {} }),
+  }
+}
+
+/** What can be refused without a registry. A node resolves a tag by itself, so no verdict holds for it. */
+function refuseImages(
+  pod: EntryPod,
+  policies: readonly PreparedPolicy[],
+): EntryVerdict | undefined {
+  const invalid = pod.images.find((image) => !isReference(image))
+  if (invalid !== undefined)
+    return { status: 'rejected', message: `${JSON.stringify(invalid)} is not an image reference` }
+  const view = createView(toCreateRequest(pod, listContainerImages(pod)))
+  for (const prepared of policies) {
+    const policy = policyKey(prepared.policy)
+    const covered = getImages(prepared, view)
+    if (covered.status === 'error') return { status: 'rejected', policy, message: covered.message }
+    const tag = covered.all.find((image) => !isPinned(image))
+    if (tag !== undefined)
+      return { status: 'rejected', policy, message: `image ${tag} has no digest`, tag }
+  }
+  return undefined
+}
+
+/** A verdict for each policy of the group. */
+async function judgeGroup(pod: EntryPod, group: Group, ports: EntryPorts): Promise<EntryVerdict[]> {
+  const results = await evaluate(pod, group, ports.signal)
+  const { policies } = group
+  const live = results.every(({ status }) => status === 'pass')
+    ? undefined
+    : assumeVerified(ports.live, results, policies)
+  const assumed = live
+    ? await evaluate(pod, createGroup(policies, { ...ports, live }), ports.signal)
+    : results
+  return results.map((result, at): EntryVerdict => {
+    const { status, policy, message } = result
+    if (status === 'pass') return { status }
+    const best = assumed[at] ?? result
+    // A block list fails on what is assumed, which says nothing about the image.
+    const isRejected = isRefused(best) && (policies[at]?.moreNeverHurts || isRefused(result))
+    return isRejected
+      ? { status: 'rejected', policy, message: best.message }
+      : { status: 'unavailable', policy, message }
+  })
+}
+
+/** The results in the order of the policies. Throws if one has none, since a skip is no pass. */
+async function evaluate(
+  pod: EntryPod,
+  { policies, plan, validate }: Group,
+  signal: AbortSignal,
+): Promise<AppliedPolicy[]> {
+  const results = await new Replay(pod, plan, validate, signal).run(listContainerImages(pod))
+  return policies.map(policyKey).map((key) => {
+    const result = results.get(key)
+    if (result) return result
+    throw new AdmissionError('INTERNAL', `policy ${key} is not about namespace ${pod.namespace}`)
+  })
+}
+
+function listContainerImages({ containers }: EntryPod): string[] {
+  return containers.map(({ image }) => image)
+}
+
+function findWorst(verdicts: readonly EntryVerdict[]): EntryVerdict {
+  const find = (wanted: EntryVerdict['status']) => verdicts.find(({ status }) => status === wanted)
+  const none = { status: 'rejected', message: 'the list has no policy' } as const
+  return find('rejected') ?? find('unavailable') ?? find('pass') ?? none
+}

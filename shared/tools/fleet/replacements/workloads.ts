@@ -1,0 +1,144 @@
+import pLimit from 'p-limit'
+import type { Owner } from '../../../admission/owner.ts'
+import { isPinned } from '../../../image/pin.ts'
+import { objectAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { compareTexts } from '../../../policy/types.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
+import { grouped, groupsOf } from '../../grouped.ts'
+import { toEntryName } from '../../webhook/replacements/names.ts'
+import { CONCURRENT_PODS } from '../audit/judge.ts'
+import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
+import { getOwnerKey } from '../audit/owners.ts'
+import { getTemplate, type Template } from '../audit/templates/list.ts'
+import { createPodMutator, type PodMutator } from '../audit/templates/mutations.ts'
+import { createNextPod } from '../audit/templates/next-pod.ts'
+import { addInjected, listImageItems, listImages, type Shown } from './pod-images.ts'
+
+/** A Pod that a controller may send. */
+export interface ExpectedPod {
+  object: JsonObject
+  /** The kind of that controller. */
+  sender: string
+  /** Its images that are known from running Pods only, and may have been tags until they were pinned. */
+  maybeTags: readonly string[]
+  /** Its images that another webhook or an operator writes. */
+  foreign: readonly string[]
+}
+
+/** A top owner whose Pods a controller replaces. */
+export interface ReplacedWorkload {
+  namespace: string
+  owner: Owner
+  /** Its running Pods, one for each set of images. */
+  running: readonly JsonObject[]
+  /** What its templates would make. Where none is known, its running Pods. */
+  next: readonly ExpectedPod[]
+  /** The Jobs that a CronJob has to create first. */
+  jobs: readonly JsonObject[]
+  hasTemplate: boolean
+}
+
+/** The workloads of a listing, in the order of namespace, kind and name. */
+export async function listReplacedWorkloads(
+  listing: Listing,
+  options: ListingPorts,
+): Promise<ReplacedWorkload[]> {
+  const { cluster, shared, contents } = listing
+  const { namespaces, findTopOwner } = contents
+  const mutate = createPodMutator(shared.mutations, shared, toRunPorts(listing, options))
+  const members = [
+    ...contents.templates.map((template) => ({ ...template, template, pod: undefined })),
+    ...contents.pods
+      .filter(({ owned }) => owned)
+      .map((pod) => ({ ...pod, owner: findTopOwner(pod), template: undefined, pod: pod.owned })),
+  ]
+  const byOwner = grouped(members, ({ namespace, owner }) => getOwnerKey(namespace, owner))
+  const sorted = [...byOwner].sort(([a], [b]) => compareTexts(a, b))
+  return pLimit(CONCURRENT_PODS).map(sorted, async ([, own]): Promise<ReplacedWorkload> => {
+    await options.onProgress?.('judged', 0)
+    const [{ namespace, owner }] = own
+    const templates = own.flatMap(({ template }) => template ?? [])
+    const running = [...new Set(own.flatMap(({ pod }) => (pod ? [pod] : [])))]
+    const exclusion = namespaces.findExclusion(namespace, cluster)
+    const isMutated = !exclusion || exclusion.isBreakGlass
+    const made = await Promise.all(
+      templates.map((each) => make(each, { templates, running }, isMutated ? mutate : undefined)),
+    )
+    const hasTemplate = templates.length > 0
+    return {
+      namespace,
+      owner,
+      running,
+      next: hasTemplate
+        ? made.flatMap(({ pods }) => pods)
+        : running.map((pod) => expectPod(pod, owner.kind, listImages(pod), running)),
+      jobs: made.flatMap(({ job }) => (job ? [job] : [])),
+      hasTemplate,
+    }
+  })
+}
+
+interface Members {
+  templates: readonly Template[]
+  running: readonly JsonObject[]
+}
+
+/** The Pods that a template may make. A MutatingPolicy that fails open does not run in an outage. */
+async function make(template: Template, members: Members, mutate: PodMutator | undefined) {
+  const { pod: sent, owned } = createNextPod(template.object)
+  const job = owned?.kind === 'Job' ? owned : undefined
+  const { pod: mutated = sent } = (await mutate?.({ pod: sent, job }, template.self.kind)) ?? {}
+  const shown = findShown(template, { sent, mutated }, members)
+  const sender = owned ? String(owned.kind) : template.self.kind
+  const all = [...new Set([mutated, sent])].flatMap((pod) => {
+    const plain = expectPod(pod, sender, [], [])
+    if (shown === undefined) return plain
+    const [whole, own] = [addInjected(pod, shown), listImages(pod)]
+    const foreign = listImages(whole).filter((image) => !own.includes(image))
+    const injected = expectPod(whole, sender, foreign, members.running)
+    // A Pod of an older template may have a container that has been removed since.
+    return template.sample ? injected : [injected, plain]
+  })
+  const getName = ({ object }: ExpectedPod) =>
+    toEntryName(template.namespace, objectAt(object, 'spec'))
+  return { job, pods: groupsOf(all, getName).map(([first]) => first) }
+}
+
+/** A running Pod of this very template or, failing that, one that has all of its containers. */
+function findShown(
+  { sample }: Template,
+  { sent, mutated }: Record<'sent' | 'mutated', JsonObject>,
+  { templates, running }: Members,
+): Shown | undefined {
+  const listNames = (pod: JsonObject) => listImageItems(pod).map(({ name }) => name)
+  const findImage = (pod: JsonObject, name: string) =>
+    listImageItems(pod).find((each) => each.name === name)?.image
+  const pod =
+    sample?.owned ??
+    running.find((each) => listNames(sent).every((name) => listNames(each).includes(name)))
+  if (pod === undefined) return undefined
+  const others = sample ? [] : templates.map(({ object }) => getTemplate(object))
+  const known = [sent, mutated, ...others].flatMap(listNames)
+  return {
+    pod,
+    isInjected: (name) => !known.includes(name),
+    mayBeReplaced: (name) =>
+      sample !== undefined && findImage(sent, name) === findImage(mutated, name),
+  }
+}
+
+/** A Pod without our annotation has not passed the webhook that pins, so it came with its digests. */
+function expectPod(
+  object: JsonObject,
+  sender: string,
+  foreign: readonly string[],
+  running: readonly JsonObject[],
+): ExpectedPod {
+  const unpinned = running.filter((pod) => getAnnotation(pod, OUTCOMES_ANNOTATION) === undefined)
+  const asWritten = unpinned.flatMap(listImages)
+  const maybeTags = foreign.filter(
+    (image) => isPinned(image) && /:[^/]*@/.test(image) && !asWritten.includes(image),
+  )
+  return { object, sender, foreign, maybeTags }
+}
