@@ -4,6 +4,7 @@ import type { JsonObject, JsonValue } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
 import { aggregate, resourceText } from '../status.ts'
+import { assumeUnlisted, VERIFIED_GROUP } from '../verified-list.ts'
 
 const group = 'rbac.authorization.k8s.io'
 const ROLES = { group, resource: 'roles' }
@@ -141,9 +142,11 @@ function decide(check: Check, context: ChainContext): { allowed: boolean; reason
   // RBAC only grants, so only a denial could change with more objects. A missing role may be one
   // that the API server creates, such as `edit`.
   if (!cluster.isComplete || missing.length > 0) {
-    context.assume(
-      `${check.user} may not ${checkText(check)}; give the roles and bindings that allow it, if there are any`,
-    )
+    if (check.group === VERIFIED_GROUP) assumeUnlisted(context)
+    else
+      context.assume(
+        `${check.user} may not ${checkText(check)}; give the roles and bindings that allow it, if there are any`,
+      )
   }
   return { allowed: false, reason: missing.length > 0 ? `RBAC: ${aggregate(missing)}` : '' }
 }

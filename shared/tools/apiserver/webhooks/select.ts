@@ -7,6 +7,7 @@ import { matchRequest } from '../match.ts'
 import { convertRequest } from '../review.ts'
 import { forbidden, StatusError } from '../status.ts'
 import type { ExpressionTrace } from '../trace.ts'
+import { describeListed, NOT_LISTED } from '../verified-list.ts'
 import type { Hook } from './hook.ts'
 
 /** A webhook that matches, with the request in the version that it asked for. */
@@ -37,7 +38,10 @@ export function selectHook(
     return { hook, matched, request: converted, step }
   }
   if (result.outcome === 'no-match') {
-    const reason = `match condition ${result.message} is false`
+    const reason =
+      result.message === NOT_LISTED
+        ? describeListed(request.operation)
+        : `match condition ${result.message} is false`
     context.report({ ...step, outcome: 'skipped', reason })
     return undefined
   }

@@ -1,5 +1,6 @@
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 import type { ResourceRule } from '../../../policy/types.ts'
+import { NOT_LISTED } from '../../apiserver/verified-list.ts'
 import { HAS_CONTROLLER } from '../owned.ts'
 import { matchesResource } from '../rules.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
@@ -14,8 +15,8 @@ import {
   VERIFIED_ROLE,
 } from './names.ts'
 
-/** The name of the match condition that skips listed Pods. */
-export const NOT_LISTED = 'countersign.dev/not-listed'
+export { NOT_LISTED }
+
 /** The name of the match condition that skips the role with the list, and its binding. */
 export const NOT_THE_LIST = 'countersign.dev/not-verified-role'
 

@@ -2,12 +2,8 @@ import { objectsAt, stringAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject } from '../../../json.ts'
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 
-/** The ClusterRole that lists verified Pods. */
-export const VERIFIED_ROLE = 'countersign-verified'
-/** The ClusterRoleBinding that gives it to `VERIFIED_ACCOUNT`. Deleting it revokes every entry. */
-export const VERIFIED_BINDING = 'countersign-verified'
-/** The API group of the role's rules. Their resource is the hash of a list. */
-export const VERIFIED_GROUP = 'verified.countersign.dev'
+export { VERIFIED_BINDING, VERIFIED_GROUP, VERIFIED_ROLE } from '../../apiserver/verified-list.ts'
+
 /** The service account that conditions ask about. It need not exist, and nobody logs in as it. */
 export const VERIFIED_ACCOUNT = {
   namespace: 'countersign-system',

@@ -1,0 +1,31 @@
+import type { Operation } from '../../admission/types.ts'
+import type { ChainContext } from './context.ts'
+
+// Countersign's webhooks may ask RBAC whether a Pod is verified. The model answers like any other
+// check, and only explains it in other words.
+
+/** The ClusterRole that lists verified Pods. */
+export const VERIFIED_ROLE = 'countersign-verified'
+/** The ClusterRoleBinding that gives it to `VERIFIED_ACCOUNT`. Deleting it revokes every entry. */
+export const VERIFIED_BINDING = 'countersign-verified'
+/** The API group of the role's rules. Their resource is the hash of a list. */
+export const VERIFIED_GROUP = 'verified.countersign.dev'
+/** The name of the match condition that skips listed Pods. */
+export const NOT_LISTED = 'countersign.dev/not-listed'
+
+/** Says why `NOT_LISTED` is false. */
+export function describeListed(operation: Operation): string {
+  return operation === 'CREATE'
+    ? `ClusterRole ${VERIFIED_ROLE} lists this Pod's images as verified`
+    : "the update only removes finalizers from a controller's Pod"
+}
+
+/** For a check that was not allowed. Only the list's own role and binding are meant to allow it. */
+export function assumeUnlisted(context: ChainContext): void {
+  const has = (resource: string, name: string) =>
+    context.cluster.get({ group: 'rbac.authorization.k8s.io', resource }, '', name) !== undefined
+  if (has('clusterroles', VERIFIED_ROLE) && has('clusterrolebindings', VERIFIED_BINDING)) return
+  context.assume(
+    `no Pod is listed as verified; give the output of \`kubectl get clusterrole/${VERIFIED_ROLE} clusterrolebinding/${VERIFIED_BINDING} -o yaml\``,
+  )
+}
