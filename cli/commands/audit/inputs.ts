@@ -3,20 +3,15 @@ import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
-import { createProjectClients } from '#cli/common/local/clients.ts'
-import { getLocalVariables, toLocalDeployment } from '#cli/common/local/deployment.ts'
+import { createAuditPorts } from '#cli/common/local/audit-ports.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { isWithin, resolveRealPath } from '#cli/files/paths.ts'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { nodeNetwork } from '#functions/adapters/network-node.ts'
-import { getFetch, type Platform } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { matchesPodCreation } from '#shared/policy/match.ts'
 import {
@@ -73,20 +68,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
       ? { cluster, objects: dump }
       : { cluster, connect: () => connect(cluster), getWebhooks: () => webhooks.get(cluster.name) },
   )
-  const platform: Platform = {
-    ...nodeNetwork,
-    env: io.env,
-    log: () => undefined,
-    hash: nodeHash,
-    maxBodyBytes: MAX_BODY_BYTES,
-  }
-  // An audit needs no sealing key and no event sinks, so their variables need not be set.
-  const local = await toLocalDeployment(deployment, first)
-  const env = { ...io.env, ...getLocalVariables() }
-  const { live, notes } = await createProjectClients(
-    { fetch: getFetch(platform), env, offline: false, config: local.config },
-    true,
-  )
+  const { platform, live, notes } = await createAuditPorts(io, deployment, first)
   const hasNamespaces = dump?.some(({ kind }) => kind === 'Namespace') ?? true
   const lacking =
     hasNamespaces || options.signers

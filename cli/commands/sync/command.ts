@@ -14,8 +14,9 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { createResult } from '#shared/tools/fleet/sync/run.ts'
-import { removeWebhooks, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
+import { refreshCluster, removeWebhooks, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
+import { createRefresher, selectWithList } from './refresh.ts'
 import { formatResult, formatSkipped, toData } from './report.ts'
 import { readTokens, saveChosenToken, type Tokens } from './tokens.ts'
 
@@ -27,6 +28,7 @@ interface Flags {
   tokenDir?: string
   dryRun?: true
   check?: true
+  refreshOnly?: true
   remove?: true
   yes?: true
   output: Format
@@ -47,7 +49,13 @@ export function syncCommand(cli: Cli): Command {
     )
     .option('--dry-run', 'write nothing: print a diff, without tokens')
     .addOption(new Option('--check', 'write nothing: exit with 1 on drift').conflicts('dryRun'))
-    .option('--remove', 'delete the webhooks and their companions')
+    .addOption(
+      new Option(
+        '--refresh-only',
+        'only refresh the lists of verified Pods, and leave the webhooks alone',
+      ).conflicts(['check', 'remove']),
+    )
+    .option('--remove', 'delete the webhooks, their companions and the list of verified Pods')
     .option('-y, --yes', 'do not ask before --remove')
     .addOption(formatOption())
     .addHelpText('after', HELP)
@@ -57,7 +65,8 @@ export function syncCommand(cli: Cli): Command {
 async function run(io: Io, flags: Flags): Promise<ExitCode> {
   const { deployment } = await loadDeployment(flags.config, onStderr(io, 'sync'))
   const { config } = deployment
-  const clusters = findClusters(config, flags.cluster, flags.config)
+  const named = findClusters(config, flags.cluster, flags.config)
+  const clusters = flags.refreshOnly ? selectWithList(named, flags) : named
   const direct = clusters.filter(({ webhooks }) => !webhooks?.service)
   const [placeholder] = flags.remove ? [] : findPlaceholders(config, direct)
   if (placeholder !== undefined)
@@ -80,8 +89,14 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   const data = { clusters: results.map((result) => toData(result, view)), skipped }
   print(io, flags.output, data, () => formatSkipped(skipped))
   refuseInterrupted(io.signal)
-  if (results.some(({ status }) => status === 'failed')) return 2
-  return !flags.dryRun && results.some(({ status }) => status === 'drift') ? 1 : 0
+  return getExitCode(results, flags)
+}
+
+function getExitCode(results: readonly SyncResult[], flags: Flags): ExitCode {
+  const statuses = results.flatMap(({ status, replacements }) => [status, replacements?.status])
+  if (statuses.includes('failed')) return 2
+  if (flags.refreshOnly) return statuses.includes('partial') ? 1 : 0
+  return !flags.dryRun && statuses.includes('drift') ? 1 : 0
 }
 
 /** A script is not asked. Throws `CommandError` if the answer is no. */
@@ -106,14 +121,21 @@ async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
     if (flags.remove) return await removeWebhooks(deployment, cluster, await connect(), options)
     const caFile = getCaFile(flags, cluster)
     const ca = caFile === undefined ? undefined : await readCaBundle(caFile, Date.now())
-    const result = await syncCluster(deployment, cluster, await connect(), {
-      ...options,
-      ...tokens,
-      caBundle: ca?.base64,
-      fetch: nodeFetch,
-      trustingFetch,
-    })
-    if (result.status === 'synced' && tokens?.token !== undefined) {
+    const client = await connect()
+    const result = await (flags.refreshOnly ? refreshCluster : syncCluster)(
+      deployment,
+      cluster,
+      client,
+      {
+        ...options,
+        ...tokens,
+        caBundle: ca?.base64,
+        fetch: nodeFetch,
+        trustingFetch,
+        refresher: createRefresher(io, { deployment, cluster, client }, !flags.refreshOnly),
+      },
+    )
+    if (!flags.refreshOnly && result.status === 'synced' && tokens?.token !== undefined) {
       await saveChosenToken(flags.config, cluster, tokens.token).catch(({ message }: Error) =>
         result.warnings.push(`the next sync may write the saved token again: ${message}`),
       )
@@ -138,15 +160,20 @@ rolled back and the rollout stops. A cluster that fails before any write does no
 The flags of \`countersign webhooks\` have keys under clusters[].webhooks in the config. If the
 applied webhooks were made with such a flag and its key is not set, sync stops and names the key.
 
+With clusters[].replacements, sync also verifies the cluster's images with your access to registries
+and keys, and refreshes its list of verified Pods. --refresh-only does nothing else, and needs no
+right on webhooks. With --dry-run, it shows what a refresh would change.
+
 On a terminal, --remove asks first.
 
-Exit codes: 0 done, 1 drift (--check, or a token that a rotation has superseded), 2 a cluster
-failed, or bad input.
+Exit codes: 0 done, 1 drift (--check, or a token that a rotation has superseded) or a list that
+lacks workloads (--refresh-only), 2 a cluster or a refresh failed, or bad input.
 
 Examples:
   $ countersign sync
   $ countersign sync --dry-run
   $ countersign sync --check -o json
+  $ countersign sync --refresh-only
   $ countersign sync --cluster prod-eu --token-file -
   $ countersign sync --cluster prod-eu --remove
 `

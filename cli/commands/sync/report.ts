@@ -2,6 +2,7 @@ import type { Io } from '#cli/common/io.ts'
 import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import type { Change } from '#shared/tools/fleet/inspect/applied.ts'
+import { describeEntries, describeList } from '#shared/tools/fleet/replacements/result.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
 import { formatUnifiedDiff } from '#shared/tools/scan/fix/diff.ts'
 
@@ -20,15 +21,22 @@ export function toData(result: SyncResult, { showsDiff }: View) {
 
 export function formatResult(io: Io, result: SyncResult, { showsDiff }: View): string {
   const { green, yellow, red, bold } = io.colors
-  const { cluster, status, changes, tested, warnings, error } = result
+  const { cluster, status, changes, tested, error, replacements: list } = result
+  const listed = list && describeList(list)
+  const warnings = [
+    ...result.warnings,
+    ...(list ? [...list.warnings, ...describeEntries(list)] : []),
+  ]
+  const errors = [...(error === undefined ? [] : [error]), ...(list?.errors ?? [])]
   const paint = { unchanged: green, synced: green, drift: yellow, paused: yellow, failed: red }
   const lines = [
     ...(status === 'failed' ? [] : changes).map(
       ({ action, kind, name }) => `${action} ${kind} ${name}`,
     ),
     ...(tested ? ['the functions answered a dry-run Pod'] : []),
+    ...(listed === undefined ? [] : [`verified Pods: ${listed}`]),
     ...warnings.map((warning) => `${yellow('warning:')} ${warning}`),
-    ...(error === undefined ? [] : [`${red('error:')} ${error}`]),
+    ...errors.map((each) => `${red('error:')} ${each}`),
   ]
   return [
     `${bold(cluster)}: ${paint[status](status)}\n`,

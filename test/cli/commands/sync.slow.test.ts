@@ -33,6 +33,8 @@ describe('countersign sync refuses before it reaches any cluster', () => {
     ],
     ['a wrong token in the folder', '--token-dir DIR/tokens', /does not match cluster prod-eu/],
     ['a folder that is not there', '--token-dir DIR/none', /--token-dir \S+none /],
+    ['a refresh without any list', '--refresh-only', /prod-eu has no list to refresh/],
+    ['a refresh that only checks', '--refresh-only --check', /cannot be used with/],
     ['two modes', '--check --dry-run', /cannot be used with/],
   ])('%s', async (_, line, error) => {
     await writeFile(config, CONFIG.replace('admission.example.com', '127.0.0.1'))

@@ -5,7 +5,12 @@ const IN_URL = /(\/v1\/[^/\s]+\/)([^/\s]+)(?=\/n?(?:i?v|m)pol\/)/g
 const MIN_TOKEN_CHARS = 16
 
 /** Stands for a token that a comparison can do without. */
-const UNKNOWN_TOKEN = '0'.repeat(40)
+export const UNKNOWN_TOKEN = '0'.repeat(40)
+
+/** Hides the tokens in URLs, for a caller that cannot tell the current one from older ones. */
+export function hideUrlTokens(text: string): string {
+  return text.replace(IN_URL, '$1<token>')
+}
 
 /** Hides tokens in diffs and messages: API servers quote URLs in theirs. */
 export class TokenMask {
@@ -25,7 +30,8 @@ export class TokenMask {
   }
 
   readonly apply = (text: string): string => {
-    const label = (token: string) => (token === this.#current ? '<token>' : '<old-token>')
+    const label = (token: string) =>
+      token === this.#current || token === '<token>' ? '<token>' : '<old-token>'
     let masked = text.replace(IN_URL, (_, start: string, token: string) => start + label(token))
     for (const token of this.#tokens) masked = masked.replaceAll(token, label(token))
     return masked

@@ -16,7 +16,7 @@ import type { AuditPlan } from '../audit/policies.ts'
 import { createPodKey } from '../audit/reads.ts'
 import { Replay } from '../audit/replay.ts'
 import { type EntryPod, readEntryPod } from './entry-pod.ts'
-import { assumeVerified, isOutage, isRefused } from './outage.ts'
+import { assumeVerified, isOutage, isRefused, lacksAccess } from './outage.ts'
 import type { EntryVerdict } from './verdicts.ts'
 
 type EntryPorts = Omit<ListingPorts, 'context'>
@@ -142,7 +142,12 @@ async function judgeGroup(pod: EntryPod, group: Group, ports: EntryPorts): Promi
     // A block list fails on what is assumed, which says nothing about the image.
     const isRejected = isRefused(best) && (policies[at]?.moreNeverHurts || isRefused(result))
     return isRejected
-      ? { status: 'rejected', policy, message: best.message }
+      ? {
+          status: 'rejected',
+          policy,
+          message: best.message,
+          ...(lacksAccess(best) && { lacksAccess: true }),
+        }
       : { status: 'unavailable', policy, message }
   })
 }

@@ -1,6 +1,6 @@
 import type { Live } from '../../../engine/host-calls/types.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
-import type { AdmissionError } from '../../../errors.ts'
+import type { AdmissionError, ErrorCode } from '../../../errors.ts'
 import { parseReference } from '../../../image/reference.ts'
 import type { ImageReference } from '../../../image/types.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
@@ -17,6 +17,13 @@ export function isOutage({ transient, reason }: AdmissionError): boolean {
 export function isRefused({ status, causes = [] }: AppliedPolicy): boolean {
   if (status === 'pass') return false
   return !(status === 'error' && causes.length > 0 && causes.every(isOutage))
+}
+
+const NO_ACCESS: readonly ErrorCode[] = ['REGISTRY_UNAUTHORIZED', 'KMS_REFUSED', 'CONFIG_INVALID']
+
+/** True if a login or a key was refused, or is not set up, so that the image itself was not judged. */
+export function lacksAccess({ status, causes = [] }: AppliedPolicy): boolean {
+  return status === 'error' && causes.some(({ code }) => NO_ACCESS.includes(code))
 }
 
 /**

@@ -13,6 +13,8 @@ export type EntryVerdict =
       message: string
       /** It is rejected because the spec has no digest for this image, which the policy covers. */
       tag?: string | undefined
+      /** It is rejected because a registry or a key service has refused, which may be our login's fault. */
+      lacksAccess?: true
     }
 
 /** The images of an owned Pod, running or yet to be made, under the policies of one list. */

@@ -40,7 +40,7 @@ export async function runSteps(
     result.error = message
     if (code === 'POLICY_BUNDLE_REFUSED') result.isOutdated = true
   }
-  const { changes, warnings, error } = result
+  const { changes, warnings, error, replacements } = result
   return {
     ...result,
     changes: changes.map(({ before, after, ...change }) => ({
@@ -50,6 +50,13 @@ export async function runSteps(
     })),
     warnings: warnings.map(mask.apply),
     ...(error !== undefined && { error: mask.apply(error) }),
+    ...(replacements && {
+      replacements: {
+        ...replacements,
+        warnings: replacements.warnings.map(mask.apply),
+        errors: replacements.errors.map(mask.apply),
+      },
+    }),
   }
 }
 

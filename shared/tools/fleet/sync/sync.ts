@@ -9,6 +9,7 @@ import { listNamespaces } from '../inspect/probe-pods.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
+import { finishList, planListRemoval, prepareList, refresh, removeList } from './list.ts'
 import { describeLoss, warnOfUncovered } from './losses.ts'
 import { readCluster, runSteps, write } from './run.ts'
 import { chooseSyncToken } from './token.ts'
@@ -30,16 +31,24 @@ export function syncCluster(
 ): Promise<SyncResult> {
   return runSteps(cluster, async (state) => {
     const run = { ...options, ...state, deployment, cluster, client }
-    const { mode = 'apply', isController, result } = run
     const applied = await readCluster(run)
-    const isUnattended = isController && mode === 'apply'
-    if (isUnattended && result.paused) return 'paused'
-    // The controller has nobody to tell, and would ask again in every run.
-    if (!isUnattended)
-      result.warnings.push(...(await notePlatform(client, cluster)).map(formatProblem))
-    const plan = await planSync(run, applied)
-    await warnOfUncovered(run, plan)
-    return mode === 'apply' ? apply(run, plan) : preview(run, plan)
+    // A sync that fails, or is paused, must not keep a revocation from the list.
+    return syncWebhooks(run, applied).finally(() => finishList(run, applied))
+  })
+}
+
+/** Refreshes one cluster's list, without reading its webhooks. It reports failures and never throws. */
+export function refreshCluster(
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  client: KubeClient,
+  options: SyncOptions,
+): Promise<SyncResult> {
+  return runSteps(cluster, async (state) => {
+    await refresh({ ...options, ...state, deployment, cluster, client }, options.mode ?? 'apply')
+    const { status, written } = state.result.replacements ?? {}
+    if (status === 'failed') return 'failed'
+    return written ? 'synced' : 'unchanged'
   })
 }
 
@@ -54,10 +63,27 @@ export function removeWebhooks(
     const run = { ...options, ...state, deployment, cluster, client }
     const { mode = 'apply', result } = run
     const applied = await readCluster(run)
+    const ofList = await planListRemoval(run, applied)
     result.changes = compareObjects(applied, [], cluster).changes
-    if (mode === 'apply') return write(run, { stored: applied.own, wanted: [] }, [])
-    return result.changes.length > 0 ? 'drift' : 'unchanged'
+    if (mode !== 'apply') result.changes.push(...ofList)
+    else if ((await write(run, { stored: applied.own, wanted: [] }, [])) === 'failed')
+      return 'failed'
+    else result.changes.push(...(await removeList(run, ofList)))
+    if (result.changes.length === 0) return 'unchanged'
+    return mode === 'apply' ? 'synced' : 'drift'
   })
+}
+
+async function syncWebhooks(run: SyncRun, applied: Applied): Promise<SyncResult['status']> {
+  const { mode = 'apply', client, cluster, isController, result } = run
+  const isUnattended = isController && mode === 'apply'
+  if (isUnattended && result.paused) return 'paused'
+  // The controller has nobody to tell, and would ask again in every run.
+  if (!isUnattended)
+    result.warnings.push(...(await notePlatform(client, cluster)).map(formatProblem))
+  const plan = await planSync(run, applied)
+  await warnOfUncovered(run, plan)
+  return mode === 'apply' ? apply(run, plan, applied) : preview(run, plan)
 }
 
 /** Generates the cluster's objects, and checks that they may replace the stored ones. */
@@ -90,7 +116,11 @@ async function preview(run: SyncRun, plan: SyncPlan): Promise<SyncResult['status
   return result.changes.length > 0 || !plan.isTokenCurrent ? 'drift' : 'unchanged'
 }
 
-async function apply(run: SyncRun, plan: SyncPlan): Promise<SyncResult['status']> {
+async function apply(
+  run: SyncRun,
+  plan: SyncPlan,
+  applied: Applied,
+): Promise<SyncResult['status']> {
   const { client, isController, sequence, result } = run
   // Listed before any write, so that a missing right changes nothing.
   const namespaces = await listNamespaces(client)
@@ -108,6 +138,7 @@ async function apply(run: SyncRun, plan: SyncPlan): Promise<SyncResult['status']
     return 'drift'
   }
   if (loss) warnOfLoss(run, loss)
+  if (result.changes.length > 0) await prepareList(run, applied, deployed)
   const status = await write(run, plan, namespaces)
   return status === 'failed' || plan.isTokenCurrent ? status : 'drift'
 }

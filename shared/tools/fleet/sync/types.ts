@@ -6,6 +6,8 @@ import type { Caller } from '../inspect/direct.ts'
 import type { FunctionsState } from '../inspect/functions.ts'
 import type { TokenMask } from '../inspect/mask.ts'
 import type { Subject } from '../inspect/wanted.ts'
+import type { RefreshPorts } from '../replacements/refresh.ts'
+import type { ListResult } from '../replacements/result.ts'
 import type { Rollback } from './roll-out.ts'
 
 export interface RemovalOptions {
@@ -30,6 +32,8 @@ export interface SyncOptions extends RemovalOptions, Pick<Caller, 'fetch' | 'tru
   savedTokens?: readonly { file: string; token: string }[]
   /** `webhooks.caFile` as base64 of PEM. Without it, the applied one stays. */
   caBundle?: string | undefined
+  /** Without it, the list of verified Pods is not refreshed. */
+  refresher?: RefreshPorts | undefined
 }
 
 /** What came of one cluster. It contains no token. */
@@ -50,6 +54,8 @@ export interface SyncResult {
   isOutdated?: true
   /** Present if writing or the dry-run Pod failed, so that a rollout should stop. */
   rollback?: Rollback
+  /** The list of verified Pods, if the cluster has one. Its failure does not undo the webhooks. */
+  replacements?: ListResult
 }
 
 export interface Run extends Subject, RemovalOptions {

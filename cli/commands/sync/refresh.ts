@@ -1,0 +1,46 @@
+import { badInput } from '#cli/common/errors.ts'
+import type { Io } from '#cli/common/io.ts'
+import { createAuditPorts } from '#cli/common/local/audit-ports.ts'
+import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
+import { warnOnStderr } from '#cli/common/output/print.ts'
+import { packageVersion } from '#cli/common/package.ts'
+import { openAudit } from '#functions/fleet/audit.ts'
+import type { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
+
+/** The clusters that `--refresh-only` is about. Throws if it would pass over a named one, or all. */
+export function selectWithList(
+  clusters: readonly ClusterConfig[],
+  flags: { cluster?: string[]; config: string },
+): ClusterConfig[] {
+  const selected = clusters.filter(({ replacements }) => replacements !== undefined)
+  const other = clusters.find((each) => !selected.includes(each))
+  if (other !== undefined && (flags.cluster !== undefined || selected.length === 0))
+    throw badInput(
+      `cluster ${other.name} has no list to refresh: set its replacements in ${flags.config}, and run \`countersign sync\``,
+    )
+  return selected
+}
+
+/** Verifies with the logins that `countersign audit` would use. Nothing is loaded until it is asked to. */
+export function createRefresher(
+  io: Io,
+  job: { deployment: Deployment; cluster: ClusterConfig; client: KubeClient },
+  isOptional: boolean,
+): RefreshPorts {
+  const { deployment, cluster, client } = job
+  return {
+    version: packageVersion(),
+    now: Date.now,
+    isOptional,
+    async judge(...call) {
+      const { notes, ...ports } = await createAuditPorts(io, deployment, cluster)
+      for (const note of [...notes, ...describeUnreadPullSecrets([cluster])])
+        warnOnStderr(io, 'sync')(note)
+      const target = { cluster, connect: async () => client }
+      return openAudit(deployment, target, { ...ports, signal: io.signal }).judgeEntries(...call)
+    },
+  }
+}

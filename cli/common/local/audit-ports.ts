@@ -1,0 +1,28 @@
+import type { Io } from '#cli/common/io.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { nodeNetwork } from '#functions/adapters/network-node.ts'
+import { getFetch, type Platform } from '#functions/adapters/ports.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { createProjectClients } from './clients.ts'
+import { getLocalVariables, toLocalDeployment } from './deployment.ts'
+
+/** What a command verifies a cluster's images with, and notes on the logins that it has chosen. */
+export async function createAuditPorts(io: Io, deployment: Deployment, cluster: ClusterConfig) {
+  const platform: Platform = {
+    ...nodeNetwork,
+    env: io.env,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+  }
+  // An audit needs no sealing key and no event sinks, so their variables need not be set.
+  const local = await toLocalDeployment(deployment, cluster)
+  const env = { ...io.env, ...getLocalVariables() }
+  const { live, notes } = await createProjectClients(
+    { fetch: getFetch(platform), env, offline: false, config: local.config },
+    true,
+  )
+  return { platform, live, notes }
+}

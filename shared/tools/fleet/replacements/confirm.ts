@@ -1,0 +1,139 @@
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import { hashSettings } from '../../../deployment/settings-hash.ts'
+import { toAdmissionError } from '../../../errors.ts'
+import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
+import { askDirectly, type Caller } from '../inspect/direct.ts'
+import {
+  askThroughCluster,
+  type Deployed,
+  describeFiles,
+  type Fit,
+  type FunctionsState,
+  getFunctionsState,
+  judgeReports,
+} from '../inspect/functions.ts'
+import { hideUrlTokens, UNKNOWN_TOKEN } from '../inspect/mask.ts'
+import { groupStaticWebhooks } from '../inspect/probe-groups.ts'
+import { listNamespaces } from '../inspect/probe-pods.ts'
+import { DEPLOY, formatProblem, PUBLISH } from '../inspect/problems.ts'
+import { generateObjects, type Subject } from '../inspect/wanted.ts'
+
+// Whether the functions run the policies and settings that a refresh has verified with.
+
+export interface Asker extends Caller {
+  client: KubeClient
+  /** That of this code. Another version may verify in another way. */
+  version: string
+  /** For a direct call, which is made if no dry-run Pod reaches the functions. */
+  token?: string | undefined
+  caBundle?: string | undefined
+}
+
+export interface Confirmation {
+  state: FunctionsState
+  /** What each function that has answered runs, as `describeRunning` writes it. */
+  running: string[]
+  /** Why nothing may be added or renewed. Absent if the functions run these files. */
+  refusal?: string
+  /** The refusal is about functions that work, and were built from other files. */
+  hasOtherFiles?: true
+}
+
+/** The policy set and the settings of the files, as `running` has them. */
+export function describeRunning(subject: Subject): string {
+  const { deployment, cluster, hash } = subject
+  const settings = hashSettings(deployment.config, cluster, hash)
+  return formatRunning({ ...describeFiles(subject), settings })
+}
+
+function formatRunning({ policySet, settings }: Pick<Deployed, 'policySet' | 'settings'>): string {
+  return `policySet=${policySet} settings=${settings}`
+}
+
+/** Asks the functions what they run. It needs no right on webhooks, and never throws. */
+export async function confirmFiles(asker: Asker): Promise<Confirmation> {
+  try {
+    const { refusal, ...rest } = judgeFit(await ask(asker), asker)
+    return { ...rest, ...(refusal !== undefined && { refusal: hideUrlTokens(refusal) }) }
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, 'asking the functions')
+    return { state: 'unknown', running: [], refusal: `the functions were not asked: ${message}` }
+  }
+}
+
+/** The Pod comes first: outdated files may name an endpoint that the cluster no longer calls. */
+async function ask(asker: Asker): Promise<Fit> {
+  const { cluster, client, hash, token, caBundle } = asker
+  const { wanted } = await generateObjects(asker, UNKNOWN_TOKEN, caBundle)
+  const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
+  const groups = groupStaticWebhooks(wanted, { stored: [], baseName }, hash)
+  const probed = await askThroughCluster(asker, groups, await listNamespaces(client))
+  const has = (...results: string[]) =>
+    probed.outcomes.some((each) => results.includes(each.result))
+  if (has('call-failed', 'not-evaluated') || hasValidate(probed.reports)) return probed
+  const direct = token === undefined ? undefined : await askDirectly(asker, { token, caBundle })
+  if (direct?.state !== undefined)
+    return { ...direct, reports: [...probed.reports, ...direct.reports] }
+  // Without the stored webhooks, a Pod that nobody has answered does not tell why.
+  const why = has('unmarked')
+    ? 'the cluster has no webhooks of this config, or they failed open: run `countersign status`'
+    : (probed.outcomes.find(({ result }) => result !== 'answered')?.text ?? 'it has no webhooks')
+  const message = `no dry-run Pod reached them, and they cannot be called from here (${why})`
+  return { reports: probed.reports, problems: [{ level: 'unknown', type: 'not-tested', message }] }
+}
+
+function hasValidate(reports: readonly Deployed[]): boolean {
+  return reports.some(({ phase }) => phase === 'validate')
+}
+
+export function judgeFit(
+  { state, reports: all, problems, obstacle }: Fit,
+  subject: Subject & Pick<Asker, 'version'>,
+): Confirmation {
+  const files = describeFiles(subject)
+  // Another deployment may answer the same Pod.
+  const own = all.filter(({ cluster = files.cluster }) => cluster === files.cluster)
+  // An instance without its policy bundle is in an outage, and has replaced nothing.
+  const reports = own.filter(({ source }) => source !== 'fallback' && source !== 'none')
+  const running = reports.map(formatRunning)
+  const found = [...(obstacle ? [obstacle] : []), ...problems].filter(
+    ({ level }) => level !== 'note',
+  )
+  const explain = (start: string, problem = found[0]) =>
+    problem ? `${start}: ${formatProblem(problem)}` : start
+  if (state === 'down') {
+    const down = found.find(({ type }) => type === 'functions-down')
+    return { state, running, refusal: explain('the functions are down', down) }
+  }
+  if (reports.length < own.length) {
+    const refusal = `the functions have no policy bundle: read their log, or ${PUBLISH}`
+    return { state: state ?? 'unknown', running, refusal }
+  }
+  const difference = findDifference(reports, subject)
+  if (difference !== undefined) {
+    const refusal = `${difference}: update these files if they are outdated, or else ${reports.some(({ source }) => source === 'bundle') ? 'deploy and publish them' : DEPLOY}`
+    const other = getFunctionsState(judgeReports(reports, files))
+    return { state: other, running, refusal, hasOtherFiles: true }
+  }
+  return hasValidate(reports)
+    ? { state: 'current', running }
+    : { state: 'unknown', running, refusal: explain('the functions did not say what they run') }
+}
+
+function findDifference(
+  reports: readonly Deployed[],
+  subject: Subject & Pick<Asker, 'version'>,
+): string | undefined {
+  const { policySet, mode } = describeFiles(subject)
+  const running = describeRunning(subject)
+  const differences = reports.map((report) => {
+    if (report.policySet !== policySet)
+      return `the functions run policy set ${report.policySet}, and the files have ${policySet}`
+    if (report.version !== subject.version)
+      return `the functions are not of version ${subject.version} of Countersign`
+    if (report.mode !== mode || formatRunning(report) !== running)
+      return 'the functions have other settings than the files'
+    return undefined
+  })
+  return differences.find(Boolean)
+}

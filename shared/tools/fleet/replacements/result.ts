@@ -1,0 +1,115 @@
+import { counted } from '../../../numbers.ts'
+import { groupsOf } from '../../grouped.ts'
+import type { FunctionsState } from '../inspect/functions.ts'
+import { type Entry, getEntryKey } from './role.ts'
+import type { JudgedEntries, JudgedEntry } from './verdicts.ts'
+
+/** Entries that a text names for each cause. JSON has them all. */
+const MAX_NAMED = 10
+
+/** An entry for people: whose it is, and what happened to it. */
+export interface NamedEntry {
+  name: string
+  /** As `namespace/Kind/name`. */
+  workloads: readonly string[]
+  message?: string
+}
+
+/** What a refresh did to the entries, or would do in a dry run. */
+export interface ListChanges {
+  added: number
+  renewed: number
+  removed: number
+  /** Removed because they no longer pass. */
+  revoked: NamedEntry[]
+  /** Neither passed nor failed a policy, because a registry or a key could not be used. */
+  unverified: NamedEntry[]
+  /** Passed, and past the size of the list. */
+  leftOut: NamedEntry[]
+}
+
+/** What came of a cluster's list. */
+export interface ListResult extends Partial<ListChanges> {
+  /**
+   * `partial`: the list was renewed, and lacks what is `unverified` or `leftOut`. `failed`: it was not
+   * renewed, or not wholly. `skipped`: it was not renewed, and this run did not have to.
+   */
+  status: 'refreshed' | 'partial' | 'failed' | 'skipped'
+  written: boolean
+  /** Absent if the list could not be read. */
+  entries?: number
+  /** When the first entry expires, RFC 3339. Absent if there is none. */
+  until?: string
+  /** Whether the role's binding is there. Absent if that is not known. */
+  isBound?: boolean
+  functions?: FunctionsState
+  warnings: string[]
+  errors: string[]
+}
+
+export function listChanges(
+  before: readonly Entry[],
+  after: readonly Entry[],
+  { judged, leftOut }: { judged: JudgedEntries; leftOut: readonly Entry[] },
+): ListChanges {
+  const ends = new Map(before.map((entry) => [getEntryKey(entry), entry.until]))
+  const now = new Set(after.map(getEntryKey))
+  const unfit = new Set(leftOut.map(getEntryKey))
+  const select = (matches: (entry: JudgedEntry, key: string) => boolean) =>
+    groupsOf(
+      judged.entries.filter((entry) => matches(entry, getEntryKey(entry))),
+      ({ name }) => name,
+    ).map(([first]) => nameEntry(first))
+  return {
+    added: after.filter((entry) => !ends.has(getEntryKey(entry))).length,
+    renewed: after.filter((entry) => entry.until > (ends.get(getEntryKey(entry)) ?? entry.until))
+      .length,
+    removed: before.filter((entry) => !now.has(getEntryKey(entry))).length,
+    revoked: select(
+      (entry, key) => entry.verdict.status === 'rejected' && !isUnverified(entry) && ends.has(key),
+    ),
+    unverified: select(isUnverified),
+    leftOut: select((_, key) => unfit.has(key)),
+  }
+}
+
+export function isUnverified({ verdict }: JudgedEntry): boolean {
+  return verdict.status !== 'pass' && (verdict.status === 'unavailable' || !!verdict.lacksAccess)
+}
+
+function nameEntry({ name, workloads, verdict }: JudgedEntry): NamedEntry {
+  if (verdict.status === 'pass') return { name, workloads }
+  const { policy, message } = verdict
+  return { name, workloads, message: policy ? `policy ${policy}: ${message}` : message }
+}
+
+/** `3 entries, valid until 2026-12-29T09:00:00Z (1 added)`. Undefined if the list was not read. */
+export function describeList(result: ListResult): string | undefined {
+  const { entries, until } = result
+  if (entries === undefined) return undefined
+  const changes = (['added', 'renewed', 'removed'] as const)
+    .filter((verb) => result[verb])
+    .map((verb) => `${result[verb]} ${verb}`)
+  return [
+    counted(entries, 'entry', 'entries'),
+    until === undefined ? '' : `, valid until ${until}`,
+    changes.length === 0 ? '' : ` (${changes.join(', ')})`,
+  ].join('')
+}
+
+/** A line for each of the first entries that were revoked, not verified or left out. */
+export function describeEntries({ revoked, unverified, leftOut }: ListResult): string[] {
+  const describe = (what: string, entries: readonly NamedEntry[] = []) => {
+    const lines = entries.slice(0, MAX_NAMED).map(({ name, workloads, message }) => {
+      const whose = workloads.length === 0 ? `entry "${name}"` : workloads.join(', ')
+      return [what, whose, ...(message === undefined ? [] : [message])].join(': ')
+    })
+    const more = `${what}: ${entries.length - MAX_NAMED} more, which \`countersign sync --refresh-only -o json\` names`
+    return entries.length > MAX_NAMED ? [...lines, more] : lines
+  }
+  return [
+    ...describe('revoked', revoked),
+    ...describe('not verified', unverified),
+    ...describe('left out, because the list is full', leftOut),
+  ]
+}

@@ -1,0 +1,160 @@
+import { hasRight } from '../../../cluster/access-review.ts'
+import { FIELD_MANAGER, type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import { objectPath } from '../../../cluster/path.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import { AdmissionError } from '../../../errors.ts'
+import { objectAt, objectsAt, stringAt, withMetadata } from '../../../json/fields.ts'
+import { isJsonEqual, type JsonObject } from '../../../json.ts'
+import { CLUSTER_LABEL } from '../../webhook/names.ts'
+import { VERIFIED_ROLE } from '../../webhook/replacements/names.ts'
+import { RBAC_GROUP } from '../rbac/account.ts'
+import { formatSetupCommand } from '../rbac/replacements.ts'
+import {
+  CLUSTER_ROLES,
+  type Entry,
+  formatRules,
+  type ListClock,
+  parseRole,
+  RUNNING_ANNOTATION,
+  readList,
+  type StoredList,
+} from './role.ts'
+
+export const THE_ROLE = `ClusterRole ${VERIFIED_ROLE}`
+
+/** Tries of a write that only removes. Each takes a moment, so no other refresh keeps up with them. */
+const MAX_REMOVAL_TRIES = 5
+
+interface StoreOptions {
+  client: KubeClient
+  cluster: ClusterConfig
+  /** Epoch milliseconds. */
+  now: () => number
+}
+
+/** Reads and updates a cluster's list. It never creates the role. */
+export class ListStore {
+  readonly #options: StoreOptions
+  /** The list as it was last read or written. Null if there is no role, and undefined if unknown. */
+  known: StoredList | null | undefined
+  hasWritten = false
+
+  constructor(options: StoreOptions) {
+    this.#options = options
+  }
+
+  clock(): ListClock {
+    const { cluster, now } = this.#options
+    return { validHours: cluster.replacements?.validHours ?? 0, now: now() }
+  }
+
+  /** Throws if the role is missing, or is that of another cluster. */
+  async read(): Promise<StoredList> {
+    const { client, cluster } = this.#options
+    const stored = await readList(client, this.clock()).catch((thrown: unknown) => {
+      throw isForbidden(thrown) ? new NoRightError(cluster) : thrown
+    })
+    if (stored === undefined) {
+      this.known = null
+      throw new AdmissionError(
+        'CONFIG_INVALID',
+        `${THE_ROLE} is missing: ${describeSetup(cluster)}`,
+      )
+    }
+    if (!isOwn(stored.role, cluster)) {
+      const owner = stringAt(stored.role, 'metadata', 'labels', CLUSTER_LABEL)
+      throw new AdmissionError(
+        'CONFIG_INVALID',
+        `${THE_ROLE} belongs to cluster ${owner}: check that this login is that of ${cluster.name}; if the cluster was renamed, ${describeSetup(cluster)}`,
+      )
+    }
+    this.known = stored
+    return stored
+  }
+
+  /** Throws `NoRightError` if the login may not write the list, so that no image is verified in vain. */
+  async checkRight(): Promise<void> {
+    const right = { group: RBAC_GROUP, resource: CLUSTER_ROLES.resource, name: VERIFIED_ROLE }
+    // Where a policy refuses the question, the write gives the answer.
+    const isAllowed = await hasRight(this.#options.client, { ...right, verb: 'update' }).catch(
+      () => true,
+    )
+    if (!isAllowed) throw new NoRightError(this.#options.cluster)
+  }
+
+  /** Writes what differs. False if the role has changed since `stored` was read, even if nothing differs. */
+  async write(stored: StoredList, entries: readonly Entry[], running: string): Promise<boolean> {
+    const { client, cluster } = this.#options
+    const { aggregationRule, ...role } = stored.role
+    const rules = formatRules(entries)
+    const isSame =
+      aggregationRule == null &&
+      isJsonEqual(objectsAt(role, 'rules'), rules) &&
+      (running === stored.running || rules.length === 0)
+    if (isSame) {
+      const now = await client.get(CLUSTER_ROLES, VERIFIED_ROLE, { metadataOnly: true })
+      return getVersion(now) === getVersion(role)
+    }
+    const annotations = {
+      ...objectAt(role, 'metadata', 'annotations'),
+      [RUNNING_ANNOTATION]: running,
+    }
+    try {
+      const { body } = await client.send({
+        method: 'PUT',
+        path: objectPath(CLUSTER_ROLES, VERIFIED_ROLE),
+        query: { fieldManager: FIELD_MANAGER },
+        // The body keeps its uid too. Without that, a PUT would create a role that was just deleted.
+        body: { ...withMetadata(role, { annotations }), rules },
+      })
+      this.known = parseRole(body, this.clock())
+      this.hasWritten = true
+      return true
+    } catch (thrown) {
+      if (thrown instanceof KubeStatusError && [404, 409].includes(thrown.status)) return false
+      if (aggregationRule == null || !isForbidden(thrown)) throw thrown
+      const message = `${THE_ROLE} has an aggregationRule, which only a cluster-admin may remove: run \`countersign sync --cluster ${cluster.name} --refresh-only\` as one`
+      throw new AdmissionError('CLUSTER_REFUSED', message)
+    }
+  }
+
+  /** Keeps only the entries that `select` gives, whoever else writes. Returns them. */
+  async remove(select: (current: StoredList) => Entry[]): Promise<Entry[]> {
+    for (let tries = 0; tries < MAX_REMOVAL_TRIES; tries++) {
+      const current = await this.read()
+      const entries = select(current)
+      if (await this.write(current, entries, current.running)) return entries
+    }
+    throw new AdmissionError('CLUSTER_REFUSED', `nothing was removed, because ${KEEPS_CHANGING}`)
+  }
+}
+
+/** The login was not set up to refresh. */
+export class NoRightError extends AdmissionError {
+  constructor({ name }: ClusterConfig) {
+    super(
+      'CLUSTER_REFUSED',
+      `this login may not refresh ${THE_ROLE}: give it the task replacements of \`countersign rbac --cluster ${name}\`, unless another login refreshes`,
+    )
+  }
+}
+
+function isForbidden(thrown: unknown): boolean {
+  return thrown instanceof KubeStatusError && thrown.status === 403
+}
+
+export const KEEPS_CHANGING = `${THE_ROLE} keeps changing: refresh again, and let no other tool write its rules`
+
+/** How to create the role and its binding. */
+export function describeSetup({ name }: ClusterConfig): string {
+  return `run \`${formatSetupCommand(name)}\``
+}
+
+/** False for a role or binding that was set up for another cluster of a config. */
+export function isOwn(object: JsonObject, { name }: ClusterConfig): boolean {
+  return ['', name].includes(stringAt(object, 'metadata', 'labels', CLUSTER_LABEL))
+}
+
+function getVersion(object: JsonObject | undefined): string {
+  return stringAt(object, 'metadata', 'resourceVersion')
+}

@@ -1,0 +1,72 @@
+import { utf8 } from '../../../bytes.ts'
+import { compareTexts } from '../../../policy/types.ts'
+import { type Entry, formatRule, getEntryKey, getRuleKey } from './role.ts'
+import type { JudgedEntries } from './verdicts.ts'
+
+// What verdicts make of a list's entries.
+
+/** The role's rules as JSON, bytes. etcd refuses an object past 1.5 MB, and every write costs the API server CPU. */
+export const MAX_LIST_BYTES = 1_000_000
+
+export interface Update {
+  judged: JudgedEntries
+  /** The hashes that `judged` is about. It says nothing of the entries of others. */
+  hashes: readonly string[]
+  /** The hours that a pass gives. Without them, nothing is added or renewed. */
+  validity: Pick<Entry, 'from' | 'until'> | undefined
+}
+
+/** The entries after a refresh, and those that have passed and do not fit. */
+export function updateEntries(
+  stored: readonly Entry[],
+  { judged, hashes, validity }: Update,
+): { entries: Entry[]; leftOut: Entry[] } {
+  const seen = new Set(judged.entries.map(getEntryKey))
+  const isGone = (entry: Entry) =>
+    judged.isComplete && hashes.includes(entry.hash) && !seen.has(getEntryKey(entry))
+  const kept = dropRejected(stored, judged).filter((entry) => !isGone(entry))
+  if (validity === undefined) return { entries: kept, leftOut: [] }
+  const passed = new Map(
+    judged.entries
+      .filter(({ verdict }) => verdict.status === 'pass')
+      .map(({ hash, name }) => [getEntryKey({ hash, name }), { hash, name, ...validity }]),
+  )
+  const listed = new Set(kept.map(getEntryKey))
+  // What is listed goes first, so that a new workload takes no other one's place.
+  return fitEntries([
+    ...kept.map((entry) => passed.get(getEntryKey(entry)) ?? entry).sort(compareEntries),
+    ...[...passed.values()].filter((each) => !listed.has(getEntryKey(each))).sort(compareEntries),
+  ])
+}
+
+export function dropRejected(stored: readonly Entry[], { entries }: JudgedEntries): Entry[] {
+  const rejected = new Set(
+    entries.filter(({ verdict }) => verdict.status === 'rejected').map(getEntryKey),
+  )
+  return stored.filter((entry) => !rejected.has(getEntryKey(entry)))
+}
+
+/** By name first, because a Pod needs its entry under every hash. */
+function compareEntries(a: Entry, b: Entry): number {
+  return compareTexts(a.name, b.name) || compareTexts(a.hash, b.hash)
+}
+
+function fitEntries(wanted: readonly Entry[]): { entries: Entry[]; leftOut: Entry[] } {
+  const countBytes = (value: unknown) => utf8(JSON.stringify(value)).length + ','.length
+  const rules = new Set<string>()
+  const entries: Entry[] = []
+  const leftOut: Entry[] = []
+  let left = MAX_LIST_BYTES
+  for (const entry of wanted) {
+    const rule = getRuleKey(entry)
+    const bytes = countBytes(entry.name) + (rules.has(rule) ? 0 : countBytes(formatRule(entry, [])))
+    if (bytes > left) {
+      leftOut.push(entry)
+      continue
+    }
+    left -= bytes
+    rules.add(rule)
+    entries.push(entry)
+  }
+  return { entries, leftOut }
+}

@@ -1,0 +1,134 @@
+import { toAdmissionError } from '../../../errors.ts'
+import { getName, objectsAt, stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
+import {
+  VERIFIED_BINDING,
+  VERIFIED_GROUP,
+  VERIFIED_ROLE,
+} from '../../webhook/replacements/names.ts'
+import type { Applied, Change } from '../inspect/applied.ts'
+import type { Deployed } from '../inspect/functions.ts'
+import { getWebhooks } from '../inspect/objects.ts'
+import { chooseToken } from '../inspect/wanted.ts'
+import { judgeFit } from '../replacements/confirm.ts'
+import { type RefreshOptions, refreshList } from '../replacements/refresh.ts'
+import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../replacements/role.ts'
+import { isOwn, ListStore, THE_ROLE } from '../replacements/store.ts'
+import type { Run, SyncRun } from './types.ts'
+
+// What a sync and a removal do to the list of verified Pods.
+
+/** The binding goes first, so that it never gives away a role that somebody else creates. */
+const LIST_OBJECTS = [
+  { kind: 'ClusterRoleBinding', collection: CLUSTER_ROLE_BINDINGS, name: VERIFIED_BINDING },
+  { kind: 'ClusterRole', collection: CLUSTER_ROLES, name: VERIFIED_ROLE },
+]
+
+/** Refreshes the list, if the cluster has one and the run is to refresh it. */
+export async function refresh(
+  run: SyncRun,
+  mode: NonNullable<RefreshOptions['mode']>,
+  applied?: Applied,
+): Promise<void> {
+  const { cluster, refresher, savedTokens = [], mask, result } = run
+  if (cluster.replacements === undefined || refresher === undefined) return
+  const known = [run.token, applied?.listed?.token, ...savedTokens.map(({ token }) => token)]
+  const token = chooseToken(
+    run,
+    known.filter((each) => each !== undefined),
+  )?.token
+  if (token !== undefined) mask.add(token)
+  const caBundle = run.caBundle ?? applied?.caBundle
+  result.replacements = await refreshList({ ...run, ...refresher, token, caBundle, mode })
+}
+
+/**
+ * The entries of a new hash are written before the webhooks that ask for them. Any other change of
+ * the webhooks may be urgent, and does not wait for images to be verified.
+ */
+export async function prepareList(
+  run: SyncRun,
+  applied: Applied,
+  reports: readonly Deployed[],
+): Promise<void> {
+  const { cluster, refresher } = run
+  const asked = listQuestions(applied.own)
+  if (cluster.replacements === undefined) return asked.length > 0 ? emptyList(run) : undefined
+  if (refresher === undefined) return
+  const { refusal } = judgeFit({ reports: [...reports], problems: [] }, { ...run, ...refresher })
+  const { lists } = await findReplacementLists(run)
+  const isNew = lists.some(({ hash }) => !asked.some((each) => each.includes(hash)))
+  if (isNew && refusal === undefined) await refresh(run, 'apply', applied)
+}
+
+/** Refreshes after the webhooks, whatever came of them, unless `prepareList` has. */
+export async function finishList(run: SyncRun, applied: Applied): Promise<void> {
+  const { mode = 'apply', result, signal } = run
+  // The old webhooks may have kept the functions from answering.
+  const isDone = result.replacements && result.replacements.functions !== 'down'
+  if (!isDone && !signal.aborted) await refresh(run, mode === 'apply' ? mode : 'check', applied)
+}
+
+/** Nothing revokes the entries once the key is off, and they would count again if it is set. */
+async function emptyList(run: SyncRun): Promise<void> {
+  const store = new ListStore({ ...run, now: () => 0 })
+  try {
+    await store.remove(() => [])
+    run.result.warnings.push(`replacements is not set, so ${THE_ROLE} was emptied: ${DELETE}`)
+  } catch (thrown) {
+    if (store.known === null) return
+    const { message } = toAdmissionError(thrown, 'emptying the list')
+    run.result.warnings.push(`replacements is not set, and ${message}; ${DELETE}`)
+  }
+}
+
+const DELETE = `run \`kubectl delete clusterrolebinding/${VERIFIED_BINDING} clusterrole/${VERIFIED_ROLE}\` in that cluster`
+
+/** The deletions of the role and its binding, unless they are another deployment's. */
+export async function planListRemoval(run: Run, { all, own }: Applied): Promise<Change[]> {
+  const { client, cluster, result } = run
+  if (listQuestions(all).length > listQuestions(own).length) return []
+  const changes: Change[] = []
+  try {
+    for (const { kind, collection, name } of LIST_OBJECTS) {
+      const stored = await client.get(collection, name, { metadataOnly: true })
+      if (stored === undefined || getName(stored) !== name || !isOwn(stored, cluster)) continue
+      changes.push({ action: 'delete', kind, name, before: { kind, metadata: { name } } })
+    }
+  } catch (thrown) {
+    // Without the key, a login rightly has no right on them.
+    if (cluster.replacements !== undefined) result.warnings.push(describeKept(thrown))
+  }
+  return changes
+}
+
+/** Returns the deletions that were made. Without webhooks, what stays has no effect. */
+export async function removeList(run: Run, changes: readonly Change[]): Promise<Change[]> {
+  const done: Change[] = []
+  try {
+    for (const { kind, collection, name } of LIST_OBJECTS) {
+      const change = changes.find((each) => each.kind === kind)
+      if (change === undefined) continue
+      await run.client.delete(collection, name)
+      done.push(change)
+    }
+  } catch (thrown) {
+    run.result.warnings.push(describeKept(thrown))
+  }
+  return done
+}
+
+function describeKept(thrown: unknown): string {
+  const { message } = toAdmissionError(thrown, 'deleting the list')
+  return `the list of verified Pods stays (${message}): ${DELETE}`
+}
+
+/** The match conditions of these objects that ask the list. */
+function listQuestions(objects: readonly JsonObject[]): string[] {
+  return objects
+    .flatMap(getWebhooks)
+    .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
+    .map((condition) => stringAt(condition, 'expression'))
+    .filter((expression) => expression.includes(VERIFIED_GROUP))
+}
