@@ -8,16 +8,20 @@ import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import { type AuditFinding, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
 import { judgeLogin } from '#shared/tools/fleet/inspect/logins.ts'
-import { checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
+import { type AppliedWebhooks, checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
+import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
+import type { ListResult } from '#shared/tools/fleet/replacements/result.ts'
 import { writeReports } from '#shared/tools/fleet/reports/write.ts'
-import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
+import { refreshCluster, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
+import manifest from '../package.json' with { type: 'json' }
 import { connectLogin } from './adapters/cluster-login/connect.ts'
 import { findTokenEnd } from './adapters/cluster-login/end.ts'
 import { openLogin } from './adapters/cluster-login/open.ts'
 import { getFetch, type Platform } from './adapters/ports.ts'
 import { readVariable, withSecrets } from './adapters/variables.ts'
-import { auditClusters } from './fleet/audit.ts'
+import { type OpenAudit, openAudit } from './fleet/audit.ts'
+import { limitVerifying, recordList } from './fleet/refresh.ts'
 import { type ControllerRun, toRunRecord } from './fleet/run-record.ts'
 import { createPolicyReader } from './policy-bundle/current.ts'
 import { createVaultRenewal, type Renewal } from './vault-renewal.ts'
@@ -25,8 +29,12 @@ import { createVaultRenewal, type Renewal } from './vault-renewal.ts'
 /** One run, milliseconds: below the 15 minutes that a cron trigger lasts. */
 const MAX_RUN_MS = 14 * 60_000
 
-/** Runs the tasks of one cluster and logs the result. It never rejects. */
-export type RunController = (cluster: string, signal: AbortSignal) => Promise<ControllerRun>
+/** Runs the tasks of one cluster and logs the result. It never rejects. `timeMs` is how long the signal leaves it. */
+export type RunController = (
+  cluster: string,
+  signal: AbortSignal,
+  timeMs?: number,
+) => Promise<ControllerRun>
 
 /** What a task works with. It writes its results to `run`. */
 interface Job {
@@ -36,10 +44,15 @@ interface Job {
   client: KubeClient
   platform: Platform
   signal: AbortSignal
+  /** Ends the verification of images. */
+  verifying: AbortSignal
   run: ControllerRun
+  /** What a refresh has listed and verified, which the audit uses again. */
+  opened?: OpenAudit
+  list?: ListResult | undefined
 }
 
-/** The scheduled function: it syncs, audits and writes reports, as `clusters[].controller` says. */
+/** The scheduled function: it syncs, refreshes, audits and writes reports, as `clusters[].controller` says. */
 export function createController(
   embedded: Deployment,
   runtime: Platform,
@@ -50,36 +63,52 @@ export function createController(
   const metrics = platform.metrics === true && config.metrics !== false
   const readPolicies = createPolicyReader(embedded, platform)
 
-  // Only an audit is given the Vault token.
-  const audits = config.clusters.some(({ controller }) => controller?.audit)
-  const renew = audits ? createVaultRenewal(config, platform) : undefined
+  // Only a task that verifies images is given the Vault token.
+  const verifies = config.clusters.some(
+    ({ controller }) => controller?.audit || controller?.replacements,
+  )
+  const renew = verifies ? createVaultRenewal(config, platform) : undefined
 
-  async function runTasks(run: ControllerRun, signal: AbortSignal): Promise<void> {
+  async function runTasks(
+    run: ControllerRun,
+    signal: AbortSignal,
+    early: AbortSignal,
+  ): Promise<void> {
     const cluster = config.clusters.find(({ name }) => name === run.cluster)
     const controller = cluster?.controller
     if (cluster === undefined || controller === undefined)
       throw new AdmissionError('CONFIG_INVALID', `no cluster ${run.cluster} has a controller`)
-    // Without the published policies nothing runs: older ones would undo webhooks and reports.
-    const { deployment, sequence } = await readPolicies(signal)
-    if (sequence !== undefined) run.sequence = sequence
     const login = openLogin(controller, platform)
+    // Without the published policies nothing is written: older ones would undo webhooks and reports.
+    const published = await readPolicies(signal).catch((thrown: unknown) => {
+      if (!controller.replacements) throw thrown
+      noteError(run, 'controller')(thrown)
+    })
+    if (published?.sequence !== undefined) run.sequence = published.sequence
     const client = await connectLogin(login, signal)
     const ends = findTokenEnd(controller, await login.token(signal), now())
     const ending =
       ends && judgeLogin({ name: 'controller', state: 'ok', ends }, { config, cluster, now: now() })
     if (ending) run.warnings.push(formatProblem(ending))
-    const job = { deployment, cluster, controller, client, platform, signal, run }
+    const deployment = published?.deployment ?? embedded
+    const verifying = controller.replacements ? early : signal
+    const job: Job = { deployment, cluster, controller, client, platform, signal, verifying, run }
+    // The list runs out all the same, so its time is still reported.
+    if (published === undefined) return refresh(job, 'check')
     const synced = controller.sync && (await sync(job).catch(noteError(run, 'sync')))
+    if (controller.replacements) await refresh(job, 'apply')
     if (controller.audit && synced !== 'outdated') await audit(job).catch(noteError(run, 'audit'))
   }
 
-  const runController: RunController = async (cluster, signal) => {
+  const runController: RunController = async (cluster, signal, timeMs = MAX_RUN_MS) => {
     const started = now()
     const renewal = renew?.()
     const run: ControllerRun = { cluster, warnings: [], errors: [] }
-    await withTimeout(signal, MAX_RUN_MS, 'the run', (limited) => runTasks(run, limited)).catch(
-      noteError(run, 'controller'),
-    )
+    const early = limitVerifying(signal, Math.min(timeMs, MAX_RUN_MS))
+    await withTimeout(signal, MAX_RUN_MS, 'the run', (limited) =>
+      runTasks(run, limited, early.signal),
+    ).catch(noteError(run, 'controller'))
+    early.release()
     await renewal
     log(toRunRecord(run, { ms: now() - started, now: now(), metrics }))
     return run
@@ -87,27 +116,29 @@ export function createController(
   return Object.assign(runController, { renew })
 }
 
+function getPorts({ platform, signal }: Job) {
+  const { hash, trustingFetch } = platform
+  return { isController: true, fetch: getFetch(platform), trustingFetch, hash, signal }
+}
+
 /** Gives `outdated` if the functions run a newer policy bundle than the job has. */
 async function sync(job: Job): Promise<'outdated' | undefined> {
   const { deployment, cluster, controller, client, platform, signal, run } = job
-  const { hash, trustingFetch } = platform
   const { webhookTokenEnv } = controller
   const ca = cluster.webhooks?.ca
   const options = {
     // It is always read again, since an outdated token would be written into the webhooks.
     token: webhookTokenEnv && (await readVariable(platform, webhookTokenEnv, signal, true)),
-    isController: true,
     // The same bytes as `countersign sync` writes, so that neither sees drift in the other's work.
     caBundle: ca && btoa(ca.replaceAll('\r', '')),
-    fetch: getFetch(platform),
-    trustingFetch,
-    hash,
-    signal,
+    ...getPorts(job),
   }
   const result = await syncCluster(deployment, cluster, client, {
     ...options,
     sequence: run.sequence,
+    refresher: controller.replacements ? createRefresher(job) : undefined,
   })
+  job.list = result.replacements
   const { status, paused: isPaused, error, rollback } = result
   // A paused cluster is still compared, so that a pause that was forgotten shows as drift.
   const compared = isPaused
@@ -125,14 +156,53 @@ async function sync(job: Job): Promise<'outdated' | undefined> {
   return result.isOutdated && 'outdated'
 }
 
+/** Refreshes the list unless the sync has, and records the result. */
+async function refresh(job: Job, mode: 'apply' | 'check'): Promise<void> {
+  const { deployment, cluster, client, platform, run } = job
+  if (job.list === undefined) {
+    const options = { ...getPorts(job), mode, refresher: createRefresher(job) }
+    job.list = (await refreshCluster(deployment, cluster, client, options)).replacements
+  }
+  if (job.list !== undefined) recordList(run, job.list, cluster, (platform.now ?? Date.now)())
+}
+
+function createRefresher(job: Job): RefreshPorts {
+  return {
+    version: manifest.version,
+    now: job.platform.now ?? Date.now,
+    judge(...call) {
+      job.opened = open(job)
+      return job.opened.judgeEntries(...call)
+    },
+  }
+}
+
+/** It has caches of its own, so that no verdict outlives a run. */
+function open(job: Job): OpenAudit {
+  const { deployment, cluster, controller, client, platform, verifying } = job
+  let addedTerms: AppliedWebhooks['addedTerms']
+  const connect = async () => {
+    // Only sync's rights include the webhooks, and a refusal in every run would fill the audit log.
+    if (controller.sync && controller.audit)
+      ({ addedTerms } = await checkWebhooks(
+        client,
+        cluster,
+        deployment.config,
+        'controller.server',
+      ))
+    return client
+  }
+  const target = { cluster, connect, getWebhooks: () => ({ addedTerms }) }
+  return openAudit(deployment, target, {
+    platform,
+    signal: verifying,
+    willAudit: !!controller.audit,
+  })
+}
+
 async function audit(job: Job): Promise<void> {
-  const { deployment, cluster, controller, client, platform, signal, run } = job
-  // Only sync's rights include the webhooks, and a refusal in every run would fill the audit log.
-  const { addedTerms } = controller.sync
-    ? await checkWebhooks(client, cluster, deployment.config, 'controller.server')
-    : {}
-  const target = { cluster, connect: async () => client, getWebhooks: () => ({ addedTerms }) }
-  const report = await auditClusters(deployment, [target], { platform, signal })
+  const { cluster, controller, client, run } = job
+  const report = await (job.opened ?? open(job)).audit()
   const [result] = report.clusters
   if (result === undefined || result.error !== undefined) {
     run.errors.push(`audit: ${result?.error}`)

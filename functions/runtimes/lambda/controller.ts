@@ -12,7 +12,7 @@ export async function handler(
   context: { getRemainingTimeInMillis(): number },
 ) {
   const leftMs = Math.max(0, context.getRemainingTimeInMillis() - LOG_RESERVE_MS)
-  const run = await runController(String(event?.cluster), AbortSignal.timeout(leftMs))
+  const run = await runController(String(event?.cluster), AbortSignal.timeout(leftMs), leftMs)
   if (run.errors.length > 0) throw new Error(run.errors.join('; '))
   return run
 }

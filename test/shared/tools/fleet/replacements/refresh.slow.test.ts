@@ -1,0 +1,359 @@
+import { describe, expect, test } from 'vitest'
+import { createController } from '#functions/controller.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { TOKEN } from '#test/contract/deploy.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { allowTimeout } from '#test/fakes/timers.ts'
+import type { KeyName } from '#test/fakes/world.ts'
+import {
+  BINDING,
+  type Files,
+  load,
+  passHours,
+  ROLE,
+  refuse,
+  signal,
+  start,
+  useWorld,
+  world,
+} from './refresh-setup.ts'
+
+useWorld()
+
+// The clock starts on day 01 at 12:00, so an entry's last hour is 02T11, and 02T13 two hours later.
+const OLD = ['db 02T11', 'web 02T11']
+const RENEWED = ['db 02T13', 'web 02T13']
+const SYNCING = { controller: { sync: true, webhookTokenEnv: 'HOOK' } }
+
+async function push(name: string, by: KeyName[] = ['release']) {
+  return (await world.push(name, by)).pinned
+}
+
+/** A cluster whose two workloads were listed two hours ago. */
+async function startListed(files?: Files) {
+  const cluster = await start({ web: await push('web'), db: await push('db') })
+  expect(await cluster.refresh(files)).toMatchObject({ errors: [] })
+  expect(cluster.listEntries()).toEqual(OLD)
+  passHours(2)
+  cluster.requests.length = 0
+  return cluster
+}
+
+type Cluster = Awaited<ReturnType<typeof startListed>>
+
+function fail(name: string, status: number) {
+  const on = new RegExp(`/v2/${name}/.*(\\.sig|referrers/.*)$`)
+  const code = status === 404 ? 'MANIFEST_UNKNOWN' : 'DENIED'
+  const body = JSON.stringify({ errors: [{ code }] })
+  const headers = { 'content-type': 'application/json', 'retry-after': '0' }
+  return world.registry.failures.add({ kind: 'status', status, body, headers }, { on })
+}
+
+const deleteSignature = (name: string) => fail(name, 404)
+
+test('only signed images with a digest are listed, from the previous hour on', async () => {
+  const web = await push('web')
+  const tag = (await world.push('tag', ['release'])).tagged
+  const cluster = await start({ web, tag, unsigned: await push('unsigned', []) })
+  const run = await cluster.refresh()
+  expect(run).toMatchObject({ errors: [], replacements: { entries: 1, secondsLeft: 24 * 3600 } })
+  const hours = Array.from({ length: 25 }, (_, at) => new Date(Date.UTC(2026, 2, 1, 11 + at)))
+  expect(cluster.getRules()).toEqual([
+    {
+      apiGroups: ['verified.countersign.dev'],
+      resources: [expect.stringMatching(/^[0-9a-f]+$/)],
+      verbs: ['pinned', ...hours.map((each) => each.toISOString().slice(0, 13))],
+      resourceNames: [`shop 1=${web} 0= 0=`],
+    },
+  ])
+  expect(cluster.requests.filter((each) => each.includes('webhook'))).toEqual([])
+})
+
+test('a second refresh in the same hour writes nothing', async () => {
+  const cluster = await startListed()
+  await cluster.refresh()
+  passHours(0.9)
+  expect(await cluster.refresh()).toMatchObject({ errors: [] })
+  expect(cluster.listWrites()).toEqual([`PUT ${ROLE}`])
+})
+
+describe('two hours after a refresh', () => {
+  type Row = [string, (cluster: Cluster) => unknown, string[], (RegExp | undefined)?, Files?]
+  const addWorkload = async (cluster: Cluster) => {
+    cluster.images.shop = await push('shop')
+  }
+  const failList = (cluster: Cluster) => {
+    cluster.images = {}
+    cluster.interfere = (request) => (request.endsWith('/deployments') ? refuse(403) : undefined)
+  }
+  const otherTokens = { cluster: { tokens: [TOKEN, 'b'.repeat(40)].map(hashOf) } }
+
+  test.each<Row>([
+    ['a pass renews', () => undefined, RENEWED],
+    ['a new workload is added', addWorkload, [...RENEWED, 'shop 02T13']],
+    ['a deleted signature removes', () => deleteSignature('web'), ['db 02T13']],
+    ['a deleted workload is removed', (it) => delete it.images.web, ['db 02T13']],
+    ['no rule stays without an entry', (it) => Object.assign(it, { images: {} }), []],
+    [
+      'a registry that is down keeps, and does not extend',
+      () => fail('web', 503),
+      ['db 02T13', 'web 02T11'],
+      /1 entry could not be verified/,
+    ],
+    ['an entry that is kept still expires', () => [fail('web', 503), passHours(22)], ['db 03T11']],
+    [
+      'a registry that refuses the login removes, and is no success',
+      () => fail('web', 403),
+      ['db 02T13'],
+      /give this login the access to registries and keys/,
+    ],
+    ['an incomplete listing removes nothing for absence', failList, OLD, /deployments/],
+    [
+      'an incomplete listing still revokes',
+      (it) => [failList(it), deleteSignature('web')],
+      ['db 02T11'],
+      /deployments/,
+    ],
+    [
+      'while the functions are down, a refresh only removes',
+      (it) => [Object.assign(it, { isDown: true }), deleteSignature('web'), addWorkload(it)],
+      ['db 02T11'],
+      /nothing was added or renewed, because the functions are down: .*\/<token>\//,
+    ],
+    [
+      'so does a sync that fails on them',
+      (it) => [Object.assign(it, { isDown: true }), deleteSignature('web'), addWorkload(it)],
+      ['db 02T11'],
+      /^sync: .*does not answer.*replacements: .*functions are down/s,
+      SYNCING,
+    ],
+    [
+      'files that are not deployed leave the list alone',
+      () => undefined,
+      OLD,
+      /the functions run policy set \w+, and the files have/,
+      { name: 'next' },
+    ],
+    ['so do settings that are not deployed', addWorkload, OLD, /other settings/, otherTokens],
+    [
+      'outdated files remove what the functions have replaced, and add nothing',
+      (it) => [it.deploy({ key: 'other' }), addWorkload(it)],
+      [],
+      /update these files if they are outdated/,
+    ],
+    ['outdated settings do the same', (it) => it.deploy(otherTokens), [], /other settings/],
+    [
+      'a deployed key that has signed nothing empties the list',
+      (it) => it.deploy({ key: 'other' }),
+      [],
+      undefined,
+      { key: 'other' },
+    ],
+    [
+      'a renamed policy gets new entries in place of the old',
+      (it) => it.deploy({ name: 'next' }),
+      RENEWED,
+      undefined,
+      { name: 'next' },
+    ],
+    [
+      'a deployment during the verification lets nothing be renewed',
+      (it) => {
+        it.interfere = async (request) =>
+          void (request === 'GET /api/v1/pods' && (await it.deploy({ key: 'other' })))
+      },
+      [],
+      /the functions run policy set/,
+    ],
+    [
+      'functions that do not say what they run confirm nothing',
+      (it) => {
+        it.interfere = (request) => (/^POST .*pods$/.test(request) ? Response.json({}) : undefined)
+      },
+      OLD,
+      /did not say what they run: no dry-run Pod reached them/,
+    ],
+    [
+      'a login without the right says so',
+      (it) => Object.assign(it, { mayUpdate: false }),
+      OLD,
+      /this login may not refresh ClusterRole countersign-verified/,
+    ],
+    [
+      "another cluster's role is left alone",
+      (it) => it.editRole({ metadata: { labels: { 'countersign.dev/cluster': 'lab' } } }),
+      OLD,
+      /belongs to cluster lab/,
+    ],
+  ])('%s', async (_, change, entries, error, files) => {
+    const cluster = await startListed()
+    await Promise.all([change(cluster)].flat())
+    const { errors } = await cluster.refresh(files)
+    expect(errors.join('\n')).toMatch(error ?? /^$/)
+    expect(cluster.listEntries()).toEqual(entries.toSorted())
+    for (const rule of cluster.getRules()) expect(rule.resourceNames).not.toHaveLength(0)
+    expect(JSON.stringify(cluster.logged)).not.toContain(TOKEN)
+  })
+})
+
+test('outdated files keep what a newer refresh has written, and do not renew it', async () => {
+  const cluster = await startListed()
+  await cluster.deploy({ name: 'next' })
+  await cluster.refresh({ name: 'next' })
+  passHours(2)
+  expect((await cluster.refresh()).errors).toHaveLength(1)
+  expect(cluster.listEntries()).toEqual(RENEWED)
+})
+
+test.each([
+  ['role', ROLE, /ClusterRole countersign-verified is missing: run `countersign clusters add prod/],
+  ['binding', BINDING, /ClusterRoleBinding countersign-verified is missing.*clusters add prod/],
+])('a deleted %s is not created again, and the list has no time left', async (_, path, error) => {
+  const cluster = await startListed(SYNCING)
+  cluster.objects.delete(path)
+  const { errors, replacements } = await cluster.refresh(SYNCING)
+  expect([errors, replacements?.secondsLeft]).toEqual([[expect.stringMatching(error)], 0])
+  expect(cluster.objects.has(path)).toBe(false)
+})
+
+describe('a role that somebody has edited keeps nothing of that while the registry is down', () => {
+  const later = ({ verbs }: JsonObject) =>
+    (verbs as string[]).map((verb) => verb.replace('2026', '2036'))
+  const hours = (count: number) =>
+    Array.from({ length: count }, (_, at) =>
+      new Date(Date.UTC(2026, 2, 1, 11 + at)).toISOString().slice(0, 13),
+    )
+
+  test.each<[string, (rule: JsonObject) => JsonObject, string[]]>([
+    ['a foreign rule', (rule) => ({ rules: [rule, { ...rule, apiGroups: [''] }] }), OLD],
+    ['a rule without names', ({ resourceNames: _, ...rule }) => ({ rules: [rule] }), []],
+    ['a wildcard verb', (rule) => ({ rules: [{ ...rule, verbs: ['*'] }] }), []],
+    ['a wildcard hash', (rule) => ({ rules: [{ ...rule, resources: ['*'] }] }), []],
+    ['the name unlisted', (rule) => ({ rules: [{ ...rule, resourceNames: ['unlisted'] }] }), []],
+    ['hours in ten years', (rule) => ({ rules: [{ ...rule, verbs: later(rule) }] }), []],
+    ['too many hours', (rule) => ({ rules: [{ ...rule, verbs: ['pinned', ...hours(99)] }] }), []],
+    ['an aggregation rule', () => ({ aggregationRule: { clusterRoleSelectors: [] } }), []],
+  ])('%s', async (_, edit, entries) => {
+    const cluster = await startListed()
+    cluster.editRole(edit(cluster.getRules()[0]!))
+    fail('(web|db)', 503)
+    const { warnings } = await cluster.refresh()
+    expect(warnings).toContainEqual(expect.stringContaining('which a refresh removes'))
+    expect([cluster.listEntries(), cluster.getRules().length > 0]).toEqual([
+      entries,
+      entries.length > 0,
+    ])
+    expect(cluster.objects.get(ROLE)).not.toHaveProperty('aggregationRule')
+  })
+})
+
+describe('refreshes at the same time', () => {
+  /** Runs `other` when a refresh has its verdicts, and is about to ask the functions. */
+  function interrupt(cluster: Cluster, other: () => Promise<unknown>, times = 1) {
+    let left = times
+    let isInside = false
+    cluster.interfere = async (request) => {
+      if (isInside || !/^POST .*pods$/.test(request) || left-- <= 0) return
+      isInside = true
+      await other()
+      isInside = false
+    }
+  }
+
+  test('an older one does not restore what a newer one has revoked', async () => {
+    const cluster = await startListed()
+    const seen: string[] = []
+    interrupt(cluster, async () => {
+      deleteSignature('web')
+      await cluster.refresh()
+      cluster.interfere = () => void seen.push(...cluster.listEntries())
+    })
+    expect(await cluster.refresh()).toMatchObject({ errors: [] })
+    expect([...new Set([...seen, ...cluster.listEntries()])]).toEqual(['db 02T13'])
+  })
+
+  test('a slow one gets its revocation in, however often it is overtaken', async () => {
+    const cluster = await startListed()
+    deleteSignature('web')
+    interrupt(cluster, async () => cluster.editRole({}), Number.POSITIVE_INFINITY)
+    const { errors } = await cluster.refresh()
+    expect(errors).toEqual([expect.stringContaining('keeps changing')])
+    expect(cluster.listEntries()).toEqual(['db 02T11'])
+  })
+
+  test('a rejection also removes what an older one has added meanwhile', async () => {
+    const cluster = await startListed()
+    await cluster.refresh()
+    cluster.images.shop = await push('shop')
+    const restore = deleteSignature('shop')
+    interrupt(cluster, async () => {
+      restore()
+      await cluster.refresh()
+      expect(cluster.listEntries()).toContain('shop 02T13')
+    })
+    expect(await cluster.refresh()).toMatchObject({ errors: [] })
+    expect(cluster.listEntries()).toEqual(RENEWED)
+  })
+
+  test('one that has lost starts over with new verdicts', async () => {
+    const cluster = await startListed()
+    interrupt(cluster, async () => [deleteSignature('web'), cluster.editRole({})])
+    expect(await cluster.refresh()).toMatchObject({ errors: [] })
+    expect(cluster.listEntries()).toEqual(['db 02T13'])
+  })
+})
+
+describe('the controller', () => {
+  test('uses no verdict of its earlier run', async () => {
+    const cluster = await startListed()
+    const run = createController(await load(), cluster.platform)
+    await run('prod', signal)
+    deleteSignature('web')
+    const { warnings } = await run('prod', signal)
+    expect(warnings).toEqual([expect.stringMatching(/^replacements: revoked: shop\/App\/web: /)])
+    expect(cluster.listEntries()).toEqual(['db 02T13'])
+  })
+
+  test.each([
+    ['without', {}],
+    ['with', SYNCING.controller],
+  ])('lists and verifies once for a refresh and an audit, %s a sync', async (_, tasks) => {
+    const cluster = await startListed()
+    world.registry.requests.length = 0
+    const run = await cluster.refresh({ controller: { ...tasks, audit: true } })
+    expect(run).toMatchObject({ errors: [], audit: { pods: 2 }, replacements: { entries: 2 } })
+    const asked = world.registry.requests.map(({ method, url }) => `${method} ${url}`)
+    expect(asked).toEqual([...new Set(asked)])
+    expect(cluster.requests.filter((each) => each === 'GET /api/v1/pods')).toHaveLength(1)
+  })
+
+  test('reports the time that is left after a refresh that failed', async () => {
+    const cluster = await startListed()
+    cluster.isDown = true
+    await cluster.refresh()
+    expect(cluster.logged.at(-1)).toMatchObject({
+      controllerSuccess: 0,
+      functionsUnhealthy: 1,
+      replacementsSecondsLeft: 22 * 3600,
+    })
+  })
+
+  test('writes a revocation although another registry uses up its time', async () => {
+    const cluster = await startListed()
+    deleteSignature('web')
+    world.registry.failures.add({ kind: 'stall' }, { on: /\/v2\/db\// })
+    const run = createController(await load(), cluster.platform)('prod', signal, 2000)
+    allowTimeout(1600)
+    expect((await run).errors).not.toEqual([])
+    expect(cluster.listEntries()).toEqual(['db 02T11'])
+  })
+
+  test('goes on refreshing while the webhooks are paused', async () => {
+    const cluster = await startListed(SYNCING)
+    for (const object of cluster.objects.values())
+      if (object.webhooks) Object(object.metadata).annotations['countersign.dev/paused'] = 'true'
+    deleteSignature('web')
+    expect(await cluster.refresh(SYNCING)).toMatchObject({ errors: [], sync: { isPaused: true } })
+    expect([cluster.listEntries(), cluster.listWrites()]).toEqual([['db 02T13'], [`PUT ${ROLE}`]])
+  })
+})
