@@ -52,7 +52,7 @@ export function mutatingForms(source: PolicySource, index: number): WebhookCondi
   if (condition === undefined || neverFails(condition.expression.ast)) return forms
   return forms.map(({ name, expression }) => ({
     name,
-    expression: `request.operation == 'UPDATE' || (${expression})`,
+    expression: `request.operation == 'UPDATE' || ${enclose(expression)}`,
   }))
 }
 
@@ -78,5 +78,11 @@ function guardedByKind(
       ? `(request.kind.group == '${group}' && request.kind.version == '${version}' && request.kind.kind == '${kind}')`
       : `(object.apiVersion == '${group === '' ? version : `${group}/${version}`}' && object.kind =='${kind}')`,
   )
-  return `!(${[...new Set(kinds)].sort().join(' || ')}) || (${source})`
+  return `!(${[...new Set(kinds)].sort().join(' || ')}) || ${enclose(source)}`
+}
+
+/** Puts an expression in parentheses, of which a comment at its end must not swallow the second. */
+export function enclose(source: string): string {
+  const code = source.replaceAll(/\/\/.*\n|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|(\/\/.*$)/g, '$1')
+  return code.includes('//') ? `(${source}\n)` : `(${source})`
 }
