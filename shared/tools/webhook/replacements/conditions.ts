@@ -1,6 +1,7 @@
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 import type { ResourceRule } from '../../../policy/types.ts'
 import { NOT_LISTED } from '../../apiserver/verified-list.ts'
+import { enclose } from '../condition-forms.ts'
 import { HAS_CONTROLLER } from '../owned.ts'
 import { matchesResource } from '../rules.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
@@ -82,12 +83,12 @@ function isListed({ hash, fallible }: ListTerms, phase: WebhookPhase): string {
     `[${ENTRY_NAME}, '${UNLISTED_NAME}'].all(n, ${isAllowed} == (n != '${UNLISTED_NAME}'))`,
   ])
   // A false condition hides the errors of the others, which would have denied the Pod. So this one
-  // shares them. The line break ends a comment.
-  const own = phase === 'validate' ? fallible.map(({ expression }) => `${expression}\n`) : []
+  // shares them.
+  const own = phase === 'validate' ? fallible : []
   return all([
     `size(${CONTAINERS}) + size(${INIT_CONTAINERS}) + size(${VOLUMES}) <= ${MAX_LISTED_ITEMS}`,
     `[[${IMAGES}]].all(images, ${hasEntry})`,
-    ...own.map((expression) => `size([${expression}]) == 1`),
+    ...own.map(({ expression }) => `size([${enclose(expression)}]) == 1`),
   ])
 }
 

@@ -5,6 +5,7 @@ import {
   readsFinalizers,
 } from '../../../policy/analysis/list-needs.ts'
 import { type CompiledPolicy, policyId } from '../../../policy/types.ts'
+import { autogenForms } from '../condition-forms.ts'
 import { deniesErrors } from '../conditions.ts'
 import { groupIntoEntries, type Prepared } from '../entries.ts'
 import { neverFails } from '../never-fails.ts'
@@ -106,12 +107,15 @@ async function judgePolicy({ source, conditions }: Prepared): Promise<Judged> {
   const { base } = source
   if (!checksImages(source)) return { source, causes: [describeOtherKind(base)], fallible: [] }
   const mayFail = deniesErrors(base) ? await listFallibleConditions(base) : []
-  const names = base.matchConditions
-    .filter(({ name, expression }) => mayFail.includes(name) && !neverFails(expression.ast))
-    .map(({ name }) => name)
-  const fallible = conditions.filter(({ name }) => names.includes(name))
-  const unseen = names.filter((name) => !fallible.some((each) => each.name === name))
-  const causes = [...listNeeds(base).map(describeNeed), ...unseen.map(describeCondition)]
+  const causes = listNeeds(base).map(describeNeed)
+  const fallible: WebhookCondition[] = []
+  for (const [index, { name, expression }] of base.matchConditions.entries()) {
+    if (!mayFail.includes(name) || neverFails(expression.ast)) continue
+    const [forPods] = autogenForms(source, index)
+    const offloaded = conditions.find((each) => each.expression === forPods?.expression)
+    if (offloaded) fallible.push(offloaded)
+    else causes.push(describeCondition(name))
+  }
   return { source, causes, fallible }
 }
 
