@@ -1,14 +1,35 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
+import { stringAt, withMetadata } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { SYNC_RULES } from '#shared/tools/fleet/inspect/objects.ts'
+import { VERIFIED_ROLE } from '#shared/tools/webhook/replacements/names.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { testVariants } from '#test/runner/variants.ts'
+import {
+  CREATIONS,
+  listingBinding,
+  listingRole,
+  ownedPod,
+  RBAC_RULE,
+  RBAC_WRITES,
+  STORED,
+  UPDATES,
+} from '#test/shared/tools/webhook/replacements/requests.ts'
 import { openGuide } from './parts/guide.ts'
 import { startNeighbours } from './parts/neighbours.ts'
 import { type KubeObject, pod } from './parts/objects.ts'
 import { matching, ownWebhooks } from './parts/policies.ts'
 import { MISSING } from './parts/programs.ts'
-import { ADMISSION, type Fleet, type Observer, startFleet, TOKENS } from './parts/sync.ts'
+import {
+  ADMISSION,
+  type Files,
+  type Fleet,
+  type Observer,
+  startFleet,
+  TOKENS,
+} from './parts/sync.ts'
 import { listCreations, VALIDATING_POLICIES, validatingPolicy } from './parts/validating.ts'
 import { Workspace } from './parts/workspace.ts'
 
@@ -430,6 +451,81 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       paused: true,
     })
     expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged', paused: true })
+  })
+
+  describe('with replacements', () => {
+    const one = { replacements: {} }
+    const RBAC = '/apis/rbac.authorization.k8s.io/v1'
+    const toPath = ({ kind }: JsonObject) => `${RBAC}/${String(kind).toLowerCase()}s`
+    const toFate = ({ code, text }: { code: number; text: string }) =>
+      code < 300 ? 'skipped' : text.includes('failed calling webhook') ? 'sent' : text
+
+    test('pinning moves last and back, with right verdicts after every write', async () => {
+      await install()
+      const move = async (files: Files) => {
+        const seen: object[] = []
+        fleet.write(files)
+        await fleet.sync({}, async (request) => {
+          if (isWrite(request)) seen.push(await fleet.one.verdicts())
+        })
+        expect(seen).toEqual([RIGHT, RIGHT, RIGHT])
+        expect(await fleet.sync({ mode: 'check' })).toMatchObject({ changes: [] })
+        return names()
+      }
+      expect(await move({ one })).toContain('zzz.mutate.countersign.dev')
+      expect(await move({})).toEqual(['mutate.countersign.dev', 'validate.countersign.dev'])
+    })
+
+    // Mutate is called first, so a policy that pins nothing shows the condition of validate.
+    testVariants(['validate', 'mutate'])(
+      'the conditions of %s skip what they do in the model',
+      async (phase) => {
+        const { send, api } = fleet.one
+        const PODS = '/api/v1/namespaces/default/pods'
+        await api('POST', PODS, STORED)
+        const signed = policy('signed', {
+          validationConfigurations: { mutateDigest: phase === 'mutate' },
+          matchConditions: [{ name: 'named', expression: "object.metadata.name != '' // never" }],
+        })
+        const roles = validatingPolicy({ name: 'roles' }, ['true', 'never fails'], {}, RBAC_RULE)
+        fleet.write({ one, policies: [signed, roles], webhooks: BROKEN })
+        await fleet.applyByHand()
+        onTestFinished(async () => {
+          await fleet.one.clear()
+          await expect
+            .poll(
+              async () =>
+                (await send('PATCH', `${PODS}/web`, { metadata: { finalizers: null } })).code,
+            )
+            .toBe(200)
+          await send('DELETE', `${PODS}/web`)
+          for (const each of list) await send('DELETE', `${toPath(each)}/${VERIFIED_ROLE}`)
+        })
+        const hash = /resource\('(\w+)'\)/.exec(JSON.stringify(await webhooks()))![1]!
+        const list = [listingRole(hash, Date.now()), listingBinding()]
+        const create = async (pod: JsonObject) => {
+          const path = `/api/v1/namespaces/${stringAt(pod, 'metadata', 'namespace')}/pods?dryRun=All`
+          return toFate(await send('POST', path, withMetadata(pod, { name: 'new' })))
+        }
+        const write = async (object: JsonObject) =>
+          toFate(await send('POST', `${toPath(object)}?dryRun=All`, object))
+        const update = async (patch: JsonObject) =>
+          toFate(await send('PATCH', `${PODS}/web?dryRun=All`, patch))
+        const compare = async (rows: typeof CREATIONS, ask: typeof create) => {
+          const found: string[][] = []
+          for (const [title, object] of rows) found.push([title, await ask(object)])
+          expect(found).toEqual(rows.map(([title, , fate]) => [title, fate]))
+        }
+        await expect.poll(() => create(ownedPod())).toBe('sent')
+        await compare(RBAC_WRITES, write)
+        for (const each of list) await api('POST', toPath(each), each)
+        await expect.poll(() => create(ownedPod())).toBe('skipped')
+        await compare(CREATIONS, create)
+        await compare(UPDATES, update)
+        expect(toFate(await send('DELETE', `${toPath(list[1]!)}/${VERIFIED_ROLE}`))).toBe('skipped')
+        await expect.poll(() => create(ownedPod())).toBe('sent')
+      },
+    )
   })
 
   describe('with ValidatingPolicies', () => {

@@ -79,6 +79,32 @@ describe('countersign webhooks', () => {
       )
     })
 
+    test.each([
+      [
+        'kustomize',
+        'mutating-webhooks.yaml',
+        ['zzz.mutate.countersign.dev', 'mutate.countersign.dev'],
+        true,
+      ],
+      [
+        'static',
+        'mutating-webhooks/countersign.yaml',
+        ['mutate.countersign.dev.static.k8s.io'],
+        false,
+      ],
+    ])(
+      'under replacements, %s has all mutating configurations in %s',
+      async (flavour, file, names, skips) => {
+        await writeFile(config, `${CONFIG}    replacements: {}\n`)
+        const args = ['--cluster', 'edge', '--flavour', flavour, '--out', out]
+        const { out: said } = await webhooks(args, withToken)
+        const text = await readFile(path.join(out, file), 'utf8')
+        expect(documents(text).map(({ metadata }) => metadata.name)).toEqual(names)
+        expect(text.includes('countersign.dev/not-listed')).toBe(skips)
+        expect(said.includes('static webhooks skip no listed Pod')).toBe(!skips)
+      },
+    )
+
     test('what an earlier run left is reported, since whoever applies the folder applies it, too', async () => {
       await webhooks(['--cluster', 'edge', '--companion', '--out', out], withToken)
       expect(await filesBelow()).toContain('companion.yaml')

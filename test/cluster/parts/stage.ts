@@ -7,7 +7,7 @@ import type { Setup } from './project.ts'
 import { succeeded } from './workspace.ts'
 
 /** Kubernetes 1.34 drops image volumes from a Pod unless this gate is on. */
-const IMAGE_VOLUMES = '--feature-gates=ImageVolume=true'
+export const IMAGE_VOLUMES = '--feature-gates=ImageVolume=true'
 
 export type Stage = Awaited<ReturnType<typeof startStage>>
 

@@ -16,6 +16,7 @@ import { pod } from './objects.ts'
 import { startOutside } from './outside.ts'
 import { UNSIGNED } from './policies.ts'
 import { closedPort } from './ports.ts'
+import { IMAGE_VOLUMES } from './stage.ts'
 import { succeeded, Workspace } from './workspace.ts'
 
 export const ADMISSION = '/apis/admissionregistration.k8s.io/v1'
@@ -52,7 +53,10 @@ export async function startFleet(workspace: Workspace) {
     const own = new Workspace()
     workspace.onClose(() => own.close())
     // No controller makes the default service accounts.
-    const plane = await startApiServer(own, tls, ['--disable-admission-plugins=ServiceAccount'])
+    const plane = await startApiServer(own, tls, [
+      '--disable-admission-plugins=ServiceAccount',
+      IMAGE_VOLUMES,
+    ])
     const rbac = '/apis/rbac.authorization.k8s.io/v1'
     const metadata = { name: 'sync' }
     await plane.api('POST', `${rbac}/clusterroles`, { metadata, rules: SYNC_RULES })

@@ -210,6 +210,34 @@ describe('the check of coverage', () => {
   })
 })
 
+describe('under replacements', () => {
+  const NAMESPACED: Edit = ['object.metadata.name', 'request.namespace']
+  const turn = (isOn: boolean) =>
+    writeFile(
+      path.join(folder, 'countersign.yaml'),
+      CONFIG + (isOn ? '    replacements: {}\n' : ''),
+    )
+  const UNASKED = /^warn: .*the list of verified Pods is not asked/
+
+  test.each<[string, [boolean, boolean], Edit, RegExp]>([
+    ['current webhooks cover all', [true, true], SAME, /^ok/],
+    ['webhooks from before the key get a warning', [false, true], SAME, UNASKED],
+    ['so do those of an older policy', [true, true], ['"taken"', '"gone"'], UNASKED],
+    [
+      'a condition that the files lack fails',
+      [true, false],
+      SAME,
+      /^fail.*not-listed" is out of date/,
+    ],
+  ])('%s', async (_, [before, after], change, expected) => {
+    await Promise.all([edit(PINNING, NAMESPACED), turn(before)])
+    const applied = await webhooks()
+    await Promise.all([edit(PINNING, NAMESPACED, change), turn(after)])
+    expect(await diagnose(checkCoverage, applied)).toMatch(expected)
+    expect(await diagnose(checkOrder, applied)).not.toMatch(/^(fail|warn)/)
+  })
+})
+
 describe('the check of order', () => {
   test.each<[string, (webhooks: object[]) => object[], RegExp]>([
     ['as generated', (all) => all, /^ok/],

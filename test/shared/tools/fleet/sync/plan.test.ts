@@ -44,7 +44,7 @@ function companion(name: string, version = 1, labels: JsonObject = OURS) {
 
 function summarize({ action, object }: Write): string {
   const short = { [MUTATING]: 'M', [VALIDATING]: 'V', [POLICY]: 'policy', [BINDING]: 'binding' }
-  const kind = short[object.kind as keyof typeof short]
+  const kind = getName(object).startsWith('zzz.') ? 'Z' : short[object.kind as keyof typeof short]
   if (action === 'delete') return `-${kind}`
   return [kind, ...getWebhooks(object).map(({ name }) => `${name}`.split('.')[0])].join(' ')
 }
@@ -65,6 +65,18 @@ function mutated(webhooks: JsonObject[], base?: string): JsonObject[] {
     )[1]!,
   ]
 }
+
+/** The same under `replacements`, where `pins` are in the configuration that sorts last. */
+function moved(mutations: JsonObject[], pins: JsonObject[], base = 'countersign.dev') {
+  const metadata = { name: `zzz.mutate.${base}`, labels: OURS }
+  return [
+    { kind: MUTATING, metadata, webhooks: pins },
+    pair(mutations, base)[0]!,
+    pair(pins, base)[1]!,
+  ]
+}
+
+const listing = hook('a', 'a', { matchConditions: [{ name: 'not-listed' }] })
 
 describe('the plan of writes', () => {
   test.each<[string, JsonObject[], JsonObject[], string]>([
@@ -87,6 +99,21 @@ describe('the plan of writes', () => {
       mutated([m, a]),
       mutated([m, a], 'other.dev'),
       '-M, M m a | V a, -V',
+    ],
+    [
+      'pinning overlaps while it moves last',
+      mutated([m, a]),
+      moved([m], [listing]),
+      'Z a | V a | M m',
+    ],
+    ['and while it moves back', moved([m], [listing]), mutated([m, a]), 'M m a | V a | -Z'],
+    ['it overlaps although validate stays', mutated([m, a]), moved([m], [a]), 'Z a | M m'],
+    ['also on the way back', moved([m], [a]), mutated([m, a]), 'M m a | -Z'],
+    [
+      'the last configuration outlasts the old base name',
+      moved([m], [a]),
+      moved([m], [a], 'other.dev'),
+      '-M, Z a, M m | V a, -V | -Z',
     ],
     ['nothing is written if nothing differs', pair([a, b]), pair([b, a]), ''],
     [
@@ -223,6 +250,11 @@ describe('whose objects they are', () => {
       [pair([], 'b', {})[0]!, pair([a], 'b', {})[1]!],
       ['mutate.b', 'validate.b'],
     ],
+    [
+      'so are its last configuration and its empty one',
+      moved([], [a], 'b').map((each) => ({ ...each, metadata: { name: getName(each) } })),
+      ['zzz.mutate.b', 'mutate.b', 'validate.b'],
+    ],
     ["other people's webhooks are not", pair([foreign], 'b', {}), []],
     ['a mix of ours and theirs is not', pair([a, foreign], 'b', {}), []],
     [
@@ -291,6 +323,10 @@ describe('a choice that was made with a flag', () => {
     ])
     expect(findUnstatedChoices(stored, pair([a]), { [key]: false })).toEqual([])
     expect(findUnstatedChoices(stored.map(bySync), pair([a]), {})).toEqual([])
+  })
+
+  test('is not seen in the name of the configuration that sorts last', () => {
+    expect(findUnstatedChoices(moved([], [a]), moved([], [a]), {})).toEqual([])
   })
 
   test('is not assumed where the policies fail open themselves', () => {

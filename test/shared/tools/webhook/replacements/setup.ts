@@ -1,0 +1,36 @@
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { createDeployment } from '#shared/deployment/create.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import { minimal } from '#test/cli/config/parse-setup.ts'
+import { policyDocument } from '../policies.ts'
+
+export interface Settings {
+  config?: object
+  cluster?: object
+}
+
+/** A cluster with `replacements` and these documents. A string is the text of a file. */
+export async function subjectOf(
+  documents: readonly (object | string)[],
+  { config: members, cluster }: Settings = {},
+): Promise<Subject> {
+  const clusters = [{ ...minimal.clusters[0], replacements: {}, ...cluster }]
+  const config = parseConfig(JSON.parse(JSON.stringify({ ...minimal, clusters, ...members })))
+  const files = documents.map((each, at) => ({
+    name: `${at}.yaml`,
+    text: typeof each === 'string' ? each : JSON.stringify(each),
+  }))
+  const { policies, errors } = await loadPolicies(files)
+  if (errors.length > 0) throw new TypeError(JSON.stringify(errors))
+  const deployment = await createDeployment(config, policies)
+  return { deployment, cluster: config.clusters[0]!, hash: nodeHash }
+}
+
+export const imagePolicy = (spec: Record<string, unknown> = {}, name = 'p') =>
+  policyDocument({ name, spec })
+
+export const withCondition = (expression: string) => ({
+  matchConditions: [{ name: 'c', expression }],
+})
