@@ -229,9 +229,8 @@ describe('rbac with replacements', () => {
   test('a refresh may update one role, within one API group, and has no right on webhooks', async () => {
     const cluster = withTasks({ replacements: true })
     expect(await listRights(cluster)).toEqual([
-      'countersign-controller get clusterroles.rbac.authorization.k8s.io countersign-verified',
+      'countersign-controller get,update clusterroles.rbac.authorization.k8s.io countersign-verified',
       'countersign-controller get clusterrolebindings.rbac.authorization.k8s.io countersign-verified',
-      'countersign-controller update clusterroles.rbac.authorization.k8s.io countersign-verified',
       'countersign-controller-replacements * *.verified.countersign.dev *',
       'default create pods. *',
     ])
@@ -262,12 +261,12 @@ describe('rbac with replacements', () => {
     expect(err).toContain('applying this restores it')
   })
 
-  test('a sync may write the last configuration, and only read the list', async () => {
+  test('a sync may write the last configuration, and cannot add to the list', async () => {
     const rights = await listRights(withTasks({ sync: true }))
     expect(rights.filter((right) => /zzz|verified/.test(right))).toEqual([
       'countersign-controller get,create,patch,delete mutatingwebhookconfigurations.admissionregistration.k8s.io mutate.countersign.dev,zzz.mutate.countersign.dev',
-      'countersign-controller get clusterroles.rbac.authorization.k8s.io countersign-verified',
-      'countersign-controller get clusterrolebindings.rbac.authorization.k8s.io countersign-verified',
+      'countersign-controller get,delete clusterroles.rbac.authorization.k8s.io countersign-verified',
+      'countersign-controller get,delete clusterrolebindings.rbac.authorization.k8s.io countersign-verified',
       'countersign-controller-replacements delete mutatingwebhookconfigurations.admissionregistration.k8s.io zzz.mutate.countersign.dev',
     ])
   })

@@ -11,23 +11,22 @@ import { getLabels, type Manifest, RBAC_GROUP, type Rule } from './account.ts'
 /** Added to the name of a login's second ClusterRole, which only clusters with `replacements` have. */
 export const REPLACEMENTS_SUFFIX = '-replacements'
 
-const ON_ROLE = {
-  apiGroups: [RBAC_GROUP],
-  resources: ['clusterroles'],
-  resourceNames: [VERIFIED_ROLE],
+function allowOn(resource: string, name: string, verbs: readonly string[]): Rule {
+  return { apiGroups: [RBAC_GROUP], resources: [resource], resourceNames: [name], verbs }
 }
 
-export const READ_LIST_RULES: readonly Rule[] = [
-  { ...ON_ROLE, verbs: ['get'] },
-  {
-    apiGroups: [RBAC_GROUP],
-    resources: ['clusterrolebindings'],
-    resourceNames: [VERIFIED_BINDING],
-    verbs: ['get'],
-  },
-]
-
-export const UPDATE_LIST_RULE: Rule = { ...ON_ROLE, verbs: ['update'] }
+/** No login gets `create`, so none can undo the deletion of the binding. */
+export const LIST_RULES = {
+  replacements: [
+    allowOn('clusterroles', VERIFIED_ROLE, ['get', 'update']),
+    allowOn('clusterrolebindings', VERIFIED_BINDING, ['get']),
+  ],
+  // Status reads both with the login of sync, and `sync --remove` deletes them.
+  sync: [
+    allowOn('clusterroles', VERIFIED_ROLE, ['get', 'delete']),
+    allowOn('clusterrolebindings', VERIFIED_BINDING, ['get', 'delete']),
+  ],
+}
 
 /**
  * Without `escalate`, a login can write only such rules into a role as it has itself. Those of the

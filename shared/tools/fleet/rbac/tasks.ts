@@ -14,12 +14,7 @@ import {
   WRITE_REPORTS_RULES,
 } from '../reports/rights.ts'
 import type { Grant, Rights, Rule } from './account.ts'
-import {
-  ENTRIES_RULE,
-  READ_LIST_RULES,
-  REPLACEMENTS_SUFFIX,
-  UPDATE_LIST_RULE,
-} from './replacements.ts'
+import { ENTRIES_RULE, LIST_RULES, REPLACEMENTS_SUFFIX } from './replacements.ts'
 
 export const CONTROLLER_TASKS = ['sync', 'audit', 'reports', 'replacements'] as const
 
@@ -146,13 +141,12 @@ function getRules(task: RbacTask, options: RbacOptions): readonly Rule[] {
     case 'sync':
       return [
         ...SYNC_RULES.filter((rule) => !isForPods(rule)).flatMap((rule) => narrow(rule, options)),
-        // Status has the login of sync.
-        ...(hasList ? READ_LIST_RULES : []),
+        ...(hasList ? LIST_RULES.sync : []),
       ]
     case 'audit':
       return AUDIT_RULES
     case 'replacements':
-      return [...AUDIT_RULES, ...READ_LIST_RULES, UPDATE_LIST_RULE]
+      return [...AUDIT_RULES, ...LIST_RULES.replacements]
     case 'reports':
       return [...WRITE_REPORTS_RULES, ...(needsClusterScope ? WRITE_CLUSTER_REPORTS_RULES : [])]
     case 'events':
