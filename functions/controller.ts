@@ -1,6 +1,7 @@
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig, ControllerConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { hasVerifyingController } from '#shared/deployment/logins.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { describeEnded } from '#shared/tools/fleet/audit/exceptions.ts'
@@ -64,9 +65,7 @@ export function createController(
   const readPolicies = createPolicyReader(embedded, platform)
 
   // Only a task that verifies images is given the Vault token.
-  const verifies = config.clusters.some(
-    ({ controller }) => controller?.audit || controller?.replacements,
-  )
+  const verifies = config.clusters.some(hasVerifyingController)
   const renew = verifies ? createVaultRenewal(config, platform) : undefined
 
   async function runTasks(

@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
 import type { ClusterApi, ClusterConfig, Config } from '#shared/deployment/config.ts'
-import { type LoginName, listLogins } from '#shared/deployment/logins.ts'
+import { hasVerifyingController, type LoginName, listLogins } from '#shared/deployment/logins.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import type { LoginDocument } from './schema/login.ts'
 
@@ -81,8 +81,8 @@ function shareIdentity(one: PlacedLogin, other: PlacedLogin): boolean {
   if (one.name === other.name || getIdentity(one.login) !== getIdentity(other.login)) return false
   const controller = [one, other].find(({ name }) => name === 'controller')
   if (controller === undefined || !one.login.eks || one.login.eks.roleArn) return true
-  // The controller has a role of its own, with which its audit also uses the policies' login.
-  return [one, other].some(({ name, cluster }) => name === 'api' && cluster.controller?.audit)
+  // The controller has a role of its own, with which its audit and its refresh also use the policies' login.
+  return [one, other].some(({ name, cluster }) => name === 'api' && hasVerifyingController(cluster))
 }
 
 function getIdentity({ eks, tokenFile = '' }: ClusterApi): string {

@@ -89,8 +89,15 @@ function describeApiAlarms(context) {
 
 function describeControllerAlarms(id, schedule, context) {
   const { cluster, intervalMinutes } = schedule
-  const groups = ['controller', ...['sync', 'audit'].filter((task) => schedule[task])]
-  const named = { name: cluster, intervalSeconds: intervalMinutes * 60 }
+  const groups = [
+    'controller',
+    ...['sync', 'audit', 'replacements'].filter((task) => schedule[task]),
+  ]
+  const named = {
+    name: cluster,
+    intervalSeconds: intervalMinutes * 60,
+    alarmSeconds: schedule.replacements?.alarmSeconds,
+  }
   const defaults = TABLE.controllerDefaults
   return describeGroups(groups, { id, defaults, dimensions: { cluster }, named }, context)
 }

@@ -40,7 +40,8 @@ function listNetworkStatements({ key }, { own }) {
 
 const MAC = { test: 'StringEquals', variable: 'kms:MacAlgorithm', values: ['HMAC_SHA_256'] }
 const isCalled = (name) => name !== 'controller'
-const verifies = (name, { schedules }) => isCalled(name) || schedules.some(({ audit }) => audit)
+const verifies = (name, { schedules }) =>
+  isCalled(name) || schedules.some(({ audit, replacements }) => audit || replacements)
 
 /**
  * By purpose: the policy's logical id and name, the parameter that turns it off with `none`, and the

@@ -13,14 +13,19 @@ const USED_BY: Readonly<Record<ReviewPhase | 'controller', readonly LoginName[]>
   controller: ['controller'],
 }
 
+/** True if a cluster's controller evaluates policies, and so needs the keys, registries and logins that they use. */
+export function hasVerifyingController({ controller }: ClusterConfig): boolean {
+  return controller?.audit === true || controller?.replacements === true
+}
+
 /** The logins that a cluster has: all of them, or those that one function uses. */
 export function listLogins(
   cluster: ClusterConfig,
   user?: keyof typeof USED_BY,
 ): { name: LoginName; login: ClusterApi }[] {
-  // An audit evaluates the policies.
-  const ofAudit = user === 'controller' && cluster.controller?.audit ? (['api'] as const) : []
-  return [...ofAudit, ...(user === undefined ? LOGIN_NAMES : USED_BY[user])].flatMap((name) => {
+  const ofPolicies =
+    user === 'controller' && hasVerifyingController(cluster) ? (['api'] as const) : []
+  return [...ofPolicies, ...(user === undefined ? LOGIN_NAMES : USED_BY[user])].flatMap((name) => {
     const login = cluster[name]
     return login === undefined ? [] : [{ name, login }]
   })

@@ -51,7 +51,14 @@ export function useEveryFeature(folder: string): void {
   editConfig(folder, keys, [
     {
       name: 'prod-a',
-      controller: { server, tokenEnv: 'PROD_TOKEN', sync: true, intervalMinutes: 1 },
+      replacements: { validHours: 12 },
+      controller: {
+        server,
+        tokenEnv: 'PROD_TOKEN',
+        sync: true,
+        replacements: true,
+        intervalMinutes: 1,
+      },
     },
     { name: 'prod.a', controller: { server, eks, audit: true }, imageReview: true },
   ])

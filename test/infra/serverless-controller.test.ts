@@ -9,6 +9,7 @@ const server = 'https://api.example.com'
 const CONTROLLERS = {
   'prod-a': { server, tokenEnv: 'PROD_TOKEN', sync: true, intervalMinutes: 1 },
   'prod.a': { server, eks: { cluster: 'a', region: 'eu-west-1' }, audit: true },
+  refreshed: { server, eks: { cluster: 'b', region: 'eu-west-1' }, replacements: true },
   staging: undefined,
 }
 
@@ -31,6 +32,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
       name,
       tokens: [`${at}`.repeat(64)],
       ...(controller && { controller }),
+      ...(name === 'refreshed' && { replacements: {} }),
     }))
     await writeBuild(folder, config)
     await writeFile(path.join(folder, 'env.yml'), 'PROD_TOKEN: reference')
@@ -52,6 +54,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
     ).toEqual([
       ['rate(1 minute)', '{"cluster":"prod-a"}'],
       ['rate(15 minutes)', '{"cluster":"prod.a"}'],
+      ['rate(15 minutes)', '{"cluster":"refreshed"}'],
     ])
   })
 
@@ -79,6 +82,8 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
       ['prod.a', 'controllerSuccess', 'breaching'],
       ['prod.a', 'auditFindings', 'ignore'],
       ['prod.a', 'auditUnknown', 'ignore'],
+      ['refreshed', 'controllerSuccess', 'breaching'],
+      ['refreshed', 'replacementsSecondsLeft', 'breaching'],
     ])
     const sync = { outcome: 'synced', hadDrift: true, isPaused: false } as const
     const audit = { pods: 1, findings: 1, unknown: 0 }
@@ -86,6 +91,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
       cluster: 'a',
       sync,
       audit,
+      replacements: { entries: 1, secondsLeft: 60 },
       functions: 'current' as const,
       warnings: [],
       errors: [],

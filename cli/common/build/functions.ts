@@ -4,6 +4,7 @@ import { type BuildOptions, build, type Metafile } from 'esbuild'
 import { packageRoot } from '#cli/common/package.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { hasVerifyingController } from '#shared/deployment/logins.ts'
 import { compileCached } from './cache.ts'
 import { DEPLOYMENT_MODULE, embedDeployment, PLACEHOLDER_PLUGIN } from './embed.ts'
 import {
@@ -90,10 +91,10 @@ function findCaFile(
 
 /** Likewise for the controller's Worker. A deployment without a controller needs no explanation. */
 export function explainMissingControllerWorker({ config }: Deployment): string | undefined {
-  const audits = config.clusters.some(({ controller }) => controller?.audit)
+  const verifies = config.clusters.some(hasVerifyingController)
   const key =
     findCaFile(config.clusters, listControllerCas) ??
-    (audits ? listRegistryCas(config)[0] : undefined)
+    (verifies ? listRegistryCas(config)[0] : undefined)
   return key && `skipping the controller's Worker: Workers only trust public CAs, but ${key} is set`
 }
 

@@ -1,5 +1,6 @@
 import * as z from 'zod'
 import { valueAt } from '#shared/json/fields.ts'
+import { getLeastSeconds } from '#shared/tools/fleet/replacements/remaining.ts'
 import { type Issue, integer } from './values.ts'
 
 /** A week. Each hour is a verb of every rule of the role, and an hour in which no revocation may arrive. */
@@ -24,6 +25,19 @@ export function checkReplacements({ clusters, outcomes }: Record<string, unknown
     const message =
       'cannot be used with outcomes.onMissing: deny, which would deny a Pod whose entry has expired, because mutate skips it and makes no seal: set outcomes.onMissing: verify'
     const isDenying = valueAt(outcomes, 'onMissing') === 'deny'
-    return isDenying ? [{ path: ['clusters', at, 'replacements'], message }] : []
+    return isDenying
+      ? [{ path: ['clusters', at, 'replacements'], message }]
+      : checkInterval(cluster, at)
   })
+}
+
+/** The list has to outlast a run that fails. Otherwise it would expire before its alarm goes off. */
+function checkInterval(cluster: unknown, at: number): Issue[] {
+  const validHours = valueAt(cluster, 'replacements', 'validHours')
+  const minutes = valueAt(cluster, 'controller', 'intervalMinutes')
+  if (valueAt(cluster, 'controller', 'replacements') !== true) return []
+  if (typeof validHours !== 'number' || typeof minutes !== 'number') return []
+  if (2 * minutes * 60 <= getLeastSeconds({ validHours })) return []
+  const message = `the list would expire before two runs of the controller have passed: with intervalMinutes: ${minutes}, set at least ${Math.ceil((2 * minutes) / 60) + 1}`
+  return [{ path: ['clusters', at, 'replacements', 'validHours'], message }]
 }

@@ -120,7 +120,7 @@ serviceMonitor:
   labels: {}
   interval: 30s
 
-# Syncs and audits the clusters that have `controller` in the config.
+# Runs the tasks of the clusters that have `controller` in the config: sync, audit and replacements.
 controller:
   enabled: false
   # Its variables. The webhooks' Pods never get them. Empty for none.

@@ -39,11 +39,11 @@ locals {
 
   controller_subjects = [
     for cluster, schedule in local.schedules : {
-      groups     = concat(["controller"], [for task in ["sync", "audit"] : task if schedule[task]])
+      groups     = concat(["controller"], [for task in ["sync", "audit"] : task if schedule[task]], can(schedule.replacements) ? ["replacements"] : [])
       key        = "controller-${cluster}-%s"
       defaults   = local.alarm_table.controllerDefaults
       dimensions = { cluster = cluster }
-      named      = { name = cluster, intervalSeconds = schedule.intervalMinutes * 60 }
+      named      = { name = cluster, intervalSeconds = schedule.intervalMinutes * 60, alarmSeconds = try(schedule.replacements.alarmSeconds, null) }
     } if local.build.metrics
   ]
 

@@ -168,6 +168,26 @@ describe('logins with eks or tokenFile', () => {
       { api: OWN, controller: { ...OWN, audit: true } },
       `controller.eks: ${SHARED}`,
     ],
+    [
+      "the controller's role for the policies of its refresh",
+      { api: OWN, replacements: {}, controller: { ...OWN, replacements: true } },
+      `controller.eks: ${SHARED}`,
+    ],
+    [
+      'a list that would expire between two runs',
+      {
+        replacements: { validHours: 4 },
+        controller: { ...OWN, replacements: true, intervalMinutes: 91 },
+      },
+      'replacements.validHours: the list would expire before two runs of the controller have passed: with intervalMinutes: 91, set at least 5',
+    ],
+    [
+      'a list that outlasts two runs',
+      {
+        replacements: { validHours: 4 },
+        controller: { ...OWN, replacements: true, intervalMinutes: 90 },
+      },
+    ],
     ['the roles of two functions', { api: OWN, controller: { ...OWN, sync: true } }],
     ['a role for each', { api: role('api'), ...secrets(OWN), controller: { ...OWN, audit: true } }],
     ['a file for each', { api: { tokenFile: '/a' }, ...secrets({ tokenFile: '/b' }) }],

@@ -3,9 +3,10 @@ import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
-import { listLogins } from '#shared/deployment/logins.ts'
+import { hasVerifyingController, listLogins } from '#shared/deployment/logins.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import { getAlarmSeconds } from '#shared/tools/fleet/replacements/remaining.ts'
 import { sortDistinct } from './arns.ts'
 import { allowAzureLogins } from './azure.ts'
 import { findBundleLogins } from './keys.ts'
@@ -99,7 +100,7 @@ function selectVerifiedClusters(
   clusters: readonly ClusterConfig[],
   name: FunctionName,
 ): readonly PolicyList[] {
-  if (name === 'controller') return clusters.filter(({ controller }) => controller?.audit)
+  if (name === 'controller') return clusters.filter(hasVerifyingController)
   if (name !== 'image-review') return clusters
   return clusters.filter(({ imageReview }) => imageReview).map(toImageReviewCluster)
 }
@@ -118,8 +119,17 @@ function getCallerTimeout(deployment: Deployment, name: FunctionName): number | 
   return seconds.reduce((longest, each) => Math.max(longest, each), 0)
 }
 
-function toSchedules({ name, controller }: ClusterConfig): Schedule[] {
+function toSchedules({ name, controller, replacements }: ClusterConfig): Schedule[] {
   if (controller === undefined) return []
   const { intervalMinutes, sync = false, audit = false } = controller
-  return [{ cluster: name, intervalMinutes, sync, audit }]
+  const list = controller.replacements && replacements
+  return [
+    {
+      cluster: name,
+      intervalMinutes,
+      sync,
+      audit,
+      ...(list && { replacements: { alarmSeconds: getAlarmSeconds(list) } }),
+    },
+  ]
 }

@@ -81,4 +81,6 @@ export interface Schedule {
   intervalMinutes: number
   sync: boolean
   audit: boolean
+  /** Present if the controller refreshes the list of verified Pods. */
+  replacements?: { alarmSeconds: number }
 }

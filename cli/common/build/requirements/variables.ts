@@ -1,5 +1,6 @@
 import { getVariables, isStored, listAdmissionVariables } from '#functions/adapters/ports.ts'
 import type { Config } from '#shared/deployment/config.ts'
+import { hasVerifyingController } from '#shared/deployment/logins.ts'
 import { sortDistinct } from './arns.ts'
 import { findBundleLogins } from './keys.ts'
 import type { FunctionName } from './types.ts'
@@ -15,15 +16,15 @@ export function listAllVariables(config: Config, name: FunctionName): string[] {
     return sortDistinct(listAdmissionVariables(config, { seals: name !== 'image-review' }))
   }
   const { kms, registries, outcomes, clusters, policies, endpoint } = config
-  const audited = clusters
-    .filter(({ controller }) => controller?.audit)
+  const verified = clusters
+    .filter(hasVerifyingController)
     .map(({ events: _, ...cluster }) => cluster)
-  // An audit verifies images and evaluates policies, but seals nothing and emits no events.
-  const forAudit = { policies, endpoint, kms, registries, outcomes, clusters: audited }
+  // An audit and a refresh verify images and evaluate policies, but seal nothing and emit no events.
+  const forVerifying = { policies, endpoint, kms, registries, outcomes, clusters: verified }
   return sortDistinct([
     ...listControllerLogins(config),
     ...Object.values(findBundleLogins(config)).flatMap(getVariables),
-    ...(audited.length === 0 ? [] : listAdmissionVariables(forAudit, { seals: false })),
+    ...(verified.length === 0 ? [] : listAdmissionVariables(forVerifying, { seals: false })),
   ])
 }
 

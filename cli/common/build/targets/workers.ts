@@ -1,6 +1,6 @@
 import { getCaKey } from '#cli/config/logins.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
-import type { LoginName } from '#shared/deployment/logins.ts'
+import { hasVerifyingController, type LoginName } from '#shared/deployment/logins.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { listVariables } from '../requirements/variables.ts'
 import { listClusters, type Selection } from './selection.ts'
@@ -18,11 +18,10 @@ export function listWorkerCas(cluster: ClusterConfig): string[] {
 
 /** Likewise for the controller's Worker. */
 export function listControllerCas(cluster: ClusterConfig): string[] {
-  const { audit, sync } = cluster.controller ?? {}
   return listCaKeys(cluster, [
     'controller',
-    ...(audit ? (['api'] as const) : []),
-    ...(sync ? (['webhooks'] as const) : []),
+    ...(hasVerifyingController(cluster) ? (['api'] as const) : []),
+    ...(cluster.controller?.sync ? (['webhooks'] as const) : []),
   ])
 }
 

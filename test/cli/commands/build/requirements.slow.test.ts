@@ -9,6 +9,7 @@ const OTHER = 'arn:aws:kms:us-east-1:444455556666'
 const MRK = 'mrk-1234abcd12ab34cd56ef1234567890ab'
 const kms = (settings: object) => ({ kms: { region: 'eu-west-1', ...settings } })
 const controller = (tasks: object) => ({
+  ...('replacements' in tasks && { replacements: {} }),
   controller: { server: 'https://api.shop.dev', tokenEnv: 'CONTROLLER', ...tasks },
 })
 
@@ -289,6 +290,8 @@ describe('each function gets only what it uses', () => {
     ['image-review', { sync: true }, [...VERIFY, ...BUNDLE], REVIEW],
     ['controller', { sync: true, webhookTokenEnv: 'HOOK' }, BUNDLE, ['CONTROLLER', 'HOOK']],
     ['controller', { audit: true }, [...VERIFY, ...BUNDLE], ['CONTROLLER', 'GITHUB']],
+    ['controller', { replacements: true }, [...VERIFY, ...BUNDLE], ['CONTROLLER', 'GITHUB']],
+    ['image-review', { replacements: true }, [...VERIFY, ...BUNDLE], REVIEW],
   ])('%s beside a controller with %j', async (name, tasks, purposes, variables) => {
     const withKey = (await describeProject(everything(tasks))).functions[name]
     expect(withKey?.permissions.map(({ purpose }) => purpose)).toEqual(purposes)
