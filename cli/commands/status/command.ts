@@ -59,6 +59,9 @@ server, and say which version, policies and mode they run. A cluster with static
 by the Pod alone. Further dry runs have the functions try their keys, and judge a sample of the
 running Pods without their caches. Status writes nothing and needs no token.
 
+For a cluster with replacements, status also says until when its list of verified Pods holds, and
+which policies would stop those Pods during an outage.
+
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
 Exit codes: 0 every cluster is protected as the files say, 1 one is not, 2 it could not be told, or

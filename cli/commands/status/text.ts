@@ -3,7 +3,7 @@ import { counted } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
 import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
 import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
-import { listStatusCells, STATUS_COLUMNS } from '#shared/tools/fleet/status/table.ts'
+import { listStatusCells, listStatusColumns } from '#shared/tools/fleet/status/table.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
@@ -27,14 +27,16 @@ export function renderText({ clusters }: StatusReport, io: Io): string {
     columns: io.columns,
     isVerbose: true,
   })
-  const rows = clusters.map((cluster) =>
-    listStatusCells(cluster).map((cell, at) =>
-      STATUS_COLUMNS[at] === 'Status'
-        ? out.quote(STATUS_STYLES[cluster.status], cell)
-        : printable(cell),
-    ),
-  )
-  const table = formatTable([STATUS_COLUMNS.map((title) => title.toUpperCase()), ...rows])
+  const columns = listStatusColumns(clusters)
+  const rows = clusters.map((cluster) => {
+    const cells = listStatusCells(cluster)
+    return columns.map((title, at) =>
+      title === 'Status'
+        ? out.quote(STATUS_STYLES[cluster.status], cells[at] ?? '')
+        : printable(cells[at] ?? ''),
+    )
+  })
+  const table = formatTable([columns.map((title) => title.toUpperCase()), ...rows])
   const all = clusters.flatMap(({ name, problems }) => problems.map((each) => ({ name, ...each })))
   for (const [level, style] of LEVELS) {
     const own = all.filter((each) => each.level === level)

@@ -1,7 +1,7 @@
 import { printable } from '#shared/text.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
-import { listStatusCells, STATUS_COLUMNS } from '#shared/tools/fleet/status/table.ts'
+import { listStatusCells, listStatusColumns } from '#shared/tools/fleet/status/table.ts'
 import { renderCard, renderFigure, renderTable } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 
@@ -22,9 +22,10 @@ const MAX_PROBLEMS = 10
 export function renderStatus({ clusters }: StatusReport): Markup {
   const order = Object.keys(TONES)
   const rows = clusters.toSorted((a, b) => order.indexOf(a.status) - order.indexOf(b.status))
+  const columns = listStatusColumns(clusters)
   const cells = (cluster: ClusterStatus) => {
     const [name = '', ...figures] = listStatusCells(cluster).map((cell) => printable(cell))
-    const [, ...labels] = STATUS_COLUMNS
+    const [, ...labels] = columns
     return html`<th scope="row">${name}</th>${labels.map((label, at) =>
       renderFigure(label, figures[at] ?? '', label === 'Status' ? TONES[cluster.status] : ''),
     )}`
@@ -36,7 +37,7 @@ export function renderStatus({ clusters }: StatusReport): Markup {
   const left = problems.length - MAX_PROBLEMS
   const lines =
     left > 0 ? [...problems.slice(0, MAX_PROBLEMS), `${left} more. ${advice}`] : problems
-  const body = html`${renderTable({ columns: STATUS_COLUMNS, rows, cells, advice })}
+  const body = html`${renderTable({ columns, rows, cells, advice })}
     ${renderList('problems', lines, (line) => printable(line, 1000))}`
   return renderCard(
     'status',

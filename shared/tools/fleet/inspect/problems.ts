@@ -37,6 +37,13 @@ export type ProblemType =
   | 'policy-fails'
   | 'policy-rejects'
   | 'policy-not-tried'
+  | 'replacements-missing'
+  | 'replacements-edited'
+  | 'replacements-end'
+  | 'replacements-empty'
+  | 'replacements-outdated'
+  | 'replacements-blocked'
+  | 'replacements-unread'
 
 export interface Problem {
   /** `fail`: the cluster is not protected as the files say. `unknown`: that could not be told. */

@@ -1,5 +1,6 @@
 import type { LoginResult } from '../../../admission/probe-logins.ts'
 import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { ObstacleReason } from '../../webhook/replacements/obstacles.ts'
 import type { CheckFinding } from '../inspect/check-findings.ts'
 import type { Problem } from '../inspect/problems.ts'
 
@@ -32,7 +33,23 @@ export interface ClusterStatus {
   logins: LoginResult[]
   /** What came of each key, stored secret, registry and policy that the functions were asked to try. */
   checks: Omit<CheckFinding, 'id' | 'evidence'>[]
+  /** Only for a cluster that has `replacements`. */
+  replacements?: ListStatus
   problems: Problem[]
+}
+
+/** The list of verified Pods. The figures are absent if its role was not read. */
+export interface ListStatus {
+  /** `missing` has no role, and `unbound` no binding. No webhook asks for a list that is `unused`. */
+  state: 'in-force' | 'empty' | 'expired' | 'missing' | 'unbound' | 'unused' | 'unknown'
+  /** Those that have not expired, for the policies and settings of the files. */
+  entries?: number
+  /** Those for other policies or settings. */
+  outdated?: number
+  /** When the first of `entries` expires, RFC 3339. */
+  until?: string
+  /** The policies that stop listed Pods during an outage. */
+  obstacles: { kind: string; policy: string; reason: ObstacleReason }[]
 }
 
 /** `static`: the cluster stores no webhooks of ours, and yet calls the functions. */

@@ -39,6 +39,7 @@ import {
   listEndingExceptions,
   noteRewrites,
 } from './files.ts'
+import { judgeList, judgeObstacles } from './replacements.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
 import { askForVerdicts } from './verdicts.ts'
 import { judgeStaticWebhooks, judgeWebhooks } from './webhooks.ts'
@@ -91,6 +92,11 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
   }
   try {
     result.problems.push(...(await noteRewrites(policies, now)))
+    if (cluster.replacements !== undefined) {
+      const { obstacles, problems } = await judgeObstacles(options)
+      result.replacements = { state: 'unknown', obstacles }
+      result.problems.push(...problems)
+    }
     const call = { what: 'the cluster', code: 'CLUSTER_UNAVAILABLE' } as const
     await withTimeout(options.signal, timeoutMs, call, async (signal) =>
       examine({ ...options, client: await options.connect(signal), signal, mask, result }),
@@ -152,6 +158,7 @@ async function examine(run: Run): Promise<void> {
     noteVersion(client, cluster),
   ])
   result.problems.push(...notes.flat())
+  await recordList(run, applied)
   const token = applied.listed?.token
   const caBundle = await getCaBundle(run, applied)
   const { wanted, notLast } = await generateObjects(run, mask.use(token), caBundle, applied.all)
@@ -185,6 +192,14 @@ async function examine(run: Run): Promise<void> {
     recordVerdicts(run, fit, namespaces),
   ])
   result.problems.push(...later)
+}
+
+async function recordList(run: Run, { own }: Applied): Promise<void> {
+  const { cluster, result } = run
+  if (cluster.replacements === undefined) return
+  const { list, problems } = await judgeList(run, cluster.replacements, own)
+  result.replacements = { ...list, obstacles: result.replacements?.obstacles ?? [] }
+  result.problems.push(...problems)
 }
 
 /** Functions that are down, too old or those of another cluster are asked nothing more. */

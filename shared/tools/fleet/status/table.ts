@@ -1,7 +1,6 @@
 import type { ClusterStatus } from './report.ts'
 
-/** The columns of the status table, in a terminal and on the audit's page. */
-export const STATUS_COLUMNS = [
+const COLUMNS = [
   'Cluster',
   'Status',
   'Webhooks',
@@ -13,7 +12,12 @@ export const STATUS_COLUMNS = [
   'Certificate',
 ] as const
 
-/** One cluster's cells. What is not known is a dash. */
+/** The columns of the status table, in a terminal and on the audit's page. */
+export function listStatusColumns(clusters: readonly ClusterStatus[]): readonly string[] {
+  return clusters.some(({ replacements }) => replacements) ? [...COLUMNS, 'Listed'] : COLUMNS
+}
+
+/** One cluster's cells, for all columns that a table can have. What is not known is a dash. */
 export function listStatusCells(cluster: ClusterStatus): string[] {
   const { name, status, webhooks, dryRun, functions, files, certificates } = cluster
   const distinct = (texts: readonly string[]) => [...new Set(texts)].join(',') || '-'
@@ -35,5 +39,12 @@ export function listStatusCells(cluster: ClusterStatus): string[] {
     distinct(sets),
     ...counts,
     ends,
+    describeList(cluster),
   ]
+}
+
+function describeList({ replacements: list }: ClusterStatus): string {
+  if (list?.state !== 'in-force') return list?.state ?? '-'
+  const blocked = list.obstacles.length > 0 ? ' (blocked)' : ''
+  return `${list.entries} until ${list.until?.replace(':00Z', 'Z')}${blocked}`
 }

@@ -1,0 +1,168 @@
+import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import { objectsAt, stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { counted } from '../../../numbers.ts'
+import { policyKey } from '../../../policy/types.ts'
+import { groupsOf } from '../../grouped.ts'
+import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
+import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/replacements/names.ts'
+import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
+import { getWebhooks } from '../inspect/objects.ts'
+import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
+import type { Subject } from '../inspect/wanted.ts'
+import { formatSetupCommand } from '../rbac/replacements.ts'
+import { getAlarmSeconds } from '../replacements/remaining.ts'
+import { findFirstEnd, isListBound, readList, type StoredList } from '../replacements/role.ts'
+import type { ListStatus } from './report.ts'
+
+// What status says about the list of verified Pods.
+
+const THE_LIST = 'the list of verified Pods'
+
+interface Reader extends Subject {
+  client: KubeClient
+  commands: Commands
+  /** Epoch milliseconds. */
+  now: number
+}
+
+interface Judged {
+  list: Omit<ListStatus, 'obstacles'>
+  problems: Problem[]
+}
+
+/** The policies that stop listed Pods during an outage. The files alone tell that. */
+export async function judgeObstacles(
+  subject: Subject,
+): Promise<{ obstacles: ListStatus['obstacles']; problems: Problem[] }> {
+  const { obstacles } = await findReplacementLists(subject)
+  return {
+    obstacles: obstacles.map(({ policy, reason }) => ({
+      kind: policy.kind,
+      policy: policyKey(policy),
+      reason,
+    })),
+    problems: groupsOf(obstacles, ({ message }) => message).map(describeObstacles),
+  }
+}
+
+function describeObstacles(same: readonly [Obstacle, ...Obstacle[]]): Problem {
+  const [{ message, fix }] = same
+  const names = same.map(({ policy }) => policyKey(policy)).join(', ')
+  const subject = same.length === 1 ? `policy ${names}` : `each of the policies ${names}`
+  return note(
+    'replacements-blocked',
+    `${subject} stops the Pods that it matches during an outage, listed or not: it ${message}`,
+    fix,
+  )
+}
+
+/** Reads and judges the list. `stored` has our objects in the cluster, and is empty for static webhooks. */
+export async function judgeList(
+  reader: Reader,
+  config: NonNullable<ClusterConfig['replacements']>,
+  stored: readonly JsonObject[],
+): Promise<Judged> {
+  const { client, cluster, commands, now } = reader
+  const [found, isBound, { lists }] = await Promise.all([
+    readList(client, { ...config, now }).catch(ifForbidden),
+    isListBound(client),
+    findReplacementLists(reader),
+  ])
+  const setUp = `run \`${formatSetupCommand(cluster.name)}\``
+  if (found === 'forbidden') {
+    const problem = describeUnread(`ClusterRole ${VERIFIED_ROLE}`, cluster)
+    return { list: { state: 'unknown' }, problems: [problem] }
+  }
+  if (found === undefined) {
+    const message = `ClusterRole ${VERIFIED_ROLE} is missing, so no Pod comes back during an outage`
+    const problem = fail('replacements-missing', message, `${setUp}, and then \`${commands.sync}\``)
+    return { list: { state: 'missing' }, problems: [problem] }
+  }
+  const hashes = lists.map(({ hash }) => hash)
+  const { list, problems } = judgeEntries(found, hashes, config, reader)
+  if (isBound === undefined) {
+    const problem = describeUnread(`ClusterRoleBinding ${VERIFIED_BINDING}`, cluster)
+    return { list: { ...list, state: 'unknown' }, problems: [problem, ...problems] }
+  }
+  if (!isBound) {
+    const problem = fail(
+      'replacements-missing',
+      `ClusterRoleBinding ${VERIFIED_BINDING} is missing or changed, so no Pod comes back during an outage`,
+      `if it was deleted to revoke something, first run \`${commands.sync} --refresh-only\`; then ${setUp}`,
+    )
+    return { list: { ...list, state: 'unbound' }, problems: [problem, ...problems] }
+  }
+  // Drift, a later webhook or a policy is the cause, and has a problem of its own.
+  const isAsked = hashes.some((hash) => stored.length === 0 || asksFor(stored, hash))
+  return { list: isAsked ? list : { ...list, state: 'unused' }, problems }
+}
+
+function judgeEntries(
+  { role, entries: all, edited }: StoredList,
+  hashes: readonly string[],
+  config: NonNullable<ClusterConfig['replacements']>,
+  { commands, now }: Reader,
+): Judged {
+  const entries = all.filter(({ hash }) => hashes.includes(hash))
+  const outdated = all.length - entries.length
+  const end = findFirstEnd(entries)
+  const until = end === undefined ? undefined : new Date(end).toISOString().replace('.000', '')
+  const hasExpired = all.length === 0 && edited === undefined && objectsAt(role, 'rules').length > 0
+  const refresh = `run \`${commands.sync} --refresh-only\``
+  const regularly = `${refresh}, and see that the controller or a schedule does so`
+  const problems = [
+    edited !== undefined &&
+      fail(
+        'replacements-edited',
+        `ClusterRole ${VERIFIED_ROLE} has ${edited}, so Pods may be admitted that nobody has verified`,
+        `${refresh}, and find out who wrote that`,
+      ),
+    hasExpired &&
+      fail(
+        'replacements-end',
+        `${THE_LIST} has expired, so no Pod comes back during an outage`,
+        regularly,
+      ),
+    end !== undefined &&
+      end - now <= getAlarmSeconds(config) * 1000 &&
+      note('replacements-end', `${THE_LIST} starts to expire at ${until}`, regularly),
+    outdated > 0 &&
+      note(
+        'replacements-outdated',
+        `${THE_LIST} has ${counted(outdated, 'entry', 'entries')} for other policies or settings than those of the files`,
+        `deploy these files, and run \`${commands.sync}\``,
+      ),
+    all.length === 0 &&
+      !hasExpired &&
+      hashes.length > 0 &&
+      note(
+        'replacements-empty',
+        `${THE_LIST} is empty, so no Pod comes back during an outage`,
+        `${refresh}; \`countersign audit\` says why a workload is not listed`,
+      ),
+  ].filter((problem) => problem !== false)
+  const state = until !== undefined ? 'in-force' : hasExpired ? 'expired' : 'empty'
+  return { list: { state, entries: entries.length, outdated, ...(until && { until }) }, problems }
+}
+
+function asksFor(stored: readonly JsonObject[], hash: string): boolean {
+  return stored
+    .flatMap(getWebhooks)
+    .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
+    .some((condition) => stringAt(condition, 'expression').includes(hash))
+}
+
+function describeUnread(what: string, { name }: ClusterConfig): Problem {
+  return unknown(
+    'replacements-unread',
+    `this login may not read ${what}, so it could not tell whether Pods come back during an outage`,
+    `apply its roles again: with this config, those of \`countersign rbac --cluster ${name}\` for sync or replacements have that right`,
+  )
+}
+
+function ifForbidden(thrown: unknown): 'forbidden' {
+  if (thrown instanceof KubeStatusError && thrown.status === 403) return 'forbidden'
+  throw thrown
+}

@@ -1,0 +1,138 @@
+import { expect, test } from 'vitest'
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
+import { formatRules, getValidity, HOUR_MS } from '#shared/tools/fleet/replacements/role.ts'
+import { judgeList, judgeObstacles } from '#shared/tools/fleet/status/replacements.ts'
+import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
+import { having, minimal } from '#test/cli/config/parse-setup.ts'
+import { deploymentOf, TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
+
+const now = Date.parse('2027-01-01T09:30:00Z')
+const replacements = { validHours: 24 }
+const config = {
+  ...parseConfig(having('clusters.0', { ...minimal.clusters[0], replacements })),
+  validatingPolicies: true,
+}
+const commands = { kubectl: 'kubectl', sync: 'sync', doctor: 'doctor' }
+
+async function subjectOf(...documents: object[]) {
+  const deployment = await deploymentOf(documents, config)
+  return { deployment, cluster: config.clusters[0]!, hash: nodeHash }
+}
+
+const subject = await subjectOf(policyDocument())
+const { hash } = (await findReplacementLists(subject)).lists[0]!
+const { wanted } = await generateObjects(subject, TOKEN, undefined)
+const { binding: BINDING } = createList('prod')
+
+/** An entry that passed some hours ago. */
+const entry = (name: string, hours = 0, own = hash) => ({
+  hash: own,
+  name,
+  ...getValidity({ ...replacements, now: now - hours * HOUR_MS }),
+})
+const listing = (...entries: ReturnType<typeof entry>[]) => ({ rules: formatRules(entries) })
+
+interface Cluster {
+  /** The object, or the status with which the API server answers. */
+  role?: object | number
+  binding?: object | number
+  webhooks?: readonly JsonObject[]
+}
+
+function judge({ role = listing(entry('a')), binding = BINDING, webhooks = wanted }: Cluster) {
+  const client = new KubeClient(async (path) => {
+    const found = path.includes('/clusterroles/') ? role : binding
+    if (typeof found !== 'number') return Response.json(found)
+    return Response.json({ kind: 'Status', code: found, message: 'no' }, { status: found })
+  }, new AbortController().signal)
+  return judgeList({ ...subject, client, commands, now }, replacements, webhooks)
+}
+
+test.each<[string, Cluster, object, string[]]>([
+  [
+    'holds until its first entry expires',
+    { role: listing(entry('a'), entry('b', 2)) },
+    { state: 'in-force', entries: 2, outdated: 0, until: '2027-01-02T07:00:00Z' },
+    [],
+  ],
+  ['is in force behind static webhooks', { webhooks: [] }, { state: 'in-force' }, []],
+  [
+    'is about to run out',
+    { role: listing(entry('a', 12)) },
+    { state: 'in-force', until: '2027-01-01T21:00:00Z' },
+    ['note replacements-end'],
+  ],
+  [
+    'has expired',
+    { role: listing(entry('a', 24)) },
+    { state: 'expired', entries: 0 },
+    ['fail replacements-end'],
+  ],
+  ['was never refreshed', { role: {} }, { state: 'empty' }, ['note replacements-empty']],
+  [
+    'has only entries of other policies',
+    { role: listing(entry('a', 0, 'older')) },
+    { state: 'empty', entries: 0, outdated: 1 },
+    ['note replacements-outdated'],
+  ],
+  [
+    'has a rule for every name',
+    { role: { rules: [{ ...listing(entry('a')).rules[0], resourceNames: [] }] } },
+    { state: 'empty' },
+    ['fail replacements-edited', 'note replacements-empty'],
+  ],
+  ['has no role', { role: 404 }, { state: 'missing' }, ['fail replacements-missing']],
+  ['has no binding', { binding: 404 }, { state: 'unbound' }, ['fail replacements-missing']],
+  [
+    'is bound to somebody else',
+    { binding: { ...BINDING, subjects: [] } },
+    { state: 'unbound' },
+    ['fail replacements-missing'],
+  ],
+  [
+    'is asked for by no webhook',
+    { webhooks: [{ kind: 'ValidatingWebhookConfiguration', webhooks: [{ name: 'a' }] }] },
+    { state: 'unused', entries: 1 },
+    [],
+  ],
+  ['may not be read', { role: 403 }, { state: 'unknown' }, ['unknown replacements-unread']],
+  [
+    'has a binding that may not be read',
+    { binding: 403 },
+    { state: 'unknown', entries: 1 },
+    ['unknown replacements-unread'],
+  ],
+])('status judges a list that %s', async (_, cluster, expected, types) => {
+  const { list, problems } = await judge(cluster)
+  expect(list).toMatchObject(expected)
+  expect(problems.map(({ level, type }) => `${level} ${type}`)).toEqual(types)
+})
+
+test('status names the policies that stand in the way, once for each reason', async () => {
+  const rules = [
+    validatingDocument({}, 'labels'),
+    validatingDocument({}, 'limits'),
+    validatingDocument({ failurePolicy: 'Ignore' }, 'open'),
+  ]
+  const { obstacles, problems } = await judgeObstacles(await subjectOf(policyDocument(), ...rules))
+  expect(obstacles).toEqual(
+    ['labels', 'limits'].map((policy) => ({
+      kind: 'ValidatingPolicy',
+      policy,
+      reason: 'validating-policy',
+    })),
+  )
+  expect(problems).toMatchObject([
+    {
+      level: 'note',
+      message: expect.stringContaining('each of the policies labels, limits stops'),
+      fix: expect.stringMatching(/countersign library.*ValidatingAdmissionPolicy/),
+    },
+  ])
+})
