@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { parse } from 'yaml'
+import { parse, parseAllDocuments } from 'yaml'
 import { hashToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { countersign } from '#test/cli/harness.ts'
@@ -382,6 +382,78 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     expect(JSON.stringify(snapshot())).not.toMatch(/shop.eu|kind: kubernetes/i)
     await succeeds('clusters remove shop-us --yes')
     expect(entries()).toMatchObject([{ name: 'my-cluster' }])
+  })
+
+  test('--with replacements works beside the libraries, and no other run restores a deleted binding', async () => {
+    const library = async (name: string) =>
+      (await countersign(['library', name, '--action=Deny'])).out
+    const libraries = (await library('restricted')) + (await library('good-practices'))
+    onTestFinished(
+      async () => void (await kubectl('delete validatingadmissionpolicybindings --all')),
+    )
+    const items = parseAllDocuments(libraries).map((each) => each.toJS())
+    const exemption = "r.?apiGroups.orValue([]) == ['verified.countersign.dev'] || "
+    const earlier = JSON.stringify({ apiVersion: 'v1', kind: 'List', items }).replace(exemption, '')
+    await kubectl('apply -f -', earlier)
+    await succeeds('clusters add shop-eu --yes')
+    const line = 'clusters add shop-eu --with controller,replacements'
+    const tryIt = async () => (await run(`${line} --dry-run`)).out
+    await expect.poll(tryIt).toContain('the cluster has GP-11 of an earlier release')
+    const before = snapshot()
+    expect([(await run(`${line} --yes`)).code, snapshot(), await listOurs()]).toEqual([
+      2,
+      before,
+      [],
+    ])
+    await kubectl('apply -f -', libraries)
+    await expect.poll(tryIt).toContain('create ClusterRoleBinding countersign-verified')
+    await succeeds('clusters add shop-eu --with controller --yes')
+    await succeeds(`${line} --yes`)
+    expect(entries()[0]).toMatchObject({
+      replacements: { validHours: 24 },
+      controller: { replacements: true },
+    })
+
+    const send = apiSender(server, ca, variable('controller.env', 'SHOP_EU_CONTROLLER_TOKEN'))
+    const rbac = '/apis/rbac.authorization.k8s.io/v1'
+    const role = `${rbac}/clusterroles/countersign-verified`
+    const binding = `${rbac}/clusterrolebindings/countersign-verified`
+    const stored = async (where: string) => JSON.parse((await eu.send('GET', where)).text)
+    const put = async (rule: object) =>
+      (await send('PUT', role, { ...(await stored(role)), rules: [rule] })).code
+    const entry = {
+      apiGroups: ['verified.countersign.dev'],
+      resources: ['hash'],
+      verbs: ['pinned'],
+      resourceNames: ['a'],
+    }
+    await expect.poll(() => put(entry)).toBe(200)
+    expect(await put({ apiGroups: [''], resources: ['secrets'], verbs: ['get'] })).toBe(403)
+    expect(await succeeds(line)).toMatch(/^shop-eu: unchanged/)
+
+    const { roleRef, subjects } = await stored(binding)
+    await kubectl('delete clusterrolebinding countersign-verified')
+    const again = { metadata: { name: 'countersign-verified' }, roleRef, subjects }
+    expect((await send('POST', `${rbac}/clusterrolebindings`, again)).code).toBe(403)
+    const printed = await succeeds('clusters add shop-eu --with controller,events --yes')
+    expect((await eu.send('GET', binding)).code).toBe(404)
+    await succeeds(`${/to restore it, run `countersign (.*)`/.exec(printed)?.[1]} --yes`)
+    await kubectl('apply -f -', await succeeds('rbac --cluster shop-eu'))
+    expect([await stored(binding), await stored(role)]).toMatchObject([
+      { subjects },
+      { rules: [entry] },
+    ])
+
+    const withKey = read('countersign.yaml')
+    edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
+    await succeeds('clusters add shop-eu --with controller --yes')
+    expect((await listOurs()).join()).not.toMatch(/verified|replacements/)
+    home.write('project/countersign.yaml', withKey)
+    await succeeds('clusters add shop-eu --with controller --yes')
+    expect((await eu.send('GET', binding)).code).toBe(200)
+    await succeeds('clusters remove shop-eu --yes')
+    await finishNamespace()
+    expect(await listOurs()).toEqual([])
   })
 
   test('a project with its sealing key in KMS gets its tokens in Secrets Manager', async () => {

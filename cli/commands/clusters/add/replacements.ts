@@ -53,7 +53,7 @@ export function describeReplacements(
     plan.warnings.push(
       entry?.controller?.sync
         ? "the controller's sync fails until it may write a third webhook configuration: run this with --with controller,replacements"
-        : 'the list expires unless it is refreshed: run `countersign sync` on a schedule, or run this with --with controller,replacements',
+        : 'the list expires unless it is refreshed: run `countersign sync --refresh-only` on a schedule, or run this with --with controller,replacements',
     )
   return { keys: { replacements: { validHours: DEFAULT_VALID_HOURS } }, addsTask }
 }
@@ -90,7 +90,7 @@ async function planCreation(
   if (isNew || !writes.some(({ object }) => object === binding)) return writes
   if (isAsked) {
     plan.warnings.push(
-      `with ClusterRoleBinding ${VERIFIED_BINDING}, all that is listed counts again: if you revoked something, run \`countersign sync --cluster ${name}\` first`,
+      `with ClusterRoleBinding ${VERIFIED_BINDING}, all that is listed counts again: if you revoked something, run \`countersign sync --cluster ${name} --refresh-only\` first`,
     )
     return writes
   }
