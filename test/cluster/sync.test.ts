@@ -476,6 +476,35 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       expect(await move({})).toEqual(['mutate.countersign.dev', 'validate.countersign.dev'])
     })
 
+    test('a Pod webhook that sorts later takes the condition out, and status agrees', async () => {
+      fleet.write({ one })
+      await fleet.applyByHand()
+      const rules = [
+        { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
+      ]
+      await fleet.one.api('POST', `${ADMISSION}/mutatingwebhookconfigurations`, {
+        metadata: { name: 'zzzz' },
+        webhooks: [
+          {
+            name: 'inject.example.com',
+            clientConfig: { service: { namespace: 'default', name: 'nowhere' } },
+            rules,
+            namespaceSelector: { matchLabels: { inject: 'yes' } },
+            sideEffects: 'None',
+            admissionReviewVersions: ['v1'],
+          },
+        ],
+      })
+      const why = expect.stringContaining('would stay unpinned: inject.example.com of zzzz')
+      expect((await fleet.sync()).warnings).toContainEqual(why)
+      expect(JSON.stringify(await webhooks())).not.toContain('not-listed')
+      const { stdout } = await fleet.project.shell('countersign status --cluster one -o json')
+      expect(JSON.parse(stdout).clusters[0]).toMatchObject({
+        webhooks: 'current',
+        problems: expect.arrayContaining([expect.objectContaining({ message: why })]),
+      })
+    })
+
     // Mutate is called first, so a policy that pins nothing shows the condition of validate.
     testVariants(['validate', 'mutate'])(
       'the conditions of %s skip what they do in the model',
