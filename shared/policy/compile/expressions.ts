@@ -133,7 +133,7 @@ async function compileOne(
 function withNamespaceNeed(checked: CheckedExpression): CheckedExpression {
   let isRead = false
   walk(checked.ast, (node) => {
-    if (node.k === 'ident' && node.name === 'namespaceObject') isRead = true
+    if (node.k === 'ident' && /^\.?namespaceObject$/.test(node.name)) isRead = true
   })
   return isRead ? { ...checked, needs: [...checked.needs, NAMESPACE_NEED] } : checked
 }

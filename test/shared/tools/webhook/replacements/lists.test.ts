@@ -146,6 +146,36 @@ describe('a policy stands in the way', () => {
     expect(await summarize([imagePolicy(spec)], WITH_API)).toBe(`p: ${reason}`)
   })
 
+  test.each([
+    "object.spec.containers[0].name == 'a'",
+    "object.spec.containers.filter(c, true)[0].name == 'a'",
+    "(request.namespace == 'a' ? object : {'metadata': {}}).metadata.name == 'a'",
+    "cel.bind(o, object, o.metadata.name == 'a')",
+    "object.metadata.all(k, k != 'labels')",
+    "object.metadata.all(k, v, v != 'a')",
+    "'labels' in object.metadata",
+    'request.namespace in object.metadata',
+    'size(object.metadata) > 3',
+    "{'a': object}.a.metadata.name == 'a'",
+    'optional.of(object).optMap(o, o.metadata.name).hasValue()',
+    "optional.none().orValue(object).metadata.name == 'a'",
+    'size(object.spec.containers.distinct()) == 1',
+    'object.spec.containers == object.spec.initContainers',
+    'object.spec.containers[0] in object.spec.initContainers',
+    "object.spec.containers.sortBy(c, string(c.name))[0].image == 'a'",
+    "object.spec.containers.transformMap(i, c, c)[0].name == 'a'",
+    "[object.spec.containers].flatten()[0].name == 'a'",
+    "([dyn({'name': 'a'})] + object.spec.containers).all(c, c.name == 'a')",
+    "[1].all(object, .object.metadata.name == 'a')",
+    'object.?spec.?hostPID.orValue(false) == false',
+    "dyn(request).name == 'a'",
+    'true || request.dryRun',
+    '[1].all(namespaceObject, has(.namespaceObject.metadata.labels))',
+  ])('however it reaches what the list lacks: %s', async (expression) => {
+    const found = await summarize([imagePolicy(validating(expression))], WITH_API)
+    expect(found).toMatch(/^p: (field|outside)$/)
+  })
+
   const images = { images: ['example.com/*'] }
   test.each<[string, object, string, string]>([
     ['fewer images', images, `images.containers.all(i, ${VERIFIES})`, 'p'],
