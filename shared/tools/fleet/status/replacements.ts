@@ -20,6 +20,12 @@ import type { ListStatus } from './report.ts'
 
 const THE_LIST = 'the list of verified Pods'
 
+export const STATIC_SKIP_NOTHING = note(
+  'replacements-blocked',
+  'static webhooks skip no listed Pod, so none comes back during an outage',
+  "replace them with those of `countersign sync`, or remove the cluster's replacements",
+)
+
 interface Reader extends Subject {
   client: KubeClient
   commands: Commands
@@ -94,8 +100,8 @@ export async function judgeList(
     )
     return { list: { ...list, state: 'unbound' }, problems: [problem, ...problems] }
   }
-  // Drift, a later webhook or a policy is the cause, and has a problem of its own.
-  const isAsked = hashes.some((hash) => stored.length === 0 || asksFor(stored, hash))
+  // Drift, static webhooks, a later webhook or a policy is the cause, and has a problem of its own.
+  const isAsked = hashes.some((hash) => asksFor(stored, hash))
   return { list: isAsked ? list : { ...list, state: 'unused' }, problems }
 }
 

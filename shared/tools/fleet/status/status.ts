@@ -39,7 +39,7 @@ import {
   listEndingExceptions,
   noteRewrites,
 } from './files.ts'
-import { judgeList, judgeObstacles } from './replacements.ts'
+import { judgeList, judgeObstacles, STATIC_SKIP_NOTHING } from './replacements.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
 import { askForVerdicts } from './verdicts.ts'
 import { judgeStaticWebhooks, judgeWebhooks } from './webhooks.ts'
@@ -239,6 +239,7 @@ async function probeStatic(
   if (has('answered', 'call-failed', 'not-evaluated')) {
     result.webhooks = 'static'
     result.problems.push(...judgeStaticWebhooks(fit.reports, cluster))
+    if (cluster.replacements) result.problems.push(STATIC_SKIP_NOTHING)
     recordFit(run, fit)
     return recordVerdicts(run, fit, namespaces)
   }

@@ -10,6 +10,8 @@ import { parseMinor } from '../version.ts'
 import type { VerifiedList } from './lists.ts'
 import { IS_REVIEWED, type Obstacle } from './obstacles.ts'
 
+const EVERYWHERE = { namespaceSelector: undefined, objectSelector: undefined }
+
 /** What the files say about a cluster's replacement Pods. */
 export interface ReplacementLists {
   lists: readonly VerifiedList[]
@@ -38,7 +40,7 @@ export async function findReplacementLists({
   const { lists, obstacles } = await planReplacements(policies, options)
   const reviewed = policies
     .filter((policy) => isReviewed(policy, cluster))
-    .map((policy) => ({ ...IS_REVIEWED, policy, selectors: {} }))
+    .map((policy) => ({ ...IS_REVIEWED, policy, selectors: EVERYWHERE }))
   const others = obstacles.filter(({ policy }) => !isReviewed(policy, cluster))
   return { lists, obstacles: [...reviewed, ...others] }
 }

@@ -61,7 +61,7 @@ test.each<[string, Cluster, object, string[]]>([
     { state: 'in-force', entries: 2, outdated: 0, until: '2027-01-02T07:00:00Z' },
     [],
   ],
-  ['is in force behind static webhooks', { webhooks: [] }, { state: 'in-force' }, []],
+  ['is unused behind static webhooks', { webhooks: [] }, { state: 'unused' }, []],
   [
     'is about to run out',
     { role: listing(entry('a', 12)) },
