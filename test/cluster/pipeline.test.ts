@@ -8,7 +8,7 @@ import { renderIgnored } from '#cli/commands/init/files.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { blocksOf, blockUnder, patternOf, readPage } from '#test/docs/pages.ts'
 import { readBlocks } from './parts/guide.ts'
-import { pod } from './parts/objects.ts'
+import { pod, workload } from './parts/objects.ts'
 import { matching } from './parts/policies.ts'
 import { CLI, SEARCH_PATH } from './parts/programs.ts'
 import { type Job, runJob } from './parts/runner.ts'
@@ -42,7 +42,7 @@ function propose(script: string, from = 'main'): Promise<string> {
   )
 }
 
-async function run(name: 'lint' | 'what-if' | 'deploy', { isDeployed = true } = {}) {
+async function run(name: 'lint' | 'what-if' | 'deploy' | 'refresh', { isDeployed = true } = {}) {
   const block = blocksOf(GUIDE).find(({ text }) => text.includes(`\nname: ${name}\n`))
   const { on, jobs } = parse(block!.text)
   const job: Job = jobs[name]
@@ -174,5 +174,24 @@ describeCluster("the workflows of the pipeline's guide", () => {
       code: 1,
       log: expect.stringContaining('1 newly failing'),
     })
+  })
+
+  test('a deployment fills the list of verified Pods, and a login without rights on webhooks refreshes it', async () => {
+    const heading = 'Refresh the list of verified Pods'
+    await shell(`sed -i 's/^\\( *\\)- name: prod-eu$/&\\n\\1  replacements: {}/' countersign.yaml
+      git commit -am replacements
+      cp policies/all.yaml ../policies`)
+    await stage.project.deploy()
+    const kubeconfig = blockUnder(GUIDE, 'Create two logins in each cluster', 1).text
+    const [accounts, save] = [0, 1].map((at) => blockUnder(GUIDE, heading, at).text)
+    await shell(`${accounts}${kubeconfig.replace('audit sync', 'refresh')}${save}`)
+    const listed = await stage.namespace('listed')
+    await listed.create(workload('Deployment', images.signed.pinned))
+    const log = expect.stringMatching(shownUnder(heading))
+    const deployed = await run('deploy')
+    expect(deployed).toEqual({ code: 0, log })
+    expect(deployed.log).toMatch(/^prod-eu +protected .* 1 until \S+$/m)
+    await shell(`kubectl patch clusterrole countersign-verified -p '{"rules":null}'`)
+    expect(await run('refresh')).toEqual({ code: 0, log })
   })
 })

@@ -69,7 +69,7 @@ describe("the workflows of the pipeline's guide", () => {
   })
 
   test("have credentials only where they are main's, and never for a fork", () => {
-    const [lint, whatIf, deploy] = blocks.map(({ text }) => parse(text))
+    const [lint, whatIf, deploy, , refresh] = blocks.map(({ text }) => parse(text))
     expect(JSON.stringify(lint)).not.toMatch(/secrets|environment|write/)
     expect(whatIf.on).toEqual({ pull_request_target: { branches: ['main'] } })
     expect(Object.values(whatIf.jobs)).toMatchObject([
@@ -79,5 +79,7 @@ describe("the workflows of the pipeline's guide", () => {
       },
     ])
     expect(deploy.on).toEqual({ push: { branches: ['main'] } })
+    expect(Object.keys(refresh.on)).toEqual(['schedule', 'workflow_dispatch'])
+    expect(refresh.jobs.refresh.environment).toBe('refresh')
   })
 })
