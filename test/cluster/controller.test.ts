@@ -1,15 +1,16 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { ControllerMetrics } from '#cli/commands/controller/metrics.ts'
 import { PROBE_POD } from '#shared/admission/probe.ts'
-import { blocksOf, readPage } from '#test/docs/pages.ts'
+import { blocksOf, patternOf, readPage } from '#test/docs/pages.ts'
 import { startObjects } from '#test/fakes/object-store.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { recordsOf } from '#test/fakes/served.ts'
 import { newKey } from '#test/functions/policy-bundle/setup.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { openGuide } from './parts/guide.ts'
-import { pod } from './parts/objects.ts'
+import { openGuide, readBlocks } from './parts/guide.ts'
+import { pod, workload } from './parts/objects.ts'
 import { exception } from './parts/policies.ts'
 import { freePort } from './parts/ports.ts'
 import { isMissing } from './parts/programs.ts'
@@ -151,6 +152,96 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
       for (const name of rules.match(/countersign_\w+/g)!) expect(input).toContain(`\n${name}{`)
       child.kill('SIGTERM')
       expect(await ended).toMatchObject({ code: 0, stderr: '' })
+    },
+  )
+
+  test(
+    'refreshes without a right on webhooks, and turns the list off after it has lost the task',
+    FULL_ONLY,
+    async () => {
+      const { project } = stage
+      const on = { context: 'test', replacements: {} }
+      const readStatus = async () => (await project.shell('countersign status')).stdout
+      await ns.create(workload('Deployment', images.signed.pinned))
+      await configure({ sync: true, webhookTokenEnv: 'WEBHOOK_TOKEN' }, on)
+      await project.deploy()
+      expect(await runOnce()).toMatchObject({ code: 0, errors: [] })
+      expect(await readStatus()).toMatch(/ missing\n.*ClusterRole countersign-verified is missing/s)
+
+      await configure({ replacements: true }, on)
+      expect(await runOnce()).toMatchObject({ code: 0, replacements: { entries: 1 }, errors: [] })
+      const others = [
+        'list mutatingwebhookconfigurations',
+        'patch mutatingwebhookconfigurations/zzz.mutate.countersign.dev',
+        'delete mutatingwebhookconfigurations/zzz.mutate.countersign.dev',
+        'update clusterroles/view',
+        'escalate clusterroles/countersign-verified',
+        'bind clusterroles/countersign-verified',
+      ]
+      expect(await Promise.all(others.map(can))).toEqual(others.map(() => false))
+
+      const labelled = validatingPolicy({ name: 'labels' }, ['true', 'a'])
+      const policies = [stage.policy('signed'), labelled]
+      await configure({ sync: true, replacements: true }, on, { policies })
+      await project.deploy()
+      expect(await runOnce()).toMatchObject({ code: 0, replacements: { entries: 1 }, errors: [] })
+      const [shown] = readBlocks('status.md', 'See what would survive an outage', 'text')
+      expect(await readStatus()).toMatch(patternOf(shown.trim()))
+
+      await configure({ sync: true })
+      await project.deploy()
+      expect(await runOnce()).toMatchObject({ code: 0, sync: { hadDrift: true }, errors: [] })
+      expect(await kubectl('get mutatingwebhookconfigurations -o name')).not.toContain('zzz')
+      await kubectl(
+        'delete clusterroles,clusterrolebindings countersign-verified --ignore-not-found',
+      )
+      await ns.kubectl('delete deployment web')
+    },
+  )
+
+  test.skipIf(isMissing('promtool'))(
+    "the manual's alerts fire for a list that runs out, and for one that is no longer reported",
+    async () => {
+      const metric = 'countersign_replacements_expiry_timestamp_seconds'
+      const metrics = new ControllerMetrics()
+      metrics.count({
+        cluster: 'a',
+        replacements: { entries: 1, secondsLeft: 1 },
+        warnings: [],
+        errors: [],
+      })
+      expect(JSON.stringify(await metrics.read())).toContain(metric.replace('countersign_', ''))
+      const series = {
+        renewed: '86400+60x800',
+        stuck: '86400x800',
+        gone: '200000x60',
+      }
+      const fires = (alertname: string, eval_time: string, ...clusters: string[]) => ({
+        alertname,
+        eval_time,
+        exp_alerts: clusters.map((cluster) => ({ exp_labels: { cluster } })),
+      })
+      const { workspace } = stage
+      const rules = MANUAL.find((text) => text.includes('CountersignListRunsOut')) ?? ''
+      const file = workspace.write('list-test.yaml', {
+        rule_files: [workspace.write('list-rules.yaml', rules)],
+        tests: [
+          {
+            interval: '1m',
+            input_series: Object.entries(series).map(([cluster, values]) => ({
+              series: `${metric}{cluster="${cluster}"}`,
+              values,
+            })),
+            alert_rule_test: [
+              fires('CountersignListRunsOut', '12h'),
+              fires('CountersignListRunsOut', '13h10m', 'stuck'),
+              fires('CountersignListNotReported', '1h'),
+              fires('CountersignListNotReported', '2h', 'gone'),
+            ],
+          },
+        ],
+      })
+      succeeded(await workspace.run('promtool', ['test', 'rules', file]))
     },
   )
 
