@@ -3,13 +3,16 @@ import { valueAt } from '#shared/json/fields.ts'
 import { getLeastSeconds } from '#shared/tools/fleet/replacements/remaining.ts'
 import { type Issue, integer } from './values.ts'
 
+/** Entries end on the hour, so with one hour every list would run out before its next refresh. */
+const MIN_VALID_HOURS = 2
+
 /** A week. Each hour is a verb of every rule of the role, and an hour in which no revocation may arrive. */
 const MAX_VALID_HOURS = 168
 
 export const DEFAULT_VALID_HOURS = 24
 
 export const REPLACEMENTS = z.strictObject({
-  validHours: integer(1, MAX_VALID_HOURS)
+  validHours: integer(MIN_VALID_HOURS, MAX_VALID_HOURS)
     .default(DEFAULT_VALID_HOURS)
     .describe('How long a Pod stays listed after the last refresh that verified its images.'),
 })
