@@ -1,9 +1,11 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { packageVersion } from '#cli/common/package.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SYNC_RULES } from '#shared/tools/fleet/inspect/objects.ts'
+import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { VERIFIED_ROLE } from '#shared/tools/webhook/replacements/names.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { testVariants } from '#test/runner/variants.ts'
@@ -675,5 +677,73 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       expect(await label({ other: 'yes' })).toContain('failed calling webhook')
       expect(await label({ 'countersign.dev/break-glass': 'yes' })).toBe('admitted')
     })
+  })
+
+  test('a list of verified Pods is written only when it changes, never created, and removed', async () => {
+    const { one, images } = fleet
+    const rbac = '/apis/rbac.authorization.k8s.io/v1'
+    const role = `${rbac}/clusterroles/countersign-verified`
+    const read = async () => JSON.parse(await one.api('GET', role))
+    const items = Object.values(createList('one'))
+    const setUp = () => one.kubectl('apply -f -', { apiVersion: 'v1', kind: 'List', items })
+    const image = images.signed.pinned
+    await one.kubectl(`create deployment listed --image=${image}`)
+    // Only a login that may create roles could create this one by an update.
+    await one.kubectl('create clusterrolebinding admin --clusterrole=cluster-admin --user=sync')
+    onTestFinished(
+      async () => void (await one.kubectl('delete deployment/listed clusterrolebinding/admin')),
+    )
+    const tokens = [TOKENS.one, TOKENS.rotated].map(hashOf)
+    fleet.write({ one: { tokens, replacements: { validHours: 24 } } })
+    await setUp()
+
+    const entry = {
+      name: 'default 1=other:1 0= 0=',
+      workloads: [],
+      verdict: { status: 'pass' },
+    } as const
+    const { replacements } = await fleet.sync({
+      token: TOKENS.rotated,
+      refresher: {
+        version: packageVersion(),
+        now: Date.now,
+        async judge(lists) {
+          await one.send('DELETE', role)
+          return {
+            entries: lists.map(({ hash }) => ({ hash, ...entry })),
+            isComplete: true,
+            gaps: [],
+          }
+        },
+      },
+    })
+    expect(replacements?.errors).toEqual([
+      expect.stringContaining('countersign-verified is missing'),
+    ])
+    expect((await one.send('GET', role)).code).toBe(404)
+
+    await setUp()
+    await one.api('PATCH', role, { aggregationRule: { clusterRoleSelectors: [{}] } })
+    const first = await command('--refresh-only')
+    expect(first).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(
+        /^one: synced\n +verified Pods: 1 entry, valid until .*aggregationRule/s,
+      ),
+    })
+    const stored = await read()
+    expect(stored.aggregationRule).toBeUndefined()
+    expect(stored.rules).toMatchObject([{ resourceNames: [`default 1=${image} 0= 0=`] }])
+    const [second] = JSON.parse((await command('--refresh-only -o json')).stdout).clusters
+    // Only a new hour is a reason to write.
+    const isSameHour = first.stdout.includes(second.replacements.until)
+    expect((await read()).metadata.resourceVersion === stored.metadata.resourceVersion).toBe(
+      isSameHour,
+    )
+
+    expect((await command('--cluster one --remove')).stdout).toMatch(
+      /delete ClusterRoleBinding countersign-verified\n +delete ClusterRole countersign-verified/,
+    )
+    expect((await one.send('GET', role)).code).toBe(404)
   })
 })
