@@ -77,13 +77,13 @@ export function createController(
     const controller = cluster?.controller
     if (cluster === undefined || controller === undefined)
       throw new AdmissionError('CONFIG_INVALID', `no cluster ${run.cluster} has a controller`)
-    const login = openLogin(controller, platform)
     // Without the published policies nothing is written: older ones would undo webhooks and reports.
     const published = await readPolicies(signal).catch((thrown: unknown) => {
       if (!controller.replacements) throw thrown
       noteError(run, 'controller')(thrown)
     })
     if (published?.sequence !== undefined) run.sequence = published.sequence
+    const login = openLogin(controller, platform)
     const client = await connectLogin(login, signal)
     const ends = findTokenEnd(controller, await login.token(signal), now())
     const ending =

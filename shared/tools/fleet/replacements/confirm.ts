@@ -13,6 +13,7 @@ import {
   judgeReports,
 } from '../inspect/functions.ts'
 import { hideUrlTokens, UNKNOWN_TOKEN } from '../inspect/mask.ts'
+import type { ProbeOutcome } from '../inspect/probe.ts'
 import { groupStaticWebhooks } from '../inspect/probe-groups.ts'
 import { listNamespaces } from '../inspect/probe-pods.ts'
 import { DEPLOY, formatProblem, PUBLISH } from '../inspect/problems.ts'
@@ -68,18 +69,24 @@ async function ask(asker: Asker): Promise<Fit> {
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: [], baseName }, hash)
   const probed = await askThroughCluster(asker, groups, await listNamespaces(client))
-  const has = (...results: string[]) =>
+  const has = (...results: ProbeOutcome['result'][]) =>
     probed.outcomes.some((each) => results.includes(each.result))
   if (has('call-failed', 'not-evaluated') || hasValidate(probed.reports)) return probed
   const direct = token === undefined ? undefined : await askDirectly(asker, { token, caBundle })
   if (direct?.state !== undefined)
     return { ...direct, reports: [...probed.reports, ...direct.reports] }
-  // Without the stored webhooks, a Pod that nobody has answered does not tell why.
-  const why = has('unmarked')
-    ? 'the cluster has no webhooks of this config, or they failed open: run `countersign status`'
-    : (probed.outcomes.find(({ result }) => result !== 'answered')?.text ?? 'it has no webhooks')
-  const message = `no dry-run Pod reached them, and they cannot be called from here (${why})`
+  const message = `they cannot be called from here, and ${explainSilence(probed.outcomes)}`
   return { reports: probed.reports, problems: [{ level: 'unknown', type: 'not-tested', message }] }
+}
+
+/** Without the stored webhooks, a Pod that nobody has answered does not tell why. */
+function explainSilence(outcomes: readonly ProbeOutcome[]): string {
+  const { result = 'unmarked', text } = outcomes.find((each) => each.result !== 'answered') ?? {}
+  if (result === 'unmarked')
+    return 'no dry-run Pod reached them, so the cluster has no webhooks of this config, or they failed open: run `countersign status`'
+  return result === 'not-allowed'
+    ? 'this login may create no dry-run Pod in a namespace that the webhooks cover: give such a namespace to `countersign rbac --test-namespace`'
+    : `${text}`
 }
 
 function hasValidate(reports: readonly Deployed[]): boolean {

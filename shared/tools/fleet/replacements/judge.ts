@@ -63,7 +63,9 @@ export async function createNameJudge(
           const all = await Promise.all(
             groups.map((group) => judgeGroup(pod, group, { ...ports, signal })),
           )
-          return findWorst(all.flat())
+          const worst = findWorst(all.flat())
+          const isUncovered = worst.status === 'pass' && !isCovered(pod, prepared)
+          return isUncovered ? { ...worst, isUncovered } : worst
         }))
       )
     } catch (thrown) {
@@ -123,6 +125,13 @@ function refuseImages(
       return { status: 'rejected', policy, message: `image ${tag} has no digest`, tag }
   }
   return undefined
+}
+
+function isCovered(pod: EntryPod, policies: readonly PreparedPolicy[]): boolean {
+  const view = createView(toCreateRequest(pod, listContainerImages(pod)))
+  return policies
+    .map((prepared) => getImages(prepared, view))
+    .some((covered) => covered.status === 'error' || covered.all.length > 0)
 }
 
 /** A verdict for each policy of the group. */

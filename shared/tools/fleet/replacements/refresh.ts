@@ -110,7 +110,7 @@ async function refresh(run: Run): Promise<Entry[]> {
 async function readTrusted({ store, result }: Run): Promise<StoredList> {
   const stored = await store.read()
   if (stored.edited !== undefined)
-    result.warnings.push(`${THE_ROLE} had ${stored.edited}, which a refresh removes`)
+    result.warnings.push(`${THE_ROLE} was found with ${stored.edited}, which a refresh removes`)
   return stored
 }
 
@@ -179,7 +179,9 @@ function reportRound(run: Run, round: Round, entries: Entry[]): Entry[] {
   const listed = new Set(stored.entries.map(getEntryKey))
   const unverified = judged.entries.filter(isUnverified)
   const lost = unverified.filter((entry) => listed.has(getEntryKey(entry)))
-  const hasPass = judged.entries.some(({ verdict }) => verdict.status === 'pass')
+  const hasPass = judged.entries.some(
+    ({ verdict }) => verdict.status === 'pass' && !verdict.isUncovered,
+  )
   // One workload whose registry is always out of reach must not fail every refresh.
   const failed = hasPass ? lost : unverified
   if (failed.length > 0)

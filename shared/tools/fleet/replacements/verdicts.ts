@@ -5,7 +5,11 @@ import type { VerifiedList } from '../../webhook/replacements/lists.ts'
  * service did not answer, and nothing else speaks against them. Anything else is `rejected`.
  */
 export type EntryVerdict =
-  | { status: 'pass' }
+  | {
+      status: 'pass'
+      /** No policy covers any of the images, so the pass shows no access to a registry or a key. */
+      isUncovered?: true
+    }
   | {
       status: 'rejected' | 'unavailable'
       /** The key of the policy that did not pass, if it was a single one. */

@@ -75,11 +75,12 @@ async function emptyList(run: SyncRun): Promise<void> {
   const store = new ListStore({ ...run, now: () => 0 })
   try {
     await store.remove(() => [])
-    run.result.warnings.push(`replacements is not set, so ${THE_ROLE} was emptied: ${DELETE}`)
-  } catch (thrown) {
+    run.result.warnings.push(
+      `replacements is not set, so ${THE_ROLE} was emptied: to delete it, ${DELETE}`,
+    )
+  } catch {
     if (store.known === null) return
-    const { message } = toAdmissionError(thrown, 'emptying the list')
-    run.result.warnings.push(`replacements is not set, and ${message}; ${DELETE}`)
+    run.result.warnings.push(`replacements is not set, and ${THE_ROLE} was not emptied: ${DELETE}`)
   }
 }
 

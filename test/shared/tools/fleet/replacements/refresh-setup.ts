@@ -71,8 +71,8 @@ export function load({
   )
 }
 
-export function refuse(code: number): Response {
-  return Response.json({ kind: 'Status', message: 'refused' }, { status: code })
+export function refuse(code: number, message = 'refused'): Response {
+  return Response.json({ kind: 'Status', message }, { status: code })
 }
 
 /** The real functions, and an API server in memory with an empty list and a Pod for each image. */

@@ -5,6 +5,7 @@ import { TOKEN } from '#test/contract/deploy.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { allowTimeout } from '#test/fakes/timers.ts'
 import type { KeyName } from '#test/fakes/world.ts'
+import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
 import {
   BINDING,
   type Files,
@@ -48,6 +49,8 @@ function fail(name: string, status: number) {
   const headers = { 'content-type': 'application/json', 'retry-after': '0' }
   return world.registry.failures.add({ kind: 'status', status, body, headers }, { on })
 }
+
+const isForSignature = ({ url }: { url: string }) => /\/web\/.*\.sig$/.test(url)
 
 const deleteSignature = (name: string) => fail(name, 404)
 
@@ -171,7 +174,17 @@ describe('two hours after a refresh', () => {
         it.interfere = (request) => (/^POST .*pods$/.test(request) ? Response.json({}) : undefined)
       },
       OLD,
-      /did not say what they run: no dry-run Pod reached them/,
+      /did not say what they run: .*no dry-run Pod reached them/,
+    ],
+    [
+      'neither do functions that this login cannot ask',
+      (it) => {
+        const message = 'cannot create resource "pods"'
+        it.interfere = (request) =>
+          /^POST .*pods$/.test(request) ? refuse(403, message) : undefined
+      },
+      OLD,
+      /countersign rbac --test-namespace/,
     ],
     [
       'a login without the right says so',
@@ -194,6 +207,15 @@ describe('two hours after a refresh', () => {
     for (const rule of cluster.getRules()) expect(rule.resourceNames).not.toHaveLength(0)
     expect(JSON.stringify(cluster.logged)).not.toContain(TOKEN)
   })
+})
+
+test('a login that verifies nothing keeps failing, although uncovered Pods are listed', async () => {
+  const cluster = await start({ web: await push('web'), other: 'other.example.com/other:1' })
+  fail('web', 403)
+  const { errors, warnings } = await cluster.refresh()
+  expect(errors).toEqual([expect.stringContaining('1 entry could not be verified')])
+  expect(warnings).toEqual([expect.stringMatching(/not verified: shop\/App\/web: .*403/)])
+  expect(cluster.listEntries()).toEqual(['other 02T11'])
 })
 
 test('outdated files keep what a newer refresh has written, and do not renew it', async () => {
@@ -338,11 +360,30 @@ describe('the controller', () => {
     })
   })
 
+  test('writes nothing without its policy bundle, and still reports that time', async () => {
+    const cluster = await startListed()
+    const deployment = await load()
+    const { policyBundle } = configWith({ url: `${world.registry.url}/none` }, newKey())
+    const config = { ...deployment.config, policyBundle: policyBundle! }
+    const run = await createController({ ...deployment, config }, cluster.platform)('prod', signal)
+    expect(run.errors).toEqual([expect.stringContaining('/none: answered 404')])
+    expect([run.replacements?.secondsLeft, cluster.listWrites()]).toEqual([22 * 3600, []])
+  })
+
   test('writes a revocation although another registry uses up its time', async () => {
     const cluster = await startListed()
     deleteSignature('web')
     world.registry.failures.add({ kind: 'stall' }, { on: /\/v2\/db\// })
     const run = createController(await load(), cluster.platform)('prod', signal, 2000)
+    // The time runs out only once the registry has answered all that it will.
+    let asked = world.registry.requests.length
+    const before = asked
+    const isQuiet = () => {
+      const last = asked
+      asked = world.registry.requests.length
+      return asked === last && world.registry.requests.slice(before).some(isForSignature)
+    }
+    await expect.poll(isQuiet, { interval: 200, timeout: 20_000 }).toBe(true)
     allowTimeout(1600)
     expect((await run).errors).not.toEqual([])
     expect(cluster.listEntries()).toEqual(['db 02T11'])

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { hashSettings } from '#shared/deployment/settings-hash.ts'
+import { type Deployed, describeFiles } from '#shared/tools/fleet/inspect/functions.ts'
+import { judgeFit } from '#shared/tools/fleet/replacements/confirm.ts'
+import { deploymentOf } from '#test/contract/deploy.ts'
+import { policyDocument } from '#test/shared/policy/documents.ts'
+
+const MUTATE = { phase: 'mutate' }
+
+// The number is that of the functions whose answer may show that a hash was replaced.
+test.each<[string, Partial<Deployed>[], RegExp | undefined, number]>([
+  ['both functions confirm the files', [{}, MUTATE], undefined, 2],
+  ['so do functions with a policy bundle', [{ source: 'bundle' }], undefined, 1],
+  ["another cluster's answer is ignored", [{}, { cluster: 'lab', policySet: 'x' }], undefined, 1],
+  ['other policies do not', [{ policySet: 'x' }], /run policy set x/, 1],
+  ['nor do they in one function', [{}, { ...MUTATE, policySet: 'x' }], /run policy set x/, 2],
+  ['other settings do not', [{ settings: 'x' }], /other settings/, 1],
+  ['settings that are not reported do not', [{ settings: undefined }], /other settings/, 1],
+  ['another mode does not', [{ mode: 'audit' }], /other settings/, 1],
+  ['another version does not', [{ version: '0.0.1' }], /not of version 1.0.0/, 1],
+  ['mutate alone does not', [MUTATE], /did not say/, 1],
+  ['another cluster alone does not', [{ cluster: 'lab' }], /did not say/, 0],
+  ['a fallback neither confirms nor replaces', [{ source: 'fallback' }], /no policy bundle/, 0],
+  ['nor does a function without policies', [{}, { source: 'none' }], /no policy bundle/, 1],
+])('%s', async (_, changes, refusal, told) => {
+  const deployment = await deploymentOf([policyDocument()])
+  const cluster = deployment.config.clusters[0]!
+  const subject = { deployment, cluster, hash: nodeHash, version: '1.0.0' }
+  const settings = hashSettings(deployment.config, cluster, nodeHash)
+  const same = { ...describeFiles(subject), phase: 'validate', source: 'build', version: '1.0.0' }
+  const reports = changes.map((change) => ({ ...same, settings, ...change }))
+  const confirmation = judgeFit({ reports, problems: [] }, subject)
+  expect([confirmation.refusal, confirmation.running.length]).toEqual([
+    refusal && expect.stringMatching(refusal),
+    told,
+  ])
+})
