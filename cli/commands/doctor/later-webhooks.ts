@@ -26,7 +26,12 @@ export async function checkLaterWebhooks(
   return [...checkIsLast(target), ...(await checkRewrites(io, options, target, image))]
 }
 
-function checkIsLast({ cluster, stored, applied }: ProbeTarget): Diagnosis[] {
+/** Warns of Pod webhooks after the pin, where listed Pods would skip it. */
+export function checkIsLast({
+  cluster,
+  stored,
+  applied,
+}: Pick<ProbeTarget, 'cluster' | 'stored' | 'applied'>): Diagnosis[] {
   const skips = applied?.needed.some(
     ({ phase, webhook }) => phase === 'mutate' && findNotListed(webhook),
   )

@@ -395,7 +395,7 @@ describe('parseConfig', () => {
       {
         path: 'clusters[0]["odd key"]',
         message:
-          'unknown key; known keys: name, context, tokens, bearer, mtls, cidrs, policies, exceptions, mode, pin, limits, platform, kubernetes, timeouts, webhooks, imageReview, server, caFile, eks, api, events, pullSecrets, controller, notAfter',
+          'unknown key; known keys: name, context, tokens, bearer, mtls, cidrs, policies, exceptions, mode, pin, limits, platform, kubernetes, timeouts, webhooks, replacements, imageReview, server, caFile, eks, api, events, pullSecrets, controller, notAfter',
       },
       { path: 'clusters[0].tokens', message: 'is required' },
     ])

@@ -1,8 +1,9 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { loadAppliedWebhooks } from '#cli/commands/doctor/applied.ts'
+import { describeApplied, loadAppliedWebhooks } from '#cli/commands/doctor/applied.ts'
 import { checkCoverage } from '#cli/commands/doctor/coverage.ts'
+import { checkIsLast } from '#cli/commands/doctor/later-webhooks.ts'
 import { checkOrder } from '#cli/commands/doctor/order.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
@@ -236,6 +237,27 @@ describe('under replacements', () => {
     expect(await diagnose(checkCoverage, applied)).toMatch(expected)
     expect(await diagnose(checkOrder, applied)).not.toMatch(/^(fail|warn)/)
   })
+
+  test.each([
+    ['vault', []],
+    ['zzzz', [expect.stringMatching(/would stay unpinned: inject.example.com of zzzz$/)]],
+  ])(
+    'a Pod webhook in the configuration %s is named only if it sorts later',
+    async (name, expected) => {
+      await Promise.all([edit(PINNING, NAMESPACED), turn(true)])
+      const { deployment } = await loadDeployment(path.join(folder, 'countersign.yaml'), () => {})
+      const cluster = deployment.config.clusters[0]!
+      const { items } = JSON.parse(await webhooks('-o', 'json'))
+      const [{ rules }] = items[0].webhooks
+      const other = {
+        ...items[0],
+        metadata: { name },
+        webhooks: [{ name: 'inject.example.com', rules }],
+      }
+      const applied = await describeApplied([...items, other], deployment, cluster)
+      expect(checkIsLast({ cluster, applied }).map(({ found }) => found)).toEqual(expected)
+    },
+  )
 })
 
 describe('the check of order', () => {
