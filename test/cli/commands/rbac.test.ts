@@ -277,7 +277,16 @@ describe('rbac with replacements', () => {
     expect(names.join()).not.toContain('countersign-verified')
   })
 
-  test.each(['events', 'api', 'audit'])('the key changes nothing for %s', async (task) => {
+  test('an audit gets no right on the list, and loses those of its earlier tasks', async () => {
+    const { roles, names } = await rbac(withTasks({ audit: true }))
+    expect(roles[1]).toMatchObject({
+      metadata: { name: 'countersign-controller-replacements' },
+      rules: [],
+    })
+    expect([await listRights(withTasks({ audit: true })), names.length]).toEqual([[], 4])
+  })
+
+  test.each(['events', 'api'])('the key changes nothing for %s', async (task) => {
     const { out } = await rbac({ controller: { server, eks, audit: true } }, `--for ${task}`)
     expect((await rbac(withTasks({ replacements: true }), `--for ${task}`)).out).toBe(out)
   })

@@ -63,6 +63,7 @@ export function getTaskRights(options: RbacOptions): Rights {
  * that sync can still delete the last configuration. By themselves these rules can admit nothing.
  */
 function getSecondRole({ tasks, hasList, webhooks }: RbacOptions): Grant[] {
+  if (!hasList || tasks.includes('events')) return []
   const deleteLast = {
     apiGroups: SYNC_RULES[0].apiGroups,
     resources: [getCollection(MUTATING).resource],
@@ -71,9 +72,10 @@ function getSecondRole({ tasks, hasList, webhooks }: RbacOptions): Grant[] {
   }
   const rules = [
     ...(tasks.includes('replacements') ? [ENTRIES_RULE] : []),
-    ...(tasks.includes('sync') && hasList ? [deleteLast] : []),
+    ...(tasks.includes('sync') ? [deleteLast] : []),
   ]
-  return rules.length === 0 ? [] : [{ suffix: REPLACEMENTS_SUFFIX, rules }]
+  // Also without rules, so that applying it takes earlier ones away.
+  return [{ suffix: REPLACEMENTS_SUFFIX, rules }]
 }
 
 /** A sentence for each policy that matches something to which no right is given. */
