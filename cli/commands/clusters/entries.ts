@@ -16,6 +16,7 @@ export const GENERAL_KEYS = [
   'limits',
   'timeouts',
   'webhooks',
+  'replacements',
 ] as const
 
 /** A cluster as it is written in the config, so perhaps without the keys that have defaults. */

@@ -37,21 +37,21 @@ const SECOND_ROLE = getAccountName('controller') + REPLACEMENTS_SUFFIX
 /** The keys that `--with replacements` adds to an entry. */
 export function describeReplacements(
   plan: Plan,
-  entry: Entry | undefined,
+  entry: Partial<Entry>,
   flags: AddFlags,
 ): { keys: Partial<Entry>; addsTask: boolean } {
   if (!flags.with?.includes('replacements')) return { keys: {}, addsTask: false }
   const withController = flags.with.includes('controller')
   const addsTask =
-    withController && entry?.controller !== undefined && !entry.controller.replacements
+    withController && entry.controller !== undefined && !entry.controller.replacements
   if (addsTask) plan.changes.push('add the task replacements to the controller')
-  if (entry?.replacements !== undefined) return { keys: {}, addsTask }
+  if (entry.replacements !== undefined) return { keys: {}, addsTask }
   plan.changes.push(
     `set replacements, so that verified Pods are listed for ${DEFAULT_VALID_HOURS} hours`,
   )
   if (!withController)
     plan.warnings.push(
-      entry?.controller?.sync
+      entry.controller?.sync
         ? "the controller's sync fails until it may write a third webhook configuration: run this with --with controller,replacements"
         : 'the list expires unless it is refreshed: run `countersign sync --refresh-only` on a schedule, or run this with --with controller,replacements',
     )

@@ -111,7 +111,7 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
       entry === undefined && flags.exclusions,
     ),
   )
-  const { keys: ofList, addsTask } = describeReplacements(plan, entry, flags)
+  const { keys: ofList, addsTask } = describeReplacements(plan, { ...entry, ...keys }, flags)
   Object.assign(keys, ofList)
   const logins = await describeLogins(plan, found, { ...entry, ...keys }, flags)
   const store = flags.store ?? chooseStore(checkConfig(run.planned), flags.config)
