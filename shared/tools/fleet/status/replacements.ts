@@ -141,6 +141,7 @@ function judgeEntries(
         `deploy these files, and run \`${commands.sync}\``,
       ),
     all.length === 0 &&
+      edited === undefined &&
       !hasExpired &&
       hashes.length > 0 &&
       note(
@@ -163,7 +164,7 @@ function asksFor(stored: readonly JsonObject[], hash: string): boolean {
 function describeUnread(what: string, { name }: ClusterConfig): Problem {
   return unknown(
     'replacements-unread',
-    `this login may not read ${what}, so it could not tell whether Pods come back during an outage`,
+    `this login may not read ${what}, so status could not tell whether Pods come back during an outage`,
     `apply its roles again: with this config, those of \`countersign rbac --cluster ${name}\` for sync or replacements have that right`,
   )
 }

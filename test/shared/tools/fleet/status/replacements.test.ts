@@ -85,7 +85,7 @@ test.each<[string, Cluster, object, string[]]>([
     'has a rule for every name',
     { role: { rules: [{ ...listing(entry('a')).rules[0], resourceNames: [] }] } },
     { state: 'empty' },
-    ['fail replacements-edited', 'note replacements-empty'],
+    ['fail replacements-edited'],
   ],
   ['has no role', { role: 404 }, { state: 'missing' }, ['fail replacements-missing']],
   ['has no binding', { binding: 404 }, { state: 'unbound' }, ['fail replacements-missing']],
