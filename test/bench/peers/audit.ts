@@ -47,7 +47,8 @@ export async function compareAudit(scale: number): Promise<boolean> {
     }
     if (ours.failed !== theirs.failed) throw new Error('the two disagree, so their work differs')
     const share = ours.cpu / theirs.cpu
-    console.log(`  ×${share.toFixed(3)} of Kyverno's CPU${share <= MAX_SHARE ? '' : '  missed'}`)
+    const shares = `×${share.toFixed(3)} of Kyverno's CPU, ×${(ours.wall / theirs.wall).toFixed(3)} of its time`
+    console.log(`  ${shares}${share <= MAX_SHARE ? '' : '  missed'}`)
     return share <= MAX_SHARE
   } finally {
     await Promise.all([world.close(), workspace.close()])
