@@ -1,7 +1,7 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { parseAllDocuments, stringify } from 'yaml'
-import { newToken } from '#cli/common/logins/token.ts'
+import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { signedPolicy, trusting } from '#test/cluster/parts/policies.ts'
 import { freePort } from '#test/cluster/parts/ports.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
@@ -37,12 +37,14 @@ interface Project {
   /** Members of the policy's spec, and of the config. */
   spec: object
   settings: object
+  /** Further clusters of the config, which get no webhooks here. */
+  clusters?: readonly object[]
 }
 
 /** Writes a config with one policy, and generates its webhooks for a namespace of their own. */
 export async function writeProject(
   { workspace, images, tls }: Ground,
-  { node, cli, port, spec, settings }: Project,
+  { node, cli, port, spec, settings, clusters = [] }: Project,
 ) {
   const namespace = `countersign-${port}`
   const token = newToken()
@@ -55,10 +57,11 @@ export async function writeProject(
     clusters: [
       {
         name: 'bench',
-        tokens: [createHash('sha256').update(token).digest('hex')],
+        tokens: [await hashToken(token)],
         kubernetes: '1.34',
         webhooks: { namespaceSelector: onlyNamespace(namespace) },
       },
+      ...clusters,
     ],
   })
   const ca = workspace.write(`${namespace}/ca.pem`, tls.ca)

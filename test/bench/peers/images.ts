@@ -11,6 +11,11 @@ export interface TaggedImage {
   digest: string
 }
 
+/** As the Pods of a pinned workload name it. */
+export function pinned({ tag, digest }: TaggedImage): TaggedImage {
+  return { tag: `${tag}@${digest}`, digest }
+}
+
 export type Images = Awaited<ReturnType<typeof startImages>>
 
 /** A Distribution registry behind a proxy that counts requests, and cosign with a new key. */

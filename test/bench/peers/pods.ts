@@ -5,14 +5,16 @@ import type { TaggedImage } from './images.ts'
 
 const IN_FORCE_MS = 20_000
 
-/** Creates a Pod of these images as a dry run, and returns it as JSON. Throws a denial. */
+const OWNER = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'app', uid: '1', controller: true }
+
+/** Creates a ReplicaSet's Pod of these images as a dry run, and returns it as JSON. Throws a denial. */
 export function createPod(
   api: Api,
   { namespace }: Webhooks,
   images: readonly TaggedImage[],
 ): Promise<string> {
   const containers = images.map(({ tag }, i) => ({ name: `c${i}`, image: tag }))
-  const pod = { metadata: { generateName: 'app-' }, spec: { containers } }
+  const pod = { metadata: { generateName: 'app-', ownerReferences: [OWNER] }, spec: { containers } }
   return api('POST', `/api/v1/namespaces/${namespace}/pods?dryRun=All`, pod)
 }
 
@@ -28,13 +30,16 @@ export function checkPinned(
   if (loose !== undefined) throw new Error(`${name} admitted ${loose.tag} without its digest`)
 }
 
+/** No controller runs that would give it the service account that Pods need. */
+export async function createNamespace(api: Api, name: string): Promise<void> {
+  await api('POST', '/api/v1/namespaces', { metadata: { name } })
+  await api('POST', `/api/v1/namespaces/${name}/serviceaccounts`, { metadata: { name: 'default' } })
+}
+
 /** Gives the contender its namespace and its webhooks, and waits until the API server calls both. */
 export async function install(api: Api, contender: Webhooks, signed: TaggedImage): Promise<void> {
   const { namespace, configurations } = contender
-  await api('POST', '/api/v1/namespaces', { metadata: { name: namespace } })
-  await api('POST', `/api/v1/namespaces/${namespace}/serviceaccounts`, {
-    metadata: { name: 'default' },
-  })
+  await createNamespace(api, namespace)
   for (const each of configurations)
     await api('POST', `/apis/admissionregistration.k8s.io/v1/${each.kind.toLowerCase()}s`, each)
 

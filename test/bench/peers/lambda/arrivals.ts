@@ -12,15 +12,14 @@ export interface Arrival {
   rounds: number
 }
 
-export const ARRIVALS: readonly Arrival[] = [
-  { title: 'One Pod', replicas: [1], rounds: 5 },
-  { title: 'A rollout of 50 replicas', replicas: [50], rounds: 2 },
-  {
-    title: 'A drained node, 100 Pods of 40 images',
-    replicas: times(40, (i) => 2 + (i % 2)),
-    rounds: 1,
-  },
-]
+export const ONE_POD: Arrival = { title: 'One Pod', replicas: [1], rounds: 5 }
+export const ROLLOUT: Arrival = { title: 'A rollout of 50 replicas', replicas: [50], rounds: 2 }
+export const DRAIN: Arrival = {
+  title: 'A drained node, 100 Pods of 40 images',
+  replicas: times(40, (i) => 2 + (i % 2)),
+  rounds: 1,
+}
+export const ARRIVALS = [ONE_POD, ROLLOUT, DRAIN]
 
 /** The default of kube-controller-manager's `--concurrent-replicaset-syncs`. */
 const WORKERS = 5

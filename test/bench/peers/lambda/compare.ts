@@ -9,15 +9,18 @@ import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { awsClient } from '#test/contract/runtimes/aws-client.ts'
 import type { Attempt } from '../contender.ts'
-import type { TaggedImage } from '../images.ts'
+import { pinned, type TaggedImage } from '../images.ts'
 import { send, times } from '../load.ts'
 import type { PeerOptions } from '../options.ts'
 import { startRatify } from '../others.ts'
 import { install, prove } from '../pods.ts'
 import { CLI, nodeProgram } from '../programs.ts'
-import { ARRIVALS, type Arrival, arrive, batchesOf } from './arrivals.ts'
+import { ARRIVALS, type Arrival, batchesOf, DRAIN } from './arrivals.ts'
 import { type Entrant, startFunctions } from './functions.ts'
-import { type Counts, FORMS, printTurns, TARIFF, type Turn } from './report.ts'
+import { createListedCluster, syncList } from './list.ts'
+import { compareListed } from './listed.ts'
+import { measureArrival } from './measure.ts'
+import { FORMS, printTurns, TARIFF, type Turn } from './report.ts'
 import { DELAYS_MS, type Services, startServices } from './services.ts'
 
 interface Field extends Services {
@@ -47,19 +50,20 @@ Time for all, instances started and requests are for one round. Billed time is i
 Prices are for 1 GB at $${TARIFF.gbSecond} a GB-second, $${TARIFF.millionInvocations} a million invocations and $${TARIFF.millionKmsRequests} a million KMS requests.
 The aim is half of Ratify's median for tags on warm instances. Missing it fails nothing.`
 
-/** Measures the built functions beside Ratify. Throws on a wrong verdict; no figure fails it. */
+/** Measures the built functions beside Ratify. Throws on a wrong verdict. Only `compareListed` has targets. */
 export async function compareLambda(
   { scale, beside }: PeerOptions,
   attempt: Attempt,
-): Promise<true> {
-  const missing = ['etcd', 'kube-apiserver'].filter(isMissing)
+): Promise<boolean> {
+  const missing = ['etcd', 'kube-apiserver', 'kubectl'].filter(isMissing)
   if (missing.length > 0)
     throw new Error(`not in KUBEBUILDER_ASSETS or on the PATH: ${missing.join(', ')}`)
-  const builds = [{ name: 'Countersign', cli: CLI }]
+  const listed = await createListedCluster()
+  const builds = [{ name: 'Countersign', cli: CLI, clusters: [listed.entry] }]
   if (beside !== undefined) {
     const cli = path.resolve(beside, 'dist/cli/countersign.mjs')
     if (!existsSync(cli)) throw new Error(`${cli} is missing: run npm run setup in that checkout`)
-    builds.push({ name: 'The other checkout', cli })
+    builds.push({ name: 'The other checkout', cli, clusters: [] })
   }
   // The official build. That of conda-forge compiles Node's own modules at every start.
   const { file: node, version } = await nodeProgram('24')
@@ -75,29 +79,29 @@ export async function compareLambda(
     const ratify = await attempt('Ratify', () => startRatify(ground))
     if (ratify !== undefined) entrants.push(ratify)
     const { api } = await startApiServer(workspace, tls, [])
+    const known = (await images.signed(DRAIN.replicas.length)).map(pinned)
+    // First, because sync refuses an API server that has the webhooks of another cluster.
+    await syncList({ api, workspace, listed }, entrants[0]!.lambda!.config, known)
     const [signed] = await images.signed(1)
     for (const entrant of entrants) {
       await install(api, entrant, signed!)
       await prove(api, entrant, signed!, await images.unsigned())
       await prove(api, entrant, pinned(signed!), pinned(await images.unsigned()))
     }
-    console.log(`\nLambda functions under AWS's runtime client, on Node ${version}\n${LEGEND}`)
+    console.log(`\nLambda functions under AWS's runtime client, on Node ${version}`)
     const field = { api, kms, images, entrants, scale }
     await warmUp(field)
     // All warm turns come first, because a cold one ends the instances.
     const warm = new Map<Arrival, Turn[]>()
     for (const arrival of ARRIVALS) warm.set(arrival, await runWarm(field, arrival))
+    const isMet = await attempt('listed Pods', () => compareListed({ ...field, tls }, known))
+    console.log(`\n${LEGEND}`)
     for (const [arrival, turns] of warm)
       printTurns(arrival.title, [...(await runCold(field, arrival)), ...turns])
-    return true
+    return isMet === true
   } finally {
     await workspace.close()
   }
-}
-
-/** As the Pods of a pinned workload name it. */
-function pinned({ tag, digest }: TaggedImage): TaggedImage {
-  return { tag: `${tag}@${digest}`, digest }
 }
 
 async function runWarm(field: Field, arrival: Arrival): Promise<Turn[]> {
@@ -163,23 +167,8 @@ async function newRounds({ images, entrants, scale }: Field, arrival: Arrival): 
 async function takeTurn(
   field: Field,
   entrant: Entrant,
-  { arrival, form, images }: Round,
+  round: Round,
   state: Turn['state'],
 ): Promise<Turn> {
-  const before = countsOf(field, entrant)
-  const start = performance.now()
-  const latenciesMs = await arrive(field.api, entrant, arrival, images)
-  const elapsedMs = performance.now() - start
-  const counts = countsOf(field, entrant)
-  for (const key of Object.keys(counts) as (keyof Counts)[]) counts[key] -= before[key]
-  const { name, role } = entrant
-  return { form, state, name, role, latenciesMs, elapsedMs, ...counts }
-}
-
-function countsOf({ images, kms }: Services, { lambda }: Entrant): Counts {
-  return {
-    ...(lambda?.meter ?? { instances: 0, invocations: 0, billedMs: 0 }),
-    registry: images.requests(),
-    kms: Object.values(kms.calls).reduce((sum, count) => sum + count, 0),
-  }
+  return { form: round.form, state, ...(await measureArrival(field, entrant, round)) }
 }

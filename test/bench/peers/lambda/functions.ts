@@ -13,7 +13,7 @@ import { DELAYS_MS } from './services.ts'
 
 /** Webhooks, with their instances if they run on Lambda. */
 export interface Entrant extends Webhooks {
-  lambda?: { meter: Meter; pools: readonly Pool[] }
+  lambda?: { meter: Meter; pools: readonly Pool[]; config: string }
 }
 
 interface Build {
@@ -22,13 +22,15 @@ interface Build {
   cli: string
   node: string
   client: string
+  /** Further clusters that the functions answer. */
+  clusters: readonly object[]
 }
 
 /** The mutate and the validate function of one checkout behind a Function URL, with both keys in KMS. */
 export async function startFunctions(
   ground: Ground,
   kms: KmsEmulator,
-  { name, cli, node, client }: Build,
+  { name, cli, node, client, clusters }: Build,
 ): Promise<Entrant> {
   const { workspace, tls } = ground
   const server = createServer({ key: tls.key, cert: tls.cert })
@@ -41,6 +43,7 @@ export async function startFunctions(
     node,
     cli,
     port,
+    clusters,
     // Instances that start together share this machine's cores, and a timeout would end the run.
     spec: { attestors: trusting(key('release')), webhookConfiguration: { timeoutSeconds: 25 } },
     settings: { outcomes: { key: key('seal') }, kms: { region: kms.region, endpoints: [kms.url] } },
@@ -62,5 +65,10 @@ export async function startFunctions(
       .then(() => answer(request, response, pool.options, pool))
       .catch(() => response.destroy())
   })
-  return { name, role: 'countersign', ...webhooks, lambda: { meter, pools: [mutate, validate] } }
+  return {
+    name,
+    role: 'countersign',
+    ...webhooks,
+    lambda: { meter, pools: [mutate, validate], config },
+  }
 }

@@ -12,13 +12,16 @@ export interface Counts extends Meter {
 }
 
 /** What one contender did with one arrival of Pods. */
-export interface Turn extends Counts {
-  form: (typeof FORMS)[number]
-  state: (typeof STATES)[number]
+export interface Measured extends Counts {
   name: string
   role: Role
   latenciesMs: readonly number[]
   elapsedMs: number
+}
+
+export interface Turn extends Measured {
+  form: (typeof FORMS)[number]
+  state: (typeof STATES)[number]
 }
 
 /** US dollars. The functions have 1 GB, as in the templates. */
@@ -26,7 +29,7 @@ export const TARIFF = { gbSecond: 0.0000166667, millionInvocations: 0.2, million
 const AIM = 0.5
 
 /** Latencies are over all Pods, and counts are means for one turn. */
-export function figuresOf(turns: readonly Turn[]) {
+export function figuresOf(turns: readonly Measured[]) {
   const latenciesMs = turns.flatMap((turn) => turn.latenciesMs)
   const sum = (key: keyof Counts | 'elapsedMs') => turns.reduce((all, turn) => all + turn[key], 0)
   const microDollars =
@@ -38,6 +41,7 @@ export function figuresOf(turns: readonly Turn[]) {
     p99: p99(latenciesMs),
     elapsedMs: sum('elapsedMs') / turns.length,
     instances: sum('instances') / turns.length,
+    invocations: sum('invocations') / turns.length,
     registry: sum('registry') / turns.length,
     kms: sum('kms') / turns.length,
     billedMsPerPod: sum('billedMs') / latenciesMs.length,
@@ -47,7 +51,7 @@ export function figuresOf(turns: readonly Turn[]) {
 
 const HEADINGS = ['p99 ms', 'all ms', 'started', 'registry', 'KMS', 'billed/Pod', '$/M Pods']
 
-function printLine(label: string, latency: string, cells: readonly string[]): void {
+export function printLine(label: string, latency: string, cells: readonly string[]): void {
   const rest = cells.map((cell) => cell.padStart(11)).join('')
   console.log(`  ${label.padEnd(44)}${latency.padStart(15)}${rest}`)
 }

@@ -1,0 +1,108 @@
+import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { hashToken, newToken } from '#cli/common/logins/token.ts'
+import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
+import {
+  PINNED_VERB,
+  toEntryName,
+  VERIFIED_ACCOUNT,
+  VERIFIED_GROUP,
+  VERIFIED_ROLE,
+} from '#shared/tools/webhook/replacements/names.ts'
+import type { Api } from '#test/cluster/parts/api.ts'
+import { succeeded, type Workspace } from '#test/cluster/parts/workspace.ts'
+import { onlyNamespace } from '../contender.ts'
+import type { TaggedImage } from '../images.ts'
+import { times } from '../load.ts'
+import { createNamespace } from '../pods.ts'
+import { CLI } from '../programs.ts'
+
+/** The name of the cluster with `replacements`, and of the only namespace that its webhooks cover. */
+export const LISTED = 'listed'
+
+const RBAC = '/apis/rbac.authorization.k8s.io/v1'
+const ROLE = `${RBAC}/clusterroles/${VERIFIED_ROLE}`
+const IN_FORCE_MS = 20_000
+
+export type ListedCluster = Awaited<ReturnType<typeof createListedCluster>>
+
+interface Rule {
+  resources: string[]
+  resourceNames: string[]
+}
+
+/** A second cluster of the config on the same API server, so that the same instances answer with and without the list. */
+export async function createListedCluster() {
+  const token = newToken()
+  const entry: object = {
+    name: LISTED,
+    context: 'test',
+    tokens: [await hashToken(token)],
+    kubernetes: '1.34',
+    replacements: { validHours: 24 },
+    webhooks: { namespaceSelector: onlyNamespace(LISTED), caFile: 'ca.pem' },
+  }
+  return { entry, token }
+}
+
+/** Stores a ReplicaSet for each image, and has `sync` write the webhooks and the list. */
+export async function syncList(
+  { api, workspace, listed }: { api: Api; workspace: Workspace; listed: ListedCluster },
+  config: string,
+  images: readonly TaggedImage[],
+): Promise<void> {
+  await createNamespace(api, LISTED)
+  for (const [at, { tag }] of images.entries()) {
+    const labels = { app: `app-${at}` }
+    const template = { metadata: { labels }, spec: { containers: [{ name: 'c0', image: tag }] } }
+    await api('POST', `/apis/apps/v1/namespaces/${LISTED}/replicasets`, {
+      metadata: { name: labels.app },
+      spec: { selector: { matchLabels: labels }, template },
+    })
+  }
+  const { role, binding } = createList(LISTED)
+  await api('POST', `${RBAC}/clusterroles`, role)
+  await api('POST', `${RBAC}/clusterrolebindings`, binding)
+  const sync = [CLI, 'sync', `--config=${config}`, `--cluster=${LISTED}`, '--token-file=-']
+  const { stdout } = succeeded(await workspace.run(process.execPath, sync, { input: listed.token }))
+  const { rules } = await readRole(api)
+  const count = (rules ?? []).flatMap((rule) => rule.resourceNames).length
+  if (count !== images.length)
+    throw new Error(`sync listed ${count} of ${images.length} workloads:\n${stdout}`)
+}
+
+/**
+ * Fills the list up to this many entries with made-up digests. They look like `like`, and come before
+ * the real entries, which is the most work for the authorizer. Returns once that knows them.
+ */
+export async function padList(api: Api, entries: number, like: TaggedImage): Promise<void> {
+  const role = await readRole(api)
+  const [rule] = role.rules ?? []
+  if (rule === undefined) throw new Error('the list is empty')
+  const padding = times(entries - rule.resourceNames.length, () => {
+    const image = like.tag.replace(like.digest, `sha256:${randomBytes(32).toString('hex')}`)
+    return toEntryName(LISTED, { containers: [{ image }] })!
+  })
+  rule.resourceNames.unshift(...padding)
+  await api('PUT', ROLE, role)
+  for (const deadline = Date.now() + IN_FORCE_MS; Date.now() < deadline; await sleep(100))
+    if (await allowsFirst(api, rule)) return
+  throw new Error('the authorizer does not know the entries of the list')
+}
+
+async function readRole(api: Api): Promise<{ rules: Rule[] | null }> {
+  return JSON.parse(await api('GET', ROLE))
+}
+
+async function allowsFirst(api: Api, { resources, resourceNames }: Rule): Promise<boolean> {
+  const user = `system:serviceaccount:${VERIFIED_ACCOUNT.namespace}:${VERIFIED_ACCOUNT.name}`
+  const resourceAttributes = {
+    group: VERIFIED_GROUP,
+    resource: resources[0],
+    name: resourceNames[0],
+    verb: PINNED_VERB,
+  }
+  const reviews = '/apis/authorization.k8s.io/v1/subjectaccessreviews'
+  return JSON.parse(await api('POST', reviews, { spec: { user, resourceAttributes } })).status
+    .allowed
+}

@@ -1,0 +1,55 @@
+import type { Verdict } from '../report.ts'
+import { figuresOf, type Measured, printLine } from './report.ts'
+
+export const NAMES = {
+  on: 'With replacements',
+  off: 'Without replacements',
+  bare: 'No webhooks',
+}
+
+/** The most that a median may be, as a multiple of the other side's. */
+const TARGETS = { listedToBare: 1.5, unlistedToOff: 1.1 }
+
+function figuresOfName(turns: readonly Measured[], wanted: string) {
+  return figuresOf(turns.filter(({ name }) => name === wanted))
+}
+
+/** The targets of listed Pods. One that cannot be checked is missed. */
+export function judgeListed(turns: readonly Measured[]): Verdict[] {
+  const { median, invocations, registry } = figuresOfName(turns, NAMES.on)
+  const toRatify = median / figuresOf(turns.filter(({ role }) => role === 'ratify')).median
+  const toBare = median / figuresOfName(turns, NAMES.bare).median
+  return [
+    { text: 'no invocation and no registry request', isMet: invocations + registry === 0 },
+    { text: `median below Ratify's: ×${toRatify.toFixed(2)}`, isMet: toRatify > 0 && toRatify < 1 },
+    judgeRatio('that of no webhooks', toBare, TARGETS.listedToBare),
+  ]
+}
+
+/** The targets of Pods that are not listed. */
+export function judgeUnlisted(turns: readonly Measured[]): Verdict[] {
+  const [on, off] = [figuresOfName(turns, NAMES.on), figuresOfName(turns, NAMES.off)]
+  return [
+    {
+      text: 'as many invocations as without replacements',
+      isMet: on.invocations === off.invocations,
+    },
+    judgeRatio('that without replacements', on.median / off.median, TARGETS.unlistedToOff),
+  ]
+}
+
+function judgeRatio(other: string, ratio: number, most: number): Verdict {
+  const text = `median at most ${most} times ${other}: ×${ratio.toFixed(2)}`
+  // A figure of 0 means that nothing was measured.
+  return { text, isMet: ratio > 0 && ratio <= most }
+}
+
+export function printMeasured(title: string, turns: readonly Measured[]): void {
+  console.log(`\n${title}`)
+  printLine('', 'median ms', ['p99 ms', 'all ms', 'invoked', 'registry'])
+  for (const name of new Set(turns.map((turn) => turn.name))) {
+    const { median, p99, elapsedMs, invocations, registry } = figuresOfName(turns, name)
+    const cells = [p99, elapsedMs, invocations, registry].map((each) => each.toFixed(1))
+    printLine(name, median.toFixed(1), cells)
+  }
+}
