@@ -79,7 +79,8 @@ export async function planLists(
   }
   const obstacles = policies.flatMap(({ source, failure, selectors }) => {
     // Even behind a webhook that fails open, such a policy denies while a registry is down.
-    const blocks = failure === 'fail' || (checksImages(source) && deniesErrors(source.base))
+    const denies = checksImages(source) && source.base.validationActions.includes('Deny')
+    const blocks = failure === 'fail' || denies
     const [found] = judged.find((each) => each.source === source)?.causes ?? []
     const cause =
       (blocks && found) || (failure === 'fail' && matchesBinding(source) && MATCHES_BINDING)

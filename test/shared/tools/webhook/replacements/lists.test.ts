@@ -214,7 +214,12 @@ describe('a policy stands in the way', () => {
       {},
       'p, q: field',
     ],
-    ['that fails open', [imagePolicy({ ...READS_LABELS, failurePolicy: 'Ignore' }, 'q')], {}, 'p'],
+    [
+      'that fails open, and still denies while a registry is down',
+      [imagePolicy({ ...READS_LABELS, failurePolicy: 'Ignore' }, 'q')],
+      {},
+      'p, q: field',
+    ],
     [
       'that denies behind an open webhook',
       [imagePolicy({ ...READS_LABELS, ...ownTimeout }, 'q')],
