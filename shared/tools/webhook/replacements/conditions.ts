@@ -75,20 +75,16 @@ const VERBS = {
 }
 
 /** Two questions to the authorizer take 700,000 of an expression's 1,000,000, so the rest is bounded. */
-function isListed({ hash, fallible }: ListTerms, phase: WebhookPhase): string {
+function isListed({ hash }: ListTerms, phase: WebhookPhase): string {
   const { namespace, name } = VERIFIED_ACCOUNT
   const isAllowed = `authorizer.serviceAccount('${namespace}', '${name}').group('${VERIFIED_GROUP}').resource('${hash}').name(n).check(${VERBS[phase]}).allowed()`
   const hasEntry = all([
     `images.all(l, l.all(i, size(i) <= ${MAX_REFERENCE_CHARS}))`,
     `[${ENTRY_NAME}, '${UNLISTED_NAME}'].all(n, ${isAllowed} == (n != '${UNLISTED_NAME}'))`,
   ])
-  // A false condition hides the errors of the others, which would have denied the Pod. So this one
-  // shares them.
-  const own = phase === 'validate' ? fallible : []
   return all([
     `size(${CONTAINERS}) + size(${INIT_CONTAINERS}) + size(${VOLUMES}) <= ${MAX_LISTED_ITEMS}`,
     `[[${IMAGES}]].all(images, ${hasEntry})`,
-    ...own.map(({ expression }) => `size([${enclose(expression)}]) == 1`),
   ])
 }
 
@@ -96,7 +92,11 @@ function isListed({ hash, fallible }: ListTerms, phase: WebhookPhase): string {
 export function notListedCondition(list: ListTerms, phase: WebhookPhase): WebhookCondition {
   const ofUpdate = list.skipsFinalizers ? ONLY_REMOVES_FINALIZERS : 'false'
   const isSkipped = `request.operation == 'UPDATE' ? ${ofUpdate} : ${isListed(list, phase)}`
-  return { name: NOT_LISTED, expression: `!(${IS_OWNED_POD} && (${isSkipped}))` }
+  // A false condition hides the errors of the others, which would have denied the request. So this
+  // one shares them.
+  const own = phase === 'validate' ? list.fallible : []
+  const shared = own.map(({ expression }) => `size([${enclose(expression)}]) == 1`)
+  return { name: NOT_LISTED, expression: `!(${all([IS_OWNED_POD, `(${isSkipped})`, ...shared])})` }
 }
 
 export function findNotListed({
