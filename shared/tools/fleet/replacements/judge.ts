@@ -44,10 +44,10 @@ export async function createNameJudge(
   given: EntryPorts,
 ): Promise<NameJudge> {
   const ports = { ...given, signal: withOwnListeners(given.signal) }
-  const groups = groupsOf(written, getScopeKey).map((some) =>
-    createGroup(some.map(applyToEveryPod), ports),
-  )
-  const policies = groups.flatMap((group) => group.policies)
+  const groups = groupsOf(written, getScopeKey)
+    .flatMap(listVariants)
+    .map((some) => createGroup(some, ports))
+  const policies = written.map(applyToEveryPod)
   const prepared = await Promise.all(
     policies.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
   )
@@ -92,6 +92,21 @@ function getScopeKey({ kind, namespace, matchConstraints, matchConditions }: Com
 /** An entry holds for a Pod with any name, labels and creator, so nothing may spare it a policy. */
 function applyToEveryPod(policy: CompiledPolicy): CompiledPolicy {
   return { ...policy, matchConstraints: EVERY_POD, matchConditions: [], exceptions: [] }
+}
+
+/**
+ * The values of an exception can end an expression before it verifies, which takes the evidence
+ * that `required` needs. So such policies have to pass with all of their values too.
+ */
+function listVariants(written: readonly CompiledPolicy[]): CompiledPolicy[][] {
+  const withValues = written.map((policy) => ({
+    ...applyToEveryPod(policy),
+    exceptions: policy.exceptions
+      .filter(({ allowedValues }) => allowedValues)
+      .map(({ images: _, ...exception }) => ({ ...exception, matchConditions: [] })),
+  }))
+  const hasValues = withValues.some(({ exceptions }) => exceptions.length > 0)
+  return [written.map(applyToEveryPod), ...(hasValues ? [withValues] : [])]
 }
 
 function createGroup(policies: readonly CompiledPolicy[], ports: EntryPorts): Group {
