@@ -14,6 +14,7 @@ import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
 import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
+import type { AuditOptions } from '#shared/tools/fleet/audit/fleet.ts'
 import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import {
   type AuditReport,
@@ -22,6 +23,7 @@ import {
   describeWebhooks,
 } from '#shared/tools/fleet/audit/report.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
+import { countReplacements } from '#shared/tools/fleet/replacements/count.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
@@ -90,9 +92,16 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
-  const report = await auditClusters(deployment, targets, { ...ports, onProgress }).finally(() =>
-    io.status?.(''),
-  )
+  // The lists are those of the project's own policies, which a what-if is not about.
+  const count: AuditOptions['countReplacements'] = ports.proposed
+    ? undefined
+    : (cluster, ...rest) =>
+        countReplacements({ deployment, cluster, hash: ports.platform.hash }, ...rest)
+  const report = await auditClusters(deployment, targets, {
+    ...ports,
+    onProgress,
+    countReplacements: count,
+  }).finally(() => io.status?.(''))
   const hasStatus = (html !== undefined || output === 'html') && filename.length === 0
   const asked = targets.map(({ cluster }) => cluster)
   const status = hasStatus ? await readFleetStatus(io, deployment, asked, options) : undefined

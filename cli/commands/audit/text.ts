@@ -11,11 +11,16 @@ import type {
   AuditFindingType,
   AuditReport,
   ClusterAudit,
+  ReplacementCount,
 } from '#shared/tools/fleet/audit/report.ts'
 import { describeUnforeseen, describeWebhooks } from '#shared/tools/fleet/audit/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
+import { describeCount } from './replacements.ts'
+
+/** The reasons of one cluster that are shown without `--verbose`: with their workloads, a screen. */
+const MAX_REASONS = 4
 
 /** The Pods or policies of a finding that are named without `--verbose`: enough to start looking. */
 const MAX_NAMED = 3
@@ -31,7 +36,10 @@ const TYPES: Readonly<Record<AuditFindingType, { style: Style; summary: string }
 /** Formats the findings by cluster and workload, then the attestors and the totals. */
 export function renderText(report: AuditReport, io: Io, isVerbose: boolean): string {
   const out = new Printer({ hasColor: io.colors.isColorSupported, columns: io.columns, isVerbose })
-  for (const cluster of report.clusters) printCluster(out, cluster)
+  for (const cluster of report.clusters) {
+    printCluster(out, cluster)
+    if (cluster.replacements) printReplacements(out, cluster.replacements)
+  }
   if (report.attestors.length > 0) {
     out.heading('Attestors', 'images that each verifies, and that no other does')
     const rows = report.attestors.flatMap(({ policy, attestor, images, alone, versions = [] }) => [
@@ -92,6 +100,26 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
       .join(' and ')
     out.line('  ', [TYPES['not-covered'].style, 'not-covered'], `  ${count}: ${message}`)
   }
+}
+
+function printReplacements(out: Printer, count: ReplacementCount): void {
+  const [first = '', ...notes] = describeCount(count)
+  out.line('  ', ['bold', first])
+  for (const note of notes) out.line(['dim', `    ${note}`])
+  const shown = out.isVerbose ? count.blocked : count.blocked.slice(0, MAX_REASONS)
+  for (const { message, fix, workloads } of shown) {
+    out.line('    ', ['yellow', counted(workloads.length, 'workload')], `  ${message}`)
+    const names = workloads.map(formatName)
+    const described = workloads.map(
+      ({ detail }, at) => `${names[at]}${detail ? `: ${withoutDigests(detail)}` : ''}`,
+    )
+    const isEachShown = out.isVerbose || described.length === 1
+    const lines = isEachShown ? described : [nameFirst(names, out)]
+    for (const line of lines) out.line(['dim', `      ${line}`])
+    out.line(`      To fix it, ${fix}`)
+  }
+  const rest = count.blocked.length - shown.length
+  if (rest > 0) out.line(`    and ${counted(rest, 'more reason')} (--verbose)`)
 }
 
 function printExceptions(out: Printer, { exceptions, clusters }: AuditReport): void {

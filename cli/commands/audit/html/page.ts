@@ -25,6 +25,7 @@ import {
 } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { KINDS, listFindings } from './findings.ts'
+import { renderReplacements } from './replacements.ts'
 import { renderStatus, STATUS_STYLE } from './status.ts'
 
 type Findings = readonly WorkloadFinding[]
@@ -55,7 +56,7 @@ export function renderPage(report: AuditReport, status?: StatusReport): Iterable
       ${drillDown}
       ${renderClusters(report, findings)}
       ${renderAttestors(report)}
-      ${renderExceptions(report)}
+      ${renderExceptions(report)}${renderReplacements(report)}
     </main>`
   const head = { title, version: packageVersion(), style: `${STYLE} ${STATUS_STYLE}` }
   return renderFindingsPage(head, statuses, findings, renderBody)

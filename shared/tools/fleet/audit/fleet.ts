@@ -12,7 +12,7 @@ import { AttestorTally } from './attestors.ts'
 import { auditCluster, type ClusterOptions } from './cluster.ts'
 import { listExceptions } from './exceptions.ts'
 import { getExitCode } from './exit-code.ts'
-import { type Listing, type ListingOptions, listCluster } from './listing.ts'
+import { type Listing, type ListingOptions, type ListingPorts, listCluster } from './listing.ts'
 import { createPlanner } from './plans.ts'
 import { describePolicy, whySkipped } from './policies.ts'
 import type { AuditReport, ClusterAudit } from './report.ts'
@@ -37,6 +37,14 @@ export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> 
   proposed?: readonly CompiledPolicy[] | undefined
   /** The deployment's own policies may not be in force yet, so they excuse no denial. */
   isUndeployed?: boolean
+  /** Given by the command line only, since it loads the model of the API server. */
+  countReplacements?:
+    | ((
+        cluster: ClusterConfig,
+        listing: Listing,
+        ports: ListingPorts,
+      ) => Promise<ClusterAudit['replacements']>)
+    | undefined
   /** Gives the listing of the only target, which something else needs too. */
   getListing?: (() => Promise<TargetListing>) | undefined
 }
@@ -57,7 +65,7 @@ export async function auditFleet(
   const { now } = ports
   const time = new Date(now()).toISOString()
   const judged = proposed?.map(ignoreBackground) ?? own
-  const options: ClusterOptions = {
+  const options = {
     ...ports,
     getPlan: createPlanner(judged, proposed && own.map(ignoreBackground)),
     tally: new AttestorTally(),
@@ -138,11 +146,13 @@ export async function listTarget(
 async function auditTarget(
   { cluster }: AuditTarget,
   list: () => Promise<TargetListing>,
-  options: ClusterOptions,
+  options: ClusterOptions & Pick<AuditOptions, 'countReplacements'>,
 ): Promise<ClusterAudit> {
   try {
     const listing = await list()
-    return { ...(await auditCluster(listing, options)), webhooks: listing.webhooks }
+    const replacements = await options.countReplacements?.(cluster, listing, options)
+    const audited = await auditCluster(listing, options)
+    return { ...audited, webhooks: listing.webhooks, ...(replacements && { replacements }) }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
     return { name: cluster.name, error: message, pods: 0, workloads: [] }

@@ -15,7 +15,7 @@ export interface ListingOptions {
 export type ListingPorts = JudgePorts & Pick<ListingOptions, 'onProgress'>
 
 /** What has been read of a cluster, for the policies of a plan. */
-export interface Listing {
+export interface Listing extends Pick<ObjectSource, 'client'> {
   cluster: AuditedCluster
   shared: SharedPlan
   contents: Contents
@@ -31,7 +31,8 @@ export async function listCluster(
   // A list of verified Pods needs the verdicts of the policies that an audit leaves out.
   if (cluster.replacements === undefined) refuseIfNothingAudited(shared)
   const onPods = (count: number) => onProgress?.('listed', count)
-  return { cluster, shared, contents: await listContents(cluster, source, shared, onPods) }
+  const contents = await listContents(cluster, source, shared, onPods)
+  return { cluster, shared, contents, client: source.client }
 }
 
 export function refuseIfNothingAudited({ plan, objects, mutations }: SharedPlan): void {

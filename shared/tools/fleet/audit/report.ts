@@ -36,6 +36,42 @@ export interface ClusterAudit {
   coverage?: ImageCoverage
   /** The audited image policies and ValidatingPolicies that have judged nothing. */
   unusedPolicies?: readonly UnusedPolicy[]
+  /** Set if the cluster has `replacements`, except under `--policies`. */
+  replacements?: ReplacementCount
+}
+
+/** The workloads whose controllers could replace their Pods while the functions, a registry or a key service are down. */
+export interface ReplacementCount {
+  /** The top owners of Pods and templates. A Pod without a controller is none. */
+  workloads: number
+  comeBack: number
+  /** Why the cluster's list is not known. `comeBack` then counts what a refresh would list. */
+  listUnread?: string
+  /** The largest first. A workload is in the group of each reason that it has. */
+  blocked: readonly BlockedGroup[]
+}
+
+export type BlockReason =
+  | 'blocking-policy'
+  | 'shared-webhook'
+  | 'job'
+  | 'tag'
+  | 'pin-pods'
+  | 'foreign-tag'
+  | 'too-large'
+  | 'rejected'
+  | 'unavailable'
+  | 'not-listed'
+  | 'no-list'
+
+export interface BlockedGroup {
+  reason: BlockReason
+  policy?: string | undefined
+  message: string
+  /** What to change, as an imperative. */
+  fix: string
+  /** `detail` is the image or the policy's message. */
+  workloads: readonly { namespace: string; kind: string; name: string; detail?: string }[]
 }
 
 /** How many distinct running images the image policies judge, wherever those images run. */

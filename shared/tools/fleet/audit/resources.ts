@@ -32,6 +32,8 @@ export type AuditedKind = (typeof AUDIT_RESOURCES)[number]['kind']
 export interface ObjectSource {
   /** True for a dump, which may lack the owners and namespaces of its Pods. */
   isDump: boolean
+  /** Absent for a dump. */
+  client?: KubeClient | undefined
   /** Passes each object through `keep` as it arrives. */
   list<T>(kind: AuditedKind, keep: (object: JsonObject) => T): Promise<T[]>
   /** The resources of these API groups, and perhaps others. */
@@ -52,6 +54,7 @@ const LIST_OPTIONS: Readonly<Partial<Record<AuditedKind, ListOptions>>> = {
 export function createApiSource(client: KubeClient): ObjectSource {
   return {
     isDump: false,
+    client,
     async list(kind, keep) {
       const { group, resource } = findResource(kind)
       const collection = { apiVersion: toApiVersion(group), resource, namespace: '' }

@@ -36,7 +36,6 @@ export interface ReplacedWorkload {
   next: readonly ExpectedPod[]
   /** The Jobs that a CronJob has to create first. */
   jobs: readonly JsonObject[]
-  hasTemplate: boolean
 }
 
 /** The workloads of a listing, in the order of namespace, kind and name. */
@@ -74,7 +73,6 @@ export async function listReplacedWorkloads(
         ? made.flatMap(({ pods }) => pods)
         : running.map((pod) => expectPod(pod, owner.kind, listImages(pod), running)),
       jobs: made.flatMap(({ job }) => (job ? [job] : [])),
-      hasTemplate,
     }
   })
 }

@@ -28,7 +28,7 @@ import { AUDIT_SCOPE } from '../tags.ts'
 import { markNew } from '../what-if.ts'
 import { createNextPod } from './next-pod.ts'
 
-const CRON_JOB_CONTROLLER = toControllerUser('cronjob-controller')
+export const CRON_JOB_CONTROLLER = toControllerUser('cronjob-controller')
 
 /** Pods of one cluster that are mutated at once: hides the latency of what policies look up. */
 const CONCURRENT_PODS = 8

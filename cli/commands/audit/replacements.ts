@@ -1,0 +1,10 @@
+import { counted, numberText } from '#shared/numbers.ts'
+import type { ReplacementCount } from '#shared/tools/fleet/audit/report.ts'
+
+/** How many workloads would come back, and what that count could not see. */
+export function describeCount({ workloads, comeBack, listUnread }: ReplacementCount): string[] {
+  const count = `${numberText(comeBack)} of ${counted(workloads, 'workload')} would come back in an outage`
+  return listUnread === undefined
+    ? [count]
+    : [`${count}, once a refresh has listed them`, `the list was not read: ${listUnread}`]
+}

@@ -1,0 +1,58 @@
+import type { UserInfo } from '../../../admission/types.ts'
+import { stringAt, withMetadata } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
+import { type CompiledPolicy, isImagePolicy } from '../../../policy/types.ts'
+import { loadCatalog, TYPES_MINOR } from '../../apiserver/kinds/load.ts'
+import { bareNamespace, createClusterState } from '../../apiserver/server/cluster.ts'
+import { pastContext, toCreateRequest } from '../../apiserver/server/stored.ts'
+import { StatusError } from '../../apiserver/status.ts'
+import { type Hook, readHooks } from '../../apiserver/webhooks/hook.ts'
+import { selectHook } from '../../apiserver/webhooks/select.ts'
+import { listNeededWebhooks, type NeededWebhook } from '../../webhook/generate.ts'
+import type { WebhookOptions } from '../../webhook/types.ts'
+import type { Namespaces } from '../audit/coverage.ts'
+
+/** The policies that would stop the creation of a Pod or Job in some outage, were it not for a list. */
+export type CallFinder = (object: JsonObject, user: UserInfo) => CompiledPolicy[]
+
+/** Asks the model of the API server, with each policy's own webhook and without break-glass labels. */
+export async function createCallFinder(
+  policies: readonly CompiledPolicy[],
+  { replacements: _, ...options }: WebhookOptions,
+  { namespaces, isAuditOnly }: { namespaces: Namespaces; isAuditOnly: boolean },
+): Promise<CallFinder> {
+  // Behind a webhook that fails open, the functions still deny what a registry does not answer for.
+  const mayStop = ({ source: { base }, webhook }: NeededWebhook) =>
+    webhook.failurePolicy === 'Fail' ||
+    (isImagePolicy(base) && base.validationActions.includes('Deny') && !isAuditOnly)
+  const hooks = (await listNeededWebhooks(policies, options)).filter(mayStop).flatMap((needed) => {
+    const configuration = JSON.parse(JSON.stringify({ webhooks: [needed.webhook] }))
+    const own = readHooks([{ object: configuration }], needed.phase, TYPES_MINOR)
+    return own.map((hook) => ({ hook, policy: needed.source.base }))
+  })
+  const catalog = await loadCatalog({ minor: TYPES_MINOR, definitions: [] })
+  const cluster = createClusterState([], { minor: TYPES_MINOR, catalog, isComplete: false })
+  const context = {
+    ...pastContext(cluster, 0),
+    isTraced: false,
+    namespace: (name: string) =>
+      withMetadata(bareNamespace(name), {
+        labels: { ...namespaces.getLastingLabels(name), [NAMESPACE_NAME_LABEL]: name },
+      }),
+  }
+  return (object, user) => {
+    const resource = catalog.resourceOf(stringAt(object, 'apiVersion'), stringAt(object, 'kind'))
+    if (resource === undefined) throw new TypeError('only Pods and Jobs are asked about')
+    const request = { ...toCreateRequest(object, resource), user }
+    const isCalled = (hook: Hook) => {
+      try {
+        return selectHook(hook, request, context) !== undefined
+      } catch (thrown) {
+        if (thrown instanceof StatusError) return true
+        throw thrown
+      }
+    }
+    return [...new Set(hooks.filter(({ hook }) => isCalled(hook)).map(({ policy }) => policy))]
+  }
+}

@@ -1,0 +1,175 @@
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import type { Deployment } from '../../../deployment/deployment.ts'
+import { toAdmissionError } from '../../../errors.ts'
+import { objectAt } from '../../../json/fields.ts'
+import { type CompiledPolicy, compareTexts, policyKey } from '../../../policy/types.ts'
+import { creatorsOf } from '../../../policy/workload-pod.ts'
+import type { HashPort } from '../../../ports.ts'
+import { groupsOf } from '../../grouped.ts'
+import { selectPolicies, toWebhookOptions } from '../../webhook/cluster-options.ts'
+import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
+import type { VerifiedList } from '../../webhook/replacements/lists.ts'
+import { toEntryName } from '../../webhook/replacements/names.ts'
+import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
+import { parseMinor } from '../../webhook/version.ts'
+import type { Listing, ListingPorts } from '../audit/listing.ts'
+import type { ReplacementCount } from '../audit/report.ts'
+import { CRON_JOB_CONTROLLER } from '../audit/templates/mutations.ts'
+import { type CallFinder, createCallFinder } from './calls.ts'
+import { createNameJudge, type NameJudge } from './judge.ts'
+import { mapImages } from './pod-images.ts'
+import { type Block, fromObstacle, toBlock } from './reasons.ts'
+import { getEntryKey, isListBound, type ListClock, readList } from './role.ts'
+import { type ExpectedPod, listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
+
+/** The keys of the entries in force, `missing` without the role or its binding, or why that is not known. */
+type Stored = ReadonlySet<string> | 'missing' | { unread: string }
+
+interface Run {
+  cluster: ClusterConfig
+  listing: Listing
+  lists: readonly (VerifiedList & { judge: NameJudge })[]
+  obstacles: readonly Obstacle[]
+  findCalls: CallFinder
+  stored: Stored
+}
+
+/** Counts the workloads whose next Pods an API server would admit by itself. Undefined without `replacements`. */
+export async function countReplacements(
+  files: { deployment: Deployment; cluster: ClusterConfig; hash: HashPort },
+  listing: Listing,
+  ports: ListingPorts,
+): Promise<ReplacementCount | undefined> {
+  const { deployment, cluster, hash } = files
+  if (cluster.replacements === undefined) return undefined
+  const { lists, obstacles } = await findReplacementLists(files)
+  const minor = parseMinor(cluster.kubernetes)
+  const options = toWebhookOptions(deployment, cluster, hash, {
+    target: { kind: 'url', base: '' },
+    ...(minor !== undefined && { minor }),
+  })
+  const run: Run = {
+    cluster,
+    listing,
+    obstacles,
+    lists: await Promise.all(
+      lists.map(async (list) => ({ ...list, judge: await createNameJudge(list.policies, ports) })),
+    ),
+    findCalls: await createCallFinder(selectPolicies(deployment, cluster, hash), options, {
+      namespaces: listing.contents.namespaces,
+      isAuditOnly: cluster.mode === 'audit',
+    }),
+    stored: await readStored(listing.client, { ...cluster.replacements, now: ports.now() }),
+  }
+  const workloads = await listReplacedWorkloads(listing, ports)
+  const found = await Promise.all(
+    workloads.map(async (workload) => {
+      const { namespace, owner } = workload
+      const blocks = groupsOf(await findBlocks(workload, run), getGroupKey)
+      return blocks.map(([{ detail, ...block }]) => ({
+        block,
+        workload: { namespace, kind: owner.kind, name: owner.name, ...(detail && { detail }) },
+      }))
+    }),
+  )
+  const { stored } = run
+  return {
+    workloads: workloads.length,
+    comeBack: found.filter((blocks) => blocks.length === 0).length,
+    ...(typeof stored === 'object' && 'unread' in stored && { listUnread: stored.unread }),
+    blocked: groupsOf(found.flat(), ({ block }) => getGroupKey(block))
+      .map((same) => ({ ...same[0].block, workloads: same.map(({ workload }) => workload) }))
+      .sort(
+        (a, b) => b.workloads.length - a.workloads.length || compareTexts(a.message, b.message),
+      ),
+  }
+}
+
+function getGroupKey({ reason, message }: Pick<Block, 'reason' | 'message'>): string {
+  return `${reason} ${message}`
+}
+
+async function readStored(client: KubeClient | undefined, clock: ListClock): Promise<Stored> {
+  if (client === undefined) return { unread: 'a dump has no list' }
+  try {
+    const list = await readList(client, clock)
+    const isBound = list !== undefined && (await isListBound(client))
+    if (isBound === undefined) return { unread: 'this login may not get its binding' }
+    return list && isBound ? new Set(list.entries.map(getEntryKey)) : 'missing'
+  } catch (thrown) {
+    return { unread: toAdmissionError(thrown, 'reading the list').message }
+  }
+}
+
+async function findBlocks({ namespace, next, jobs }: ReplacedWorkload, run: Run): Promise<Block[]> {
+  const { cluster, obstacles, findCalls, listing } = run
+  const findObstacle = (policy: CompiledPolicy) => obstacles.find((each) => each.policy === policy)
+  // These stop a Pod elsewhere than in the webhooks for its creation.
+  const blocks = obstacles
+    .filter(({ reason }) => reason === 'binding' || reason === 'image-review')
+    .filter(({ selectors }) =>
+      listing.contents.namespaces.maySelect(selectors.namespaceSelector, namespace),
+    )
+    .map(fromObstacle)
+  for (const pod of next) {
+    const called = findCalls(pod.object, creatorsOf(pod.sender)[0])
+    const lists = run.lists.filter(({ policies }) => policies.some((each) => called.includes(each)))
+    const unlisted = called.filter((each) => !lists.some(({ policies }) => policies.includes(each)))
+    const known = unlisted.flatMap((policy) => findObstacle(policy) ?? [])
+    // A policy that qualifies is no cause beside the one that keeps their webhook from a list.
+    blocks.push(
+      ...(known.length > 0
+        ? known.map(fromObstacle)
+        : unlisted.map((each) =>
+            toBlock('shared-webhook', cluster.name, { policy: policyKey(each) }),
+          )),
+    )
+    for (const list of lists) blocks.push(...(await checkEntry({ namespace, pod, list }, run)))
+  }
+  for (const policy of jobs.flatMap((job) => findCalls(job, CRON_JOB_CONTROLLER))) {
+    const obstacle = findObstacle(policy)
+    blocks.push(
+      obstacle
+        ? fromObstacle(obstacle)
+        : toBlock('job', cluster.name, { policy: policyKey(policy) }),
+    )
+  }
+  return blocks
+}
+
+interface Lookup {
+  namespace: string
+  pod: ExpectedPod
+  list: Run['lists'][number]
+}
+
+/** Empty if the list has the Pod or, where it cannot be read, if a refresh would write it. */
+async function checkEntry({ namespace, pod, list }: Lookup, { cluster, stored }: Run) {
+  const block = (
+    reason: Parameters<typeof toBlock>[0],
+    about?: Pick<Block, 'policy' | 'detail'>,
+  ) => [toBlock(reason, cluster.name, about)]
+  const getName = (object: ExpectedPod['object']) =>
+    toEntryName(namespace, objectAt(object, 'spec'))
+  const name = getName(pod.object)
+  if (name === undefined) return block('too-large')
+  const verdict = await list.judge(name)
+  if (verdict.status === 'rejected') {
+    const { policy, tag, message } = verdict
+    if (tag === undefined) return block('rejected', { policy, detail: message })
+    if (pod.foreign.includes(tag)) return block('foreign-tag', { policy, detail: tag })
+    return block(cluster.pin === 'pods' ? 'pin-pods' : 'tag', { policy, detail: tag })
+  }
+  if (pod.maybeTags.length > 0 && list.policies.some(({ mutateDigest }) => mutateDigest)) {
+    const dropDigest = (image: string) =>
+      pod.maybeTags.includes(image) ? image.replace(/@.*/, '') : image
+    const asSent = await list.judge(getName(mapImages(pod.object, dropDigest)) ?? '')
+    if (asSent.status === 'rejected' && asSent.tag !== undefined)
+      return block('foreign-tag', { policy: asSent.policy, detail: asSent.tag })
+  }
+  if (stored instanceof Set && stored.has(getEntryKey({ hash: list.hash, name }))) return []
+  if (verdict.status === 'unavailable') return block('unavailable', { detail: verdict.message })
+  if (stored === 'missing') return block('no-list')
+  return stored instanceof Set ? block('not-listed') : []
+}

@@ -1,0 +1,69 @@
+import { policyKey } from '../../../policy/types.ts'
+import { MAX_LISTED_ITEMS } from '../../webhook/replacements/names.ts'
+import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
+import type { BlockedGroup, BlockReason } from '../audit/report.ts'
+import { formatSetupCommand } from '../rbac/replacements.ts'
+
+/** Why one workload would not come back. */
+export type Block = Omit<BlockedGroup, 'workloads'> & { detail?: string | undefined }
+
+type Texts = (about: { policy: string; cluster: string }) => [message: string, fix: string]
+
+const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
+  'shared-webhook': ({ policy }) => [
+    `policy ${policy} shares its webhook with a policy that the list cannot stand in for`,
+    'set webhookConfiguration.timeoutSeconds in this policy, which gives it a webhook of its own',
+  ],
+  job: ({ policy }) => [
+    `policy ${policy} is asked about each new Job, and the list has only Pods`,
+    'keep Jobs out of the policy, which for autogen means removing jobs from podControllers; an image policy still judges their Pods',
+  ],
+  tag: ({ policy }) => [
+    `the template has no digest for an image that policy ${policy} covers`,
+    'write the digest into the template, as IMAGE:TAG@sha256:…',
+  ],
+  'pin-pods': ({ policy }) => [
+    `under pin: pods, the template keeps the tag of an image that policy ${policy} covers`,
+    'write the digest into the template, or remove pin: pods, so that its next new image is pinned',
+  ],
+  'foreign-tag': ({ policy }) => [
+    `another webhook or an operator writes an image that policy ${policy} covers, and may write it as a tag`,
+    'configure it with the digest, and then replace one Pod, which shows that it comes with the digest',
+  ],
+  'too-large': () => [
+    `the Pod has more than ${MAX_LISTED_ITEMS} containers and volumes, or an image that is no reference`,
+    'correct the image, or split the Pod',
+  ],
+  rejected: ({ policy }) => [
+    policy === ''
+      ? 'the images do not pass'
+      : `policy ${policy} does not pass the images by itself and without exceptions`,
+    'run images that pass; an exception or a policy that only audits lists nothing',
+  ],
+  unavailable: () => [
+    'a registry or key service did not answer, so the images could not be verified',
+    'run the audit again when it answers',
+  ],
+  'not-listed': ({ cluster }) => [
+    "the images pass, but are not in the cluster's list yet",
+    `wait for the next refresh, or run \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+  'no-list': ({ cluster }) => [
+    'the images pass, but the cluster lacks the role of the list or its binding',
+    `unless that is meant, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+}
+
+export function toBlock(
+  reason: keyof typeof TEXTS,
+  cluster: string,
+  { policy, detail }: Pick<Block, 'policy' | 'detail'> = {},
+): Block {
+  const [message, fix] = TEXTS[reason]({ policy: policy ?? '', cluster })
+  return { reason, ...(policy && { policy }), message, fix, detail }
+}
+
+export function fromObstacle({ policy: compiled, message, fix }: Obstacle): Block {
+  const policy = policyKey(compiled)
+  return { reason: 'blocking-policy', policy, message: `policy ${policy} ${message}`, fix }
+}
