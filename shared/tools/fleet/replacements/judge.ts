@@ -16,7 +16,7 @@ import type { AuditPlan } from '../audit/policies.ts'
 import { createPodKey } from '../audit/reads.ts'
 import { Replay } from '../audit/replay.ts'
 import { type EntryPod, readEntryPod } from './entry-pod.ts'
-import { assumeVerified, isOutage, isRefused, lacksAccess } from './outage.ts'
+import { assumeVerified, isOutage, isRefused, lacksAccess, lacksLogin } from './outage.ts'
 import type { EntryVerdict } from './verdicts.ts'
 
 type EntryPorts = Omit<ListingPorts, 'context'>
@@ -165,13 +165,13 @@ async function judgeGroup(pod: EntryPod, group: Group, ports: EntryPorts): Promi
     const best = assumed[at] ?? result
     // A block list fails on what is assumed, which says nothing about the image.
     const isRejected = isRefused(best) && (policies[at]?.moreNeverHurts || isRefused(result))
-    return isRejected
-      ? {
-          status: 'rejected',
-          policy,
-          message: best.message,
-          ...(lacksAccess(best) && { lacksAccess: true }),
-        }
+    if (isRejected) {
+      const access = lacksAccess(best) && ({ lacksAccess: true } as const)
+      return { status: 'rejected', policy, message: best.message, ...access }
+    }
+    const unseen = [result, best].find(lacksLogin)
+    return unseen
+      ? { status: 'rejected', policy, message: unseen.message, lacksAccess: true, lacksLogin: true }
       : { status: 'unavailable', policy, message }
   })
 }
@@ -197,5 +197,6 @@ function listContainerImages({ containers }: EntryPod): string[] {
 function findWorst(verdicts: readonly EntryVerdict[]): EntryVerdict {
   const find = (wanted: EntryVerdict['status']) => verdicts.find(({ status }) => status === wanted)
   const none = { status: 'rejected', message: 'the list has no policy' } as const
-  return find('rejected') ?? find('unavailable') ?? find('pass') ?? none
+  const known = verdicts.find((each) => each.status === 'rejected' && !each.lacksLogin)
+  return known ?? find('rejected') ?? find('unavailable') ?? find('pass') ?? none
 }

@@ -13,13 +13,24 @@ export function isOutage({ transient, reason }: AdmissionError): boolean {
   return transient && reason !== 'forbidden-address'
 }
 
-/** True if the policy has not passed, and not only because of an outage. */
-export function isRefused({ status, causes = [] }: AppliedPolicy): boolean {
-  if (status === 'pass') return false
-  return !(status === 'error' && causes.length > 0 && causes.every(isOutage))
+/** A registry has refused the caller, or a login is not set up. A key service's refusal may be about the key. */
+const NO_LOGIN: readonly ErrorCode[] = ['REGISTRY_UNAUTHORIZED', 'CONFIG_INVALID']
+const NO_ACCESS: readonly ErrorCode[] = [...NO_LOGIN, 'KMS_REFUSED']
+
+function isPrevented(error: AdmissionError): boolean {
+  return isOutage(error) || NO_LOGIN.includes(error.code)
 }
 
-const NO_ACCESS: readonly ErrorCode[] = ['REGISTRY_UNAUTHORIZED', 'KMS_REFUSED', 'CONFIG_INVALID']
+/** True if the policy has not passed, and not only because of an outage or for want of a login. */
+export function isRefused({ status, causes = [] }: AppliedPolicy): boolean {
+  if (status === 'pass') return false
+  return !(status === 'error' && causes.length > 0 && causes.every(isPrevented))
+}
+
+/** True if the caller had no login that lets it look. */
+export function lacksLogin({ status, causes = [] }: AppliedPolicy): boolean {
+  return status === 'error' && causes.some(({ code }) => NO_LOGIN.includes(code))
+}
 
 /** True if a login or a key was refused, or is not set up, so that the image itself was not judged. */
 export function lacksAccess({ status, causes = [] }: AppliedPolicy): boolean {
@@ -27,7 +38,7 @@ export function lacksAccess({ status, causes = [] }: AppliedPolicy): boolean {
 }
 
 /**
- * Clients for which every verification has succeeded that an outage has prevented in these results.
+ * Clients for which every verification has succeeded that an outage or a login has prevented here.
  * What fails even then has another cause. Undefined if no verification was prevented.
  */
 export function assumeVerified(
@@ -40,7 +51,7 @@ export function assumeVerified(
     const { attestors = [] } = policies.find((each) => policyKey(each) === key) ?? {}
     for (const { image, attestor, attestation, error } of checks) {
       const hash = attestors.find(({ name }) => name === attestor)?.hash
-      if (hash && error && isOutage(error))
+      if (hash && error && isPrevented(error))
         prevented.set(toKey(parseReference(image), hash, attestation), error)
     }
   }

@@ -15,7 +15,7 @@ import {
 } from './role.ts'
 import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from './store.ts'
 import { dropRejected, updateEntries } from './update.ts'
-import type { EntryJudge, JudgedEntries } from './verdicts.ts'
+import type { EntryJudge, JudgedEntries, JudgedEntry } from './verdicts.ts'
 
 /** How often a refresh verifies, when another one writes in the meantime. */
 const MAX_ROUNDS = 2
@@ -121,13 +121,26 @@ async function judgeRound(
 ): Promise<Round> {
   const hours = getValidity(run.store.clock())
   const hashes = lists.map(({ hash }) => hash)
-  const judged = await run.judge(lists, stored.entries).catch(toNoVerdicts)
+  const found = await run.judge(lists, stored.entries).catch(toNoVerdicts)
   // They are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
+  // A sync by hand may run with any login, and what is removed now could not be added again.
+  const judged = run.isOptional || functions.refusal !== undefined ? excuseLogin(found) : found
   const isRun = createHashFilter(functions, stored, { hashes, running: describeRunning(run) })
   const kept = stored.entries.filter(({ hash }) => isRun(hash))
   const validity = functions.refusal === undefined ? hours : undefined
   return { ...updateEntries(kept, { judged, hashes, validity }), stored, judged, functions, isRun }
+}
+
+/** Takes the want of a login for an outage, which keeps an entry and does not extend it. */
+function excuseLogin(judged: JudgedEntries): JudgedEntries {
+  const entries = judged.entries.map((entry): JudgedEntry => {
+    const { verdict } = entry
+    return verdict.status === 'rejected' && verdict.lacksLogin
+      ? { ...entry, verdict: { ...verdict, status: 'unavailable' } }
+      : entry
+  })
+  return { ...judged, entries }
 }
 
 /** The entries of replaced policies have to go even if nothing could be verified. */

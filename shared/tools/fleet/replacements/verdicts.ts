@@ -19,6 +19,8 @@ export type EntryVerdict =
       tag?: string | undefined
       /** It is rejected because a registry or a key service has refused, which may be our login's fault. */
       lacksAccess?: true
+      /** Nothing speaks against the images but that our login could not look at them. */
+      lacksLogin?: true
     }
 
 /** The images of an owned Pod, running or yet to be made, under the policies of one list. */

@@ -110,6 +110,12 @@ describe('two hours after a refresh', () => {
       ['db 02T13'],
       /give this login the access to registries and keys/,
     ],
+    [
+      'it keeps while the functions are down, and a deleted signature still removes',
+      (it) => [Object.assign(it, { isDown: true }), fail('web', 401), deleteSignature('db')],
+      ['web 02T11'],
+      /give this login the access to registries and keys/,
+    ],
     ['an incomplete listing removes nothing for absence', failList, OLD, /deployments/],
     [
       'an incomplete listing still revokes',

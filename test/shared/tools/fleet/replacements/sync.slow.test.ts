@@ -138,6 +138,16 @@ test('a new workload that cannot be verified is named, and fails no refresh', as
   ])
 })
 
+test.each([
+  ['a plain sync keeps', syncCluster, ['web 02T11']],
+  ['--refresh-only removes', refreshCluster, []],
+])('%s what a registry does not show to its login, and fails', async (_, step, entries) => {
+  const cluster = await startSynced()
+  world.registry.failures.add({ kind: 'status', status: 401 }, { on: /\/v2\/web\// })
+  const { replacements } = await cluster.sync({}, { step })
+  expect([replacements?.status, cluster.listEntries()]).toEqual(['failed', entries])
+})
+
 test('workloads past the size of the list are named', async () => {
   const cluster = await startSynced()
   const judge: RefreshPorts['judge'] = async ([list]) => {
