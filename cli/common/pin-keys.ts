@@ -1,6 +1,6 @@
 import { createPinnedKms, getPlace } from '#functions/adapters/kms/keys.ts'
 import { toBase64 } from '#shared/bytes.ts'
-import type { Config, PinnedCloudKey, PinnedKey } from '#shared/deployment/config.ts'
+import type { Config, PinnedCloudKey, PinnedKey, PinnedKeys } from '#shared/deployment/config.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import {
@@ -18,6 +18,12 @@ import { pinCloudKey } from './pin-cloud-key.ts'
 /** Deadline for fetching all keys, milliseconds; a user is waiting. */
 const PINNING_MS = 60_000
 
+interface KeyPorts {
+  kms: KmsPort
+  cloud: CloudKeyPort
+  now: () => number
+}
+
 /**
  * Embeds the clouds' public keys of the attestors and of the policy bundle signer in the
  * deployment, so that the functions verify without KMS calls or credentials. Vault keys and keys
@@ -27,7 +33,7 @@ const PINNING_MS = 60_000
  */
 export async function pinKeys(
   { config, policies, background = [] }: Deployment,
-  { kms, cloud, now }: { kms: KmsPort; cloud: CloudKeyPort; now: () => number },
+  ports: KeyPorts,
 ): Promise<Deployment> {
   if (config.kms.verifyRemotely === true) {
     const message =
@@ -39,6 +45,25 @@ export async function pinKeys(
     ...[...policies, ...background].flatMap(listKeyUses),
     ...(ofBundles && 'kms' in ofBundles ? [{ reference: ofBundles.kms, allVersions: false }] : []),
   ]
+  const pins = await fetchUsed(all, config, ports, '--pin-keys: ')
+  return createDeployment({ ...config, kms: { ...config.kms, pinned: pins } }, policies, background)
+}
+
+/** The keys of these policies, as a build would pin them now. Throws as `pinKeys` does. */
+export function fetchKeys(
+  policies: readonly CompiledPolicy[],
+  config: Config,
+  ports: KeyPorts,
+): Promise<PinnedKeys> {
+  return fetchUsed(policies.flatMap(listKeyUses), config, ports, '')
+}
+
+async function fetchUsed(
+  all: ReturnType<typeof listKeyUses>,
+  config: Config,
+  { kms, cloud, now }: KeyPorts,
+  prefix: string,
+): Promise<PinnedKeys> {
   const uses = new Map(all.map((use) => [JSON.stringify(use), use]))
   const signal = AbortSignal.timeout(PINNING_MS)
   const keys = new Map<string, PinnedKey>()
@@ -66,14 +91,13 @@ export async function pinKeys(
   }
   if (code !== undefined) {
     const lines = errors.map(({ path, message }) => `${path}: ${message}`)
-    throw new AdmissionError(code, `--pin-keys: ${lines.join('\n')}`, { errors })
+    throw new AdmissionError(code, prefix + lines.join('\n'), { errors })
   }
-  const pins = {
+  return {
     fetchedAt: new Date(now()).toISOString(),
     keys: [...keys.values()],
     ...(versions.size > 0 && { cloud: [...versions.values()] }),
   }
-  return createDeployment({ ...config, kms: { ...config.kms, pinned: pins } }, policies, background)
 }
 
 /** The references of a policy's keys in key services. */

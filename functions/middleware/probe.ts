@@ -8,6 +8,7 @@ import { formatProbeReport, type ProbeReport } from '#shared/admission/probe-rep
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { describePinnedKeys } from '#shared/deployment/key-hashes.ts'
 import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { stringAt } from '#shared/json/fields.ts'
@@ -58,6 +59,7 @@ export async function prepareProbeAnswer(
     expires:
       bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
     trial: hasTrialEnded(path, call, deployment) ? 'ended' : undefined,
+    keys: phase === 'validate' ? describePinnedKeys(config, hash) : undefined,
   })
   const isAsked =
     stringAt(request.object, 'metadata', 'annotations', TRY_LOGINS_ANNOTATION) === 'true'

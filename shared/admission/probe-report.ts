@@ -28,6 +28,8 @@ export interface ProbeReport {
   expires?: string | undefined
   /** `ended` if the calling webhook still fails open for the trial of a policy that now denies. */
   trial?: string | undefined
+  /** Hashes of the pinned keys. Only validate sends them, and only if it has any. */
+  keys?: string | undefined
 }
 
 /** Writes the warning for a request with this path. */
@@ -63,7 +65,7 @@ export function listProbeReports(
 }
 
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
-const LATER_FIELDS = ['cluster', 'mode', 'config', 'settings', 'expires', 'trial']
+const LATER_FIELDS = ['cluster', 'mode', 'config', 'settings', 'expires', 'trial', 'keys']
 
 /** Reads the `KEY=VALUE` words of a warning. */
 export function readFields(text: string): Map<string, string> {

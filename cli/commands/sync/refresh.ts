@@ -1,14 +1,19 @@
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { createAuditPorts } from '#cli/common/local/audit-ports.ts'
+import { openCloudKeys } from '#cli/common/logins/cloud-keys.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { warnOnStderr } from '#cli/common/output/print.ts'
 import { packageVersion } from '#cli/common/package.ts'
+import { fetchKeys } from '#cli/common/pin-keys.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { createKms } from '#functions/adapters/ports.ts'
 import { openAudit } from '#functions/fleet/audit.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
+import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
 
 /** The clusters that `--refresh-only` is about. Throws if it would pass over a named one, or all. */
 export function selectWithList(
@@ -35,6 +40,20 @@ export function createRefresher(
     version: packageVersion(),
     now: Date.now,
     isOptional,
+    async fetchKeys() {
+      const { lists } = await findReplacementLists({ deployment, cluster, hash: nodeHash })
+      const { config } = deployment
+      const { env } = io
+      return fetchKeys(
+        lists.flatMap(({ policies }) => policies),
+        config,
+        {
+          kms: createKms({ env }),
+          cloud: openCloudKeys(config.kms, { env }),
+          now: Date.now,
+        },
+      )
+    },
     async judge(...call) {
       const { notes, ...ports } = await createAuditPorts(io, deployment, cluster)
       for (const note of [...notes, ...describeUnreadPullSecrets([cluster])])

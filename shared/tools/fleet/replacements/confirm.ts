@@ -1,4 +1,6 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
+import type { PinnedKeys } from '../../../deployment/config.ts'
+import { agreesWithPinned, describePinnedKeys } from '../../../deployment/key-hashes.ts'
 import { hashSettings } from '../../../deployment/settings-hash.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
@@ -28,6 +30,8 @@ export interface Asker extends Caller {
   /** For a direct call, which is made if no dry-run Pod reaches the functions. */
   token?: string | undefined
   caBundle?: string | undefined
+  /** The image policies' keys as their services have them now. Absent for a caller that has the functions' build. */
+  fetchKeys?: () => Promise<PinnedKeys>
 }
 
 export interface Confirmation {
@@ -54,12 +58,39 @@ function formatRunning({ policySet, settings }: Pick<Deployed, 'policySet' | 'se
 /** Asks the functions what they run. It needs no right on webhooks, and never throws. */
 export async function confirmFiles(asker: Asker): Promise<Confirmation> {
   try {
-    const { refusal, ...rest } = judgeFit(await ask(asker), asker)
+    const fit = await ask(asker)
+    const judged = judgeFit(fit, asker)
+    const { refusal, ...rest } =
+      judged.refusal === undefined ? { ...judged, ...(await compareKeys(fit, asker)) } : judged
     return { ...rest, ...(refusal !== undefined && { refusal: hideUrlTokens(refusal) }) }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'asking the functions')
     return { state: 'unknown', running: [], refusal: `the functions were not asked: ${message}` }
   }
+}
+
+/** After a rotation, the service has a key that functions with a pinned one do not trust yet. */
+async function compareKeys(
+  { reports }: Fit,
+  { deployment, cluster, hash, fetchKeys }: Asker,
+): Promise<Partial<Confirmation>> {
+  const own = describePinnedKeys(deployment.config, hash)
+  const others = reports.filter(
+    (each) => each.phase === 'validate' && each.cluster === cluster.name && each.keys !== own,
+  )
+  if (others.length === 0) return {}
+  try {
+    const live = own === undefined ? await fetchKeys?.() : undefined
+    if (live && others.every(({ keys = '' }) => agreesWithPinned(keys, live, hash))) return {}
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, 'fetching the keys')
+    return { refusal: `the functions' pinned keys could not be compared: ${message}` }
+  }
+  const fix = others.some(({ source }) => source === 'bundle')
+    ? 'publish a policy bundle from `countersign bundle --pin-keys`'
+    : 'deploy them and the controller from one `countersign build --pin-keys`'
+  const refusal = `the functions have pinned other keys than this refresh has verified with: ${fix}`
+  return { refusal, hasOtherFiles: true }
 }
 
 /** The Pod comes first: outdated files may name an endpoint that the cluster no longer calls. */

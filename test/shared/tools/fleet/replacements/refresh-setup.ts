@@ -6,6 +6,7 @@ import { createController } from '#functions/controller.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { PROBE_POD } from '#shared/admission/probe.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { PinnedKeys } from '#shared/deployment/config.ts'
 import { objectsAt, stringsAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { FetchInit, FetchPort } from '#shared/ports.ts'
@@ -178,6 +179,12 @@ export async function start(images: Record<string, string>) {
     client: new KubeClient((path, init) => fetch(SERVER + path, init), signal),
     async deploy(files?: Files) {
       app = createApp(await load(files), platform, ALL_PHASES)
+    },
+    /** Deploys the usual files with these pinned keys. */
+    async pin(pinned: PinnedKeys) {
+      const { config, ...rest } = await load()
+      const kms = { ...config.kms, pinned }
+      app = createApp({ ...rest, config: { ...config, kms } }, platform, ALL_PHASES)
     },
     editRole: (members: JsonObject) => void put(ROLE, { ...objects.get(ROLE), ...members }),
     /** One run of a new controller with these files. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { packageVersion } from '#cli/common/package.ts'
 import { openAudit } from '#functions/fleet/audit.ts'
+import type { PinnedKeys } from '#shared/deployment/config.ts'
 import { objectsAt, stringsAt } from '#shared/json/fields.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
 import { describeEntries } from '#shared/tools/fleet/replacements/result.ts'
@@ -117,6 +118,56 @@ describe('a plain sync only warns, where --refresh-only fails', () => {
     })
     const { replacements } = await cluster.sync(files, options)
     expect(replacements).toMatchObject({ warnings: said, errors: [] })
+  })
+})
+
+describe('functions with pinned keys', () => {
+  const inKms = (spki: string, keyId = 'alias/release'): PinnedKeys => ({
+    fetchedAt: '',
+    keys: [
+      {
+        keyId,
+        region: 'eu-west-1',
+        spki,
+        keySpec: 'ECC_NIST_P256',
+        keyUsage: 'SIGN_VERIFY',
+        signingAlgorithms: [],
+      },
+    ],
+  })
+  const inCloud = (...versions: string[]): PinnedKeys => ({
+    fetchedAt: '',
+    keys: [],
+    cloud: versions.map((spki, at) => ({
+      key: 'release',
+      version: spki,
+      algorithms: [],
+      spki,
+      ...(at === 0 && { isLatest: true }),
+    })),
+  })
+  const many = inCloud(...Array.from({ length: 61 }, (_, at) => `${at}`))
+  const OTHER = /pinned other keys/
+
+  test.each<[string, PinnedKeys, PinnedKeys | Error | undefined, RegExp?]>([
+    ['confirm the same key', inKms('a'), inKms('a')],
+    ['confirm a key that they fetch themselves', inKms('a'), inKms('b', 'alias/other')],
+    ['confirm fewer versions', inCloud('b', 'a'), inCloud('b')],
+    ['do not confirm a rotated key', inKms('a'), inKms('b'), OTHER],
+    ['nor a new version', inCloud('a'), inCloud('b', 'a'), OTHER],
+    ['nor a return to an older version', inCloud('b', 'a'), inCloud('a'), OTHER],
+    ['nor more keys than they can report', many, many, OTHER],
+    ['nor a controller of another build', inKms('a'), undefined, OTHER],
+    ['nor keys that cannot be fetched', inKms('a'), new Error('down'), /could not be compared/],
+  ])('%s', async (_, pinned, live, refusal) => {
+    const cluster = await startSynced()
+    await cluster.pin(pinned)
+    const fetchKeys = async () => (live instanceof Error ? Promise.reject(live) : live!)
+    const options = { step: refreshCluster, ...(live && { fetchKeys }) }
+    const { replacements } = await cluster.sync({}, options)
+    expect([replacements?.errors, cluster.listEntries()]).toEqual(
+      refusal ? [[expect.stringMatching(refusal)], ['web 02T11']] : [[], ['web 02T13']],
+    )
   })
 })
 
