@@ -140,7 +140,7 @@ export async function listTarget(
   const addedTerms = applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
   const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
   const listing = await listCluster({ ...cluster, mode, reviewed, addedTerms }, source, options)
-  return { ...listing, webhooks }
+  return { ...listing, webhooks, listConditions: applied?.listConditions }
 }
 
 async function auditTarget(

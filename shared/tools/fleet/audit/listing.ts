@@ -1,4 +1,5 @@
 import { withOwnListeners } from '../../../timeout.ts'
+import type { AppliedWebhooks } from '../inspect/other-cluster.ts'
 import { type Contents, listContents } from './contents.ts'
 import type { JudgePorts } from './judge.ts'
 import type { SharedPlan } from './plans.ts'
@@ -15,7 +16,9 @@ export interface ListingOptions {
 export type ListingPorts = JudgePorts & Pick<ListingOptions, 'onProgress'>
 
 /** What has been read of a cluster, for the policies of a plan. */
-export interface Listing extends Pick<ObjectSource, 'client'> {
+export interface Listing
+  extends Pick<ObjectSource, 'client'>,
+    Pick<AppliedWebhooks, 'listConditions'> {
   cluster: AuditedCluster
   shared: SharedPlan
   contents: Contents

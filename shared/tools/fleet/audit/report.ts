@@ -62,6 +62,7 @@ export type BlockReason =
   | 'rejected'
   | 'unavailable'
   | 'not-listed'
+  | 'not-asked'
   | 'no-list'
 
 export interface BlockedGroup {

@@ -1,8 +1,9 @@
 import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig, Config } from '../../../deployment/config.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { objectsAt } from '../../../json/fields.ts'
+import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { NOT_LISTED } from '../../apiserver/verified-list.ts'
 import type { Term } from '../../webhook/platforms.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
 import { runsMutations } from './objects.ts'
@@ -18,6 +19,8 @@ export interface AppliedWebhooks {
   state?: 'present' | 'missing' | 'unknown' | undefined
   /** For each validating webhook, the terms that a platform has added to its namespace selector. */
   addedTerms?: readonly (readonly Term[])[] | undefined
+  /** The expressions by which they ask a list of verified Pods. Absent if they could not be read. */
+  listConditions?: readonly string[] | undefined
 }
 
 /**
@@ -35,10 +38,12 @@ export async function checkWebhooks(
   const applied = await listWebhooks(client, cluster)
   if (applied === undefined) return { state: 'unknown' }
   const own = applied.filter((each) => each.cluster === cluster.name)
-  if (own.length > 0) return { state: 'present', addedTerms: own.map(({ added }) => added) }
+  const ofList = cluster.replacements && { listConditions: own.flatMap(({ asks }) => asks) }
+  if (own.length > 0)
+    return { state: 'present', addedTerms: own.map(({ added }) => added), ...ofList }
   const called = applied.map((each) => each.cluster)
   const other = clusters.find(({ name }) => called.includes(name))
-  if (other === undefined) return { state: 'missing' }
+  if (other === undefined) return { state: 'missing', ...ofList }
   const where =
     key === 'context'
       ? `in kubeconfig context ${cluster.context ?? cluster.name}`
@@ -57,6 +62,9 @@ async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
     return objectsAt(configuration, 'webhooks').map((each, index) => ({
       cluster: parseWebhookUrl(each)?.cluster,
       added: terms[index] ?? [],
+      asks: objectsAt(each, 'matchConditions')
+        .filter(({ name }) => name === NOT_LISTED)
+        .map((condition) => stringAt(condition, 'expression')),
     }))
   }
   try {

@@ -145,7 +145,10 @@ interface Lookup {
 }
 
 /** Empty if the list has the Pod or, where it cannot be read, if a refresh would write it. */
-async function checkEntry({ namespace, pod, list }: Lookup, { cluster, stored }: Run) {
+async function checkEntry(
+  { namespace, pod, list }: Lookup,
+  { cluster, stored, listing, lists }: Run,
+) {
   const block = (
     reason: Parameters<typeof toBlock>[0],
     about?: Pick<Block, 'policy' | 'detail'>,
@@ -155,7 +158,7 @@ async function checkEntry({ namespace, pod, list }: Lookup, { cluster, stored }:
   const name = getName(pod.object)
   if (name === undefined) return block('too-large')
   const verdict = await list.judge(name)
-  if (verdict.status === 'rejected') {
+  if (verdict.status === 'rejected' && !verdict.lacksLogin) {
     const { policy, tag, message } = verdict
     if (tag === undefined) return block('rejected', { policy, detail: message })
     if (pod.foreign.includes(tag)) return block('foreign-tag', { policy, detail: tag })
@@ -168,8 +171,21 @@ async function checkEntry({ namespace, pod, list }: Lookup, { cluster, stored }:
     if (asSent.status === 'rejected' && asSent.tag !== undefined)
       return block('foreign-tag', { policy: asSent.policy, detail: asSent.tag })
   }
-  if (stored instanceof Set && stored.has(getEntryKey({ hash: list.hash, name }))) return []
-  if (verdict.status === 'unavailable') return block('unavailable', { detail: verdict.message })
+  const isListed = stored instanceof Set && stored.has(getEntryKey({ hash: list.hash, name }))
+  if (!isListed && verdict.status !== 'pass')
+    return block('unavailable', { detail: verdict.message })
   if (stored === 'missing') return block('no-list')
-  return stored instanceof Set ? block('not-listed') : []
+  if (!isAsked(list, listing.listConditions, lists)) return block('not-asked')
+  return stored instanceof Set && !isListed ? block('not-listed') : []
+}
+
+/** False if the cluster's validating webhooks do not ask for these policies. A pinning webhook may have a list of its own. */
+function isAsked(
+  { policies }: VerifiedList,
+  conditions: readonly string[] | undefined,
+  lists: readonly VerifiedList[],
+): boolean {
+  if (conditions === undefined) return true
+  const asked = lists.filter(({ hash }) => conditions.some((each) => each.includes(hash)))
+  return policies.every((policy) => asked.some((list) => list.policies.includes(policy)))
 }

@@ -41,12 +41,16 @@ const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
     'run images that pass; an exception or a policy that only audits lists nothing',
   ],
   unavailable: () => [
-    'a registry or key service did not answer, so the images could not be verified',
-    'run the audit again when it answers',
+    'a registry or key service did not answer or needs a login, so the images could not be verified',
+    'run the audit again when it answers, with a login that it accepts',
   ],
   'not-listed': ({ cluster }) => [
     "the images pass, but are not in the cluster's list yet",
     `wait for the next refresh, or run \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+  'not-asked': ({ cluster }) => [
+    "the images pass, but the cluster's webhooks do not ask this list: they are outdated or static, or another Pod webhook runs after them",
+    `run \`countersign status --cluster ${cluster}\`, which says what to change`,
   ],
   'no-list': ({ cluster }) => [
     'the images pass, but the cluster lacks the role of the list or its binding',

@@ -6,11 +6,12 @@ import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import type { ReplacementCount } from '#shared/tools/fleet/audit/report.ts'
+import { checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
 import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { countReplacements } from '#shared/tools/fleet/replacements/count.ts'
 import { formatRules, getValidity } from '#shared/tools/fleet/replacements/role.ts'
 import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
-import { deploymentOf, ENV } from '#test/contract/deploy.ts'
+import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { ownedPod, serveObjects, storedWorkload } from '#test/fakes/workloads.ts'
@@ -210,6 +211,10 @@ describe("the cluster's list", () => {
     ['has it under other policies', { hash: 'abc' }, '0 of 1, not-listed'],
     ['has let it expire', { hours: -48 }, '0 of 1, not-listed'],
     ['has lost its binding', { refused: { clusterrolebindings: 404 } }, '0 of 1, no-list'],
+    ['is asked by the webhooks', { asks: (hash: string) => hash }, '1 of 1'],
+    ['is not asked by outdated ones', { asks: () => 'abc' }, '0 of 1, not-asked'],
+    ['is not asked without the condition', { asks: () => undefined }, '0 of 1, not-asked'],
+    ['has it while the registry wants a login', { isDown: true, status: 401 }, '1 of 1'],
     ['may not be read', { refused: { clusterroles: 403 } }, '1 of 1 unread'],
     ['has it while the registry is down', { isDown: true }, '1 of 1'],
     ['lacks it while the registry is down', { isDown: true, hash: 'abc' }, '0 of 1, unavailable'],
@@ -221,6 +226,8 @@ describe("the cluster's list", () => {
       hours?: number
       refused?: Record<string, number>
       isDown?: boolean
+      status?: number
+      asks?: (hash: string) => string | undefined
     },
     string,
   ][])('%s', async (_, row, expected) => {
@@ -240,8 +247,20 @@ describe("the cluster's list", () => {
       (each) => row.refused?.[each],
     )
     const { signal } = new AbortController()
-    const target = { cluster: files.cluster, connect: async () => new KubeClient(api, signal) }
-    if (row.isDown) world.registry.failures.add({ kind: 'status', status: 503 })
+    const expression = row.asks?.(hash)
+    const webhook = {
+      clientConfig: { url: `https://functions.test/v1/prod/${TOKEN}/ivpol/validate` },
+      matchConditions: expression ? [{ name: 'countersign.dev/not-listed', expression }] : [],
+    }
+    const stored = new KubeClient(
+      async () => Response.json({ items: [{ webhooks: [webhook] }] }),
+      signal,
+    )
+    const applied =
+      row.asks && (await checkWebhooks(stored, files.cluster, deployment.config, 'context'))
+    const connect = async () => new KubeClient(api, signal)
+    const target = { cluster: files.cluster, connect, getWebhooks: () => applied }
+    if (row.isDown) world.registry.failures.add({ kind: 'status', status: row.status ?? 503 })
     const { clusters } = await auditClusters(deployment, [target], {
       platform: { env: ENV, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES },
       signal,
