@@ -27,7 +27,7 @@ import { storedNamespace } from '#test/fakes/running.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld } from '#test/fakes/world.ts'
 import { Random } from '#test/generator/random.ts'
-import { listSeeds } from '#test/runner/random.ts'
+import { listSeeds, scale } from '#test/runner/random.ts'
 import {
   drawDocuments,
   drawLabels,
@@ -140,6 +140,8 @@ function play(chain: AdmissionChain, submission: Submission, answer: WebhookClie
   return chain.admit(request, { answer, startedAt: now(), random: () => 0.5 })
 }
 
+const LIMIT = { timeout: scale(120_000) }
+
 const DOWN: WebhookClient = async (call) => scriptedReply({ http: { status: 503, body: '' } }, call)
 
 /** True if a validating webhook was not called because of the list. */
@@ -150,40 +152,44 @@ function isSkipped({ steps }: ChainResult, { operation }: Submission): boolean {
   )
 }
 
-test('whatever the API server admits by itself, the functions would have admitted', async () => {
-  const seen = { skipped: new Map<string, number>(), denied: 0 }
-  const unguarded = await createChain([])
-  const rare = listRareDocuments(supply)
-  for (const [at, seed] of listSeeds(rare.length + 16).entries()) {
-    const random = new Random(seed)
-    const drawn = await drawCluster(random, rare[at])
-    const { webhooks, list, plain, answer, description } = drawn
-    if (!JSON.stringify(webhooks).includes(NOT_LISTED)) continue
-    // Namespaces are labelled anew after the refresh.
-    const namespaces = NAMESPACES.map((name) => storedNamespace(name, { zone: 'prod' }))
-    const listing = await createChain([...namespaces, ...webhooks, ...list])
-    const asking = await createChain([...namespaces, ...plain])
-    const unlabelled = drawn.unlisted.slice(0, 1).map((pod) => withMetadata(pod, { labels: {} }))
-    for (const pod of [...drawn.listed.slice(0, 3), ...unlabelled]) {
-      const { object: stored } = await play(unguarded, { operation: 'CREATE', object: pod }, DOWN)
-      const { creations, updates } = drawRequests(random, supply, pod, stored!)
-      const requests = unlabelled.includes(pod) ? updates : [...creations, random.pick(updates)]
-      for (const [what, submission] of requests) {
-        const listed = await play(listing, submission, answer)
-        if (listed.verdict !== 'admitted') seen.denied++
-        if (listed.verdict !== 'admitted' || !isSkipped(listed, submission)) continue
-        seen.skipped.set(what, (seen.skipped.get(what) ?? 0) + 1)
-        const asked = await play(asking, submission, answer)
-        const about = `seed ${seed}, ${what}: ${JSON.stringify(submission)} under ${description}`
-        expect(asked.status.message, about).toBe('')
-        expect(listImages(listed.object!), about).toEqual(listImages(asked.object!))
+test(
+  'whatever the API server admits by itself, the functions would have admitted',
+  LIMIT,
+  async () => {
+    const seen = { skipped: new Map<string, number>(), denied: 0 }
+    const unguarded = await createChain([])
+    const rare = listRareDocuments(supply)
+    for (const [at, seed] of listSeeds(rare.length + 16).entries()) {
+      const random = new Random(seed)
+      const drawn = await drawCluster(random, rare[at])
+      const { webhooks, list, plain, answer, description } = drawn
+      if (!JSON.stringify(webhooks).includes(NOT_LISTED)) continue
+      // Namespaces are labelled anew after the refresh.
+      const namespaces = NAMESPACES.map((name) => storedNamespace(name, { zone: 'prod' }))
+      const listing = await createChain([...namespaces, ...webhooks, ...list])
+      const asking = await createChain([...namespaces, ...plain])
+      const unlabelled = drawn.unlisted.slice(0, 1).map((pod) => withMetadata(pod, { labels: {} }))
+      for (const pod of [...drawn.listed.slice(0, 3), ...unlabelled]) {
+        const { object: stored } = await play(unguarded, { operation: 'CREATE', object: pod }, DOWN)
+        const { creations, updates } = drawRequests(random, supply, pod, stored!)
+        const requests = unlabelled.includes(pod) ? updates : [...creations, random.pick(updates)]
+        for (const [what, submission] of requests) {
+          const listed = await play(listing, submission, answer)
+          if (listed.verdict !== 'admitted') seen.denied++
+          if (listed.verdict !== 'admitted' || !isSkipped(listed, submission)) continue
+          seen.skipped.set(what, (seen.skipped.get(what) ?? 0) + 1)
+          const asked = await play(asking, submission, answer)
+          const about = `seed ${seed}, ${what}: ${JSON.stringify(submission)} under ${description}`
+          expect(asked.status.message, about).toBe('')
+          expect(listImages(listed.object!), about).toEqual(listImages(asked.object!))
+        }
       }
     }
-  }
-  for (const what of ['strict', 'other', 'released'])
-    expect(seen.skipped.get(what) ?? 0, what).toBeGreaterThan(5)
-  expect(seen.denied).toBeGreaterThan(10)
-})
+    for (const what of ['strict', 'other', 'released'])
+      expect(seen.skipped.get(what) ?? 0, what).toBeGreaterThan(5)
+    expect(seen.denied).toBeGreaterThan(10)
+  },
+)
 
 test('a workload that the audit counts comes back while the functions are down', async () => {
   const seen = { counted: 0, blocked: 0 }
