@@ -1,3 +1,4 @@
+import { PROBE_POD } from '#shared/admission/probe.ts'
 import { VERIFIED_GROUP } from '#shared/tools/webhook/replacements/names.ts'
 import type { Control, ControlTarget } from './control.ts'
 import { LINUX_ONLY, PODS, PODS_AND_DEBUGGING, requireOfContainers, SERVERS } from './pods.ts'
@@ -37,7 +38,7 @@ function requireProbe(probe: string) {
   return requireOfContainers(`has(c.${probe})`, 'variables.spec.containers.filter(c, has(c.ports))')
 }
 
-export const GOOD_PRACTICES: readonly Control[] = [
+const CONTROLS: readonly Control[] = [
   {
     id: 'GP-01',
     name: 'allowed-registries',
@@ -240,3 +241,17 @@ export const GOOD_PRACTICES: readonly Control[] = [
     },
   },
 ]
+
+/**
+ * The Pod with which `sync` and `status` test the webhooks cannot meet a cluster's own params, and
+ * policies come before validating webhooks. A dry run stores nothing.
+ */
+const NOT_THE_PROBE = {
+  'not-the-dry-run-of-countersign': `request.?name.orValue('') != '${PROBE_POD}' || !request.?dryRun.orValue(false)`,
+}
+
+export const GOOD_PRACTICES: readonly Control[] = CONTROLS.map((control) =>
+  control.target.resources['']?.includes('pods')
+    ? { ...control, conditions: { ...control.conditions, ...NOT_THE_PROBE } }
+    : control,
+)
