@@ -1,5 +1,6 @@
 import type { Operation } from '../../admission/types.ts'
 import type { ChainContext } from './context.ts'
+import type { StepReport } from './trace.ts'
 
 // Countersign's webhooks may ask RBAC whether a Pod is verified. The model answers like any other
 // check, and only explains it in other words.
@@ -13,11 +14,15 @@ export const VERIFIED_GROUP = 'verified.countersign.dev'
 /** The name of the match condition that skips listed Pods. */
 export const NOT_LISTED = 'countersign.dev/not-listed'
 
+/** A term of that condition, which names `managedFields` only to leave them out. */
+export const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
+
 /** Says why `NOT_LISTED` is false. */
-export function describeListed(operation: Operation): string {
-  return operation === 'CREATE'
-    ? `ClusterRole ${VERIFIED_ROLE} lists this Pod's images as verified`
-    : "the update only removes finalizers from a controller's Pod"
+export function describeListed(operation: Operation): Pick<StepReport, 'reason' | 'mismatch'> {
+  if (operation !== 'CREATE')
+    return { reason: "the update only removes finalizers from a controller's Pod" }
+  const reason = `ClusterRole ${VERIFIED_ROLE} lists this Pod's images as verified`
+  return { reason, mismatch: { kind: 'listed' } }
 }
 
 /** For a check that was not allowed. Only the list's own role and binding are meant to allow it. */

@@ -45,14 +45,15 @@ export function mapScalars(value: unknown, replace: (scalar: unknown) => unknown
 }
 
 /**
- * Picks the requests that a webhook or policy acted on, else those that matched one, else the
- * submitted ones.
+ * Picks the requests that a webhook or policy acted on or that are listed as verified, else those
+ * that matched one, else the submitted ones.
  */
 export function pickMostRelevant(simulations: readonly Simulation[]): Simulation[] {
   const beyond = (...quiet: StepOutcome[]) =>
     simulations.filter(({ result }) =>
       result.steps.some(
-        ({ stage, outcome }) => /webhook|policy/.test(stage) && !quiet.includes(outcome),
+        ({ stage, outcome, mismatch }) =>
+          mismatch?.kind === 'listed' || (/webhook|policy/.test(stage) && !quiet.includes(outcome)),
       ),
     )
   const telling =

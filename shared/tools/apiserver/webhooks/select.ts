@@ -38,11 +38,11 @@ export function selectHook(
     return { hook, matched, request: converted, step }
   }
   if (result.outcome === 'no-match') {
-    const reason =
+    const why =
       result.message === NOT_LISTED
         ? describeListed(request.operation)
-        : `match condition ${result.message} is false`
-    context.report({ ...step, outcome: 'skipped', reason })
+        : { reason: `match condition ${result.message} is false` }
+    context.report({ ...step, outcome: 'skipped', ...why })
     return undefined
   }
   const isIgnored = hook.failurePolicy === 'Ignore'

@@ -1,6 +1,6 @@
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 import type { ResourceRule } from '../../../policy/types.ts'
-import { NOT_LISTED } from '../../apiserver/verified-list.ts'
+import { MAY_DIFFER, NOT_LISTED } from '../../apiserver/verified-list.ts'
 import { enclose } from '../condition-forms.ts'
 import { HAS_CONTROLLER } from '../owned.ts'
 import { matchesResource } from '../rules.ts'
@@ -42,7 +42,6 @@ const IS_OWNED_POD = all([
   HAS_CONTROLLER,
 ])
 
-const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
 const FINALIZERS = 'object.metadata.?finalizers.orValue([])'
 const OLD_FINALIZERS = 'oldObject.metadata.?finalizers.orValue([])'
 

@@ -33,9 +33,10 @@ async function simulateWith({ objects = ['role', 'binding'], hoursAgo = 0, names
   const template = { metadata: { labels }, spec: { containers: [{ name: 'web', image }] } }
   const spec = { selector: { matchLabels: labels }, template }
   write('set', [manifest('apps/v1', 'ReplicaSet', 'web', { spec })])
-  const { out: json, err } = await simulate('-f @set --existing @list --config @config -o json')
+  const line = '-f @set --existing @list --config @config'
+  const { out: json, err } = await simulate(`${line} -o json`)
   expect(err).toBe('')
-  return JSON.parse(json).requests.at(-1)
+  return { ...JSON.parse(json).requests.at(-1), said: (await simulate(line)).said }
 }
 
 test.each<[string, Dump, string[], boolean]>([
@@ -45,13 +46,14 @@ test.each<[string, Dump, string[], boolean]>([
   ['a role without its binding skips nothing', { objects: ['role'] }, [], true],
   ['without the list, nothing is skipped', { objects: [] }, [], true],
 ])('%s', async (_, dump, skipped, isAssumed) => {
-  const { title, verdict, steps, assumptions } = await simulateWith(dump)
+  const { title, verdict, steps, assumptions, said } = await simulateWith(dump)
   expect([title, verdict]).toEqual([expect.stringContaining('CREATE Pod'), 'admitted'])
   const stages = (steps as { stage: string; reason: string }[])
     .filter(({ reason }) => reason === SKIP)
     .map(({ stage }) => stage)
   expect(stages).toEqual(skipped)
-  expect(assumptions.filter((each: string) => each.includes('verified'))).toEqual(
+  expect(said.includes(SKIP)).toBe(skipped.length > 0)
+  expect(assumptions.filter((each: string) => /verified|managedFields/.test(each))).toEqual(
     isAssumed ? [expect.stringContaining(ASSUMPTION)] : [],
   )
 })
