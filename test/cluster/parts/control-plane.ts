@@ -92,28 +92,29 @@ export async function startApiServer(
   const key = workspace.write('tls.key', tls.key)
   const cert = workspace.write('tls.pem', tls.cert)
   const etcd = await startEtcd(workspace)
-  const serve = () => workspace.serve(
-    'kube-apiserver',
-    [
-      `--etcd-servers=${etcd}`,
-      '--bind-address=127.0.0.1',
-      '--advertise-address=127.0.0.1',
-      // Endpoints may not be loopback addresses.
-      '--endpoint-reconciler-type=none',
-      `--secure-port=${port}`,
-      `--tls-cert-file=${cert}`,
-      `--tls-private-key-file=${key}`,
-      `--service-account-issuer=${server}`,
-      `--service-account-key-file=${cert}`,
-      `--service-account-signing-key-file=${key}`,
-      `--token-auth-file=${workspace.write('users.csv', `${token},admin,admin,system:masters`)}`,
-      '--authorization-mode=RBAC',
-      `--audit-policy-file=${workspace.write('audit.yaml', AUDIT_POLICY)}`,
-      '--audit-log-path=audit.log',
-      ...flags,
-    ],
-    answers(api, '/readyz'),
-  )
+  const serve = () =>
+    workspace.serve(
+      'kube-apiserver',
+      [
+        `--etcd-servers=${etcd}`,
+        '--bind-address=127.0.0.1',
+        '--advertise-address=127.0.0.1',
+        // Endpoints may not be loopback addresses.
+        '--endpoint-reconciler-type=none',
+        `--secure-port=${port}`,
+        `--tls-cert-file=${cert}`,
+        `--tls-private-key-file=${key}`,
+        `--service-account-issuer=${server}`,
+        `--service-account-key-file=${cert}`,
+        `--service-account-signing-key-file=${key}`,
+        `--token-auth-file=${workspace.write('users.csv', `${token},admin,admin,system:masters`)}`,
+        '--authorization-mode=RBAC',
+        `--audit-policy-file=${workspace.write('audit.yaml', AUDIT_POLICY)}`,
+        '--audit-log-path=audit.log',
+        ...flags,
+      ],
+      answers(api, '/readyz'),
+    )
   let running = await serve()
   workspace.write('.kube/config', kubeconfig(server, tls.ca, token))
   return {
