@@ -8,6 +8,7 @@ import { testDeploying } from './parts/deploying.ts'
 import { createEarlierPod, type EarlierPod, FORMS } from './parts/earlier-pods.ts'
 import { REGISTRY } from './parts/images.ts'
 import { type Lab, podOf, startLab, WAIT } from './parts/lab.ts'
+import { testReplacements } from './parts/replacements.ts'
 import { HAS_CGROUP_V2, openSandbox, type Sandbox } from './parts/sandbox.ts'
 
 if (HAS_CGROUP_V2)
@@ -220,6 +221,8 @@ describe.skipIf(HAS_CGROUP_V2)('on a real node', () => {
       expect(typesOf(mirror)).toEqual(types)
     })
   })
+
+  describe('with replacements', () => testReplacements(() => lab))
 
   describe('deploy, with the chart', () => testDeploying(() => lab))
 })
