@@ -148,7 +148,7 @@ const DOWN: WebhookClient = async (call) => scriptedReply({ http: { status: 503,
 function isSkipped({ steps }: ChainResult, { operation }: Submission): boolean {
   return steps.some(
     ({ stage, reason }) =>
-      stage === 'validating-webhook' && reason.includes(describeListed(operation)),
+      stage === 'validating-webhook' && reason.includes(describeListed(operation).reason),
   )
 }
 
