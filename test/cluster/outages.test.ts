@@ -128,7 +128,7 @@ describeCluster('outages', () => {
       await ns.create(workload('CronJob', images.signed.tag))
       await expect.poll(listPods).toHaveLength(SETS.length + 1)
       const before = await listPods()
-      await annotate()
+      succeeded(await stage.project.shell(wake.replace('--namespace shop', '--all-namespaces')))
       await ns.atRest()
       expect(await listPods()).toEqual(before)
     })

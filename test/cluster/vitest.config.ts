@@ -18,6 +18,7 @@ export default suiteConfig('test/cluster', {
     'changes',
     'terraform-api',
     'deployed',
+    'replacements',
     'scan-validation',
   ]),
   // Bounds for what hangs, far above what a busy machine takes.
