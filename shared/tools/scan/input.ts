@@ -36,6 +36,11 @@ export interface SkippedRelease {
   reason: 'no-render' | 'remote-chart' | 'other-repository' | 'unsupported-source'
   /** Why, and what to do. It does not name the release, so that many can share one notice. */
   message: string
+  /**
+   * The chart, repository or folder, without a version, a login or an absolute path. A baseline
+   * knows what was not judged by the object that names it, the reason and this.
+   */
+  source?: string | undefined
 }
 
 /** An object as a file has it. */
