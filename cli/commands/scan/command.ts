@@ -91,11 +91,14 @@ function addResultOptions(command: Command): void {
     .addOption(outputFileOption())
     .option('--strict', 'also fail on unused policies, uncovered files and stale exceptions')
     .option('--fail-on-warn', 'also fail on findings under the actions Warn and Audit')
-    .option('--baseline <file>', 'a file of known findings, which do not fail the scan')
+    .option(
+      '--baseline <file>',
+      'a file of known findings and gaps in coverage; only new ones fail',
+    )
     .addOption(
       new Option(
         '--write-baseline <file>',
-        'write the current findings to a baseline file',
+        'write the findings and what is not judged to a baseline file',
       ).conflicts('dryRun'),
     )
     .addOption(

@@ -52,7 +52,7 @@ export async function readScanInput(
   const minor = settings.minor ?? parseMinor(project.kubernetes)
   // Rendering is not killable, because it has temporary folders to remove.
   const rendered = await renderSources(job, gatherer, found, { watch, minor })
-  const { files, unrendered, releases, notices = [] } = rendered
+  const { files, unrendered, releases, unlistedHosts, notices = [] } = rendered
   refuseInterrupted(io.signal)
   const sources = [gatherer.kustomizations, listSources(files)].flat()
   const read = [...Object.values(found), sources, project.policies, libraries.files].flat()
@@ -63,6 +63,7 @@ export async function readScanInput(
     files,
     unrendered,
     releases,
+    unlistedHosts,
     policies: [...project.policies, ...found.policies],
     mixedFiles: project.isMixed ? project.policies.map(({ name }) => name) : [],
     old: flags.old && found.old,

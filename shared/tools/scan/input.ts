@@ -86,6 +86,8 @@ export interface ScanInput {
    * list, all that it installs is in `files` or `unrendered`. A release without an entry is not rendered.
    */
   releases?: ReadonlyMap<string, readonly SkippedRelease[]> | undefined
+  /** The values for `--chart-host` that charts needed, and that were not given. */
+  unlistedHosts?: readonly string[] | undefined
   /** Policies and other cluster objects. They are not scanned. */
   policies?: readonly ScanFile[] | undefined
   /** Like `policies`, but a library's policies need not match anything. */
@@ -111,11 +113,12 @@ export interface ScanInput {
   isComplete?: boolean | undefined
   /** False leaves out the Pods and other objects that controllers make of a workload. */
   hasControllers?: boolean | undefined
-  /** Known findings, which are suppressed. */
+  /** Known findings, which are suppressed, and what is known not to be judged. */
   baseline?: ScanFile | undefined
   /**
-   * If true, a policy that refuses a workload is still evaluated on its Pods. That is slower, and
-   * matters only once a baseline suppresses the refusal, so `baseline` implies it.
+   * If true, a policy that refuses a workload is still evaluated on its Pods, and an object with
+   * an unknown field is also judged without it. That is slower, and matters only once a baseline
+   * suppresses the refusal, so `baseline` implies it.
    */
   isForBaseline?: boolean | undefined
   isStrict?: boolean | undefined

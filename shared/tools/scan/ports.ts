@@ -13,10 +13,14 @@ export interface UnplacedFinding
 }
 
 /** One result of a policy for a request. A policy may have several. */
-export type PolicyJudgement =
+export type PolicyJudgement = (
   | UnplacedFinding
   | { verdict: 'pass'; policy: string }
   | ({ verdict: 'skip' } & SkippedPolicy)
+) & { coverage?: ImageCoverage | undefined }
+
+/** The repositories of an object's images, and whether an image policy covers each. */
+export type ImageCoverage = readonly (readonly [repository: string, isCovered: boolean])[]
 
 /** A request for the policies to evaluate. */
 export interface JudgedRequest {

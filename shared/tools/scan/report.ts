@@ -123,6 +123,15 @@ export interface ScannedObject {
   skipped: readonly SkippedPolicy[]
   /** Why this workload, or each source of this release, counts as not judged. */
   notJudged?: readonly NotJudgedReason[] | undefined
+  /** What a baseline records of that. */
+  gaps?: readonly CoverageGap[] | undefined
+}
+
+/** A workload that was not judged, or one of its sources or images. */
+export interface CoverageGap {
+  reason: NotJudgedReason
+  /** Tells the gaps of one object apart. It has no version, tag or digest. */
+  source?: string | undefined
 }
 
 /** Why a workload was not judged. docs/reference/scan-reports.md explains each reason. */
@@ -137,6 +146,8 @@ export type NotJudgedReason =
   | 'exempt'
   | 'no-pods'
   | 'no-policy'
+  | 'uncovered-image'
+  | 'refused'
   | 'skipped-kind'
   | 'undecided'
   | 'input-error'
@@ -147,6 +158,8 @@ export interface ScanCoverage {
   notJudged: number
   /** They add up to `notJudged`. The most frequent comes first. */
   reasons: readonly { reason: NotJudgedReason; count: number }[]
+  /** The values for `--chart-host` that charts needed, and that were not given. */
+  unlistedHosts?: readonly string[] | undefined
 }
 
 export interface ScanPolicy {
@@ -181,6 +194,7 @@ export interface ScanNotice extends InputError {
   type:
     | 'unsupported-policy'
     | 'not-judged'
+    | 'not-in-baseline'
     | 'unused-policy'
     | 'uncovered-file'
     | 'stale-waiver'
@@ -199,7 +213,7 @@ export function isFailing(
   { type }: ScanNotice,
   { isStrict }: Pick<ScanReport, 'isStrict'>,
 ): boolean {
-  return isStrict === true && STRICT_NOTICES.includes(type)
+  return type === 'not-in-baseline' || (isStrict === true && STRICT_NOTICES.includes(type))
 }
 
 /** The result of a scan, as plain JSON. */

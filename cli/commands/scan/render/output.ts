@@ -3,7 +3,7 @@ import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../sources/gather.ts'
 
 /** What would be applied, and what could not be rendered. */
-export interface RenderedSources extends Pick<ScanInput, 'releases'> {
+export interface RenderedSources extends Pick<ScanInput, 'releases' | 'unlistedHosts'> {
   files: SourceFile[]
   unrendered: Unrendered[]
   notices?: ScanNotice[]

@@ -60,5 +60,13 @@ export async function renderRepository(
   })
   const scanned = new Map(all.map((file) => [file.real, file]))
   const renderers = { tools, kustomizations, charts, helm }
-  return renderReleases({ flags, gatherer, scanned, policies, onPath, ...renderers })
+  const rendered = await renderReleases({
+    flags,
+    gatherer,
+    scanned,
+    policies,
+    onPath,
+    ...renderers,
+  })
+  return { ...rendered, unlistedHosts: (await store)?.unlistedHosts }
 }

@@ -16,7 +16,8 @@ export function combineVerdicts(
   const keyOf = ({ finding: { policy, binding, param, check } }: FollowedFinding) =>
     JSON.stringify([policy, binding, param, check])
   const reported = new Set<string>()
-  for (const { findings, others } of all) {
+  for (const { findings, others, images } of all) {
+    combined.addImages(images)
     const fresh = findings.filter((each) => !reported.has(keyOf(each)))
     for (const each of fresh) {
       const { finding, via } = each

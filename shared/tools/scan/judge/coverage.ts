@@ -3,10 +3,12 @@ import type { JsonObject } from '../../../json.ts'
 import { isWorkload } from '../../apiserver/input/controllers.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest, SkippedRelease, Unrendered } from '../input.ts'
+import { formatObject } from '../names.ts'
 import { getReleaseKey, isRelease } from '../releases.ts'
 import { toUnknownObject } from '../rendered.ts'
 import {
   API_SERVER,
+  type CoverageGap,
   NOT_RENDERED,
   type NotJudgedReason,
   type ScanCoverage,
@@ -14,6 +16,8 @@ import {
   type ScannedObject,
   type ScanPolicy,
 } from '../report.ts'
+import type { KnownGaps } from '../suppressions/gaps.ts'
+import { BY_BASELINE } from '../suppressions/source.ts'
 import { getQualifiedKind } from './custom/kinds.ts'
 import { findCustomPods } from './custom/templates.ts'
 import type { JudgedManifest } from './manifest.ts'
@@ -21,11 +25,17 @@ import { identify } from './place.ts'
 
 type Judged = Omit<ScannedObject, 'verdict'>
 
-interface Gap {
-  reason: NotJudgedReason
+interface Gap extends CoverageGap {
   /** Absent where a finding, an error or another notice says it already. */
   message?: string
+  /** The unknown finding that stands for it. */
+  finding?: ScanFinding | undefined
+  /** True if the user has accepted it in another way, or it fails the scan anyway. No baseline lists it. */
+  isSettled?: boolean | undefined
 }
+
+/** The source of the gap of a release that has output, so that accepting it accepts no failed rendering. */
+const PART_OF_OUTPUT = 'part of its output'
 
 const NO_RENDER: SkippedRelease = {
   reason: 'no-render',
@@ -39,9 +49,16 @@ export class CoverageCounter {
   /** The policies that the score is made of. */
   readonly #controls: ReadonlySet<string>
   readonly #reasons = new Map<NotJudgedReason, number>()
+  readonly #known: KnownGaps | undefined
   #judged = 0
 
-  constructor(input: ScanInput, policies: readonly ScanPolicy[], diagnostics: ScanDiagnostics) {
+  constructor(
+    input: ScanInput,
+    policies: readonly ScanPolicy[],
+    diagnostics: ScanDiagnostics,
+    known: KnownGaps | undefined,
+  ) {
+    this.#known = known
     this.#input = input
     this.#diagnostics = diagnostics
     this.#controls = new Set(policies.filter(({ control }) => control).map(({ name }) => name))
@@ -58,9 +75,11 @@ export class CoverageCounter {
     const gap = judged.customPods?.hasOthers
       ? describeOperated(manifest.object)
       : this.#findGap(object, judged)
-    if (gap) return this.#addGaps(object, [gap])
-    this.#judged++
-    return object
+    const gaps = [...(gap ? [gap] : []), ...listUncoveredImages(judged)]
+    if (gaps.length === 0) this.#judged++
+    const counted = gaps.length === 0 ? object : this.#addGaps(object, gaps, 1)
+    if (judged.isUnchanged) this.#known?.keep(object)
+    return counted
   }
 
   /** Counts a manifest that makes no request. Returns an object for the report if it is an unknown release. */
@@ -80,8 +99,11 @@ export class CoverageCounter {
 
   addUnrendered(unrendered: Unrendered): Judged {
     const { from } = unrendered
-    const object = { ...toUnknownObject(unrendered), ...(from.release && { renderedFrom: from }) }
-    return this.#addGaps(object, [{ reason: 'not-rendered' }])
+    const { findings, ...bare } = toUnknownObject(unrendered)
+    const object = { ...bare, findings: [], ...(from.release && { renderedFrom: from }) }
+    const hasOutput = this.#input.files.some(({ rendered }) => rendered?.from.name === from.name)
+    const source = hasOutput ? PART_OF_OUTPUT : undefined
+    return this.#addGaps(object, [{ reason: 'not-rendered', source, finding: findings[0] }])
   }
 
   result(): ScanCoverage {
@@ -89,7 +111,9 @@ export class CoverageCounter {
       .map(([reason, count]) => ({ reason, count }))
       .sort((a, b) => b.count - a.count || (a.reason < b.reason ? -1 : 1))
     const notJudged = reasons.reduce((sum, { count }) => sum + count, 0)
-    return { judged: this.#judged, notJudged, reasons }
+    const { unlistedHosts = [] } = this.#input
+    const hosts = unlistedHosts.length > 0 && { unlistedHosts }
+    return { judged: this.#judged, notJudged, reasons, ...hosts }
   }
 
   #listSkippedSources(manifest: ScanManifest): readonly SkippedRelease[] {
@@ -100,52 +124,78 @@ export class CoverageCounter {
 
   #addRelease(object: Judged, sources: readonly SkippedRelease[]): Judged {
     if (!this.#input.isComplete) return this.#addGaps(object, sources)
-    const { place, findings } = object
-    const unknown = sources.map(
-      ({ message }): ScanFinding => ({
-        verdict: 'unknown',
-        policy: API_SERVER,
-        check: NOT_RENDERED,
-        message,
-        place,
-        fields: [],
-      }),
-    )
-    const gaps = sources.map(({ reason }) => ({ reason }))
-    return this.#addGaps({ ...object, findings: [...unknown, ...findings] }, gaps)
+    const { place } = object
+    const unknown = { verdict: 'unknown', policy: API_SERVER, check: NOT_RENDERED } as const
+    const gaps = sources.map(({ message, ...gap }) => {
+      return { ...gap, finding: { ...unknown, message, place, fields: [] } }
+    })
+    return this.#addGaps(object, gaps)
   }
 
-  #addGaps(object: Judged, gaps: readonly Gap[]): Judged {
-    for (const { reason, message } of gaps) {
-      this.#count(reason)
-      if (message) this.#diagnostics.notice('not-judged', `not judged: ${message}`, object.place)
-    }
-    return { ...object, notJudged: gaps.map(({ reason }) => reason) }
+  /** Each source of a release counts as a workload, but a workload counts once, by its first gap. */
+  #addGaps(object: Judged, all: readonly Gap[], workloads = all.length): Judged {
+    const notJudged = all.slice(0, workloads).map(({ reason }) => reason)
+    for (const reason of notJudged) this.#count(reason)
+    const unknown = all.flatMap((gap) => {
+      const isAccepted = this.#report(object, gap)
+      const { finding } = gap
+      return finding ? [isAccepted ? { ...finding, waiver: BY_BASELINE } : finding] : []
+    })
+    if (all.some(({ isSettled }) => isSettled)) this.#known?.keep(object)
+    const gaps = all
+      .filter(({ isSettled }) => !isSettled)
+      .map(({ reason, source }) => ({ reason, ...(source && { source }) }))
+    const findings = [...unknown, ...object.findings]
+    return { ...object, findings, notJudged, ...(gaps.length > 0 && { gaps }) }
+  }
+
+  /** Gives a gap its notice. Returns true if the baseline lists it. */
+  #report(object: Judged, { reason, source, message, isSettled }: Gap): boolean {
+    const isListed = isSettled
+      ? undefined
+      : this.#known?.take(object, { reason, source: source || undefined })
+    if (isListed === false) {
+      const subject = formatObject(object) + describeOverlay(object)
+      const text = `${subject} is not judged, and the baseline does not list that (${[reason, source].filter(Boolean).join(': ')})${message ? `: ${message}` : ''}. To accept that, run the scan with --write-baseline`
+      this.#diagnostics.notice('not-in-baseline', text, object.place)
+    } else if (message)
+      this.#diagnostics.notice('not-judged', `not judged: ${message}`, object.place)
+    return isListed === true
   }
 
   #count(reason: NotJudgedReason): void {
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1)
   }
 
-  #findGap(object: Judged, { customPods, deadEnd, isUnchanged }: JudgedManifest): Gap | undefined {
+  #findGap(object: Judged, judged: JudgedManifest): Gap | undefined {
+    const { asked, customPods, deadEnd, isUnchanged } = judged
     const { findings, skipped, namespace } = object
     // That a custom resource itself passes says nothing about its Pods.
     const passed =
       customPods?.passed.filter((each) => object.passed.includes(each)) ?? object.passed
-    if (findings.some(isDecided)) return undefined
+    const decided = findings.filter(isDecided)
+    const isStopped = asked === undefined || (deadEnd !== undefined && passed.length === 0)
+    if (isStopped && decided.length > 0 && decided.every(isAcceptedRefusal))
+      return { reason: 'refused', isSettled: true }
+    if (decided.length > 0) return undefined
     const isControl = (policy: string) => this.#controls.has(policy)
     if (passed.length > 0 && (this.#controls.size === 0 || passed.some(isControl))) return undefined
     const excluded = skipped.filter(({ leftOutBy }) => leftOutBy === 'namespace')
     // A pass of another policy must not hide that the score leaves the workload out.
     if (passed.length > 0 && !excluded.some(({ policy }) => isControl(policy))) return undefined
-    if (findings.some(({ verdict }) => verdict === 'unknown')) return { reason: 'undecided' }
+    if (findings.some(({ verdict }) => verdict === 'unknown'))
+      return { reason: 'undecided', isSettled: true }
     if (skipped.some(({ leftOutBy }) => leftOutBy === 'exception'))
-      return { reason: 'exempt', message: 'a PolicyException exempts the workload' }
+      return {
+        reason: 'exempt',
+        message: 'a PolicyException exempts the workload',
+        isSettled: true,
+      }
     if (excluded.length > 0) {
       const message = `the ${passed.length > 0 ? 'controls' : 'policies'} leave out namespace ${namespace}, as they do in a cluster`
       return { reason: 'excluded-namespace', message }
     }
-    if (deadEnd || isUnchanged) return { reason: 'no-pods' }
+    if (deadEnd || isUnchanged) return { reason: 'no-pods', isSettled: isUnchanged }
     const message =
       this.#input.hasControllers === false
         ? 'no policy applies to the workload, and --no-controllers leaves out its Pods'
@@ -157,6 +207,24 @@ export class CoverageCounter {
 /** The API server's warnings, such as one about a deprecated field, are no verdict. */
 function isDecided({ verdict, policy }: ScanFinding): boolean {
   return verdict === 'fail' || (verdict === 'warn' && policy !== API_SERVER)
+}
+
+function isAcceptedRefusal({ policy, waiver }: ScanFinding): boolean {
+  return policy === API_SERVER && waiver !== undefined
+}
+
+function listUncoveredImages({ verdicts }: JudgedManifest): Gap[] {
+  return [...verdicts.images]
+    .filter(([, isCovered]) => !isCovered)
+    .map(([source]) => ({
+      reason: 'uncovered-image',
+      source,
+      message: `no image policy covers ${source}; add it to the matchImageReferences of one`,
+    }))
+}
+
+function describeOverlay({ name, renderedFrom }: Judged): string {
+  return renderedFrom && renderedFrom.name !== name ? ` of ${renderedFrom.name}` : ''
 }
 
 function isBuiltInWorkload(object: JsonObject): boolean {

@@ -7,7 +7,7 @@ import { loadCluster, type ScanCluster } from '../cluster/load.ts'
 import { reportUnsupported } from '../cluster/unsupported.ts'
 import { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
-import type { ScanPorts } from '../ports.ts'
+import type { ScanPorts, UnplacedFinding } from '../ports.ts'
 import { readManifests } from '../read/manifests.ts'
 import { listSourceNames } from '../rendered.ts'
 import { isFailing, type ScanReport } from '../report.ts'
@@ -19,6 +19,7 @@ import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
 import type { ScanRequest, ServedRequest } from './server.ts'
 import { hasMatched, ScanTally } from './tally.ts'
+import { withoutUnknownFields, withRefusals } from './unknown-fields.ts'
 
 /** How many objects are checked concurrently: enough to hide latency, too few to be throttled. */
 const OBJECTS_AT_ONCE = 8
@@ -39,13 +40,14 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
     ...cluster.stored,
     ...client.listOld(),
   ])
+  const isForBaseline = input.isForBaseline === true || input.baseline !== undefined
   const applies = new Applies(cluster, stored, diagnostics, {
     now,
     hasControllers: input.hasControllers !== false,
-    isForBaseline: input.isForBaseline === true || input.baseline !== undefined,
+    isForBaseline,
   })
   const tally = new ScanTally(cluster.policies)
-  const coverage = new CoverageCounter(input, cluster.policies, diagnostics)
+  const coverage = new CoverageCounter(input, cluster.policies, diagnostics, suppressions.gaps)
   const waiting: Waiting[] = []
   const judgeWaiting = () => judgeAll(waiting.splice(0), suppressions, tally, coverage, diagnostics)
   for (const { files, applyName, ...found } of getManifests(input, coverage, diagnostics)) {
@@ -62,7 +64,16 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
     }
     // Quota adds up in order, and depends on the verdict, so such an object is judged by itself.
     if (apply.server.ledger.hasQuota(requests.likely.sent.namespace)) await judgeWaiting()
-    const submitted = await submit(found.manifest, requests, apply)
+    const submitted = await submit(found.manifest, requests, apply, async () => {
+      const object = isForBaseline && withoutUnknownFields(found.manifest, requests.likely, apply)
+      if (!object) return undefined
+      return toRequests(
+        { ...found, manifest: { ...found.manifest, object } },
+        apply,
+        cluster,
+        client,
+      )
+    })
     waiting.push(submitted)
     if (!cluster.kyverno || submitted.close || waiting.length === OBJECTS_AT_ONCE)
       await judgeWaiting()
@@ -107,15 +118,28 @@ async function toRequests(
   return { likely, others }
 }
 
-/** Sends the requests to the API server's model, which keeps the object of the likely one. */
-async function submit(manifest: ScanManifest, requests: Requests, apply: Apply): Promise<Waiting> {
+/**
+ * Sends the requests to the API server's model, which keeps the object of the likely one. If that
+ * never reaches the policies, `retry` can give the requests that they judge in its place.
+ */
+async function submit(
+  manifest: ScanManifest,
+  requests: Requests,
+  apply: Apply,
+  retry?: () => Promise<Requests | undefined>,
+): Promise<Waiting> {
   const { server, charges } = apply
   const close = charges.open(requests.likely)
   const served = await server.serve(requests.likely)
+  const mended = served.seen === undefined && (await retry?.())
+  if (mended) {
+    close?.(true)
+    return { ...(await submit(manifest, mended, apply)), refusals: served.findings }
+  }
   const alternatives: ServedRequest[] = []
   for (const each of requests.others) alternatives.push(await server.serve(each))
   server.keep(served)
-  return { manifest, served, alternatives, apply, close }
+  return { manifest, served, alternatives, apply, close, refusals: [] }
 }
 
 interface Waiting {
@@ -125,6 +149,8 @@ interface Waiting {
   /** Settles its use of quota. */
   close: ((isDenied: boolean) => void) | undefined
   alternatives: readonly ServedRequest[]
+  /** The API server's findings about the manifest as written, if it is judged without some fields. */
+  refusals: readonly UnplacedFinding[]
 }
 
 /** Checks run concurrently, because images may need a registry, but are counted in input order. */
@@ -140,12 +166,13 @@ async function judgeAll(
       async (each) => [each, await each.apply.judge.judge(each.served, each.alternatives)] as const,
     ),
   )
-  for (const [{ manifest, served, close }, result] of judged) {
+  for (const [{ manifest, served, close, refusals }, result] of judged) {
     const { verdicts, asked, deadEnd, assumptions = [] } = result
     for (const text of assumptions) diagnostics.notice('assumed', text)
     if (deadEnd) diagnostics.notice('info', deadEnd.message, manifest.locate(deadEnd.path))
     const object = identify(manifest, served.sent.namespace ?? '')
-    const placed = placeFindings(verdicts.findings, manifest, served.sent.stored)
+    const all = withRefusals(verdicts.findings, refusals)
+    const placed = placeFindings(all, manifest, served.sent.stored)
     const { passed, skipped } = verdicts.others
     const sure = applyDoubt(manifest, placed, passed)
     const findings = suppressions.apply(manifest, object, sure.findings, asked)
@@ -184,7 +211,7 @@ function* getManifests(input: ScanInput, coverage: CoverageCounter, diagnostics:
 }
 
 function getSuppressions(
-  { baseline, files, namespace, skipKinds }: ScanInput,
+  { baseline, files, unrendered = [], namespace, skipKinds }: ScanInput,
   cluster: ScanCluster,
   now: number,
 ): Promise<Suppressions> {
@@ -196,6 +223,9 @@ function getSuppressions(
     isApplied: (policy) => applied.has(policy),
     isJudged: (object) => !isOfKinds({ object }, skipKinds),
     files: listSourceNames(files),
+    renderings: [...files.flatMap(({ rendered }) => rendered ?? []), ...unrendered].map(
+      ({ from }) => from,
+    ),
     namespace,
     now,
     minor: cluster.chain.cluster.minor,

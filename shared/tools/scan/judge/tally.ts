@@ -85,6 +85,7 @@ export class ScanTally {
         passed,
         skipped,
         ...(judged.notJudged && { notJudged: judged.notJudged }),
+        ...(judged.gaps && { gaps: judged.gaps }),
       })
     }
   }

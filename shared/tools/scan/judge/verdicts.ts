@@ -1,4 +1,4 @@
-import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
+import type { ImageCoverage, PolicyJudgement, UnplacedFinding } from '../ports.ts'
 import { API_SERVER, type FieldSteps, type SkippedPolicy } from '../report.ts'
 
 /** A finding about a manifest, or about an object that a controller creates from it. */
@@ -13,6 +13,8 @@ export class ObjectVerdicts {
   readonly #policies = new Map<string, 'found' | 'passed' | SkippedPolicy>()
   /** The policies that refuse the manifest itself. */
   readonly refusing = new Set<string>()
+  /** Whether any image policy covers the images of each repository. */
+  readonly images = new Map<string, boolean>()
   readonly #isForBaseline: boolean
 
   constructor(isForBaseline: boolean) {
@@ -21,6 +23,7 @@ export class ObjectVerdicts {
 
   add(judgement: PolicyJudgement, via?: string): void {
     const { policy } = judgement
+    this.addImages(judgement.coverage ?? [])
     const known = this.#policies.get(policy)
     if (judgement.verdict === 'skip') {
       // That a Pod is left out says more than that no rule covers its workload.
@@ -33,6 +36,11 @@ export class ObjectVerdicts {
       this.findings.push({ finding: judgement, via })
       if (judgement.verdict === 'fail' && via === undefined) this.refusing.add(policy)
     }
+  }
+
+  addImages(coverage: Iterable<ImageCoverage[number]>): void {
+    for (const [name, isCovered] of coverage)
+      this.images.set(name, isCovered || this.images.get(name) === true)
   }
 
   get others(): { passed: string[]; skipped: SkippedPolicy[] } {

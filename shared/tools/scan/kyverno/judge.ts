@@ -177,6 +177,11 @@ function createReporter(
   }
   function report(found: RequestOutcomes['outcomes'][number] | undefined): PolicyJudgement[] {
     if (found === undefined) return unmatched
+    const { coverage } = found.outcome
+    const judgements = toJudgements(found)
+    return coverage ? judgements.map((each) => ({ ...each, coverage })) : judgements
+  }
+  function toJudgements(found: RequestOutcomes['outcomes'][number]): PolicyJudgement[] {
     const { outcome, request } = found
     if ('skipped' in outcome) {
       const { skipped: reason, condition, leftOutBy } = outcome

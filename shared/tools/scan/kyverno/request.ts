@@ -19,6 +19,7 @@ import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { resourceText } from '../../apiserver/status.ts'
 import type { JudgedRequest } from '../ports.ts'
 import { checkImages, type Examination } from './checks.ts'
+import { withCoverage } from './coverage.ts'
 import { examineCall, type WebhookCall } from './custom-workloads.ts'
 import { examine } from './examine.ts'
 import { getOutcome } from './match.ts'
@@ -70,7 +71,8 @@ async function examineImages(exam: Examination): Promise<Outcomes> {
   const whySkipped = selection.isNew
     ? `${why}, so its Pods are checked instead`
     : 'the update adds no image and changes nothing that the policy reads'
-  return examine(exam, { ...selection, whySkipped, check: checkImages })
+  const outcomes = await examine(exam, { ...selection, whySkipped, check: checkImages })
+  return withCoverage(outcomes, selection.concerned, exam)
 }
 
 /** Without the stored object, an update may change anything. */

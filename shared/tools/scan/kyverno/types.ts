@@ -6,7 +6,7 @@ import type { LoadOptions } from '../../../policy/document/options.ts'
 import type { TrialSetting } from '../../../policy/trial.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
-import type { JudgedRequest, PolicyChoice } from '../ports.ts'
+import type { ImageCoverage, JudgedRequest, PolicyChoice } from '../ports.ts'
 import type { FailingField, SkippedPolicy } from '../report.ts'
 
 /** The part of a cluster's config that verdicts depend on. */
@@ -63,8 +63,9 @@ export interface PolicyCheck extends Faulted {
 }
 
 /** A policy's outcome for a request. It passed if `checks` is empty. */
-export type PolicyOutcome =
+export type PolicyOutcome = (
   | ({ skipped: string } & Pick<SkippedPolicy, 'condition' | 'leftOutBy'>)
   | { checks: readonly PolicyCheck[] }
+) & { coverage?: ImageCoverage }
 
 export type Outcomes = Map<CompiledPolicy, PolicyOutcome>

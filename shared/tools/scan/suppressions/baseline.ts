@@ -15,10 +15,13 @@ import {
 import type { InputError } from '../../apiserver/source.ts'
 import type { ScanFile } from '../input.ts'
 import { formatField, formatObject } from '../names.ts'
-import type { ScanFinding, ScanReport } from '../report.ts'
+import type { ScanFinding, ScannedObject, ScanReport } from '../report.ts'
 import type { SuppressionTarget } from './source.ts'
 
 const FORMAT = 'countersign.dev/baseline/v1'
+
+/** The version of the member `notJudged`, which older baselines lack. */
+const GAPS_VERSION = 'v1'
 
 /** A finding without its place, which moves, and without its message, which can quote a secret. */
 export interface BaselineEntry
@@ -29,8 +32,20 @@ export interface BaselineEntry
   renderedFrom?: string[] | undefined
 }
 
+/** Something that was not judged. A later version may have written a reason that this one lacks. */
+export interface GapEntry extends Pick<BaselineEntry, 'renderedFrom'> {
+  reason: string
+  source?: string | undefined
+}
+
 /** By file, then by object. */
-export type BaselineEntries = Record<string, Record<string, BaselineEntry[]>>
+export type BaselineEntries<Entry = BaselineEntry> = Record<string, Record<string, Entry[]>>
+
+export interface Baseline {
+  entries: BaselineEntries
+  /** Absent in a baseline that says nothing about coverage. */
+  gaps?: BaselineEntries<GapEntry> | undefined
+}
 
 const entry = object({
   policy: required(text),
@@ -42,7 +57,18 @@ const entry = object({
   fields: defaulted(listOf(text), () => []),
   renderedFrom: optional(listOf(text)),
 })
-const document = object({ format: required(text), files: required(mapOf(mapOf(listOf(entry)))) })
+const gap = object({
+  reason: required(text),
+  source: optional(text),
+  renderedFrom: optional(listOf(text)),
+})
+const document = object({
+  format: required(text),
+  files: required(mapOf(mapOf(listOf(entry)))),
+  notJudged: optional(
+    object({ version: required(oneOf(GAPS_VERSION)), files: required(mapOf(mapOf(listOf(gap)))) }),
+  ),
+})
 
 export function toEntry(finding: ScanFinding): BaselineEntry {
   const { policy, check, binding, param, via, verdict } = finding
@@ -75,37 +101,65 @@ export function formatBaseline(report: ScanReport): string {
     const message = `the scan is too large for a baseline: its report leaves out ${report.unlisted} of the objects; scan fewer files at a time`
     throw new AdmissionError('CONFIG_INVALID', message)
   }
-  const files = [...entriesByFile(report)].map(([file, objects]) => {
-    const members = [...objects].map(([key, entries]) => {
-      const lines = entries.map((each) => JSON.stringify(each))
-      return `${JSON.stringify(key)}: [${block(lines, 3)}]`
-    })
-    return `${JSON.stringify(file)}: {${block(members, 2)}}`
-  })
-  return `{\n  "format": "${FORMAT}",\n  "files": {${block(files, 1)}}\n}\n`
+  const known = formatFiles(report, 1, ({ findings }) =>
+    findings.filter(belongsInBaseline).map(toEntry),
+  )
+  const gaps = formatFiles<GapEntry>(report, 2, ({ gaps = [] }) =>
+    gaps.map(({ reason, source }) => ({ reason, source })),
+  )
+  const notJudged = `{\n    "version": "${GAPS_VERSION}",\n    "files": ${gaps}\n  }`
+  return `{\n  "format": "${FORMAT}",\n  "files": ${known},\n  "notJudged": ${notJudged}\n}\n`
 }
 
-function entriesByFile(report: ScanReport): Map<string, Map<string, BaselineEntry[]>> {
-  const files = new Map<string, Map<string, BaselineEntry[]>>()
+type Rendered = Pick<BaselineEntry, 'renderedFrom'>
+
+function formatFiles<Entry extends Rendered>(
+  report: ScanReport,
+  depth: number,
+  list: (object: ScannedObject) => Entry[],
+): string {
+  const files = [...entriesByFile(report, list)].map(([file, objects]) => {
+    const members = [...objects].map(([key, entries]) => {
+      const lines = entries.map((each) => JSON.stringify(each))
+      return `${JSON.stringify(key)}: [${block(lines, depth + 2)}]`
+    })
+    return `${JSON.stringify(file)}: {${block(members, depth + 1)}}`
+  })
+  return `{${block(files, depth)}}`
+}
+
+function entriesByFile<Entry extends Rendered>(
+  report: ScanReport,
+  list: (object: ScannedObject) => Entry[],
+): Map<string, Map<string, Entry[]>> {
+  const files = new Map<string, Map<string, Entry[]>>()
   for (const scanned of report.objects) {
-    const findings = scanned.findings.filter(belongsInBaseline)
-    if (findings.length === 0) continue
+    const found = list(scanned)
+    if (found.length === 0) continue
     const [file, key] = [toFileKey(scanned.place.file), toObjectKey(scanned)]
-    const objects = files.get(file) ?? new Map<string, BaselineEntry[]>()
+    const objects = files.get(file) ?? new Map<string, Entry[]>()
     const entries = objects.get(key) ?? []
-    const { type, name, release } = scanned.renderedFrom ?? {}
-    for (const added of findings.map(toEntry)) {
-      if ((type === 'kustomization' || release) && name !== undefined)
-        addRendered(entries, added, name)
-      else entries.push(added)
+    const overlay = getOverlay(scanned.renderedFrom)
+    for (const added of found) {
+      if (overlay === undefined) entries.push(added)
+      else addRendered(entries, added, overlay)
     }
     files.set(file, objects.set(key, entries))
   }
   return files
 }
 
+/** The name under which `renderedFrom` lists a kustomization or release. */
+export function getOverlay(from: ScannedObject['renderedFrom']): string | undefined {
+  return from?.type === 'kustomization' || from?.release ? from.name : undefined
+}
+
 /** What several overlays render alike is listed once, with their names. */
-function addRendered(entries: BaselineEntry[], added: BaselineEntry, overlay: string): void {
+function addRendered<Entry extends Rendered>(
+  entries: Entry[],
+  added: Entry,
+  overlay: string,
+): void {
   const line = JSON.stringify(added)
   const alike = entries.find(
     ({ renderedFrom, ...rest }) =>
@@ -126,14 +180,14 @@ function block(items: string[], depth: number): string {
 }
 
 /** A baseline with an error has no entries. */
-export function readBaseline(file: ScanFile): { entries: BaselineEntries; errors: InputError[] } {
+export function readBaseline(file: ScanFile): Baseline & { errors: InputError[] } {
   const read = getEntries(file.text.replace(/^\ufeff/, ''))
-  if (typeof read !== 'string') return { entries: read, errors: [] }
+  if (typeof read !== 'string') return { ...read, errors: [] }
   const place = { file: file.name, line: 1, column: 1 }
   return { entries: {}, errors: [{ message: `the baseline cannot be used: ${read}`, place }] }
 }
 
-function getEntries(json: string): BaselineEntries | string {
+function getEntries(json: string): Baseline | string {
   let value: unknown
   try {
     value = parseJson(json)
@@ -145,5 +199,6 @@ function getEntries(json: string): BaselineEntries | string {
   const errors = new Diagnostics()
   const read = document(value, [], errors)
   const [first] = errors.found
-  return first ? `${formatPath(first.path)}: ${first.message}` : (read?.files ?? {})
+  if (first) return `${formatPath(first.path)}: ${first.message}`
+  return { entries: read?.files ?? {}, gaps: read?.notJudged?.files }
 }

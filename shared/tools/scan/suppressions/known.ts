@@ -1,7 +1,7 @@
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
 import { formatObject } from '../names.ts'
-import type { ScanFinding, ScanNotice, Suppression } from '../report.ts'
+import type { ScanFinding, ScanNotice } from '../report.ts'
 import {
   type BaselineEntries,
   type BaselineEntry,
@@ -11,24 +11,26 @@ import {
   toFileKey,
   toObjectKey,
 } from './baseline.ts'
+import { KnownGaps } from './gaps.ts'
 import {
+  BY_BASELINE,
   createStaleNotice,
   type SuppressionScope,
   type SuppressionSource,
   type SuppressionTarget,
 } from './source.ts'
 
-const SUPPRESSION: Suppression = { by: 'baseline', reason: 'listed in the baseline' }
-
 /** The findings that a baseline lists for the scanned files. */
 export function createBaselineSuppressions(
   file: ScanFile,
   scope: SuppressionScope,
-): SuppressionSource {
-  const { entries, errors } = readBaseline(file)
+): SuppressionSource & { gaps: KnownGaps | undefined } {
+  const { entries, gaps: listed, errors } = readBaseline(file)
+  const gaps = listed && new KnownGaps(listed)
   const known = new Map(withinScope(entries, scope))
   const unjudged = new Set<SuppressionTarget>()
   return {
+    gaps,
     open(manifest, object, asked) {
       const { renderedFrom, withoutRelease } = manifest
       const findings = [object, ...listEarlierNames(object, manifest, scope)]
@@ -44,7 +46,7 @@ export function createBaselineSuppressions(
         const isListed = findings.take(finding)
         if (!(own ? own.take(finding) : isListed)) return undefined
         if (asked === undefined) unjudged.add(object)
-        return SUPPRESSION
+        return BY_BASELINE
       }
     },
     finish() {
@@ -55,7 +57,8 @@ export function createBaselineSuppressions(
           ? []
           : createStaleNotice(message, { file: file.name, line: 1, column: 1 })
       })
-      return { errors, notices: [...[...unjudged].map(createUnjudgedNotice), ...stale] }
+      const closed = gaps?.listStale(file.name, scope) ?? []
+      return { errors, notices: [...[...unjudged].map(createUnjudgedNotice), ...stale, ...closed] }
     },
   }
 }

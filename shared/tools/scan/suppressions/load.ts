@@ -3,6 +3,7 @@ import type { ScanFile, ScanManifest } from '../input.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { ScanFinding } from '../report.ts'
 import { createCommentSuppressions } from './comments.ts'
+import type { KnownGaps } from './gaps.ts'
 import type {
   SuppressionDiagnostics,
   SuppressionScope,
@@ -21,6 +22,8 @@ export interface Suppressions {
     findings: ScanFinding[],
     asked: JudgedRequest | undefined,
   ): ScanFinding[]
+  /** Present if a baseline records what is not judged. */
+  gaps: KnownGaps | undefined
   finish(): SuppressionDiagnostics
 }
 
@@ -31,8 +34,9 @@ interface Options extends SuppressionScope {
 
 /** A comment takes precedence over a PolicyException, and both over the baseline. */
 export async function loadSuppressions(options: Options): Promise<Suppressions> {
-  const sources = await getSources(options)
+  const { sources, gaps } = await getSources(options)
   return {
+    gaps,
     apply(manifest, object, findings, asked) {
       const lookups = sources.flatMap((source) => source.open(manifest, object, asked) ?? [])
       if (lookups.length === 0) return findings
@@ -56,15 +60,14 @@ async function getSources({
   exceptions,
   baseline,
   ...scope
-}: Options): Promise<SuppressionSource[]> {
+}: Options): Promise<{ sources: SuppressionSource[]; gaps?: KnownGaps | undefined }> {
   const sources = [createCommentSuppressions(scope)]
   if (exceptions.length > 0) {
     const { createExceptionSuppressions } = await import('./exceptions.ts')
     sources.push(createExceptionSuppressions(exceptions, scope))
   }
-  if (baseline !== undefined) {
-    const { createBaselineSuppressions } = await import('./known.ts')
-    sources.push(createBaselineSuppressions(baseline, scope))
-  }
-  return sources
+  if (baseline === undefined) return { sources }
+  const { createBaselineSuppressions } = await import('./known.ts')
+  const known = createBaselineSuppressions(baseline, scope)
+  return { sources: [...sources, known], gaps: known.gaps }
 }

@@ -3,6 +3,7 @@ import type { ScanManifest } from '../input.ts'
 import type { JudgedRequest } from '../ports.ts'
 import {
   API_SERVER,
+  type RenderSource,
   type ScanFinding,
   type ScanNotice,
   type ScannedObject,
@@ -82,12 +83,19 @@ export type SuppressionTarget = Pick<
   'apiVersion' | 'kind' | 'name' | 'namespace' | 'place'
 >
 
+export type GapOwner = SuppressionTarget & Pick<ScannedObject, 'renderedFrom'>
+
+/** The suppression of all that a baseline lists. */
+export const BY_BASELINE: Suppression = { by: 'baseline', reason: 'listed in the baseline' }
+
 /** The scan that suppressions are applied to. */
 export interface SuppressionScope {
   /** All that are known, including those that are switched off. */
   policies: readonly ScanPolicy[]
   isApplied(policy: string): boolean
   files: readonly string[]
+  /** The kustomizations, charts and releases, with or without output. */
+  renderings: readonly RenderSource[]
   /** For objects that name none. */
   namespace?: string | undefined
   /** False for a kind that the scan leaves out. */

@@ -89,6 +89,14 @@ function describeSource(
   return { type, name, file, release }
 }
 
+/** Tells a source from the others of its release. Undefined if planning did not get that far. */
+export function nameSource({ planned, variables }: Plan): string | undefined {
+  if (!('source' in planned)) return undefined
+  const { source, application } = planned
+  const name = getSourceName(source)
+  return variables.unmaskText(application ? `${name} (Application ${application})` : name)
+}
+
 function getSourceName(source: Install['source']): string {
   const found = 'helm' in source ? source.helm.chart : source
   return 'folder' in found ? found.folder.name : getChartName(found)

@@ -10,7 +10,7 @@ import type { ToolRunner } from '../tools.ts'
 import { Checkout } from './checkout.ts'
 import { createBareTest, createNamespace } from './namespaces.ts'
 import { listApis, ObjectIndex } from './objects.ts'
-import { type Plan, planReleases } from './plan.ts'
+import { nameSource, type Plan, planReleases } from './plan.ts'
 import { type RenderedSource, SourceRenderer, type SourceSettings } from './source.ts'
 import { GoTemplates } from './templates.ts'
 
@@ -162,8 +162,9 @@ function listSkipped(
   for (const { plan, rendered } of sources) {
     if (rendered.skipped === undefined) continue
     const message = plan.variables.unmaskText(rendered.skipped.message)
+    const source = nameSource(plan)
     for (const each of plan.manifests)
-      skipped.get(getReleaseKey(each))?.push({ ...rendered.skipped, message })
+      skipped.get(getReleaseKey(each))?.push({ source, ...rendered.skipped, message })
   }
   return skipped
 }

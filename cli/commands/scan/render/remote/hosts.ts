@@ -17,6 +17,8 @@ const DOCKER_HUB_SERVICES = [
 
 /** The hosts of `--chart-host`. Every request for a chart is checked here, at every hop. */
 export class ChartHosts implements AddressPolicy {
+  /** The values that would have allowed the calls that were not made. */
+  readonly unlisted = new Set<string>()
   readonly #origins: ReadonlySet<string>
   /** The origins that were listed by their own scheme, which is plain HTTP for bare loopback. */
   readonly #preferred: ReadonlySet<string>
@@ -38,6 +40,7 @@ export class ChartHosts implements AddressPolicy {
     refuseUserinfo(url)
     if (this.has(url)) return
     const entry = toEntry(url)
+    this.unlisted.add(entry)
     throw badInput(
       `the download needs ${entry}, which is not listed: if you trust it, add --chart-host ${entry}`,
     )

@@ -85,6 +85,11 @@ export class ChartStore {
     }
   }
 
+  /** The values for `--chart-host` that the charts so far have lacked. */
+  get unlistedHosts(): string[] {
+    return [...this.#hosts.unlisted].sort()
+  }
+
   /** Never rejects. */
   async get(chart: RemoteChart): Promise<FetchedChart> {
     try {
@@ -125,7 +130,9 @@ export class ChartStore {
     }
     if (!this.#hosts.has(source.url)) {
       const host = toEntry(source.url)
-      return cached ? fallBack(cached, `add --chart-host ${host} to check`) : { unlistedHost: host }
+      if (cached) return fallBack(cached, `add --chart-host ${host} to check`)
+      this.#hosts.unlisted.add(host)
+      return { unlistedHost: host }
     }
     try {
       const { archive, version } = await this.#fetch(source, wanted)

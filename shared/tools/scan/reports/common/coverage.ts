@@ -13,6 +13,8 @@ const REASONS: Readonly<Record<NotJudgedReason, [one: string, many?: string]>> =
   exempt: ['exempt'],
   'no-pods': ['without new Pods'],
   'no-policy': ['that no policy applies to'],
+  'uncovered-image': ['with an image that no policy covers', 'with images that no policy covers'],
+  refused: ['refused before the policies run'],
   'skipped-kind': ['left out by --skip-kind'],
   undecided: ['undecided'],
   'input-error': ['with an input error', 'with input errors'],
@@ -29,6 +31,21 @@ export function formatCoverage(coverage: ScanCoverage | undefined): string {
   })
   const why = parts.length > 0 ? ` (${parts.join(', ')})` : ''
   return `Workloads: ${numberText(judged)} judged, ${numberText(notJudged)} not judged${why}.`
+}
+
+/** Ends with the option, so that no punctuation is copied with it. */
+export function formatUnlistedHosts(coverage: ScanCoverage | undefined): string | false {
+  const hosts = coverage?.unlistedHosts?.join()
+  if (!hosts) return false
+  // A shell would read the brackets of an IPv6 address as a pattern.
+  const value = hosts.includes('[') ? `"${hosts}"` : hosts
+  return `To fetch the remote charts, if you trust their hosts, add: --chart-host ${value}`
+}
+
+/** What `--quiet` says of the coverage. */
+export function formatGapsLine(coverage: ScanCoverage | undefined): string | false {
+  if (!coverage?.notJudged) return false
+  return [formatCoverage(coverage), formatUnlistedHosts(coverage)].filter(Boolean).join(' ')
 }
 
 export function countNotJudged(

@@ -9,7 +9,7 @@ import {
   WORST_FIRST,
 } from '../../report.ts'
 import { type ControlsSummary, formatScore, summarizeControls } from './controls.ts'
-import { countNotJudged, formatCoverage } from './coverage.ts'
+import { countNotJudged, formatCoverage, formatUnlistedHosts } from './coverage.ts'
 import type { ObjectFinding } from './groups.ts'
 import { mergeRepeats } from './repeats.ts'
 import { formatUnrendered, listUnrendered } from './unrendered.ts'
@@ -98,6 +98,8 @@ function getReason(report: ScanReport, outcome: ScanOutcome, findings: FindingTa
     const text = some(Math.max(findings[status], counts[status]), noun, tail)
     return text && unlisted > 0 ? `at least ${text}` : text
   }
+  const failing = notices.filter((notice) => isFailing(notice, report))
+  const newGaps = failing.filter(({ type }) => type === 'not-in-baseline').length
   const parts = [
     outcome === 'nothing-judged' &&
       (countNotJudged(report.coverage, 'exempt') > 0
@@ -108,7 +110,8 @@ function getReason(report: ScanReport, outcome: ScanOutcome, findings: FindingTa
     some(errors.length, 'input error'),
     found('fail', 'failure'),
     found('unknown', 'undecided check'),
-    some(notices.filter((notice) => isFailing(notice, report)).length, 'notice', ' under --strict'),
+    newGaps > 0 && `${numberText(newGaps)} not judged and not in the baseline`,
+    some(failing.length - newGaps, 'notice', ' under --strict'),
     found('warn', 'warning', failsOnWarnings ? ' under --fail-on-warn' : ''),
     found('waived', 'waived finding'),
   ]
@@ -149,6 +152,7 @@ export function formatFigures(report: ScanReport, summary: ScanSummary): string[
     unlisted > 0 && `Counted but not listed: ${counted(unlisted, 'object')}.`,
     findings.fixable > 0 &&
       `A fix is known for ${counted(findings.fixable, 'finding')}; --fix applies it where that is safe.`,
+    formatUnlistedHosts(coverage),
   ].filter((sentence) => sentence !== false)
 }
 

@@ -6,6 +6,7 @@ import { toChunks } from '../../../reports/chunks.ts'
 import { Printer } from '../../../reports/terminal/printer.ts'
 import { isFailing, type ScanNotice, type ScanReport } from '../../report.ts'
 import { type Cause, listCauses } from '../common/causes.ts'
+import { formatGapsLine } from '../common/coverage.ts'
 import { Excerpts } from '../common/excerpt.ts'
 import { createPolicyTitles, formatFindingLine, formatInputError } from '../common/format.ts'
 import { listFindings } from '../common/groups.ts'
@@ -20,6 +21,7 @@ import { formatEntry, formatList, INDENT, LABELS, type Label, paintPlace } from 
 
 const NOTICE_NOUNS: Readonly<Record<Exclude<ScanNotice['type'], 'unsupported-policy'>, string>> = {
   'not-judged': 'reasons why workloads were not judged',
+  'not-in-baseline': 'workloads that are not judged and not in the baseline',
   'unused-policy': 'policies that matched nothing',
   'uncovered-file': 'files that no policy applies to',
   'stale-waiver': 'stale suppressions',
@@ -87,6 +89,8 @@ function* renderQuiet(report: ScanReport): Generator<string> {
   for (const { place, status, message } of listProblems(report)) {
     yield printable(formatInputError({ place, message: `${status}: ${message}` }))
   }
+  const gaps = formatGapsLine(report.coverage)
+  if (gaps) yield gaps
 }
 
 /** Renders every error without an excerpt, because an unreadable line could contain a secret. */

@@ -18,6 +18,10 @@ const TEXT = `{
         {"policy":"user","check":"validations[0]","binding":"user","verdict":"fail","fields":[${FIELD},${FIELD}]}
       ]
     }
+  },
+  "notJudged": {
+    "version": "v1",
+    "files": {}
   }
 }
 `
