@@ -1,10 +1,8 @@
-import { fieldAt, stringAt } from '../../../json/fields.ts'
+import { stringAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import { DecodeError } from '../../../schema/types.ts'
-import { splitFieldPath } from '../../apiserver/input/objects.ts'
 import type { ScanManifest } from '../input.ts'
 import type { UnplacedFinding } from '../ports.ts'
-import type { FieldSteps } from '../report.ts'
 import type { Apply } from './applies.ts'
 import type { ScanRequest } from './server.ts'
 import type { FollowedFinding } from './verdicts.ts'
@@ -21,7 +19,7 @@ export function withoutUnknownFields(
   const served = catalog.resourceOf(stringAt(object, 'apiVersion'), stringAt(object, 'kind'))
   try {
     const unknown = served?.kind.decode(written).unknownFields ?? []
-    const rest = unknown.map((each) => splitFieldPath(each, written)).reduce(remove, object)
+    const rest = unknown.reduce<JsonValue>((value, path) => remove(value, `.${path}`), object)
     return unknown.length > 0 && isJsonObject(rest) ? rest : undefined
   } catch (thrown) {
     if (thrown instanceof DecodeError) return undefined
@@ -29,13 +27,18 @@ export function withoutUnknownFields(
   }
 }
 
-function remove(value: JsonValue, [step, ...rest]: FieldSteps): JsonValue {
-  if (Array.isArray(value))
-    return value.map((each, at) => (at === step ? remove(each, rest) : each))
-  const inner = fieldAt(value, String(step))
-  if (!isJsonObject(value) || inner === undefined) return value
-  const { [String(step)]: _, ...others } = value
-  return rest.length === 0 ? others : { ...value, [String(step)]: remove(inner, rest) }
+/** The decoder's paths do not escape the dots of a key, so a key that is the whole rest comes first. */
+function remove(value: JsonValue, path: string): JsonValue {
+  const within = (inner: JsonValue, step: string) =>
+    path.startsWith(step) ? remove(inner, path.slice(step.length)) : inner
+  if (Array.isArray(value)) return value.map((each, at) => within(each, `[${at}]`))
+  if (!isJsonObject(value) || !path.startsWith('.')) return value
+  const entries = Object.entries(value)
+  return Object.fromEntries(
+    Object.hasOwn(value, path.slice(1))
+      ? entries.filter(([key]) => `.${key}` !== path)
+      : entries.map(([key, each]) => [key, within(each, `.${key}`)]),
+  )
 }
 
 /** Puts the findings about the manifest as written first. The second request may have repeated some. */
