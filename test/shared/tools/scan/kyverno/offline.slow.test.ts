@@ -4,6 +4,7 @@ import type { ScanInput } from '#shared/tools/scan/input.ts'
 import { createKyvernoJudge } from '#shared/tools/scan/kyverno/judge.ts'
 import { formatField } from '#shared/tools/scan/names.ts'
 import type { ScanPorts } from '#shared/tools/scan/ports.ts'
+import { formatBaseline } from '#shared/tools/scan/suppressions/baseline.ts'
 import { POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
 import { manifest } from '#test/shared/tools/apiserver/input/manifests.ts'
 import { scanned, yamlOf } from '../scanned.ts'
@@ -475,4 +476,32 @@ test('a lookup finds a scanned object of any kind', async () => {
   const text = yamlOf(pod(GOOD), manifest('v1', 'Secret', 's'))
   const { objects } = await scanned(text, [checking(check)], { isComplete: true })
   expect(objects[0]?.verdict).toBe('fail')
+})
+
+describe('an image that no image policy covers', () => {
+  const covering = (host: string) =>
+    checking('true', { matchImageReferences: [{ glob: `${host}.test/*` }] }, host)
+
+  test.each<[string, object, string[], string[]]>([
+    ['makes its Pod not judged', pod(BAD), ['good'], ['bad.test/web']],
+    ['is found beside a covered one', DEPLOYMENT, ['good'], ['bad.test/web']],
+    ['is found in a custom workload', ROLLOUT, ['good'], ['bad.test/web']],
+    ['is not one that a second policy covers', pod(GOOD, BAD), ['good', 'bad'], []],
+  ])('%s', async (_, object, hosts, sources) => {
+    const { exitCode, coverage, objects } = await scanned(yamlOf(object), hosts.map(covering))
+    expect([exitCode, coverage.notJudged]).toEqual([0, sources.length])
+    expect(objects[0]?.gaps ?? []).toEqual(
+      sources.map((source) => ({ reason: 'uncovered-image', source })),
+    )
+  })
+
+  test.each([
+    ['is known with another tag', [`bad.test/web:2@${DIGEST}`], 0],
+    ['is new from another repository', [BAD, 'bad.test/db:1'], 1],
+  ])('%s after a baseline', async (_, images, exitCode) => {
+    const rules = [covering('good')]
+    const text = formatBaseline(await scanned(yamlOf(pod(BAD)), rules))
+    const report = await scanned(yamlOf(pod(...images)), rules, { baseline: { name: 'b', text } })
+    expect(report.exitCode).toBe(exitCode)
+  })
 })

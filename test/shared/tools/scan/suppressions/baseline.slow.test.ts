@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import type { ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { formatBaseline } from '#shared/tools/scan/suppressions/baseline.ts'
 import { deployment, reported } from '../objects.ts'
@@ -79,7 +80,7 @@ test('unknown and excepted findings are not recorded', async () => {
 
 test('a known refusal that keeps an object from the policies is told', async () => {
   const text = podText('web', ['runAsUser: root'])
-  const { notices } = await scanned(
+  const { notices, coverage, exitCode } = await scanned(
     text,
     POLICIES,
     using(formatBaseline(await scanned(text, POLICIES))),
@@ -87,11 +88,13 @@ test('a known refusal that keeps an object from the policies is told', async () 
   expect(notices.map(({ message }) => message)).toContainEqual(
     expect.stringContaining('no policy was evaluated for Pod default/web'),
   )
+  expect([exitCode, coverage.reasons]).toEqual([0, [{ reason: 'refused', count: 1 }]])
 })
 
 test.each([
   ['a merge conflict', TEXT.replace('  "files"', '<<<<<<<'), 'line 3'],
   ['another format', TEXT.replace('v1', 'v2'), 'its format is not'],
+  ['a later list of gaps', TEXT.replace('"v1"', '"v2"'), 'notJudged.version'],
   ['an unknown verdict', TEXT.replace('fail', 'unknown'), 'Unsupported value'],
 ])('a baseline with %s suppresses nothing', async (_, text, why) => {
   expect(await scanned(POD, POLICIES, using(text))).toMatchObject({
@@ -138,4 +141,75 @@ test('a known refusal that keeps a Pod from the policies is told', async () => {
   const { exitCode, notices } = await scanned(text, rules, { ...using(baseline), isComplete: true })
   expect(exitCode).toBe(0)
   expect(notices.map(({ message }) => message).join()).toContain("for this workload's Pod")
+})
+
+test.each([
+  ['one unknown field', { stray: 1 }],
+  ['an unknown field in a list', { containers: [{ name: 'a', image: 'a:1', stray: 1 }] }],
+  ['several unknown fields', { stray: 1, securityContext: { 'example.com/stray': true } }],
+])('an object with %s that a baseline accepts is judged without', async (_, stray) => {
+  const rules = [policy('p', '!has(object.spec.hostNetwork)', about(['pods']))]
+  const before = yamlOf(deployment(stray))
+  const baseline = using(formatBaseline(await scanned(before, rules, { isForBaseline: true })))
+  const same = await scanned(before, rules, baseline)
+  const changed = await scanned(
+    yamlOf(deployment({ ...stray, hostNetwork: true })),
+    rules,
+    baseline,
+  )
+  expect([same.exitCode, same.counts.waived, same.coverage.judged]).toEqual([0, 1, 1])
+  expect([changed.exitCode, changed.counts.fail]).toEqual([1, 1])
+})
+
+test.each([
+  ['comment', '# countersign-ignore p until=2027-01-01 why\n', []],
+  [
+    'exception',
+    '',
+    [
+      {
+        apiVersion: 'policies.kyverno.io/v1',
+        kind: 'PolicyException',
+        metadata: { name: 'e' },
+        spec: {
+          policyRefs: [{ kind: 'ValidatingAdmissionPolicy', name: 'p' }],
+          expiresAt: '2027-01-01T00:00:00Z',
+          properties: { reason: 'why' },
+        },
+      },
+    ],
+  ],
+])('no %s accepts an unknown field', async (_, comment, exceptions) => {
+  const text = comment + yamlOf(deployment({ stray: 1 }))
+  const report = await scanned(text, [policy('p', 'false'), ...exceptions])
+  expect([report.exitCode, report.counts.waived]).toEqual([1, 0])
+})
+
+const RELEASE = yamlOf({
+  apiVersion: 'helm.toolkit.fluxcd.io/v2',
+  kind: 'HelmRelease',
+  metadata: { name: 'agent' },
+})
+const toSource = (name: string) => ({ type: 'kustomization', name, file: 'k.yaml' }) as const
+const inOverlays = (text: string, ...names: string[]): Partial<ScanInput> => ({
+  files: names.map(toSource).map((from) => ({
+    name: 'app.yaml',
+    text,
+    rendered: { from, trace: (manifest) => ({ ...manifest, renderedFrom: from }) },
+  })),
+})
+const UNRENDERED = { unrendered: [{ from: toSource('dev'), message: 'why' }] }
+const MAP = '{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}'
+
+test.each<[string, Partial<ScanInput>, Partial<ScanInput>, number, number]>([
+  ['an overlay is known', inOverlays(RELEASE, 'dev', 'a'), inOverlays(RELEASE, 'a'), 0, 0],
+  ['a further overlay is new', inOverlays(RELEASE, 'dev'), inOverlays(RELEASE, 'dev', 'a'), 1, 0],
+  ['a kustomization that now renders is stale', UNRENDERED, inOverlays(MAP, 'dev'), 0, 1],
+  ['lost output is new', { ...inOverlays(MAP, 'dev'), ...UNRENDERED }, UNRENDERED, 2, 1],
+  ['a workload without a policy is new', {}, inOverlays(POD, 'dev'), 1, 0],
+])('of what is not judged, %s', async (_, before, after, exitCode, stale) => {
+  const rules = [policy('p', 'true', about(['configmaps']))]
+  const text = formatBaseline(await scanned(MAP, rules, before))
+  const report = await scanned(MAP, rules, { ...after, ...using(text) })
+  expect([report.exitCode, staleIn(report).length]).toEqual([exitCode, stale])
 })
