@@ -104,7 +104,7 @@ function addResultOptions(command: Command): void {
     .addOption(
       new Option('-q, --quiet', 'print one line per finding, and no progress').conflicts('verbose'),
     )
-    .option('-v, --verbose', 'also print what passed and what was skipped')
+    .option('-v, --verbose', 'shorten no list, and also print what passed and what was skipped')
 }
 
 const HELP = `

@@ -5,13 +5,8 @@ import { type Cause, type CauseItem, formatExtent, getNote } from '../common/cau
 import { formatRelease, formatSubject } from '../common/format.ts'
 import type { ObjectFinding } from '../common/groups.ts'
 import { formatUnrendered, isUnrendered } from '../common/unrendered.ts'
+import type { Layout } from './layout.ts'
 import { formatEntry, formatList, INDENT, paintLabel, paintPlace, wrapMessage } from './margin.ts'
-
-/** Causes in the summary. With more, the worst would scroll off the screen. */
-const MAX_SUMMARY_CAUSES = 10
-
-/** Places shown for a failure or a warning. The sections of the files have all of them. */
-const MAX_SUMMARY_PLACES = 2
 
 /** Renders each missing input once, with the policies and objects that need it. */
 export function* renderUndecided(causes: readonly Cause[], printer: Printer): Generator<string> {
@@ -23,15 +18,15 @@ export function* renderUndecided(causes: readonly Cause[], printer: Printer): Ge
       const names = formatUnrendered(found.map(({ object }) => object))
       yield formatEntry(printer, 'unknown', `not rendered: ${names}`)
       if (message) yield INDENT + wrapMessage(printer, message)
-      yield* formatList(
-        printer,
-        items,
+      // Several clusters may apply one kustomization.
+      const lines = items.map(
         (item) =>
           INDENT +
           paintPlace(printer, item.found[0].finding.place) +
           formatReleaseOf(item, printer) +
           formatNote(getNote(cause, item), printer),
       )
+      yield* formatList(printer, [...new Set(lines)], (line) => line)
     } else {
       yield formatEntry(printer, 'unknown', message)
       yield* formatList(
@@ -54,10 +49,14 @@ function formatReleaseOf({ found }: CauseItem, printer: Printer): string {
 }
 
 /** Renders each check that failed once, with its images or its first places. */
-export function* renderCauses(causes: readonly Cause[], printer: Printer): Generator<string> {
+export function* renderCauses(
+  causes: readonly Cause[],
+  printer: Printer,
+  layout: Layout,
+): Generator<string> {
   if (causes.length === 0) return
   yield `${printer.paint('bold', '== Causes, worst first')}\n`
-  const [shown, rest] = printer.fold(causes, MAX_SUMMARY_CAUSES, 'more causes')
+  const [shown, rest] = printer.fold(causes, layout.causes, 'more causes')
   for (const cause of shown) {
     const { status, severity, policies, message, items } = cause
     const title = printer.quote('bold', (severity ? `[${severity}] ` : '') + policies.join(', '))
@@ -65,12 +64,8 @@ export function* renderCauses(causes: readonly Cause[], printer: Printer): Gener
     if (message) yield INDENT + wrapMessage(printer, message)
     const format = (item: CauseItem) =>
       formatItem(item, printer) + (message ? '' : formatNote(getNote(cause, item), printer))
-    if (items[0]?.subject !== undefined) yield* formatList(printer, items, format)
-    else {
-      const [places, more] = printer.fold(items, MAX_SUMMARY_PLACES)
-      yield* places.map(format)
-      if (more) yield INDENT + more
-    }
+    const max = items[0]?.subject === undefined ? layout.places : layout.items
+    yield* formatList(printer, items, format, max)
     yield ''
   }
   if (rest) yield `${INDENT}${rest}\n`

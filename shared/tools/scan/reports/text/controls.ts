@@ -2,6 +2,7 @@ import { counted } from '../../../../numbers.ts'
 import { printable } from '../../../../text.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
 import { type ControlSummary, formatControlResult, NO_OBJECT } from '../common/controls.ts'
+import type { Layout } from './layout.ts'
 import { formatEntry, INDENT, paintLabel } from './margin.ts'
 
 /**
@@ -11,15 +12,20 @@ import { formatEntry, INDENT, paintLabel } from './margin.ts'
 export function* renderControls(
   all: readonly ControlSummary[],
   printer: Printer,
-  isVerbose: boolean,
+  layout: Layout,
 ): Generator<string> {
+  const { isVerbose } = printer
   const controls = isVerbose
     ? all
     : all.filter(({ status }) => status !== 'fail' && status !== 'warn')
   if (controls.length === 0) return
   const passing = isVerbose ? [] : controls.filter(({ status }) => status === 'pass')
   const idle = isVerbose ? [] : controls.filter(({ reason }) => reason === NO_OBJECT)
-  const shown = controls.filter((each) => !passing.includes(each) && !idle.includes(each))
+  const [shown, rest] = printer.fold(
+    controls.filter((each) => !passing.includes(each) && !idle.includes(each)),
+    layout.policies,
+    'more controls that are waived or checked nothing',
+  )
   const columns = (['id', 'severity', 'policy'] as const).map((key) => {
     const cells = shown.map((each) => printable(each[key] ?? ''))
     const width = Math.max(...cells.map(({ length }) => length))
@@ -32,6 +38,7 @@ export function* renderControls(
     const line = control.reason ? `${title.trimEnd()}\n${INDENT}${result}` : `${title}  ${result}`
     yield `${paintLabel(printer, control.status)} ${line}`
   }
+  if (rest) yield INDENT + rest
   if (passing.length > 0) yield formatEntry(printer, 'pass', counted(passing.length, 'control'))
   if (idle.length > 0)
     yield formatEntry(printer, 'skip', `${counted(idle.length, 'control')} without an object`)

@@ -6,6 +6,7 @@ import { formatSubject, type PolicyTitles } from '../common/format.ts'
 import { groupByPlace } from '../common/groups.ts'
 import { getStatus } from '../common/summary.ts'
 import type { FindingWriter } from './finding.ts'
+import type { Layout } from './layout.ts'
 import { formatEntry, LABELS, type Label, MARGIN, paintPlace } from './margin.ts'
 
 const WIDE =
@@ -16,13 +17,14 @@ interface Tools {
   excerpts: Excerpts
   writer: FindingWriter
   titleOf: PolicyTitles
+  layout: Layout
 }
 
 /** Failures and warnings file by file, with one excerpt for all that point at the same place. */
 export function* renderFileSections({ objects }: ScanReport, tools: Tools): Generator<string> {
   const { printer } = tools
   const shown = objects.filter(
-    ({ findings }) => printer.isVerbose || findings.some((each) => isShown(each, printer)),
+    ({ findings }) => printer.isVerbose || findings.some((each) => isShown(each, tools)),
   )
   for (const inFile of groupsOf(shown, ({ place }) => place.file)) {
     yield `${printer.quote('bold', `== ${inFile[0].place.file}`)}\n`
@@ -36,8 +38,9 @@ export function* renderFileSections({ objects }: ScanReport, tools: Tools): Gene
 }
 
 /** Undecided checks have a section of their own. */
-function isShown({ waiver, verdict }: ScanFinding, printer: Printer): boolean {
-  return waiver ? printer.isVerbose : verdict !== 'unknown'
+function isShown({ waiver, verdict }: ScanFinding, { printer, layout }: Tools): boolean {
+  if (waiver) return printer.isVerbose
+  return verdict === 'warn' ? layout.hasWarningExcerpts : verdict !== 'unknown'
 }
 
 function renderHeading(printer: Printer, place: ScanRegion, subject: string): string {
@@ -51,7 +54,7 @@ function renderBlocks(
   tools: Tools,
 ): string[] {
   const { printer, excerpts, writer } = tools
-  const shown = findings.filter((finding) => isShown(finding, printer))
+  const shown = findings.filter((finding) => isShown(finding, tools))
   if (shown.length === 0) return []
   const excerpt = excerpts.of(object, findings)
   const blocks = groupsOf(shown, (finding) => object.renderedFrom && formatSubject(object, finding))

@@ -46,8 +46,9 @@ export function formatList<Item>(
   printer: Printer,
   items: readonly Item[],
   format: (item: Item) => string,
+  max = MAX_FOLDED_ITEMS,
   more?: string,
 ): string[] {
-  const [shown, rest] = printer.fold(items, MAX_FOLDED_ITEMS, more)
+  const [shown, rest] = printer.fold(items, max, more)
   return [...shown.map(format), ...(rest ? [INDENT + rest] : [])]
 }

@@ -219,6 +219,17 @@ describe('what was not rendered', async () => {
     ])
   })
 
+  test('a kustomization that several clusters apply is listed once, and counted for each', async () => {
+    const { from, message } = unrendered[0]!
+    const more = {
+      unrendered: ['dev', 'prod'].map((name) => ({ from: { ...from, name }, message })),
+    }
+    const text = await rendered('text', await sample(pod('a'), [NO_PRIVILEGE], more))
+    expect(section(text, 'Undecided')).toBe(
+      `unknown not rendered: 2 kustomizations\n        ${message}\n        app0/index.yaml\n\n`,
+    )
+  })
+
   test('it is one cause, and no object', async () => {
     const text = await rendered('text', scan)
     expect(text.match(/^unknown .*/gm)).toEqual([
