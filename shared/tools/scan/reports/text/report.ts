@@ -22,6 +22,9 @@ import { renderCauses, renderUndecided } from './causes.ts'
 import { renderControls } from './controls.ts'
 import { renderFileSections } from './files.ts'
 import { FindingWriter } from './finding.ts'
+import { FULL_LAYOUT, fitLayout, GROUPED_LAYOUT, type Layout } from './layout.ts'
+import { LABELS, type Label } from './margin.ts'
+import { renderErrors, renderNotices } from './notices.ts'
 
 const MIN_COLUMNS = 40
 
