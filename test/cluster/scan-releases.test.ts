@@ -38,6 +38,10 @@ const FREEZE = {
   target: { kind: 'ConfigMap' },
   patch: '[{ "op": "add", "path": "/immutable", "value": true }]',
 }
+const BESIDE = {
+  'web/kustomization.yaml': 'resources: [listed.yaml]\ncommonAnnotations: { a: b }',
+  'web/listed.yaml': bad('listed'),
+}
 
 function open(release: string, more: Files = {}) {
   return repositoryWith(
@@ -195,6 +199,41 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
       'post-renderers apply',
       helmRelease({ postRenderers: [{ kustomize: { patches: [{ ...FREEZE, path: '/a' }] } }] }),
       [PASS],
+    ],
+    ...(
+      [
+        [undefined, 'helm-controller:v1.6.3', PASS],
+        ['nohooks', 'helm-controller:v1.6.3', FAIL],
+        [undefined, '--feature-gates=OOMWatch=true,UseHelm3Defaults=true', FAIL],
+        ['combined', '--feature-gates=UseHelm3Defaults=true', PASS],
+        [undefined, '--feature-gates=UseHelm3Defaults=false # UseHelm3Defaults=true', PASS],
+        [undefined, 'ghcr.io/fluxcd/helm-controller:v1.4.5', FAIL],
+      ] as const
+    ).map(([postRenderStrategy, setting, expected]): [string, string, string[], Files] => [
+      `post-renderers reach a hook or not, with strategy ${postRenderStrategy} and ${setting}`,
+      helmRelease({ postRenderStrategy, postRenderers: [{ kustomize: { patches: [FREEZE] } }] }),
+      [expected],
+      {
+        [MAP]: bad('blue-web\n  annotations: { helm.sh/hook: pre-install }'),
+        'rules/flux.yaml': `${good('flux')}data:\n  setting: ${setting}\n`,
+      },
+    ]),
+    [
+      'Argo CD prefers a kustomization to the chart beside it',
+      application({ path: 'web' }),
+      ['default/web-web fail', 'shop/listed fail'],
+      BESIDE,
+    ],
+    [
+      'a kustomization beside the chart that a release installs is still judged',
+      helm({ valuesObject: FROZEN }),
+      ['default/listed fail', PASS],
+      BESIDE,
+    ],
+    [
+      'Argo CD refuses a source with two tools',
+      application({ path: 'web', helm: { valuesObject: FROZEN }, kustomize: { namePrefix: 'a' } }),
+      ['default/web-web fail', 'not-rendered'],
     ],
     [
       'tests run only if they are enabled',

@@ -31,7 +31,7 @@ import {
 const MAX_FLUX_ROUNDS = 8
 
 export interface BuiltKustomizations extends RenderedSources {
-  /** Leaves out the folders and files that only these releases apply, by real path. */
+  /** Leaves out the kustomizations and files that only these releases apply, by real path. */
   without(installed: ReadonlySet<string>): RenderedSources
   /** The Flux Kustomizations whose path is not here. */
   elsewhere: readonly FluxKustomization[]
@@ -95,7 +95,7 @@ export class KustomizationRenderer {
     const ofFlux = new Set([...plain, ...[...applied].flatMap(({ parts }) => listFiles(parts))])
     const without = (installed: ReadonlySet<string>) => {
       const files = written.filter(({ real = '' }) => ofFlux.has(real) || !installed.has(real))
-      const kept = outputs.filter(({ root }) => applied.has(root) || !installed.has(root.key))
+      const kept = outputs.filter(({ root }) => applied.has(root) || !installed.has(root.top.file))
       return joinOutputs([{ files, unrendered: [] }, ...kept])
     }
     return { ...without(new Set()), without, elsewhere }

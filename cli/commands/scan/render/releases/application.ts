@@ -57,12 +57,22 @@ class SourceReader {
     const local = checkout.enter(this.#findTop(written, path), path)
     const source = this.#withOverrideFiles(written, local)
     refusePlugin(source)
-    const explicit = ['helm', 'kustomize', 'directory'].find((type) => isSet(source, type))
-    if (explicit ? explicit === 'helm' : checkout.has(local, 'Chart.yaml'))
-      return { helm: this.#toRelease(objectAt(source, 'helm'), local) }
-    if (explicit ? explicit === 'kustomize' : findKustomizationFiles(local.folder.real).length > 0)
+    const named = ['helm', 'kustomize', 'directory'].filter((type) => isSet(source, type))
+    if (named.length > 1)
+      throw new Refusal(
+        `sets ${named.join(' and ')} in one source, which Argo CD refuses; keep one`,
+      )
+    const tool = named[0] ?? this.#discoverTool(local)
+    if (tool === 'helm') return { helm: this.#toRelease(objectAt(source, 'helm'), local) }
+    if (tool === 'kustomize')
       return { ...local, kustomize: this.#expandOverrides(objectAt(source, 'kustomize')) }
     return { ...local, directory: objectAt(source, 'directory') }
+  }
+
+  /** Argo CD prefers a kustomization to a chart beside it. */
+  #discoverTool(local: LocalFolder): string {
+    if (findKustomizationFiles(local.folder.real).length > 0) return 'kustomize'
+    return this.#context.checkout.has(local, 'Chart.yaml') ? 'helm' : 'directory'
   }
 
   #findTop(source: JsonObject, path: string): LocalFolder {

@@ -43,7 +43,9 @@ export function planHelmRelease(object: JsonObject, context: ReleaseContext): In
       schema: install.disableSchemaValidation === true,
     },
     postRenderers: objectsAt(spec, 'postRenderers').map((each) => objectAt(each, 'kustomize')),
-    postRendersHooks: spec.postRenderStrategy !== 'nohooks',
+    postRendersHooks: spec.postRenderStrategy
+      ? spec.postRenderStrategy !== 'nohooks'
+      : !context.hasHelm3Defaults,
   }
   const labels = {
     ...objectAt(spec, 'commonMetadata', 'labels'),

@@ -8,6 +8,7 @@ import { type FluxKustomization, toFluxKustomization } from '../kustomize/flux.t
 import { joinOutputs, type RenderedSources } from '../output.ts'
 import type { ToolRunner } from '../tools.ts'
 import { Checkout } from './checkout.ts'
+import { readHelmController } from './helm-controller.ts'
 import { createBareTest, createNamespace } from './namespaces.ts'
 import { listApis, ObjectIndex } from './objects.ts'
 import { nameSource, type Plan, planReleases } from './plan.ts'
@@ -46,9 +47,7 @@ export async function renderReleases(settings: Settings): Promise<RenderedSource
     templates: new GoTemplates(settings.tools),
     namespace: flags.namespace ?? 'default',
     isComplete: flags.complete === true,
-    tracksDigests: ![...built.files, ...policies].some(({ text }) =>
-      text.includes('DisableChartDigestTracking=true'),
-    ),
+    ...readHelmController([...built.files, ...policies]),
     hasFlux: findSubstitution(built.files) !== undefined,
   }
   const followed = listFollowed(reader.list(built.files), built.elsewhere)

@@ -3,6 +3,7 @@ import type { SkippedRelease } from '#shared/tools/scan/input.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import type { ScanFlags } from '../../options.ts'
 import type { SourceFile, SourceGatherer } from '../../sources/gather.ts'
+import { findKustomizationFiles } from '../../sources/kustomizations.ts'
 import { toRenderedFile } from '../helm/output.ts'
 import type { Release } from '../helm/release.ts'
 import type { ChartRenderer, RenderedChart } from '../helm/render.ts'
@@ -28,7 +29,7 @@ export interface SourceSettings {
 }
 
 export interface RenderedSource extends RenderedSources {
-  /** The real paths of the folder and the files that need not be judged by themselves. */
+  /** The real paths of the chart's folder, or of the files, that need not be judged by themselves. */
   installed: string[]
   skipped?: SkippedRelease
 }
@@ -91,7 +92,7 @@ export class SourceRenderer {
         toReleaseFile(file, install, plan, { former: file.rendered && former?.files }),
       ),
       unrendered: built.unrendered.map(({ message }) => ({ from: plan.from, message })),
-      installed: [real, ...built.used],
+      installed: [...findKustomizationFiles(real), ...built.used],
     }
   }
 
