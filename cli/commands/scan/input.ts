@@ -64,6 +64,7 @@ export async function readScanInput(
     unrendered,
     releases,
     unlistedHosts,
+    skippedFiles: gatherer.skippedFiles,
     policies: [...project.policies, ...found.policies],
     mixedFiles: project.isMixed ? project.policies.map(({ name }) => name) : [],
     old: flags.old && found.old,

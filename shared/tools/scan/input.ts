@@ -33,7 +33,7 @@ export interface Unrendered {
 
 /** A release, or one source of it, that the scan did not try to render. */
 export interface SkippedRelease {
-  reason: 'no-render' | 'remote-chart' | 'other-repository' | 'unsupported-source'
+  reason: 'no-render' | 'remote-chart' | 'other-repository' | 'missing-path' | 'unsupported-source'
   /** Why, and what to do. It does not name the release, so that many can share one notice. */
   message: string
   /**
@@ -88,6 +88,8 @@ export interface ScanInput {
   releases?: ReadonlyMap<string, readonly SkippedRelease[]> | undefined
   /** The values for `--chart-host` that charts needed, and that were not given. */
   unlistedHosts?: readonly string[] | undefined
+  /** The files from which a tool that the scan does not run makes objects, by name. */
+  skippedFiles?: ReadonlyMap<string, SkippedRelease> | undefined
   /** Policies and other cluster objects. They are not scanned. */
   policies?: readonly ScanFile[] | undefined
   /** Like `policies`, but a library's policies need not match anything. */

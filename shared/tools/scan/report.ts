@@ -139,6 +139,7 @@ export type NotJudgedReason =
   | 'no-render'
   | 'remote-chart'
   | 'other-repository'
+  | 'missing-path'
   | 'unsupported-source'
   | 'not-rendered'
   | 'excluded-namespace'

@@ -1,14 +1,18 @@
 import type { DiskWatch } from '#cli/common/watch.ts'
 import type { DiskPath } from '#cli/files/paths.ts'
 import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import { listManifests } from '#shared/tools/scan/read/manifests.ts'
+import { getReleaseKey } from '#shared/tools/scan/releases.ts'
 import type { ScanJob } from '../job.ts'
 import type { SourceFile, SourceGatherer } from '../sources/gather.ts'
+import { FLUX_GROUP } from '../sources/kustomizations.ts'
 import { formatPipedScan } from './command.ts'
 import { ScannedCharts } from './helm/charts.ts'
 import { ChartRenderer } from './helm/render.ts'
 import { createHiddenFilter } from './kustomize/flux.ts'
 import { KustomizationRenderer } from './kustomize/render.ts'
 import { joinOutputs, type RenderedSources } from './output.ts'
+import { Checkout } from './releases/checkout.ts'
 import { renderReleases } from './releases/render.ts'
 import type { ChartStore } from './remote/store.ts'
 import { ToolRunner } from './tools.ts'
@@ -31,11 +35,14 @@ export async function renderRepository(
   const all = [...files, ...(await gatherer.gatherHidden(createHiddenFilter(flux, repositories)))]
   const onPath = (absolute: string) => watch?.file(absolute)
   const pipedScan = formatPipedScan(flags, all)
+  const checkout = new Checkout(gatherer, onPath)
   const kustomizations = new KustomizationRenderer(
     { files: all, kustomizations: gatherer.kustomizations, above, repositories },
     {
       tools,
       omissions,
+      checkout,
+      given: policies,
       pipedScan,
       isFixing: flags.fix === true,
       isSeen: (real) => gatherer.isSeen(real),
@@ -43,7 +50,15 @@ export async function renderRepository(
     },
   )
   const charts = new ScannedCharts(job, gatherer, pipedScan)
-  if (!tools) return joinOutputs([await kustomizations.render(), charts.listUnrendered()])
+  if (!tools) {
+    const built = await kustomizations.render()
+    const notices = checkout.listNotices()
+    const joined = joinOutputs([{ ...built, notices }, charts.listUnrendered()])
+    const holders = built.files.filter(({ text }) => text.includes(FLUX_GROUP))
+    const manifests = listManifests(holders, ['Kustomization'])
+    const releases = new Map(manifests.map((it) => [getReleaseKey(it), built.listUnbuilt(it)]))
+    return { ...joined, releases }
+  }
   await charts.readOptions()
   let store: Promise<ChartStore> | undefined
   const helm = new ChartRenderer({
@@ -65,7 +80,7 @@ export async function renderRepository(
     gatherer,
     scanned,
     policies,
-    onPath,
+    checkout,
     ...renderers,
   })
   return { ...rendered, unlistedHosts: (await store)?.unlistedHosts }

@@ -4,7 +4,7 @@ import type { DiskWatch } from '#cli/common/watch.ts'
 import { isNoPolicyByName } from '#cli/config/left-out.ts'
 import { type DiskPath, isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from '#cli/files/tool-files.ts'
-import type { ScanFile } from '#shared/tools/scan/input.ts'
+import type { ScanFile, SkippedRelease } from '#shared/tools/scan/input.ts'
 import { ChartFinder, type ChartOption } from './charts.ts'
 import { Exclusions, IGNORE_FILE } from './exclusions.ts'
 import {
@@ -13,6 +13,7 @@ import {
   isLinkedKustomization,
 } from './kustomizations.ts'
 import { PassedOver } from './omissions.ts'
+import { findOtherTool } from './other-tools.ts'
 import { SourceReader } from './reader.ts'
 import { findRepository, isInRepository } from './repository.ts'
 import { findSourceFiles, getPrecision, parseRoot, type SourceRoot } from './walk.ts'
@@ -48,6 +49,7 @@ export class SourceGatherer {
   /** The kustomization files among the scanned paths. */
   readonly kustomizations: DiskPath[] = []
   readonly charts: ChartFinder
+  readonly skippedFiles = new Map<string, SkippedRelease>()
   /** The real paths of the repositories that hold the scanned paths. */
   readonly repositories: string[] = []
   /** The real folder of each scanned path. */
@@ -170,6 +172,8 @@ export class SourceGatherer {
       }
       const isNeeded = root.type === 'file' && role !== 'files'
       const isLeftOut = isNeeded ? this.#isEmpty(file, text) : this.#isOther(file, text, root)
+      if (isLeftOut && role === 'files' && this.#skipForTool(file.name, text))
+        this.omissions.forget('not manifests', file.name)
       return isLeftOut ? [] : [{ name: file.name, text, real: file.real }]
     })
   }
@@ -194,6 +198,10 @@ export class SourceGatherer {
       omissions: this.omissions,
       isMissed: (name) => role === 'policies' && !name.startsWith('.') && !isNoPolicyByName(name),
       isExcluded,
+      onMisnamed: ({ name }) => {
+        if (role !== 'files' || !this.#skipForTool(name))
+          this.omissions.pass('not .yaml, .yml or .json', name)
+      },
       onHidden: (folder) => {
         this.omissions.pass('hidden or installed', folder.name)
         if (role === 'files') this.#hidden.add(folder)
@@ -259,6 +267,12 @@ export class SourceGatherer {
       this.omissions.pass('not built: pipe in the output of kustomize build', name)
     else this.omissions.pass('not manifests', name)
     return true
+  }
+
+  #skipForTool(name: string, text?: string): boolean {
+    const skipped = findOtherTool(name, text)
+    if (skipped) this.skippedFiles.set(name, skipped)
+    return skipped !== undefined
   }
 
   /** A failed helm or kubectl prints nothing, so empty input must not pass. */

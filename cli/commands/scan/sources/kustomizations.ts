@@ -1,8 +1,15 @@
-import { lstatSync } from 'node:fs'
+import { lstatSync, readdirSync } from 'node:fs'
 import path from 'node:path'
-import { type DiskPath, isWithin, statIfThere, toDiskPath } from '#cli/files/paths.ts'
+import {
+  type DiskPath,
+  isWithin,
+  resolveRealPath,
+  statIfThere,
+  toDiskPath,
+} from '#cli/files/paths.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
+import { isChart } from './charts.ts'
 
 /** The names that kustomize looks for. */
 const KUSTOMIZATION_NAMES = ['kustomization.yaml', 'kustomization.yml', 'Kustomization']
@@ -33,6 +40,23 @@ export function findKustomizationFiles(folder: string): string[] {
   return KUSTOMIZATION_NAMES.map((name) => path.join(folder, name)).filter((file) =>
     statIfThere(file)?.isFile(),
   )
+}
+
+/** True if Flux would find a manifest or a kustomization in a folder that the scan has not seen. */
+export function hasUnseen(folder: string, isSeen: (real: string) => boolean): boolean {
+  const [kustomization] = findKustomizationFiles(folder)
+  if (kustomization) return !isSeen(resolveRealPath(kustomization))
+  try {
+    return readdirSync(folder, { withFileTypes: true }).some((entry) => {
+      const real = path.join(folder, entry.name)
+      if (!entry.isDirectory()) return entry.isFile() && /\.ya?ml$/.test(real) && !isSeen(real)
+      // The scan reports the hidden folders that it skips, and renders a chart as a whole.
+      const isAside = /^(\.|node_modules$)/.test(entry.name) || isChart(real)
+      return !isAside && hasUnseen(real, isSeen)
+    })
+  } catch {
+    return true
+  }
 }
 
 /** Lists the kustomization files from these folders up to the top of their repositories. */

@@ -15,7 +15,6 @@ type Reason =
   | 'parts of a Component that nothing includes'
   | 'patches and other inputs of a kustomization'
   | 'patches that no kustomization uses'
-  | 'Flux Kustomizations whose source or path is not among the scanned files'
   | 'parts of a chart, which only Helm reads'
   | 'library charts and charts without templates'
   | 'used by the scan'

@@ -39,6 +39,8 @@ interface Guide {
   /** True if skipping this file needs a notice. Names with `.yaml.` always get one. */
   isMissed(name: string): boolean
   isExcluded(entry: DiskPath, isFolder: boolean): boolean
+  /** Called for a file that is skipped for its name, and needs a notice. */
+  onMisnamed(file: DiskPath): void
   /** Called for a hidden folder or one of installed packages, which is not entered. */
   onHidden(folder: DiskPath): void
   /** Called before a folder is listed, with a filter for its file names. */
@@ -78,7 +80,7 @@ export function findSourceFiles(root: SourceRoot, guide: Guide): DiskPath[] {
     const isWanted = root.wants(steps, isFolder)
     const isMisnamed = root.type === 'folder' && (/\.ya?ml\./i.test(name) || guide.isMissed(name))
     if (!(isWanted || isMisnamed) || guide.isExcluded(entry, isFolder)) return
-    if (!isWanted) omissions.pass('not .yaml, .yml or .json', entry.name)
+    if (!isWanted) guide.onMisnamed(entry)
     else if (isFolder && isAside(name, entry, root)) guide.onHidden(entry)
     else if (isFolder) enter(entry, steps)
     else if (type === undefined || type.isFile()) files.push(entry)

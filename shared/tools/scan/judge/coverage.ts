@@ -4,8 +4,9 @@ import { isWorkload } from '../../apiserver/input/controllers.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest, SkippedRelease, Unrendered } from '../input.ts'
 import { formatObject } from '../names.ts'
-import { getReleaseKey, isRelease } from '../releases.ts'
-import { toUnknownObject } from '../rendered.ts'
+import { findOtherInstaller } from '../other-installers.ts'
+import { getReleaseKey, isFluxKustomization, isRelease } from '../releases.ts'
+import { placeInFile, toUnknownObject } from '../rendered.ts'
 import {
   API_SERVER,
   type CoverageGap,
@@ -97,6 +98,14 @@ export class CoverageCounter {
       this.#count('skipped-kind')
   }
 
+  /** Returns an object for the report if the file is unknown. */
+  addSkippedFile(file: string, skipped: SkippedRelease): Judged | undefined {
+    const identity = { apiVersion: '', kind: 'File', name: file, namespace: '' }
+    const bare = { ...identity, place: placeInFile(file), findings: [], passed: [], skipped: [] }
+    const object = this.#addRelease(bare, [skipped])
+    return object.findings.length > 0 ? object : undefined
+  }
+
   addUnrendered(unrendered: Unrendered): Judged {
     const { from } = unrendered
     const { findings, ...bare } = toUnknownObject(unrendered)
@@ -117,9 +126,11 @@ export class CoverageCounter {
   }
 
   #listSkippedSources(manifest: ScanManifest): readonly SkippedRelease[] {
-    const needsEntry = isRelease(manifest.object)
-    if (!needsEntry && manifest.object.kind !== 'Kustomization') return []
-    return this.#input.releases?.get(getReleaseKey(manifest)) ?? (needsEntry ? [NO_RENDER] : [])
+    const { object } = manifest
+    if (isRelease(object) || isFluxKustomization(object))
+      return this.#input.releases?.get(getReleaseKey(manifest)) ?? [NO_RENDER]
+    const other = findOtherInstaller(object)
+    return other ? [other] : []
   }
 
   #addRelease(object: Judged, sources: readonly SkippedRelease[]): Judged {

@@ -80,6 +80,10 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
   }
   await judgeWaiting()
   for (const each of input.unrendered ?? []) tally.add(coverage.addUnrendered(each))
+  for (const [file, skipped] of input.skippedFiles ?? []) {
+    const unknown = coverage.addSkippedFile(file, skipped)
+    if (unknown) tally.add(unknown)
+  }
   client.finish()
   cluster.assumedKinds.report(diagnostics)
   diagnostics.take(suppressions.finish())

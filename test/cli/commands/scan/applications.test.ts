@@ -30,7 +30,11 @@ describe('plain folders that Argo CD applies', () => {
       application({ path: 'apps/a' }),
       ['default/two pass', 'shop/one fail'],
     ],
-    ['have no subfolders by default', application({ path: 'apps' }), UNAPPLIED],
+    [
+      'have no subfolders by default',
+      application({ path: 'apps' }),
+      [...UNAPPLIED, 'missing-path'],
+    ],
     [
       'follow recurse, include and exclude',
       application({
@@ -166,10 +170,7 @@ describe('plain folders that Argo CD applies', () => {
   test.each([
     [application({ path: 'module' }), 'if it is a submodule'],
     [application({ path: 'apps' }), 'selects no file'],
-    [
-      applicationSet(git({ directories: [{ path: 'apps/z*' }] }), 'a', '{{path}}'),
-      'generates no Application',
-    ],
+    [applicationSet({ list: { elements: [] } }, 'a', '{{path}}'), 'generates no Application'],
   ])('get a notice if there is nothing to apply (%#)', async (release, notice) => {
     const repository = repositoryWith({ ...FOLDERS, 'release.yaml': release })
     mkdirSync(repository.at('module'))

@@ -41,6 +41,7 @@ export interface FluxKustomization {
   file: string | undefined
   /** The kind and name of its `sourceRef`. */
   source: string
+  sourceNamespace: string
   path: string
   /** A part of its spec. */
   changes: JsonObject
@@ -60,11 +61,13 @@ export function toFluxKustomization(
   if (!stringAt(object, 'apiVersion').startsWith(FLUX_GROUP)) return undefined
   const spec = objectAt(object, 'spec')
   const changes = CHANGING_FIELDS.flatMap((name) => (spec[name] ? [[name, spec[name]]] : []))
+  const namespace = stringAt(object, 'metadata', 'namespace')
   return {
     name: getName(object),
-    namespace: stringAt(object, 'metadata', 'namespace'),
+    namespace,
     file,
     source: `${stringAt(spec, 'sourceRef', 'kind')}/${stringAt(spec, 'sourceRef', 'name')}`,
+    sourceNamespace: stringAt(spec, 'sourceRef', 'namespace') || namespace,
     path: toPathFromTop(stringAt(spec, 'path')),
     changes: Object.fromEntries(changes),
   }

@@ -5,18 +5,20 @@ import type { JsonObject } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { grouped } from '#shared/tools/grouped.ts'
-import type { ScanFile } from '#shared/tools/scan/input.ts'
+import type { ScanFile, ScanManifest, SkippedRelease } from '#shared/tools/scan/input.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
 import { FLUX_GROUP } from '../../sources/kustomizations.ts'
 import type { PassedOver } from '../../sources/omissions.ts'
 import { quotePath } from '../command.ts'
 import { joinOutputs, type RenderedSources } from '../output.ts'
+import type { Checkout } from '../releases/checkout.ts'
 import type { ToolResult, ToolRunner } from '../tools.ts'
 import { type ArgoPath, listArgoPaths } from './argo.ts'
 import { build, findKustomize, NO_KUSTOMIZE } from './build.ts'
 import { type Builds, createClassifier, listUnusedComponents } from './classify.ts'
 import { type FluxKustomization, listFluxKustomizations } from './flux.ts'
+import { createUnbuiltLookup, findFluxPaths, listGitRepositories } from './flux-paths.ts'
 import { Tracer } from './trace.ts'
 import {
   type FoundRoots,
@@ -33,8 +35,8 @@ const MAX_FLUX_ROUNDS = 8
 export interface BuiltKustomizations extends RenderedSources {
   /** Leaves out the kustomizations and files that only these releases apply, by real path. */
   without(installed: ReadonlySet<string>): RenderedSources
-  /** The Flux Kustomizations whose path is not here. */
-  elsewhere: readonly FluxKustomization[]
+  /** Lists what the scan does not see of a Flux Kustomization. */
+  listUnbuilt(manifest: ScanManifest): SkippedRelease[]
 }
 
 interface Settings {
@@ -43,6 +45,9 @@ interface Settings {
   /** Under `--fix`, files that nothing changes are not rendered, so that they can be edited. */
   isFixing: boolean
   omissions: PassedOver
+  checkout: Checkout
+  /** The files of `--policies`, which may have the sources of Flux. */
+  given: readonly ScanFile[]
   /** The command that scans what a user builds by hand. */
   pipedScan: string
   /** False for a file that the paths of the command line do not lead to. */
@@ -70,13 +75,8 @@ export class KustomizationRenderer {
   }
 
   async render(): Promise<BuiltKustomizations> {
-    const { omissions, isFixing, isSeen, tools } = this.#settings
-    const { roots, plain, applied, elsewhere } = await this.#settleRoots()
-    for (const { name } of tools ? [] : elsewhere)
-      omissions.pass(
-        'Flux Kustomizations whose source or path is not among the scanned files',
-        name,
-      )
+    const { isFixing, isSeen, tools } = this.#settings
+    const { roots, plain, applied, paths } = await this.#settleRoots()
     const changed = new Set(roots.filter(isChanging).flatMap(({ parts }) => listFiles(parts)))
     const isLeftPlain = (root: Root) =>
       !isChanging(root) &&
@@ -98,7 +98,7 @@ export class KustomizationRenderer {
       const kept = outputs.filter(({ root }) => applied.has(root) || !installed.has(root.top.file))
       return joinOutputs([{ files, unrendered: [] }, ...kept])
     }
-    return { ...without(new Set()), without, elsewhere }
+    return { ...without(new Set()), without, listUnbuilt: createUnbuiltLookup(paths) }
   }
 
   /** Builds a folder for an Application. `used` has the real paths of the files that went into it. */
@@ -134,7 +134,9 @@ export class KustomizationRenderer {
     for (const file of this.#files)
       if (file.real && !patches.has(file.real) && file.text.includes(FLUX_GROUP))
         written.set(file.real, listFluxKustomizations(file))
-    let found = this.#findRoots([...written.values()].flat())
+    const whole = this.#files.filter(({ real = '' }) => !patches.has(real))
+    const sources = written.size > 0 ? listGitRepositories([...whole, ...this.#settings.given]) : []
+    let found = this.#findRoots([...written.values()].flat(), [sources])
     if (!this.#settings.tools || written.size === 0) return found
     const toKeys = ({ roots }: typeof found) => JSON.stringify(roots.map(({ key }) => key).sort())
     for (let round = 0; round < MAX_FLUX_ROUNDS; round++) {
@@ -147,10 +149,11 @@ export class KustomizationRenderer {
           const result = await this.#build(root)
           if (!('output' in result)) return []
           for (const real of listFiles(root.parts)) left.delete(real)
-          return listFluxKustomizations({ name: root.from.name, text: result.output })
+          return [{ name: root.from.name, text: result.output }]
         }),
       )
-      const next = this.#findRoots([...left.values(), ...rendered].flat())
+      const flux = [...left.values(), ...rendered.flat().map(listFluxKustomizations)].flat()
+      const next = this.#findRoots(flux, [listGitRepositories(rendered.flat()), sources])
       if (toKeys(next) === toKeys(found)) return next
       found = next
     }
@@ -160,8 +163,11 @@ export class KustomizationRenderer {
     return found
   }
 
-  #findRoots(flux: readonly FluxKustomization[]): FoundRoots {
-    const found = this.#tree.findRoots(flux, this.#argo)
+  #findRoots(flux: readonly FluxKustomization[], sources: readonly JsonObject[][]): FoundRoots {
+    const { checkout, isSeen } = this.#settings
+    const isScanned = (folder: string) => this.#tree.isWhole(folder, isSeen)
+    const paths = findFluxPaths(flux, sources, { checkout, isScanned })
+    const found = this.#tree.findRoots(paths, this.#argo)
     return this.#settings.tools
       ? { ...found, roots: this.#tree.withSoundParts(found.roots) }
       : found

@@ -9,9 +9,10 @@ import {
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
-import { findKustomizationFiles } from '../../sources/kustomizations.ts'
+import { findKustomizationFiles, hasUnseen } from '../../sources/kustomizations.ts'
 import { type ArgoPath, applyOverrides } from './argo.ts'
-import { applyChanges, type FluxKustomization, OWN_SOURCE } from './flux.ts'
+import { applyChanges, type FluxKustomization } from './flux.ts'
+import type { FluxPath } from './flux-paths.ts'
 import { checkKustomization, type Kustomization } from './guard.ts'
 
 /** What the command line led to. */
@@ -42,8 +43,7 @@ export interface FoundRoots {
   plain: Set<string>
   /** The roots that Flux or Argo CD applies. */
   applied: ReadonlySet<Root>
-  /** The Flux Kustomizations whose path is not here. */
-  elsewhere: FluxKustomization[]
+  paths: readonly FluxPath[]
 }
 
 /** The kustomizations of a scan, and which of them include which. */
@@ -95,12 +95,7 @@ export class KustomizationTree {
   }
 
   /** The paths of Flux and Argo CD, and what nothing else includes. */
-  findRoots(flux: readonly FluxKustomization[], argo: readonly ArgoPath[]): FoundRoots {
-    // A source is this repository if one of its paths is here. Every repository has the path "./".
-    const local = new Set(
-      flux.filter((each) => each.path && this.#findFolder(each)).map(({ source }) => source),
-    )
-    const elsewhere: FluxKustomization[] = []
+  findRoots(paths: readonly FluxPath[], argo: readonly ArgoPath[]): FoundRoots {
     const applied = new Set<Root>()
     const plain = new Set<string>()
     const applyUnchanged = (folder: string, isRecursive: boolean) => {
@@ -110,13 +105,11 @@ export class KustomizationTree {
           applied.add(this.#toUnchangedRoot(real))
       }
     }
-    for (const each of flux) {
-      const isLocal = local.has(each.source) || each.source === OWN_SOURCE
-      const folder = isLocal ? this.#findFolder(each) : undefined
-      if (folder === undefined) elsewhere.push(each)
-      else if (Object.keys(each.changes).length === 0) applyUnchanged(folder, true)
+    for (const { flux, folder } of paths) {
+      if (folder === undefined || !this.#children.has(folder)) continue
+      if (Object.keys(flux.changes).length === 0) applyUnchanged(folder, true)
       else if (!hasKustomization(folder) || this.#isScanned(folder))
-        applied.add(this.#toFluxRoot(folder, each))
+        applied.add(this.#toFluxRoot(folder, flux))
     }
     for (const each of argo) {
       const folder = this.#findFolder(each)
@@ -138,7 +131,13 @@ export class KustomizationTree {
       for (const { folder } of root.parts) covered.add(folder)
       roots.push(root)
     }
-    return { roots, plain, applied, elsewhere }
+    return { roots, plain, applied, paths }
+  }
+
+  /** True if a folder has scanned files, and Flux would apply none in it that the scan has not seen. */
+  isWhole(folder: string, isSeen: (real: string) => boolean): boolean {
+    if (!this.#children.has(folder)) return false
+    return hasKustomization(folder) ? this.#isScanned(folder) : !hasUnseen(folder, isSeen)
   }
 
   /** The root that an Application builds, also outside the scanned paths. */

@@ -5,7 +5,7 @@ import { mergePatch } from '#shared/tools/apiserver/merge/merge-patch.ts'
 import { parseDocuments, Refusal } from '../kustomize/files.ts'
 import { planApplication } from './application.ts'
 import type { ReleaseContext } from './context.ts'
-import { listGitParams } from './git-generator.ts'
+import { runGitGenerator } from './git-generator.ts'
 import { attempt, type Planned, Skipped } from './install.ts'
 import { fillTags, flatten } from './templates.ts'
 
@@ -24,12 +24,18 @@ export async function planApplicationSet(
   const planned: Planned[][] = []
   for (const generator of objectsAt(spec, 'generators'))
     planned.push(await attempt(() => generators.plan(generator)))
+  for (const source of new Set(generators.unmatched)) {
+    const message = `the path ${source} of the git generator matches nothing; correct or remove it`
+    planned.push([{ skipped: { reason: 'missing-path', message, source } }])
+  }
   if (planned.every(({ length }) => length === 0))
     context.checkout.assumptions.add(`ApplicationSet ${getName(object)} generates no Application`)
   return planned.flat()
 }
 
 class Generators {
+  /** The paths of git generators that match nothing. */
+  readonly unmatched: string[] = []
   readonly #spec: JsonObject
   readonly #context: ReleaseContext
   readonly #isGo: boolean
@@ -77,7 +83,8 @@ class Generators {
   }
 
   async #generateGit(settings: JsonObject): Promise<JsonObject[]> {
-    const all = listGitParams(settings, this.#isGo, this.#context.checkout)
+    const { params: all, unmatched } = runGitGenerator(settings, this.#isGo, this.#context.checkout)
+    this.unmatched.push(...unmatched)
     if (!settings.values) return all
     const values = await this.#fill(objectAt(settings, 'values'), all)
     return all.map((params, at) => ({ ...params, values: values[at] ?? {} }))
@@ -89,10 +96,15 @@ class Generators {
     if (!first || !second || third) throw new Refusal('has a matrix without exactly two generators')
     const rows = await this.#list(first)
     const all: JsonObject[] = []
+    const before = this.unmatched.length
     for (const [at, generator] of (await this.#fill(second, rows)).entries()) {
       for (const params of await this.#list(generator)) all.push(mergePatch(params, rows[at] ?? {}))
       checkCount(all)
     }
+    // A path that is made of the first one's params often exists only for some of them.
+    const written = JSON.stringify(second)
+    const added = this.unmatched.splice(before)
+    this.unmatched.push(...added.filter((each) => all.length === 0 || written.includes(each)))
     return all
   }
 }

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { type DiskPath, statIfThere, toDiskPath } from '#cli/files/paths.ts'
+import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import type { SourceGatherer } from '../../sources/gather.ts'
 import { toPathFromTop } from '../../sources/repository.ts'
 import { Refusal, readText, resolveLocal } from '../kustomize/files.ts'
@@ -54,6 +55,15 @@ export class Checkout {
     if (!/^(|HEAD|main|master)$/.test(revision))
       this.assumptions.add(`revision ${revision} of ${name} has the scanned files`)
     return { folder: toDiskPath(repository), repository }
+  }
+
+  /** True if some scanned repository has this path. */
+  holds(fromTop: string): boolean {
+    return this.#gatherer.repositories.some((top) => statIfThere(path.join(top, fromTop)))
+  }
+
+  listNotices(): ScanNotice[] {
+    return [...this.assumptions].map((message) => ({ type: 'assumed', message }))
   }
 
   /** Throws `Skipped` for a folder that the scan excludes. */
@@ -110,16 +120,27 @@ export class Checkout {
 }
 
 /** `host/owner/name`, which is the same over HTTPS and SSH, and has no login. Empty for a path. */
-function toAddress(url: string): string {
+export function toAddress(url: string): string {
   const [, host, rest = ''] =
     /^(?:[a-z+]+:\/\/)?(?:[^/]*@)?([\w.-]+)(?::\d+\/|[:/])([^/?][^?]*)/i.exec(url) ?? []
   if (host === undefined || host.startsWith('.')) return ''
   return `${host}/${rest.replace(/(\.git)?\/?$/, '')}`.toLowerCase()
 }
 
+/** In a submodule or a linked worktree, `.git` is a file that names the folder. */
+function findGitConfig(repository: string): string {
+  function follow(folder: string, name: string): string | undefined {
+    const file = path.join(folder, name)
+    if (!statIfThere(file)?.isFile()) return undefined
+    return path.resolve(folder, readFileSync(file, 'utf8').replace('gitdir:', '').trim())
+  }
+  const own = follow(repository, '.git') ?? path.join(repository, '.git')
+  return path.join(follow(own, 'commondir') ?? own, 'config')
+}
+
 function listRemotes(repository: string): string[] {
   try {
-    const sections = readFileSync(path.join(repository, '.git', 'config'), 'utf8').split(/^\[/m)
+    const sections = readFileSync(findGitConfig(repository), 'utf8').split(/^\[/m)
     return sections
       .filter((each) => each.startsWith('remote '))
       .flatMap((each) => toAddress(/^[ \t]*url *= *(\S+)/m.exec(each)?.[1] ?? '') || [])

@@ -1,10 +1,11 @@
 import path from 'node:path'
-import { joinChild } from '#cli/files/paths.ts'
+import { joinChild, withSlashes } from '#cli/files/paths.ts'
 import { isStrayFile } from '#cli/files/tool-files.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { compileGlob } from '#shared/policy/glob.ts'
+import type { SkippedRelease } from '#shared/tools/scan/input.ts'
 import type { SourceFile, SourceGatherer } from '../../sources/gather.ts'
 import { Refusal } from '../kustomize/files.ts'
 import type { Checkout } from './checkout.ts'
@@ -21,17 +22,13 @@ interface Settings {
 export function readDirectory(
   source: LocalFolder & { directory: JsonObject },
   { checkout, gatherer, scanned }: Settings,
-): { files: SourceFile[]; hasJsonnet: boolean } {
+): { files: SourceFile[]; skipped: SkippedRelease | undefined } {
   const { folder, directory } = source
   const isIncluded = compilePattern(stringAt(directory, 'include') || '*')
   const isExcluded = compilePattern(stringAt(directory, 'exclude'))
   const names = checkout
     .list(source, directory.recurse === true ? Infinity : 1)
     .files.filter((name) => isIncluded(name) && !isExcluded(name))
-  if (!names.some((name) => /\.(ya?ml|json|jsonnet)$/.test(name)))
-    checkout.assumptions.add(
-      `an Application of ${folder.name} selects no file, and installs nothing`,
-    )
   const files = names
     .filter((name) => /\.(ya?ml|json)$/.test(name) && !gatherer.exclude(joinChild(folder, name)))
     .flatMap((name) => {
@@ -43,7 +40,16 @@ export function readDirectory(
       return isOther ? [] : file
     })
     .filter(({ text }) => !text.includes('+argocd:skip-file-rendering'))
-  return { files, hasJsonnet: names.some((name) => name.endsWith('.jsonnet')) }
+  return { files, skipped: findSkipped(names, source) }
+}
+
+function findSkipped(names: readonly string[], local: LocalFolder): SkippedRelease | undefined {
+  const source = withSlashes(path.relative(local.repository, local.folder.real)) || '.'
+  if (names.some((name) => name.endsWith('.jsonnet')))
+    return { reason: 'unsupported-source', message: 'the scan runs no Jsonnet', source }
+  if (names.some((name) => /\.(ya?ml|json)$/.test(name))) return undefined
+  const message = `the Application selects no file in ${source}; check its path, and directory.recurse, include and exclude`
+  return { reason: 'missing-path', message, source }
 }
 
 /** A pattern of Argo CD, in which a star also matches a slash. Throws `Refusal`. */

@@ -7,8 +7,11 @@ import type { Checkout } from './checkout.ts'
 import { compilePattern } from './directory.ts'
 import { readVersion } from './install.ts'
 
-/** Lists the params of an ApplicationSet's git generator. Throws `Skipped` or `Refusal`. */
-export function listGitParams(settings: JsonObject, isGo: boolean, checkout: Checkout) {
+/**
+ * Lists the params of an ApplicationSet's git generator, and its patterns that match nothing.
+ * Throws `Skipped` or `Refusal`.
+ */
+export function runGitGenerator(settings: JsonObject, isGo: boolean, checkout: Checkout) {
   const hasFolders = objectsAt(settings, 'directories').length > 0
   const patterns = objectsAt(settings, hasFolders ? 'directories' : 'files').map((each) => {
     const pattern = toPathFromTop(stringAt(each, 'path'))
@@ -28,7 +31,8 @@ export function listGitParams(settings: JsonObject, isGo: boolean, checkout: Che
     })
   const prefix = stringAt(settings, 'pathParamPrefix')
   const withPrefix = (params: JsonObject) => (prefix ? { [prefix]: params } : params)
-  return [...new Set(found)]
+  const unmatched = included.filter(({ matches }) => !found.some(matches))
+  const params = [...new Set(found)]
     .filter((name) => !patterns.some(({ isExcluded, matches }) => isExcluded && matches(name)))
     .flatMap((name): JsonObject[] => {
       if (hasFolders) return [withPrefix(describePath(name, isGo))]
@@ -37,6 +41,7 @@ export function listGitParams(settings: JsonObject, isGo: boolean, checkout: Che
       const all = Array.isArray(content) ? objectsAt(content) : [objectAt(content)]
       return all.map((each) => ({ ...each, ...own }))
     })
+  return { params, unmatched: unmatched.map(({ pattern }) => pattern) }
 }
 
 /** Here a star stops at a slash, and hidden folders are never listed. */

@@ -4,10 +4,9 @@ import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import { getReleaseKey, isRelease, RELEASE_KINDS } from '#shared/tools/scan/releases.ts'
 import { FLUX_GROUP } from '../../sources/kustomizations.ts'
 import type { ScannedCharts } from '../helm/charts.ts'
-import { type FluxKustomization, toFluxKustomization } from '../kustomize/flux.ts'
+import type { BuiltKustomizations } from '../kustomize/render.ts'
 import { joinOutputs, type RenderedSources } from '../output.ts'
 import type { ToolRunner } from '../tools.ts'
-import { Checkout } from './checkout.ts'
 import { readHelmController } from './helm-controller.ts'
 import { createBareTest, createNamespace } from './namespaces.ts'
 import { listApis, ObjectIndex } from './objects.ts'
@@ -18,11 +17,10 @@ import { GoTemplates } from './templates.ts'
 /** How deeply releases may install releases. Real repositories have three or four levels. */
 const MAX_ROUNDS = 16
 
-interface Settings extends Omit<SourceSettings, 'checkout'> {
+interface Settings extends SourceSettings {
   policies: readonly ScanFile[]
   charts: ScannedCharts
   tools: ToolRunner
-  onPath(absolute: string): void
 }
 
 /** All that is applied, given the releases that are known so far. */
@@ -37,10 +35,9 @@ interface Round {
  * release can install further releases, their values or CRDs, so this repeats until nothing changes.
  */
 export async function renderReleases(settings: Settings): Promise<RenderedSources> {
-  const { flags, gatherer, policies, charts, helm } = settings
+  const { flags, gatherer, policies, charts, helm, checkout } = settings
   const built = await settings.kustomizations.render()
-  const checkout = new Checkout(gatherer, settings.onPath)
-  const renderer = new SourceRenderer({ ...settings, checkout })
+  const renderer = new SourceRenderer(settings)
   const reader = new FileReader(settings)
   const context = {
     checkout,
@@ -50,7 +47,6 @@ export async function renderReleases(settings: Settings): Promise<RenderedSource
     ...readHelmController([...built.files, ...policies]),
     hasFlux: findSubstitution(built.files) !== undefined,
   }
-  const followed = listFollowed(reader.list(built.files), built.elsewhere)
   let files: readonly ScanFile[] = built.files
   for (let count = 1; ; count++) {
     const objects = new ObjectIndex([...files, ...policies])
@@ -69,8 +65,8 @@ export async function renderReleases(settings: Settings): Promise<RenderedSource
       gatherer.omissions.addError(
         `the releases still install other releases after ${MAX_ROUNDS} rounds; leave some out with --exclude`,
       )
-    const releases = listSkipped(reader.list(files), sources, followed)
-    return { ...join({ others, sources }, objects, checkout, settings), releases }
+    const releases = listSkipped(reader.list(files), sources, built)
+    return { ...join({ others, sources }, objects, settings), releases }
   }
 }
 
@@ -117,12 +113,11 @@ class FileReader {
 function join(
   { others, sources }: Round,
   objects: ObjectIndex,
-  { assumptions }: Checkout,
-  { gatherer: { charts }, helm, flags }: Settings,
+  { gatherer: { charts }, helm, flags, checkout }: Settings,
 ): RenderedSources {
   // The output of a chart holds the CRDs that Helm would install.
   const files = others.files.filter(({ real }) => !helm.rendered.has(charts.getChartOfCrd(real)))
-  const notices = [...assumptions].map((message) => ({ type: 'assumed' as const, message }))
+  const notices = checkout.listNotices()
   const needsBare = createBareTest(
     sources.map(({ plan }) => plan),
     flags.complete === true,
@@ -134,30 +129,13 @@ function join(
   return joinOutputs([{ ...others, files }, ...installed, { files: [], unrendered: [], notices }])
 }
 
-/** The paths of Flux Kustomizations that were built. A release may bring in others. */
-function listFollowed(
-  manifests: readonly ScanManifest[],
-  elsewhere: readonly FluxKustomization[],
-): Set<string> {
-  const all = manifests.flatMap(({ object }) => toFluxKustomization(object) ?? [])
-  const followed = new Set(all.map(toPathKey))
-  for (const each of elsewhere) followed.delete(toPathKey(each))
-  return followed
-}
-
-function toPathKey({ source, path }: FluxKustomization): string {
-  return `${source} ${path}`
-}
-
 /** Makes `ScanInput.releases`. */
 function listSkipped(
   manifests: readonly ScanManifest[],
   sources: Round['sources'],
-  followed: ReadonlySet<string>,
+  built: BuiltKustomizations,
 ): Map<string, SkippedRelease[]> {
-  const skipped = new Map(
-    manifests.map((each) => [getReleaseKey(each), listUnbuilt(each, followed)]),
-  )
+  const skipped = new Map(manifests.map((each) => [getReleaseKey(each), built.listUnbuilt(each)]))
   for (const { plan, rendered } of sources) {
     if (rendered.skipped === undefined) continue
     const message = plan.variables.unmaskText(rendered.skipped.message)
@@ -166,18 +144,4 @@ function listSkipped(
       skipped.get(getReleaseKey(each))?.push({ source, ...rendered.skipped, message })
   }
   return skipped
-}
-
-function listUnbuilt(
-  { object, renderedFrom }: ScanManifest,
-  followed: ReadonlySet<string>,
-): SkippedRelease[] {
-  const flux = toFluxKustomization(object)
-  if (flux && renderedFrom?.type === 'chart') {
-    const message = 'the scan does not build a Flux Kustomization that a chart prints'
-    return [{ reason: 'unsupported-source', message }]
-  }
-  if (!flux || followed.has(toPathKey(flux))) return []
-  const message = 'the source or path of the Flux Kustomization is not among the scanned files'
-  return [{ reason: 'other-repository', message }]
 }

@@ -68,13 +68,12 @@ export class SourceRenderer {
 
   #read(plan: Plan, install: Install, source: LocalFolder & { directory: JsonObject }) {
     try {
-      const { files, hasJsonnet } = readDirectory(source, this.#settings)
-      const skipped = { reason: 'unsupported-source', message: 'the scan runs no Jsonnet' } as const
+      const { files, skipped } = readDirectory(source, this.#settings)
       return {
         files: files.map((file) => toReleaseFile(file, install, plan)),
         unrendered: [],
         installed: files.flatMap(({ real }) => real ?? []),
-        ...(hasJsonnet && { skipped }),
+        ...(skipped && { skipped }),
       }
     } catch (thrown) {
       if (thrown instanceof Refusal) return fail(plan, `it ${thrown.message}`)

@@ -61,6 +61,7 @@ const OPERATED = new Map(
     'grafana.integreatly.org': ['Grafana'],
     'helm.cattle.io': ['HelmChart'],
     'helm.crossplane.io': ['Release'],
+    'helm.m.crossplane.io': ['Release'],
     'install.istio.io': ['IstioOperator'],
     'jaegertracing.io': ['Jaeger'],
     'k8s.keycloak.org': ['Keycloak'],

@@ -1,6 +1,6 @@
 import { fieldAt, objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../../json.ts'
-import { isRelease } from '../../releases.ts'
+import { installsObjects } from '../../releases.ts'
 import type { FieldSteps } from '../../report.ts'
 import { getKnownWorkload, isOperated, startsNoPods } from './kinds.ts'
 
@@ -28,7 +28,7 @@ export interface CustomPods {
 
 /** Undefined for a custom resource without a sign of Pods, such as a Certificate. */
 export function findCustomPods(object: JsonObject): CustomPods | undefined {
-  if (isRelease(object) || startsNoPods(object)) return undefined
+  if (installsObjects(object) || startsNoPods(object)) return undefined
   if (isOperated(object)) return { templates: [], hasOthers: true }
   const isKnown = getKnownWorkload(object) !== undefined
   const found: CustomPods = { templates: [], hasOthers: false }
@@ -46,7 +46,8 @@ export function findCustomPods(object: JsonObject): CustomPods | undefined {
       else found.hasOthers = true
       return
     }
-    found.hasOthers ||= objectsAt(value, 'containers').some(({ image }) => image)
+    found.hasOthers ||=
+      installsObjects(value) || objectsAt(value, 'containers').some(({ image }) => image)
     // An embedded object may be meant for another namespace or cluster.
     const isInside = isFragment || (value.apiVersion !== undefined && value.kind !== undefined)
     for (const [key, each] of Object.entries(value))

@@ -6,6 +6,7 @@ const REASONS: Readonly<Record<NotJudgedReason, [one: string, many?: string]>> =
   'no-render': ['release without --render', 'releases without --render'],
   'remote-chart': ['release of a remote chart', 'releases of remote charts'],
   'other-repository': ['release from another repository', 'releases from other repositories'],
+  'missing-path': ['path that matches nothing', 'paths that match nothing'],
   'unsupported-source': ['release of an unsupported source', 'releases of unsupported sources'],
   'not-rendered': ['unrendered chart or kustomization', 'unrendered charts or kustomizations'],
   'excluded-namespace': ['in an excluded namespace', 'in excluded namespaces'],
