@@ -215,7 +215,8 @@ function isHeld(each: GivenObject, { skipKinds }: ScanInput): boolean {
 
 /**
  * The scanned files are searched by kind alone, which also finds custom resources such as Talos'
- * ServiceAccount. Without its CRD, such an object is no part of the cluster.
+ * ServiceAccount, and Flux's sources are given only for rendering. Without its CRD, such an object
+ * is no part of the cluster.
  */
 function createNamesakeTest(all: readonly InputObject[]): (each: GivenObject) => boolean {
   const defined = new Set(
@@ -226,7 +227,7 @@ function createNamesakeTest(all: readonly InputObject[]): (each: GivenObject) =>
       ),
   )
   return (each) =>
-    each.from === 'files' &&
+    (each.from === 'files' || getGroup(each) === 'source.toolkit.fluxcd.io') &&
     isCustomGroup(getGroup(each)) &&
     !defined.has(`${getKind(each)}.${getGroup(each)}`)
 }

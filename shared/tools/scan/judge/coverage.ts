@@ -98,12 +98,11 @@ export class CoverageCounter {
       this.#count('skipped-kind')
   }
 
-  /** Returns an object for the report if the file is unknown. */
-  addSkippedFile(file: string, skipped: SkippedRelease): Judged | undefined {
+  /** Returns an object that stands for all that a tool would make of the file. */
+  addSkippedFile(file: string, skipped: SkippedRelease): Judged {
     const identity = { apiVersion: '', kind: 'File', name: file, namespace: '' }
     const bare = { ...identity, place: placeInFile(file), findings: [], passed: [], skipped: [] }
-    const object = this.#addRelease(bare, [skipped])
-    return object.findings.length > 0 ? object : undefined
+    return this.#addRelease(bare, [skipped])
   }
 
   addUnrendered(unrendered: Unrendered): Judged {

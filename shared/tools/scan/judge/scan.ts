@@ -80,10 +80,8 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
   }
   await judgeWaiting()
   for (const each of input.unrendered ?? []) tally.add(coverage.addUnrendered(each))
-  for (const [file, skipped] of input.skippedFiles ?? []) {
-    const unknown = coverage.addSkippedFile(file, skipped)
-    if (unknown) tally.add(unknown)
-  }
+  for (const [file, skipped] of input.skippedFiles ?? [])
+    tally.add(coverage.addSkippedFile(file, skipped))
   client.finish()
   cluster.assumedKinds.report(diagnostics)
   diagnostics.take(suppressions.finish())
@@ -215,7 +213,7 @@ function* getManifests(input: ScanInput, coverage: CoverageCounter, diagnostics:
 }
 
 function getSuppressions(
-  { baseline, files, unrendered = [], namespace, skipKinds }: ScanInput,
+  { baseline, files, unrendered = [], namespace, skipKinds, skippedFiles }: ScanInput,
   cluster: ScanCluster,
   now: number,
 ): Promise<Suppressions> {
@@ -226,7 +224,7 @@ function getSuppressions(
     policies: cluster.knownPolicies,
     isApplied: (policy) => applied.has(policy),
     isJudged: (object) => !isOfKinds({ object }, skipKinds),
-    files: listSourceNames(files),
+    files: [...listSourceNames(files), ...(skippedFiles?.keys() ?? [])],
     renderings: [...files.flatMap(({ rendered }) => rendered ?? []), ...unrendered].map(
       ({ from }) => from,
     ),
@@ -251,8 +249,9 @@ function buildReport(
       'no policies were found: give them with --policies or --library, put them among the files, or start with --library builtin:baseline ("countersign library" lists the built-in ones)',
     )
   else if (!hasPolicies) diagnostics.addError('no policy is left to evaluate')
-  if (tally.size === 0) diagnostics.addError('no objects were found to scan')
-  else if (hasPolicies) reportUnmatched(cluster, tally, diagnostics)
+  if (tally.size === (input.skippedFiles?.size ?? 0))
+    diagnostics.addError('no objects were found to scan')
+  else if (hasPolicies) reportUnmatched(cluster, tally, diagnostics, input)
   const { errors, notices } = diagnostics
   const report = {
     files: listSourceNames(input.files),
@@ -269,6 +268,7 @@ function reportUnmatched(
   { libraryPolicies, sourceFiles }: ScanCluster,
   tally: ScanTally,
   diagnostics: ScanDiagnostics,
+  { skippedFiles }: ScanInput,
 ): void {
   const unused = tally
     .result()
@@ -279,7 +279,9 @@ function reportUnmatched(
   const others = unused.length - own.length
   if (others > 0)
     diagnostics.notice('info', `${others} of the libraries' policies matched no object`)
-  for (const place of tally.uncovered.filter(({ file }) => !sourceFiles.has(file)))
+  for (const place of tally.uncovered.filter(
+    ({ file }) => !sourceFiles.has(file) && !skippedFiles?.has(file),
+  ))
     diagnostics.notice('uncovered-file', 'no policy applies to this file', place)
 }
 

@@ -173,3 +173,19 @@ test.each<[string, string, string[]]>([
   expect(await listReasons({ 'release.yaml': release }, '. --render')).toEqual(expected)
   expect(await listReasons({ 'release.yaml': release }, '.')).toEqual(['no-render'])
 })
+
+const HELMFILE = { 'helmfile.yaml': 'releases: []\n' }
+
+test('a baseline accepts what another tool installs, but not one more such file', async () => {
+  const repository = repositoryWith({ ...OWN, ...HELMFILE, 'more/fleet.yaml': 'helm: {}\n' })
+  await repository.scan('. --exclude more --write-baseline known.json')
+  expect((await repository.judge('. --exclude more --baseline known.json --strict')).code).toBe(0)
+  const { code, said } = await repository.judge('. --baseline known.json')
+  expect(code).not.toBe(0)
+  expect(said).toContain('more/fleet.yaml is not judged, and the baseline does not list that')
+})
+
+test('a scan of nothing but a helmfile does not pass', async () => {
+  const { code, said } = await repositoryWith(HELMFILE).judge('.')
+  expect([code, said]).toEqual([2, expect.stringContaining('no objects were found')])
+})
