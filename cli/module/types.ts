@@ -160,7 +160,7 @@ interface SimulatedRequest {
 
 /** What `countersign simulate -o json` prints, and `faults`. */
 export interface SimulationReport {
-  /** `undecided`: nothing was refused, but there are errors or a webhook could not be called. */
+  /** `undecided`: nothing was refused, but there are errors, a webhook could not be called or a feature is not modelled. */
   verdict: 'admitted' | 'refused' | 'undecided'
   requests: readonly SimulatedRequest[]
   notes: readonly string[]

@@ -107,7 +107,7 @@ as manifests or as kubectl get prints them. In a project, its own webhooks are a
 this process. Any other webhook with a url is really called, and gets the object; unless it declares
 sideEffects None, the request is marked as a dry run. See docs/guides/simulate.md.
 
-Exit codes: 0 admitted, 1 refused, 2 bad input, or undecided because a webhook could not be called.
+Exit codes: 0 admitted, 1 refused, 2 bad input, or undecided, as when a webhook could not be called.
 
 Examples:
   $ countersign simulate -f pod.yaml

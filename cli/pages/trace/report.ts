@@ -106,10 +106,11 @@ function ownerNote(owner: string | undefined): Markup | false {
 type Cause = [label: string, step: TraceStep]
 
 /** Returns the steps that caused the verdict. */
-function getCauses({ verdict, steps, refusedAt }: ChainResult): Cause[] {
+function getCauses({ verdict, steps, refusedAt, notModelled }: ChainResult): Cause[] {
   return steps.flatMap((step, index): Cause[] => {
     if (index === refusedAt) return [['Refused by', step]]
     if (verdict === 'refused') return []
+    if (notModelled && index === steps.length - 1) return [['Not modelled in', step]]
     if (step.outcome === 'unknown') return [['Depends on the answer of', step]]
     return step.outcome === 'ignored' ? [['Ignored the failure of', step]] : []
   })

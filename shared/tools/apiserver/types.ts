@@ -78,8 +78,10 @@ export interface ChainPorts {
 }
 
 export interface ChainResult {
-  /** `undecided`: nothing refused the request, but a webhook could not be called. */
+  /** `undecided`: nothing refused the request, but a webhook could not be called, or see `notModelled`. */
   verdict: 'admitted' | 'refused' | 'undecided'
+  /** Why the request was not followed to its end: the version has a field or rule that the model lacks. */
+  notModelled?: string
   /** The HTTP status. Reason and message are empty unless the request was refused. */
   status: ServerStatus
   /** The object as it is stored, or as it was when it was refused. Null if there is none. */

@@ -122,6 +122,8 @@ function formatConclusion(worst: readonly Simulation[], total: number): string {
   const [first] = worst
   if (first === undefined) return 'Nothing was submitted.'
   const { verdict, steps, refusedAt = -1 } = first.result
+  const notModelled = worst.find(({ result }) => result.notModelled)?.result.notModelled
+  if (notModelled) return `Undecided: ${notModelled}.`
   if (verdict === 'undecided')
     return `Undecided: it depends on ${counted(findSuspects(worst).length, 'webhook')} that could not be called; see Suspects.`
   if (verdict === 'admitted') {

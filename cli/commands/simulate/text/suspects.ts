@@ -9,7 +9,8 @@ import { formatPlace } from './trace.ts'
 const MAX_SUSPECTS = 12
 
 const keyOf = ({ stage, parent, name }: TraceStep) => `${stage} ${parent} ${name}`
-const isUncalled = ({ outcome }: TraceStep) => outcome === 'unknown'
+const isUncalled = ({ outcome, stage }: TraceStep) =>
+  outcome === 'unknown' && stage.endsWith('-webhook')
 const isMutating = ({ stage }: TraceStep) => stage === 'mutating-webhook'
 const failsClosed = ({ call }: TraceStep) => call?.failurePolicy !== 'Ignore'
 const secondsOf = ({ call }: TraceStep) => call?.timeoutSeconds ?? 0

@@ -1,6 +1,7 @@
 import { getName, stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { type Catalog, mayHaveDefinition, type ServedResource } from '../catalog.ts'
+import { NEWER_KINDS } from '../kinds/newer.ts'
 import { resourceText } from '../status.ts'
 import type { GrowingCluster } from './cluster.ts'
 import type { SimulationInput } from './options.ts'
@@ -72,9 +73,12 @@ export class UnknownKind extends Unsendable {
     const advice = mayBeCustom
       ? 'if it is a custom resource, add its CustomResourceDefinition'
       : 'check the spelling, and whether this version is still served'
+    const since = NEWER_KINDS.get(`${apiVersion} ${kind}`)
     super(
       'kind',
-      `no matches for kind ${JSON.stringify(kind)} in version ${JSON.stringify(apiVersion)}: ${advice}`,
+      since
+        ? `${apiVersion} ${kind} is served from Kubernetes 1.${since} on, and is not modelled: leave it out, and ask a cluster with "kubectl apply --dry-run=server"`
+        : `no matches for kind ${JSON.stringify(kind)} in version ${JSON.stringify(apiVersion)}: ${advice}`,
     )
   }
 }

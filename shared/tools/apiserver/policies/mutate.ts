@@ -14,6 +14,7 @@ import type { ChainContext, ClusterState } from '../context.ts'
 import { toEncoded } from '../encode.ts'
 import { createActivation, type ExpressionInput } from '../expressions/activation.ts'
 import type { Evaluator } from '../expressions/evaluate.ts'
+import { isNewerField, NotModelled } from '../kinds/newer.ts'
 import { decodePatched, withinBounds, withOperations } from '../patched.ts'
 import { internalError } from '../status.ts'
 import type { PolicyMutation } from './compile.ts'
@@ -94,6 +95,8 @@ function withJsonPatch(
     const patched = withOperations(live, operations)
     const { object, unknownFields } = decodePatched(patched, input.matched.kind, catalog)
     if (unknownFields.length === 0) return { object }
+    const newer = unknownFields.find((path) => isNewerField(path, input.matched.kind, minor))
+    if (newer) throw new NotModelled(`the field ${newer}`, minor)
     // Unlike a webhook, a policy may not add an unknown field to a built-in kind.
     const unknown = unknownFields.toSorted().map((path) => `unknown field "${path}"`)
     throw internalError(`strict decoding error: ${unknown.join(', ')}`)

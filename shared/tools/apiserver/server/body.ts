@@ -1,9 +1,12 @@
 import { utf8 } from '../../../bytes.ts'
-import { stringAt, withMetadata } from '../../../json/fields.ts'
+import { stringAt, withFields, withMetadata } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
 import { MAX_SERVER_BODY_BYTES } from '../../../limits/api-server.ts'
 import { DecodeError } from '../../../schema/types.ts'
 import { getTypeMeta } from '../api-version.ts'
+import type { ServedKind } from '../catalog.ts'
+import { TYPES_MINOR } from '../kinds/load.ts'
+import { isNewerField, NotModelled } from '../kinds/newer.ts'
 import { quoted } from '../kinds/validation/printed.ts'
 import { badRequest, StatusError } from '../status.ts'
 import type { RoutedRequest } from './route.ts'
@@ -56,7 +59,36 @@ export function readBody(routed: RoutedRequest): JsonObject {
   const refusal = (cause: string) =>
     badRequest(`${kind} in version "${gvk.version}" cannot be handled as a ${gvk.kind}: ${cause}`)
   if (kind !== gvk.kind) throw refusal('unknown conversion')
-  return decodeWritten(written, routed, refusal)
+  return decodeWritten(withoutNewerFields(written, routed), routed, refusal)
+}
+
+/**
+ * Throws `NotModelled` for a field that the cluster's version has and the built-in types lack. A
+ * status that the request cannot write is left out instead, so that a dump can be sent.
+ */
+export function withoutNewerFields(
+  written: JsonObject,
+  { resource, run }: RoutedRequest,
+): JsonObject {
+  const { minor } = run.cluster
+  if (minor <= TYPES_MINOR || resource.kind.custom) return written
+  const newer = listUnknownFields(written, resource.kind).filter((path) =>
+    isNewerField(path, resource.kind, minor),
+  )
+  const writesStatus = resource.subresource === 'status' || resource.gvr.resource === 'nodes'
+  const path = newer.find((each) => writesStatus || !each.startsWith('status'))
+  if (path !== undefined) throw new NotModelled(`the field ${path}`, minor)
+  return newer.length > 0 ? withFields(written, { status: undefined }) : written
+}
+
+function listUnknownFields(written: JsonObject, kind: ServedKind): string[] {
+  try {
+    return kind.decode(written).unknownFields
+  } catch (thrown) {
+    // The request's own decoding reports it.
+    if (thrown instanceof DecodeError) return []
+    throw thrown
+  }
 }
 
 /** Decodes what a client wrote, under its `fieldValidation`, and fills in the defaults. */

@@ -6,6 +6,7 @@ import { type Catalog, mayHaveDefinition } from '../catalog.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
 import { getDeprecationWarning } from '../kinds/deprecation.ts'
 import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
+import { NotModelled } from '../kinds/newer.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { mutatingPolicies } from '../policies/mutating.ts'
 import { validatingPolicies } from '../policies/validating.ts'
@@ -219,6 +220,7 @@ async function admitRequest(
   try {
     return run.succeeded(await handle(route(request, stages, run)))
   } catch (thrown) {
+    if (thrown instanceof NotModelled) return run.undecided(thrown.message)
     if (thrown instanceof StatusError) return run.refused(thrown.status)
     if (thrown instanceof DecodeError) return run.refused(plainError(thrown.message).status)
     throw thrown

@@ -8,7 +8,7 @@ import { strategicMerge } from '../merge/strategic.ts'
 import { badRequest, invalid, StatusError } from '../status.ts'
 import type { RequestPatch } from '../types.ts'
 import { cannotUnmarshal } from '../webhooks/go-json.ts'
-import { checkBodySize, decodeWritten, entityTooLarge } from './body.ts'
+import { checkBodySize, decodeWritten, entityTooLarge, withoutNewerFields } from './body.ts'
 import type { RoutedRequest } from './route.ts'
 
 /** Operations in a client's JSON patch: the API server's own bound. */
@@ -23,7 +23,7 @@ export function readPatched(
   routed.run.begin('request', 'patch')
   checkBodySize(patch.body)
   const patched = merged(live, patch, routed)
-  return decodeWritten(patched, routed, (detail) => {
+  return decodeWritten(withoutNewerFields(patched, routed), routed, (detail) => {
     const value = JSON.stringify(goJson(patched))
     const nothing = { group: '', version: '', kind: '' }
     return invalid(nothing, '', [{ path: 'patch', type: 'Invalid value', value, detail }])
@@ -39,7 +39,7 @@ function merged(live: JsonObject | null, { type, body }: RequestPatch, routed: R
   if (type === 'apply' || live === null) {
     const { options } = routed.request
     const manager = stringAt(options, 'fieldManager') || 'kubectl'
-    return serverSideApply(live, body, kind, {
+    return serverSideApply(live, withoutNewerFields(body, routed), kind, {
       manager,
       force: options?.force === true,
       subresource,

@@ -155,6 +155,11 @@ export class RequestRun implements HookContext {
     return this.#result(isOpen ? 'undecided' : 'admitted', { code, reason: '', message: '' })
   }
 
+  undecided(reason: string): ChainResult {
+    this.end({ outcome: 'unknown', reason })
+    return { ...this.succeeded(0), notModelled: reason }
+  }
+
   refused(status: ServerStatus): ChainResult {
     if (!this.#steps.some(isRefusal)) this.end({ outcome: 'denied', reason: status.message })
     // Among parallel calls the first to finish wins, unless the last one used up the time.

@@ -2,6 +2,7 @@ import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { validateConfiguration } from '../configuration/validate.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
+import { findNewerRule, NEWEST_MINOR, NotModelled } from '../kinds/newer.ts'
 import { prepareObject } from '../kinds/strategy/prepare.ts'
 import { validateObject } from '../kinds/validation/by-kind.ts'
 import { findRelaxingGate } from '../kinds/validation/gates.ts'
@@ -29,12 +30,17 @@ export async function prepareAndValidate(
 
   run.begin('object-validation', 'validation')
   const prepared = { ...mutated, object }
+  const { minor } = run.cluster
+  const newer = findNewerRule(prepared, minor)
+  if (newer) throw new NotModelled(newer, minor)
+  if (minor > NEWEST_MINOR)
+    run.assume(`Kubernetes 1.${minor} has the fields and feature gates of 1.${NEWEST_MINOR}`)
   const errors = objectErrors(prepared, run).filter((error) => !run.observer?.excuses?.(error))
   const [first] = errors
   if (first !== undefined) {
     for (const error of errors) {
       run.observer?.invalid(error.path, fieldErrorText(error))
-      const gate = findRelaxingGate(error, prepared, run.cluster.minor)
+      const gate = findRelaxingGate(error, prepared, minor)
       if (gate) run.assume(`the feature gate ${gate} is off, so ${error.path} is refused`)
     }
     const place = request.locate?.(first.path, first.offset)

@@ -207,7 +207,8 @@ export class PodFollower {
   }
 }
 
-export function describeStop({ isMutationUnknown }: ServedRequest): string {
+export function describeStop({ isMutationUnknown, isNotModelled }: ServedRequest): string {
+  if (isNotModelled) return 'uses a feature of Kubernetes that is not modelled'
   return isMutationUnknown
     ? 'may be mutated in a way that is not known'
     : 'is refused before the policies run'

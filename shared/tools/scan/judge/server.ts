@@ -69,6 +69,8 @@ export interface ServedRequest extends ScanRequest {
   mutations: PolicyJudgement[]
   /** The request did not reach the policies because it is not known what mutation makes of it. */
   isMutationUnknown?: true
+  /** The request did not reach the policies because it needs what only a newer Kubernetes has. */
+  isNotModelled?: true
 }
 
 /** The API server's own part in a scan: decoding, defaults, mutation, validation, in-tree plugins. */
@@ -150,6 +152,10 @@ export class ScanServer {
     const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
     const result = await this.#chain.admit(sent, ports, withCatalog(this.#without(sent), assumed))
     this.#assumeNamespace(sent)
+    if (result.notModelled !== undefined) {
+      const findings = [createFinding(SERVER_LABEL, 'unknown', 'validation', result.notModelled)]
+      return { ...served, isNotModelled: true, findings }
+    }
     const [unknownReason] = unknownReasons
     const message =
       unknownReason !== undefined && result.steps.some(({ stage }) => stage === 'mutating-policy')

@@ -58,6 +58,34 @@ describe('inputs', () => {
     expect(said.includes('not called for token and access reviews')).toBe(isSkipped)
   })
 
+  test.each([
+    ['1.34', 1, 'unknown field'],
+    ['1.35', 2, 'Undecided: the field spec.serviceAccountTokenInSecrets is not modelled'],
+  ])('in Kubernetes %s, a field of 1.35 exits with %i', async (version, expected, text) => {
+    const spec = { tokenRequests: [{ audience: 'a' }], serviceAccountTokenInSecrets: true }
+    const driver = [
+      { apiVersion: 'storage.k8s.io/v1', kind: 'CSIDriver', metadata: { name: 'a' }, spec },
+    ]
+    const { code, said } = await scratch({ driver }).simulate(`-f @driver --kubernetes ${version}`)
+    expect([code, said]).toEqual([expected, expect.stringContaining(text)])
+    expect(said).not.toContain('Suspects')
+  })
+
+  test.each([
+    ['1.36', 0],
+    ['1.37', 2],
+  ])('in Kubernetes %s, a resize exits with %i', async (version, expected) => {
+    const sized = (cpu: string) => [
+      {
+        ...POD,
+        spec: { containers: [{ name: 'web', image: 'web', resources: { requests: { cpu } } }] },
+      },
+    ]
+    const line = `-f @now --with @before --subresource resize --kubernetes ${version}`
+    const { code, said } = await scratch({ now: sized('2'), before: sized('1') }).simulate(line)
+    expect([code, said.includes('resize of a Pod is not modelled')]).toEqual([expected, code === 2])
+  })
+
   test('a folder is read to its depth, without what is submitted or is no manifest', async () => {
     const files = {
       'pod.yaml': [POD],

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { objectAt } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { deployment, object, pod } from './objects.ts'
 import { about, policy, scanned, yamlOf } from './scanned.ts'
 
@@ -29,7 +31,7 @@ test.each([
   ['HPAScaleToZero', 34, autoscaler(0)],
   ['RelaxedEnvironmentVariableValidation', 31, deployment({}, { env: [{ name: 'a:b' }] })],
   ['RelaxedDNSSearchValidation', 32, pod({ dnsConfig: { searches: ['_a.example.com'] } })],
-  ['SELinuxMount', 34, pod({ securityContext: { seLinuxChangePolicy: 'MountOption' } })],
+  ['SELinuxMount', 36, pod({ securityContext: { seLinuxChangePolicy: 'MountOption' } })],
   ['RelaxedServiceNameValidation', 34, service('1st')],
   [
     'RelaxedServiceNameValidation',
@@ -42,6 +44,19 @@ test.each([
     'RestartAllContainersOnContainerExits',
     35,
     pod({}, { restartPolicy: 'Never', restartPolicyRules: [RESTART_ALL] }),
+  ],
+  [
+    'TaintTolerationComparisonOperators',
+    35,
+    pod({ tolerations: [{ key: 'a', operator: 'Gt', value: '1' }] }),
+  ],
+  [
+    'StatefulSetRecreateStrategy',
+    37,
+    of('apps/v1', 'StatefulSet', {
+      ...objectAt(deployment() as JsonObject, 'spec'),
+      updateStrategy: { type: 'Recreate' },
+    }),
   ],
   ['UserNamespacesHostNetworkSupport', 35, pod({ hostUsers: false, hostNetwork: true })],
   [
@@ -63,7 +78,6 @@ test.each([
 })
 
 test.each([
-  ['SELinuxMount', pod({ securityContext: { seLinuxChangePolicy: 'MountOption' } }), []],
   [
     'MutatingAdmissionPolicy',
     pod(),

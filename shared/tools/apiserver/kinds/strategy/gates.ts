@@ -13,9 +13,7 @@ type Drop = (object: JsonObject) => JsonObject
  */
 type Gate = readonly [name: string, since: number, drop: Drop, from?: number]
 
-/** `MountOption` needs the feature gate SELinuxMount, which is known to be off up to this version. */
-export const LAST_WITHOUT_MOUNT_OPTION = 34
-
+/** Off by default up to `NEWEST_MINOR`. */
 const NOT_YET = Number.POSITIVE_INFINITY
 
 function without(name: string, ...path: EditStep[]): Drop {
@@ -40,11 +38,11 @@ const POD_SPEC_GATES: readonly Gate[] = [
   ['ImageVolume', 35, withoutImageVolumes],
   [
     'ClusterTrustBundleProjection',
-    NOT_YET,
+    37,
     without('clusterTrustBundle', 'volumes', 'projected', 'sources'),
   ],
   ['ContainerStopSignals', NOT_YET, (spec) => editAt(spec, [CONTAINER_LISTS], withoutStopSignal)],
-  ['PodCertificateRequest', NOT_YET, without('podCertificate', 'volumes', 'projected', 'sources')],
+  ['PodCertificateRequest', 37, without('podCertificate', 'volumes', 'projected', 'sources')],
 ]
 
 const OBJECT_GATES: Readonly<Record<string, readonly Gate[]>> = {
@@ -66,7 +64,7 @@ const OBJECT_GATES: Readonly<Record<string, readonly Gate[]>> = {
   'statefulsets.apps': [
     [
       'MaxUnavailableStatefulSet',
-      NOT_YET,
+      37,
       without('maxUnavailable', 'spec', 'updateStrategy', 'rollingUpdate'),
     ],
   ],
@@ -91,12 +89,7 @@ export const dropDisabledFields: Preparation = (object, { resource, oldObject },
   if (template === undefined) return result
   const path = [...template, 'spec']
   const oldSpec = oldObject && objectAt(oldObject, ...path)
-  return editAt(result, path, (spec) => {
-    const policy = stringAt(spec, 'securityContext', 'seLinuxChangePolicy')
-    if (policy === 'MountOption' && minor > LAST_WITHOUT_MOUNT_OPTION)
-      context.assume('the feature gate SELinuxMount is on')
-    return dropAll(POD_SPEC_GATES, spec, oldSpec)
-  })
+  return editAt(result, path, (spec) => dropAll(POD_SPEC_GATES, spec, oldSpec))
 }
 
 function withoutRestartPolicies(spec: JsonObject): JsonObject {

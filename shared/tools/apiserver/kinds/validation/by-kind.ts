@@ -112,7 +112,7 @@ export function validateObject(request: RequestAttributes, context: ChainContext
   if (!resource.verbs.includes('get')) return []
   const object = new ObjectField(request.object)
   const old = new ObjectField(request.oldObject)
-  checkMetadata(object.at('metadata'), old.at('metadata'), resource)
+  checkMetadata(object.at('metadata'), old.at('metadata'), resource, context.cluster.minor)
   checkOf(resource)?.(object, old, context, request.dryRun)
   if (object.errors.length === 0 && resource.subresource === '') {
     for (const warning of findWarnings(object, old, resource)) context.warn(warning)

@@ -9,12 +9,13 @@ import {
 import { quoted } from './printed.ts'
 import {
   checkPort,
+  getSpellingRule,
   ipErrors,
   isIp,
   joined,
   PROTOCOLS,
   reachableIpErrors,
-  withoutLeadingZeros,
+  spellingErrors,
 } from './values.ts'
 
 const MAX_ENDPOINTS = 1000
@@ -22,7 +23,7 @@ const MAX_ADDRESSES = 100
 const MAX_PORTS = 20_000
 const MAX_HINTS = 8
 
-export const checkEndpoints: KindCheck = (endpoints, old) => {
+export const checkEndpoints: KindCheck = (endpoints, old, { cluster }) => {
   const subsets = endpoints.at('subsets')
   if (subsets.equals(old.at('subsets'))) return
   for (const subset of subsets.items) {
@@ -31,6 +32,7 @@ export const checkEndpoints: KindCheck = (endpoints, old) => {
     for (const address of addresses) {
       const ip = address.at('ip')
       ip.satisfies(ipErrors)
+      ip.satisfies(getSpellingRule(cluster.minor))
       address.at('hostname').ifFilled?.satisfies(dnsLabelErrors)
       address.at('nodeName').ifSet?.satisfies(dnsSubdomainErrors)
       ip.satisfies(isIp(ip.text) ? reachableIpErrors : () => ['must be a valid IP address'])
@@ -50,7 +52,7 @@ function checkProtocols(port: ObjectField): void {
   port.at('appProtocol').ifSet?.satisfies(qualifiedNameErrors)
 }
 
-export const checkEndpointSlice: KindCheck = (slice, old) => {
+export const checkEndpointSlice: KindCheck = (slice, old, { cluster }) => {
   const [type, endpoints] = [slice.at('addressType'), slice.at('endpoints')]
   type.require()?.oneOf('FQDN', 'IPv4', 'IPv6')
   const names = new Set<string>()
@@ -64,7 +66,7 @@ export const checkEndpointSlice: KindCheck = (slice, old) => {
     const addresses = endpoint.at('addresses').atMost(MAX_ADDRESSES)
     for (const address of addresses.require('must contain at least 1 address')?.items ?? []) {
       if (type.text === 'FQDN') checkDomain(address)
-      else if (/^IPv[46]$/.test(type.text)) checkIp(address, type.text, addresses)
+      else if (/^IPv[46]$/.test(type.text)) checkIp(address, type.text, addresses, cluster.minor)
     }
     endpoint.at('nodeName').ifSet?.satisfies(dnsSubdomainErrors)
     endpoint.at('hostname').ifSet?.satisfies(dnsLabelErrors)
@@ -74,9 +76,9 @@ export const checkEndpointSlice: KindCheck = (slice, old) => {
   if (old.isSet) type.immutable(old.at('addressType'))
 }
 
-function checkIp(address: ObjectField, family: string, list: ObjectField): void {
-  if (!address.passes(() => address.satisfies(family === 'IPv6' ? strictIpErrors : ipErrors)))
-    return
+function checkIp(address: ObjectField, family: string, list: ObjectField, minor: number): void {
+  for (const rule of family === 'IPv6' ? [strictIpErrors] : [ipErrors, getSpellingRule(minor)])
+    if (!address.passes(() => address.satisfies(rule))) return
   const isV6 = address.text.includes(':') && !/^::ffff:[\d.]+$/i.test(address.text)
   if (isV6 !== (family === 'IPv6')) list.invalid(`must be an ${family} address`, address.text)
   address.satisfies(reachableIpErrors)
@@ -87,9 +89,7 @@ function strictIpErrors(text: string): string[] {
   const ip = parseIp(text)
   if (ip instanceof Ip)
     return formatIp(ip) === text ? [] : [`must be in canonical form (${quoted(formatIp(ip))})`]
-  return parseIp(withoutLeadingZeros(text)) instanceof Ip
-    ? ['must not have leading 0s']
-    : ['must not be an IPv4-mapped IPv6 address']
+  return spellingErrors(text)
 }
 
 function checkDomain(address: ObjectField): void {

@@ -59,6 +59,18 @@ const GATES: readonly RelaxingGate[] = [
     field: /spec\.hostNetwork$/,
     allows: (value) => value === true,
   },
+  {
+    name: 'TaintTolerationComparisonOperators',
+    from: 35,
+    field: /spec\.tolerations\[\d+\]\.operator$/,
+    allows: (value) => value === 'Lt' || value === 'Gt',
+  },
+  {
+    name: 'StatefulSetRecreateStrategy',
+    from: 37,
+    field: /^statefulsets\.apps spec\.updateStrategy$/,
+    allows: (value) => fieldAt(value, 'type') === 'Recreate',
+  },
 ]
 
 /** The feature gate with which the API server would not report this error, if there is one. */

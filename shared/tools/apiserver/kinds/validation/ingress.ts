@@ -1,8 +1,7 @@
 import { utf8Length } from '../../../../cel/code-points.ts'
-import { dns1035Label } from '../../../../cel/library/named-formats.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { pathSegmentErrors } from './metadata.ts'
-import { dnsLabelErrors, dnsSubdomainErrors } from './names.ts'
+import { dnsLabelErrors, dnsSubdomainErrors, getServiceNameRule } from './names.ts'
 import { checkPort, isIp, patternRule } from './values.ts'
 
 export const CLASS_ANNOTATION = 'kubernetes.io/ingress.class'
@@ -16,16 +15,17 @@ const wildcardErrors = patternRule(
 const hostErrors = (host: string) =>
   host.includes('*') ? wildcardErrors(host) : dnsSubdomainErrors(host)
 
-export const checkIngress: KindCheck = (ingress, old) => {
+export const checkIngress: KindCheck = (ingress, old, { cluster: { minor } }) => {
   const spec = ingress.at('spec')
-  if (spec.has('defaultBackend')) checkBackend(spec.at('defaultBackend'))
+  if (spec.has('defaultBackend')) checkBackend(spec.at('defaultBackend'), minor)
   else if (!spec.has('rules'))
     spec.invalid('either `defaultBackend` or `rules` must be specified', null)
   for (const rule of spec.at('rules').items) {
     const host = rule.at('host')
     if (isIp(host.text)) host.invalid('must be a DNS name, not an IP address')
     host.ifFilled?.satisfies(hostErrors)
-    rule.at('http').ifSet?.at('paths').require()?.items.forEach(checkPath)
+    for (const path of rule.at('http').ifSet?.at('paths').require()?.items ?? [])
+      checkPath(path, minor)
   }
   checkTls(spec.at('tls'), old.at('spec').at('tls'))
   const name = spec.at('ingressClassName').ifSet
@@ -50,7 +50,7 @@ function checkTls(tls: ObjectField, old: ObjectField): void {
   }
 }
 
-function checkPath(entry: ObjectField): void {
+function checkPath(entry: ObjectField, minor: number): void {
   const [type, path] = [entry.at('pathType'), entry.at('path')]
   if (!type.isSet) {
     type.missing('pathType must be specified')
@@ -61,7 +61,7 @@ function checkPath(entry: ObjectField): void {
   if ((isLiteral || path.isFilled) && !path.text.startsWith('/'))
     path.invalid('must be an absolute path', path.text)
   if (isLiteral) path.satisfies(uncleanPathErrors)
-  checkBackend(entry.at('backend'))
+  checkBackend(entry.at('backend'), minor)
 }
 
 function uncleanPathErrors(path: string): string[] {
@@ -78,14 +78,14 @@ function checkResource(resource: ObjectField): void {
   for (const name of ['kind', 'name']) resource.at(name).require()?.satisfies(pathSegmentErrors)
 }
 
-function checkBackend(backend: ObjectField): void {
+function checkBackend(backend: ObjectField, minor: number): void {
   if (backend.size === 0) backend.invalid('resource or service backend is required', '')
   if (backend.size > 1) backend.invalid('cannot set both resource and service backends', '')
   else if (backend.has('resource')) checkResource(backend.at('resource'))
   if (backend.size !== 1 || !backend.has('service')) return
   const service = backend.at('service')
   const port = service.at('port')
-  service.at('name').require()?.satisfies(dns1035Label)
+  service.at('name').require()?.satisfies(getServiceNameRule(minor))
   if (port.size > 1) backend.invalid('cannot set both port name & port number', '')
   else if (port.size === 0) backend.missing('port name or number is required')
   else checkPort(port.at('name').ifSet ?? port.at('number'))

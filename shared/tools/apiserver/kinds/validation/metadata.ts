@@ -1,9 +1,14 @@
 import { utf8Length } from '../../../../cel/code-points.ts'
-import { asPrefix, dns1035Label } from '../../../../cel/library/named-formats.ts'
+import { asPrefix } from '../../../../cel/library/named-formats.ts'
 import type { ServedResource } from '../../catalog.ts'
 import { resourceText } from '../../status.ts'
 import type { ObjectField, TextRule } from './field.ts'
-import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from './names.ts'
+import {
+  dnsLabelErrors,
+  dnsSubdomainErrors,
+  getServiceNameRule,
+  qualifiedNameErrors,
+} from './names.ts'
 import { quoted } from './printed.ts'
 import { checkLabels } from './selector.ts'
 
@@ -20,7 +25,6 @@ export function pathSegmentErrors(name: string): string[] {
 const NAME_RULES: Readonly<Record<string, TextRule>> = {
   events: pathSegmentErrors,
   namespaces: dnsLabelErrors,
-  services: dns1035Label,
   'apiregistration.k8s.io': pathSegmentErrors,
   'certificates.k8s.io': pathSegmentErrors,
   'ipaddresses.networking.k8s.io': pathSegmentErrors,
@@ -45,9 +49,13 @@ export function checkMetadata(
   metadata: ObjectField,
   old: ObjectField,
   { gvr, kind }: ServedResource,
+  minor: number,
 ): void {
   const key = resourceText(gvr)
-  const rule = NAME_RULES[key] ?? NAME_RULES[gvr.group] ?? dnsSubdomainErrors
+  const rule =
+    key === 'services'
+      ? getServiceNameRule(minor)
+      : (NAME_RULES[key] ?? NAME_RULES[gvr.group] ?? dnsSubdomainErrors)
   checkObjectMeta(metadata, old.isSet ? pathSegmentErrors : rule)
   if (old.isSet) checkUpdate(metadata, old)
   if (kind.custom || ANY_FINALIZER.has(key) || ANY_FINALIZER.has(gvr.group)) return

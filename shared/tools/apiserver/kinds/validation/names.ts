@@ -1,5 +1,6 @@
 import {
   dns1035Label,
+  dns1123Label,
   type LabelWords,
   labelValue,
   qualifiedName,
@@ -25,4 +26,11 @@ export function labelValueErrors(text: string): string[] {
 export function kindErrors(kind: string): string[] {
   const errors = dns1035Label(kind.toLowerCase()).join(',')
   return errors ? [`may have mixed case, but should otherwise match: ${errors}`] : []
+}
+
+/** The feature gate RelaxedServiceNameValidation is on from this version. */
+const RELAXED_SERVICE_NAMES_SINCE = 36
+
+export function getServiceNameRule(minor: number): (name: string) => string[] {
+  return minor >= RELAXED_SERVICE_NAMES_SINCE ? dns1123Label : dns1035Label
 }

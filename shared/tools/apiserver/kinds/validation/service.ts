@@ -14,6 +14,7 @@ import { checkLabels } from './selector.ts'
 import {
   checkPort,
   cidrErrors,
+  getSpellingRule,
   ipErrors,
   messagesIf,
   PROTOCOLS,
@@ -92,6 +93,28 @@ export const checkService: KindCheck = (service, old, context, isDryRun) => {
   checkDistinctPorts(spec.at('ports'))
   checkBalancer(spec, annotations.key(SOURCE_RANGES))
   checkTraffic(spec, old.at('spec'))
+  checkSpellings(service, old, context.cluster.minor)
+}
+
+function checkSpellings(service: ObjectField, old: ObjectField, minor: number): void {
+  const spec = service.at('spec')
+  for (const [name, reportedAs] of [
+    ['clusterIPs', 'clusterIPs'],
+    ['externalIPs', 'externalIPs'],
+    ['loadBalancerSourceRanges', 'LoadBalancerSourceRanges'],
+  ] as const) {
+    const stored = old
+      .at('spec')
+      .at(name)
+      .texts.map((text) => text.trim())
+    for (const item of spec.at(name, reportedAs).items)
+      item.satisfies(getSpellingRule(minor, stored), item.text.trim())
+  }
+  const rangesOf = (each: ObjectField) => each.at('metadata').at('annotations').key(SOURCE_RANGES)
+  const annotated = rangesOf(service)
+  if (spec.has('loadBalancerSourceRanges') || annotated.equals(rangesOf(old))) return
+  for (const range of annotated.text.split(','))
+    annotated.satisfies(getSpellingRule(minor), range.trim())
 }
 
 function checkAddresses(spec: ObjectField): void {

@@ -1,5 +1,6 @@
 import { utf8Length } from '../../../../cel/code-points.ts'
 import {
+  getPrefix,
   Ip,
   isLinkLocalMulticast,
   isLinkLocalUnicast,
@@ -106,6 +107,31 @@ export function reachableIpErrors(text: string): string[] {
 
 export function cidrErrors(text: string): string[] {
   return isCidr(text) ? [] : ['must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)']
+}
+
+/** The feature gate StrictIPCIDRValidation is on from this version. */
+const STRICT_ADDRESSES_SINCE = 36
+
+/**
+ * Refuses the spellings of a valid IP address or CIDR that programs read differently. An update
+ * may keep those that are `stored`.
+ */
+export function getSpellingRule(minor: number, stored: readonly string[] = []): TextRule {
+  return (text) =>
+    minor < STRICT_ADDRESSES_SINCE || stored.includes(text) ? [] : spellingErrors(text)
+}
+
+export function spellingErrors(text: string): string[] {
+  if (!isIp(text) && !isCidr(text)) return []
+  const [address = '', bits] = text.split('/')
+  const ip = parseIp(address)
+  const isMapped = !(parseIp(withoutLeadingZeros(address)) instanceof Ip)
+  if (isMapped) return [`must not ${bits ? 'have' : 'be'} an IPv4-mapped IPv6 address`]
+  if (!(ip instanceof Ip) || /^0\d/.test(bits ?? ''))
+    return [`must not have leading 0s${bits ? ' in IP or prefix length' : ''}`]
+  const length = Number(bits ?? ip.width)
+  const network = getPrefix(ip, length) << BigInt(ip.width - length)
+  return messagesIf([network !== ip.bits, 'must not have bits set beyond the prefix length'])
 }
 
 export function backstepErrors(path: string): string[] {

@@ -207,8 +207,14 @@ function checkBounds(rolling: ObjectField): readonly [ObjectField, ObjectField] 
 
 function checkStatefulSetStrategy(strategy: ObjectField): void {
   const [type, rolling] = [strategy.at('type').text, strategy.at('rollingUpdate')]
-  if (type === 'RollingUpdate') rolling.at('partition').nonNegative()
-  else if (type === 'OnDelete')
+  if (type === 'RollingUpdate') {
+    rolling.at('partition').nonNegative()
+    const most = rolling.at('maxUnavailable')
+    if (!most.isSet) return
+    checkCountOrPercent(most)
+    if (countOrPercent(most) === 0) most.invalid('cannot be 0')
+    checkAtMostAll(most)
+  } else if (type === 'OnDelete')
     rolling.ifSet?.invalid(
       "only allowed for updateStrategy 'RollingUpdate'",
       internal(rolling.value, PARTITIONED),

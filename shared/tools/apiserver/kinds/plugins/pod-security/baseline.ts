@@ -10,6 +10,7 @@ import {
   setters,
   setting,
   toViolation,
+  unlessUserNamespace,
   unlisted,
   uses,
 } from './check.ts'
@@ -45,6 +46,8 @@ const SAFE_SYSCTLS = {
   'net.ipv4.tcp_keepalive_probes': 29,
   'net.ipv4.tcp_rmem': 32,
   'net.ipv4.tcp_wmem': 32,
+  'net.ipv4.tcp_slow_start_after_idle': 37,
+  'net.ipv4.tcp_notsent_lowat': 37,
 }
 const SELINUX_TYPES = {
   container_t: 0,
@@ -107,16 +110,7 @@ export const BASELINE = {
     const who = named(containers.filter((each) => setting(each, 'privileged')))
     return toViolation('privileged', who, 'must not set securityContext.privileged=true')
   },
-  procMount({ containers }) {
-    const { holders, values } = offending(containers, (each) =>
-      unlisted([setting(each, 'procMount')], ['Default']),
-    )
-    return toViolation(
-      'procMount',
-      named(holders),
-      `must not set securityContext.procMount to ${quoted(values)}`,
-    )
-  },
+  procMount: unlessUserNamespace(procMount),
   seLinux({ spec, containers, minor }) {
     const all = [spec, ...containers]
     const types = (each: JsonObject) =>
@@ -162,6 +156,17 @@ export const BASELINE = {
     )
   },
 } satisfies Record<string, PodCheck>
+
+export function procMount({ containers }: CheckedPod): ReturnType<PodCheck> {
+  const { holders, values } = offending(containers, (each) =>
+    unlisted([setting(each, 'procMount')], ['Default']),
+  )
+  return toViolation(
+    'procMount',
+    named(holders),
+    `must not set securityContext.procMount to ${quoted(values)}`,
+  )
+}
 
 /** Empty if the containers add only what is allowed. */
 export function addedCapabilities(containers: JsonObject[], allowed: string[]): string {

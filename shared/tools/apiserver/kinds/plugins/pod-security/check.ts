@@ -15,6 +15,15 @@ export type PodViolation = readonly [reason: string, detail: string]
 
 export type PodCheck = (pod: CheckedPod) => PodViolation | undefined
 
+/** The version of the standards from which a user namespace excuses some violations. */
+export const USER_NAMESPACES_SINCE = 35
+
+/** Skips a check for a Pod whose root user has no privileges on the node. */
+export function unlessUserNamespace(check: PodCheck): PodCheck {
+  return (pod) =>
+    pod.minor >= USER_NAMESPACES_SINCE && pod.spec.hostUsers === false ? undefined : check(pod)
+}
+
 /** A field of the security context of a container or a Pod's spec. */
 export function setting(holder: JsonObject, ...path: string[]): JsonValue | undefined {
   return fieldAt(holder, 'securityContext', ...path)

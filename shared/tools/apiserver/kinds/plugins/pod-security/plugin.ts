@@ -10,7 +10,7 @@ import { NAMESPACES } from '../../../match.ts'
 import { fieldErrorText, invalid } from '../../../status.ts'
 import { TEMPLATE_BY_RESOURCE } from '../../strategy/pod-spec.ts'
 import { getContainers, getTarget } from '../requests.ts'
-import { plural } from './check.ts'
+import { plural, USER_NAMESPACES_SINCE } from './check.ts'
 import {
   findViolations,
   mayBeStricter,
@@ -76,8 +76,9 @@ function describeViolations(
   context: ChainContext,
 ): string | undefined {
   const violations = findViolations(pod, standard, context.cluster.minor)
-  const hasOwnUsers = objectAt(pod, 'spec').hostUsers === false
-  if (hasOwnUsers && violations.some(([reason]) => USER_NAMESPACE_REASONS.includes(reason)))
+  const mayBeRelaxed =
+    context.cluster.minor < USER_NAMESPACES_SINCE && objectAt(pod, 'spec').hostUsers === false
+  if (mayBeRelaxed && violations.some(([reason]) => USER_NAMESPACE_REASONS.includes(reason)))
     context.assume(
       'hostUsers: false relaxes no Pod Security check, as up to 1.34 without the feature gate UserNamespacesPodSecurityStandards',
     )

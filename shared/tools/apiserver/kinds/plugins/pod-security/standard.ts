@@ -3,7 +3,7 @@ import type { JsonObject } from '../../../../../json.ts'
 import { labelsIn } from '../../../../../policy/selector.ts'
 import type { FieldError } from '../../../status.ts'
 import { getContainers } from '../requests.ts'
-import { addedCapabilities, BASELINE } from './baseline.ts'
+import { addedCapabilities, BASELINE, procMount } from './baseline.ts'
 import {
   type CheckedPod,
   named,
@@ -15,6 +15,8 @@ import {
   setters,
   setting,
   toViolation,
+  USER_NAMESPACES_SINCE,
+  unlessUserNamespace,
   unlisted,
   uses,
 } from './check.ts'
@@ -43,9 +45,10 @@ interface RestrictedCheck {
 const RESTRICTED: readonly RestrictedCheck[] = [
   { since: 8, check: linuxOnly(privilegeEscalation) },
   { since: 22, check: linuxOnly(capabilities), replaces: BASELINE.capabilities },
+  { since: USER_NAMESPACES_SINCE, check: procMount, replaces: BASELINE.procMount },
   { since: 0, check: volumes, replaces: BASELINE.volumes },
-  { since: 0, check: runAsNonRoot },
-  { since: 23, check: runAsUser },
+  { since: 0, check: unlessUserNamespace(runAsNonRoot) },
+  { since: 23, check: unlessUserNamespace(runAsUser) },
   { since: 19, check: linuxOnly(seccomp), replaces: BASELINE.seccomp },
 ]
 

@@ -15,6 +15,10 @@ import { checkMounts } from './mounts.ts'
 import { checkClaimUses, checkResources } from './resources.ts'
 import { checkContainerSecurity } from './security.ts'
 
+/** The feature gate RestartAllContainersOnContainerExits is on from this version. */
+const RESTART_ALL_SINCE = 36
+/** From this version on, an init container that is no sidecar can be resized. */
+const INIT_RESIZE_SINCE = 36
 const PROBES = ['livenessProbe', 'readinessProbe', 'startupProbe']
 interface Surroundings {
   spec: ObjectField
@@ -65,7 +69,13 @@ function checkInit(container: ObjectField, names: Set<string>, pod: Surroundings
   checkCommon(container, pod)
   const restart = container.at('restartPolicy')
   restart.ifSet?.oneOf(...(pod.minor >= RESTART_RULES_SINCE ? RESTART_POLICIES : ['Always']))
-  if (restart.isSet) checkRestartRules(container, pod.minor)
+  const rules = container.at('restartPolicyRules')
+  if (restart.text === 'Always' && pod.minor < RESTART_ALL_SINCE)
+    rules.ifFilled?.forbidden(
+      'restartPolicyRules are not allowed for init containers with restart policy Always',
+    )
+  else if (restart.isSet || (rules.isFilled && pod.minor >= RESTART_RULES_SINCE))
+    checkRestartRules(container, pod.minor)
   container.at('name').ifFilled?.uniqueIn(names)
   // Init containers run one by one, so each is checked as a list of its own.
   checkHostPorts([container.movedTo(`${pod.spec.path}.initContainers[0]`)])
@@ -78,6 +88,12 @@ function checkInit(container: ObjectField, names: Set<string>, pod: Surroundings
       .at(name)
       .ifSet?.forbidden('may not be set for init containers without restartPolicy=Always')
   }
+  if (pod.minor < INIT_RESIZE_SINCE) return
+  for (const policy of container.at('resizePolicy').items) {
+    const onResize = policy.at('restartPolicy')
+    if (onResize.text === 'RestartContainer')
+      onResize.invalid("must not be set to 'RestartContainer' for non-sidecar initContainers")
+  }
 }
 
 function checkRestartRules(container: ObjectField, minor: number): void {
@@ -86,8 +102,7 @@ function checkRestartRules(container: ObjectField, minor: number): void {
     container.at('restartPolicy').missing('must specify restartPolicy when restart rules are used')
   if (rules.size > MAX_RESTART_RULES) rules.tooLong(MAX_RESTART_RULES)
   for (const rule of rules.items) {
-    // Later versions add an action, behind a feature gate of its own.
-    const later = minor > RESTART_RULES_SINCE ? ['RestartAllContainers'] : []
+    const later = minor >= RESTART_ALL_SINCE ? ['RestartAllContainers'] : []
     rule.at('action').oneOf('Restart', ...later)
     const codes = rule.at('exitCodes')
     if (codes.isSet) codes.at('operator').oneOf('In', 'NotIn')

@@ -39,7 +39,7 @@ function checkWhole(pod: ObjectField, minor: number): void {
   const spec = pod.at('spec')
   checkPodAnnotations(pod.at('metadata').at('annotations'), spec)
   checkPodSpec(spec, minor)
-  checkPodVolumes(spec.at('volumes'), pod.at('metadata').at('name').text)
+  checkPodVolumes(spec.at('volumes'), pod.at('metadata').at('name').text, minor)
   if (!spec.has('serviceAccountName')) {
     for (const source of spec
       .at('volumes')

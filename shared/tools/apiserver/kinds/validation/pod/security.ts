@@ -1,10 +1,12 @@
 import { utf8Length } from '../../../../../cel/code-points.ts'
 import type { JsonValue } from '../../../../../json.ts'
-import { LAST_WITHOUT_MOUNT_OPTION } from '../../strategy/gates.ts'
 import type { ObjectField } from '../field.ts'
 import { dnsSubdomainErrors } from '../names.ts'
 import { internal } from '../printed.ts'
 import { MAX_INT32, messagesIf, relativePathErrors } from '../values.ts'
+
+/** The feature gate SELinuxMount is on from this version. */
+const MOUNT_OPTION_SINCE = 37
 
 const PROFILE_TYPES = ['Localhost', 'RuntimeDefault', 'Unconfined']
 const SYSCTL = '^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$'
@@ -68,7 +70,7 @@ export function checkPodSecurity(spec: ObjectField, minor: number): void {
   security.at('supplementalGroupsPolicy').ifSet?.oneOf('Merge', 'Strict')
   security
     .at('seLinuxChangePolicy')
-    .ifSet?.oneOf(...(minor > LAST_WITHOUT_MOUNT_OPTION ? ['MountOption'] : []), 'Recursive')
+    .ifSet?.oneOf(...(minor >= MOUNT_OPTION_SINCE ? ['MountOption'] : []), 'Recursive')
 }
 
 function checkSysctls(sysctls: ObjectField, spec: ObjectField): void {

@@ -2,14 +2,14 @@ import type { ObjectField, TextRule } from '../field.ts'
 import { checkAnnotations } from '../metadata.ts'
 import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
 import { checkLabels } from '../selector.ts'
-import { ipErrors, MAX_INT32, messagesIf, patternRule } from '../values.ts'
+import { getSpellingRule, ipErrors, MAX_INT32, messagesIf, patternRule } from '../values.ts'
 import { checkPodAnnotations, checkProfileAnnotations } from './annotations.ts'
 import { checkContainers, getContainers } from './containers.ts'
 import { checkPodResources } from './pod-resources.ts'
 import { checkPodClaims, checkResources } from './resources.ts'
 import { checkAffinity, checkSpread, checkToleration } from './scheduling.ts'
 import { checkHostProcess, checkOs, checkPodSecurity } from './security.ts'
-import { checkVolumes } from './volumes.ts'
+import { checkVolumes, IMAGE_REFERENCE_SINCE } from './volumes.ts'
 
 const RELAXED_SEARCHES_SINCE = 33
 /** From this version on, a Pod in a user namespace has no block devices. */
@@ -40,6 +40,8 @@ export function checkTemplate(template: ObjectField, minor: number): void {
 
 export function checkPodSpec(spec: ObjectField, minor: number): void {
   const volumes = checkVolumes(spec.at('volumes'))
+  if (minor >= IMAGE_REFERENCE_SINCE)
+    for (const volume of volumes.values()) volume.at('image').ifSet?.requireAll('reference')
   checkPodClaims(spec.at('resourceClaims'))
   checkContainers({ spec, volumes, minor })
   if (spec.has('resources')) checkPodResources(spec)
@@ -61,7 +63,7 @@ export function checkPodSpec(spec: ObjectField, minor: number): void {
   spec.at('hostname').ifFilled?.satisfies(dnsLabelErrors)
   spec.at('subdomain').ifFilled?.satisfies(dnsLabelErrors)
   spec.at('tolerations').items.forEach(checkToleration)
-  spec.at('hostAliases').items.forEach(checkHostAlias)
+  for (const alias of spec.at('hostAliases').items) checkHostAlias(alias, minor)
   spec.at('priorityClassName').ifFilled?.satisfies(dnsSubdomainErrors)
   spec.at('runtimeClassName').ifSet?.satisfies(dnsSubdomainErrors)
   spec.at('preemptionPolicy').ifSet?.require()?.oneOf('PreemptLowerPriority', 'Never')
@@ -108,7 +110,7 @@ function checkDns(config: ObjectField, policy: string, minor: number): void {
     else config.missing('must provide `dnsConfig` when `dnsPolicy` is None')
   }
   if (servers.size > 3) servers.invalid('must not have more than 3 nameservers')
-  for (const server of servers.items) server.satisfies(ipErrors)
+  for (const server of servers.items) checkAddress(server, minor)
   if (config.has('searches')) checkSearches(config.at('searches'), minor)
   for (const option of config.at('options').items)
     if (!option.has('name')) option.missing('must not be empty')
@@ -148,7 +150,11 @@ function checkGates(spec: ObjectField): void {
   }
 }
 
-function checkHostAlias(alias: ObjectField): void {
-  alias.at('ip').satisfies(ipErrors)
+function checkAddress(address: ObjectField, minor: number): void {
+  if (address.passes(() => address.satisfies(ipErrors))) address.satisfies(getSpellingRule(minor))
+}
+
+function checkHostAlias(alias: ObjectField, minor: number): void {
+  checkAddress(alias.at('ip'), minor)
   for (const name of alias.at('hostnames').items) name.satisfies(dnsSubdomainErrors)
 }

@@ -57,6 +57,9 @@ export const SOURCES: MemberChecks = Object.fromEntries(
   Object.entries(CHECKS).sort(([a], [b]) => ORDER.indexOf(a) - ORDER.indexOf(b)),
 )
 
+/** From this version on, a template needs the reference of an image volume, as a Pod does. */
+export const IMAGE_REFERENCE_SINCE = 37
+
 /** Returns the valid volumes by name: a mount of any other is reported as not found. */
 export function checkVolumes(volumes: ObjectField): Map<string, ObjectField> {
   const valid = new Map<string, ObjectField>()
@@ -74,12 +77,13 @@ export function checkVolumes(volumes: ObjectField): Map<string, ObjectField> {
 }
 
 /** What a Pod is held to and a template is not, since the Pod's name or a webhook may settle it. */
-export function checkPodVolumes(volumes: ObjectField, podName: string): void {
+export function checkPodVolumes(volumes: ObjectField, podName: string, minor: number): void {
   const { items } = volumes
   const ephemeral = items.filter((volume) => volume.has('ephemeral'))
   const created = new Set(ephemeral.map((volume) => `${podName}-${volume.at('name').text}`))
   for (const volume of items) {
-    if (volume.has('image')) volume.at('image').requireAll('reference')
+    if (volume.has('image') && minor < IMAGE_REFERENCE_SINCE)
+      volume.at('image').requireAll('reference')
     if (created.size === 0) continue
     const claim = volume.at('persistentVolumeClaim').at('claimName')
     if (created.has(claim.text))
