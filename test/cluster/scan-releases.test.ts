@@ -121,18 +121,18 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
     [
       'a missing value makes the check that reads it unknown',
       helmRelease(from({ targetPath: 'frozen' })),
-      [UNKNOWN],
+      [UNKNOWN, 'not-rendered'],
     ],
     [
       'a missing value leaves other checks alone',
       helmRelease(from({ targetPath: 'a' })),
-      [PASS],
+      [PASS, 'not-rendered'],
       printing('immutable: true\ndata: { a: {{ .Values.a | b64enc | quote }} }'),
     ],
     [
       'a missing value that decides a field makes it unknown',
       helmRelease(from({ targetPath: 'a' })),
-      [UNKNOWN],
+      [UNKNOWN, 'not-rendered'],
       printing('{{ if .Values.a }}immutable: true{{ end }}\ndata: { a: "{{ .Values.a }}" }'),
     ],
     [
@@ -144,7 +144,7 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
     [
       'a Flux variable in the values is unknown',
       helmRelease({ values: { frozen: variable('A:=true') } }),
-      [UNKNOWN],
+      [UNKNOWN, 'not-rendered'],
       SUBSTITUTED,
     ],
     [

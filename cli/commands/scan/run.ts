@@ -6,6 +6,7 @@ import { findConfigIn } from '#cli/config/default-path.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import { scanFiles } from '#shared/tools/scan/judge/scan.ts'
 import type { ScanPorts } from '#shared/tools/scan/ports.ts'
+import { hideSecrets } from '#shared/tools/scan/read/secrets.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { readScanInput } from './input.ts'
 import { createJob, type GatheredInput, type ScanDelivery, type ScanJob } from './job.ts'
@@ -65,7 +66,8 @@ async function judge(
 ): Promise<ScanReport> {
   const progress = createProgressReporter(io, input.files.length, flags.quiet === true)
   try {
-    return await io.killable(() => scanFiles(input, { now: Date.now(), kyverno, progress }))
+    const report = await io.killable(() => scanFiles(input, { now: Date.now(), kyverno, progress }))
+    return hideSecrets(report, input.files)
   } finally {
     io.status?.('')
   }

@@ -18,6 +18,8 @@ export interface Rendering {
   sources?: readonly ScanFile[]
   /** The apply that holds the release. */
   parent?: string | undefined
+  /** The values of Secrets that went into the text. */
+  secrets?: readonly string[]
   /** Gives a rendered object the places and the comments of its source. */
   trace(manifest: ScanManifest): ScanManifest
   /** Moves the place of an error in the text to its source. */
@@ -62,6 +64,8 @@ export interface ScanManifest {
   original?: JsonObject | undefined
   /** The object's name if its source is rendered by itself, and the name of that apply. */
   withoutRelease?: { name: string; namespace: string; apply: string | undefined } | undefined
+  /** The values of Secrets that went into its apply, with the names of their variables. */
+  secrets?: ReadonlyMap<string, string> | undefined
   /** Present if a release installs the object. Flux substitutes nothing in it. */
   unknownValues?: UnknownValues | undefined
 }

@@ -11,6 +11,7 @@ import { ScannedCharts } from './helm/charts.ts'
 import { ChartRenderer } from './helm/render.ts'
 import { createHiddenFilter } from './kustomize/flux.ts'
 import { KustomizationRenderer } from './kustomize/render.ts'
+import { VariableSources } from './kustomize/substitute-from.ts'
 import { joinOutputs, type RenderedSources } from './output.ts'
 import { Checkout } from './releases/checkout.ts'
 import { renderReleases } from './releases/render.ts'
@@ -43,6 +44,7 @@ export async function renderRepository(
       omissions,
       checkout,
       given: policies,
+      sources: new VariableSources(policies, flags.complete === true),
       pipedScan,
       isFixing: flags.fix === true,
       isSeen: (real) => gatherer.isSeen(real),

@@ -5,6 +5,7 @@ import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest, SkippedRelease, Unrendered } from '../input.ts'
 import { formatObject } from '../names.ts'
 import { findOtherInstaller } from '../other-installers.ts'
+import { createHider } from '../read/secrets.ts'
 import { getReleaseKey, isFluxKustomization, isRelease } from '../releases.ts'
 import { placeInFile, toUnknownObject } from '../rendered.ts'
 import {
@@ -76,7 +77,7 @@ export class CoverageCounter {
     const gap = judged.customPods?.hasOthers
       ? describeOperated(manifest.object)
       : this.#findGap(object, judged)
-    const gaps = [...(gap ? [gap] : []), ...listUncoveredImages(judged)]
+    const gaps = [...(gap ? [gap] : []), ...listUncoveredImages(judged, manifest)]
     if (gaps.length === 0) this.#judged++
     const counted = gaps.length === 0 ? object : this.#addGaps(object, gaps, 1)
     if (judged.isUnchanged) this.#known?.keep(object)
@@ -223,10 +224,11 @@ function isAcceptedRefusal({ policy, waiver }: ScanFinding): boolean {
   return policy === API_SERVER && waiver !== undefined
 }
 
-function listUncoveredImages({ verdicts }: JudgedManifest): Gap[] {
+function listUncoveredImages({ verdicts }: JudgedManifest, { secrets }: ScanManifest): Gap[] {
   return [...verdicts.images]
     .filter(([, isCovered]) => !isCovered)
-    .map(([source]) => ({
+    .map(([image]) => createHider(secrets?.keys() ?? [])(image))
+    .map((source) => ({
       reason: 'uncovered-image',
       source,
       message: `no image policy covers ${source}; add it to the matchImageReferences of one`,

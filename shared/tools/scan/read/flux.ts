@@ -54,7 +54,7 @@ export function isSubstituted(object: JsonObject): boolean {
 }
 
 export function describeVariable(name: string): string {
-  return `it depends on the Flux variable ${name}; scan the output of "flux envsubst"`
+  return `it depends on the Flux variable ${name}; scan with --render, and give the ConfigMaps and Secrets of its substituteFrom with --policies`
 }
 
 /** The names of the variables in a text. */

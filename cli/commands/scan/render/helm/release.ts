@@ -32,6 +32,9 @@ export interface Release {
 
 /** A short text that is equal for equal plain data. */
 export function toKey(data: unknown): string {
-  const json = JSON.stringify(data, (_, each) => (typeof each === 'bigint' ? `${each}n` : each))
-  return createHash('sha256').update(json).digest('base64')
+  return createHash('sha256').update(toText(data)).digest('base64')
+}
+
+export function toText(data: unknown): string {
+  return JSON.stringify(data, (_, each) => (typeof each === 'bigint' ? `${each}n` : each))
 }

@@ -7,7 +7,6 @@ import type { ToolResult, ToolRunner } from '../tools.ts'
 import { toYaml } from './files.ts'
 import type { Kustomization } from './guard.ts'
 import type { Root } from './tree.ts'
-import { substituteVariables } from './variables.ts'
 
 /** The `buildMetadata` that makes kustomize name each object's file. */
 const ORIGINS = 'originAnnotations'
@@ -46,8 +45,7 @@ export function build(
     }
     const args = [verb, inCopy(root.top.folder), '--load-restrictor', 'LoadRestrictionsNone']
     const result = await tools.run({ program, args, folder })
-    if ('output' in result)
-      return { output: substituteVariables(result.output, root.flux?.changes.postBuild) }
+    if ('output' in result) return result
     return { failure: result.failure.replaceAll(top + path.sep, '').replaceAll(top, '.') }
   })
 }

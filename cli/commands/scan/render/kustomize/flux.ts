@@ -9,6 +9,7 @@ import { FLUX_GROUP, findKustomizationFiles } from '../../sources/kustomizations
 import { toPathFromTop } from '../../sources/repository.ts'
 import { toYaml } from './files.ts'
 import { findKey } from './guard.ts'
+import type { Variables } from './variables.ts'
 
 const KINDS: ReadonlySet<string> = new Set(['Kustomization'])
 
@@ -45,6 +46,11 @@ export interface FluxKustomization {
   path: string
   /** A part of its spec. */
   changes: JsonObject
+  /** The key of the unit that it is in. */
+  holder?: string
+  /** Present once its `substituteFrom` is looked up, in the cluster of this name. */
+  variables?: Variables
+  cluster?: string
 }
 
 export function listFluxKustomizations({ name, text, real }: SourceFile): FluxKustomization[] {

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { decodeText } from '#cli/files/encoding.ts'
 import { isWithin } from '#cli/files/paths.ts'
+import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
-import { grouped } from '#shared/tools/grouped.ts'
-import type { ScanFile, ScanManifest, SkippedRelease } from '#shared/tools/scan/input.ts'
+import type { Rendering, ScanFile, ScanManifest, SkippedRelease } from '#shared/tools/scan/input.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
 import { FLUX_GROUP } from '../../sources/kustomizations.ts'
@@ -17,8 +17,11 @@ import type { ToolResult, ToolRunner } from '../tools.ts'
 import { type ArgoPath, listArgoPaths } from './argo.ts'
 import { build, findKustomize, NO_KUSTOMIZE } from './build.ts'
 import { type Builds, createClassifier, listUnusedComponents } from './classify.ts'
-import { type FluxKustomization, listFluxKustomizations } from './flux.ts'
+import type { FluxKustomization } from './flux.ts'
 import { createUnbuiltLookup, findFluxPaths, listGitRepositories } from './flux-paths.ts'
+import { withSources } from './names.ts'
+import { MAX_FLUX_ROUNDS, settleRoots } from './settle.ts'
+import type { VariableSources } from './substitute-from.ts'
 import { Tracer } from './trace.ts'
 import {
   type FoundRoots,
@@ -28,9 +31,9 @@ import {
   listFiles,
   type Root,
 } from './tree.ts'
+import { type Substituted, substituteVariables } from './variables.ts'
 
-/** How deeply Flux Kustomizations may patch each other. Real repositories need three rounds. */
-const MAX_FLUX_ROUNDS = 8
+const TOO_LARGE = { failure: `one scan renders at most ${MAX_SCAN_BYTES / MIB} MiB` }
 
 export interface BuiltKustomizations extends RenderedSources {
   /** Leaves out the kustomizations and files that only these releases apply, by real path. */
@@ -48,6 +51,7 @@ interface Settings {
   checkout: Checkout
   /** The files of `--policies`, which may have the sources of Flux. */
   given: readonly ScanFile[]
+  sources: VariableSources
   /** The command that scans what a user builds by hand. */
   pipedScan: string
   /** False for a file that the paths of the command line do not lead to. */
@@ -63,6 +67,7 @@ export class KustomizationRenderer {
   readonly #argo: readonly ArgoPath[]
   readonly #texts = new Map<string, ScanFile>()
   readonly #builds = new Map<string, Promise<ToolResult>>()
+  readonly #outputs = new Map<string, Substituted>()
   readonly #tracer = new Tracer((real) => this.#read(real))
   #bytesLeft = MAX_SCAN_BYTES
 
@@ -84,9 +89,11 @@ export class KustomizationRenderer {
       listFiles(root.parts).every(isSeen) &&
       (!tools || (isFixing && !listFiles(root.parts).some((real) => changed.has(real))))
     const outputs = await Promise.all(
-      withSources(roots).map(async ({ root, from }) => ({
+      withSources(await this.#listDistinct(roots)).map(async ({ root, from, formerName }) => ({
         root,
-        ...(isLeftPlain(root) ? { files: [], unrendered: [] } : await this.#render(root, from)),
+        ...(isLeftPlain(root)
+          ? { files: [], unrendered: [] }
+          : await this.#render(root, from, formerName)),
       })),
     )
     const built = outputs.filter(({ files }) => files.length > 0).map(({ root }) => root)
@@ -117,50 +124,67 @@ export class KustomizationRenderer {
     return { ...output, used: output.files.length > 0 ? used : [] }
   }
 
-  async #render(root: Root, from: RenderSource): Promise<RenderedSources> {
+  async #render(root: Root, from: RenderSource, formerName?: string): Promise<RenderedSources> {
     const result = await this.#build(root)
     if ('failure' in result) {
       const message = explain(root, result.failure, this.#settings.pipedScan)
       return { files: [], unrendered: [{ from, message }] }
     }
-    const rendered = this.#tracer.toRendering(root, from)
+    const { secrets } = result
+    const traced = this.#tracer.toRendering(root, from)
+    const rendered: Rendering = {
+      ...traced,
+      secrets: [...secrets.keys()],
+      trace: (manifest) => ({
+        ...traced.trace(manifest),
+        secrets,
+        ...(formerName && {
+          withoutRelease: {
+            name: '',
+            namespace: stringAt(manifest.object, 'metadata', 'namespace'),
+            apply: formerName,
+          },
+        }),
+      }),
+    }
     return { files: [{ name: from.name, text: result.output, rendered }], unrendered: [] }
   }
 
-  /** One Flux Kustomization can patch another, so those that count are the rendered ones. */
   async #settleRoots(): Promise<FoundRoots> {
+    const { tools, sources, given, omissions } = this.#settings
     const patches = new Set(listFiles(this.#tree.listParts(this.#tree.scanned), 'patch'))
-    const written = new Map<string, FluxKustomization[]>()
-    for (const file of this.#files)
-      if (file.real && !patches.has(file.real) && file.text.includes(FLUX_GROUP))
-        written.set(file.real, listFluxKustomizations(file))
-    const whole = this.#files.filter(({ real = '' }) => !patches.has(real))
-    const sources = written.size > 0 ? listGitRepositories([...whole, ...this.#settings.given]) : []
-    let found = this.#findRoots([...written.values()].flat(), [sources])
-    if (!this.#settings.tools || written.size === 0) return found
-    const toKeys = ({ roots }: typeof found) => JSON.stringify(roots.map(({ key }) => key).sort())
-    for (let round = 0; round < MAX_FLUX_ROUNDS; round++) {
-      const left = new Map(written)
-      const holders = found.roots.filter(({ parts }) =>
-        listFiles(parts, 'resource').some((real) => written.has(real)),
-      )
-      const rendered = await Promise.all(
-        holders.map(async (root) => {
-          const result = await this.#build(root)
-          if (!('output' in result)) return []
-          for (const real of listFiles(root.parts)) left.delete(real)
-          return [{ name: root.from.name, text: result.output }]
-        }),
-      )
-      const flux = [...left.values(), ...rendered.flat().map(listFluxKustomizations)].flat()
-      const next = this.#findRoots(flux, [listGitRepositories(rendered.flat()), sources])
-      if (toKeys(next) === toKeys(found)) return next
-      found = next
+    const build = async (root: Root) => {
+      const result = await this.#build(root)
+      return 'output' in result ? result.output : undefined
     }
-    this.#settings.omissions.addError(
-      `the Flux Kustomizations still change each other after ${MAX_FLUX_ROUNDS} builds; scan their paths one by one`,
-    )
+    const files = this.#files.filter(({ real = '' }) => !patches.has(real))
+    const hasFlux = files.some(({ text }) => text.includes(FLUX_GROUP))
+    const written = hasFlux ? listGitRepositories([...files, ...given]) : []
+    const found = await settleRoots({
+      files,
+      sources,
+      findRoots: (flux, built) => this.#findRoots(flux, [listGitRepositories(built), written]),
+      build: tools && build,
+    })
+    if (!found.isSettled)
+      omissions.addError(
+        `the Flux Kustomizations still change each other after ${MAX_FLUX_ROUNDS} builds; scan their paths one by one`,
+      )
     return found
+  }
+
+  /** Clusters that differ only in variables which a folder does not use apply the same. */
+  async #listDistinct(roots: readonly Root[]): Promise<Root[]> {
+    const results = await Promise.all(
+      roots.map((root) => root.flux?.variables && this.#build(root)),
+    )
+    const outputs = results.map((each) => (each && 'output' in each ? each.output : ''))
+    return roots.filter(
+      ({ buildKey }, at) =>
+        roots.findIndex(
+          (it, index) => it.buildKey === buildKey && outputs[index] === outputs[at],
+        ) === at,
+    )
   }
 
   #findRoots(flux: readonly FluxKustomization[], sources: readonly JsonObject[][]): FoundRoots {
@@ -173,10 +197,18 @@ export class KustomizationRenderer {
       : found
   }
 
-  #build(root: Root): Promise<ToolResult> {
-    const result = this.#builds.get(root.key) ?? this.#buildOnce(root)
-    this.#builds.set(root.key, result)
-    return result
+  async #build(root: Root): Promise<Substituted | { failure: string }> {
+    const started = this.#builds.get(root.buildKey) ?? this.#buildOnce(root)
+    this.#builds.set(root.buildKey, started)
+    const result = await started
+    if ('failure' in result) return result
+    const known = this.#outputs.get(root.key)
+    if (known) return known
+    const substituted = substituteVariables(result.output, root.flux)
+    this.#bytesLeft -= Math.max(substituted.output.length - result.output.length, 0)
+    if (this.#bytesLeft < 0 && substituted.output.length > result.output.length) return TOO_LARGE
+    this.#outputs.set(root.key, substituted)
+    return substituted
   }
 
   async #buildOnce(root: Root): Promise<ToolResult> {
@@ -188,8 +220,7 @@ export class KustomizationRenderer {
     if (!kustomize) return { failure: NO_KUSTOMIZE }
     const result = await build(root, tools, kustomize)
     if ('output' in result) this.#bytesLeft -= result.output.length
-    if (this.#bytesLeft >= 0) return result
-    return { failure: `one scan renders at most ${MAX_SCAN_BYTES / MIB} MiB` }
+    return this.#bytesLeft >= 0 ? result : TOO_LARGE
   }
 
   /** The files that are applied as they are. The others are named in a notice. */
@@ -228,20 +259,6 @@ function readIfThere(file: string): string {
 
 function isChanging({ parts }: Root): boolean {
   return parts.some((part) => part.isChanging)
-}
-
-/** Flux can apply one folder in several ways. Each is an apply, and needs a name of its own. */
-function withSources(roots: readonly Root[]): { root: Root; from: RenderSource }[] {
-  return [...grouped(roots, ({ from }) => from.name).values()].flatMap((alike) => {
-    const seen = new Map<string, number>()
-    return alike.map((root) => {
-      if (alike.length === 1 || !root.flux) return { root, from: root.from }
-      const count = (seen.get(root.flux.name) ?? 0) + 1
-      seen.set(root.flux.name, count)
-      const name = `${root.from.name} (Flux: ${root.flux.name}${count > 1 ? ` ${count}` : ''})`
-      return { root, from: { ...root.from, name } }
-    })
-  })
 }
 
 function explain(root: Root, why: string, pipedScan: string): string {

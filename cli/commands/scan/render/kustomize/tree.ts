@@ -27,8 +27,10 @@ export interface FoundSources {
 /** A kustomization that is applied by itself. */
 export interface Root {
   from: RenderSource
-  /** Equal for two roots that build the same. */
+  /** Equal for two roots that apply the same. */
   key: string
+  /** Equal for two roots that differ at most in what `substituteFrom` sets. */
+  buildKey: string
   repository: string
   top: Kustomization
   /** `top`, and all that it includes. */
@@ -44,6 +46,8 @@ export interface FoundRoots {
   /** The roots that Flux or Argo CD applies. */
   applied: ReadonlySet<Root>
   paths: readonly FluxPath[]
+  /** The keys of the roots and the real paths of the files that Flux applies, by `holder`. */
+  targets: Map<string, string[]>
 }
 
 /** The kustomizations of a scan, and which of them include which. */
@@ -98,18 +102,26 @@ export class KustomizationTree {
   findRoots(paths: readonly FluxPath[], argo: readonly ArgoPath[]): FoundRoots {
     const applied = new Set<Root>()
     const plain = new Set<string>()
-    const applyUnchanged = (folder: string, isRecursive: boolean) => {
+    const targets = new Map<string, string[]>()
+    const apply = (target: Root | string, holder = '') => {
+      if (typeof target === 'string') plain.add(target)
+      else applied.add(target)
+      const keys = targets.get(holder) ?? []
+      keys.push(typeof target === 'string' ? target : target.key)
+      targets.set(holder, keys)
+    }
+    const applyUnchanged = (folder: string, isRecursive: boolean, holder?: string) => {
       for (const real of this.#listApplied(folder, isRecursive)) {
-        if (!this.#children.has(real)) plain.add(real)
+        if (!this.#children.has(real)) apply(real, holder)
         else if (this.#isScanned(real) && !this.#get(real).isComponent)
-          applied.add(this.#toUnchangedRoot(real))
+          apply(this.#toUnchangedRoot(real), holder)
       }
     }
     for (const { flux, folder } of paths) {
       if (folder === undefined || !this.#children.has(folder)) continue
-      if (Object.keys(flux.changes).length === 0) applyUnchanged(folder, true)
+      if (Object.keys(flux.changes).length === 0) applyUnchanged(folder, true, flux.holder)
       else if (!hasKustomization(folder) || this.#isScanned(folder))
-        applied.add(this.#toFluxRoot(folder, flux))
+        apply(this.#toFluxRoot(folder, flux), flux.holder)
     }
     for (const each of argo) {
       const folder = this.#findFolder(each)
@@ -131,7 +143,7 @@ export class KustomizationTree {
       for (const { folder } of root.parts) covered.add(folder)
       roots.push(root)
     }
-    return { roots, plain, applied, paths }
+    return { roots, plain, applied, paths, targets }
   }
 
   /** True if a folder has scanned files, and Flux would apply none in it that the scan has not seen. */
@@ -182,7 +194,9 @@ export class KustomizationTree {
   }
 
   #toFluxRoot(folder: string, flux: FluxKustomization): Root {
-    const key = `${folder}\0${canonicalJson(flux.changes)}`
+    const buildKey = `${folder}\0${canonicalJson(flux.changes)}`
+    const { values, hasOthers } = flux.variables ?? {}
+    const key = buildKey + (values ? JSON.stringify([hasOthers, ...values]) : '')
     const known = this.#applied.get(key)
     if (known) return known
     const listResources = () =>
@@ -190,7 +204,7 @@ export class KustomizationTree {
     const top = checkKustomization(folder, this.#getScope(folder), (written) =>
       applyChanges(written ?? { resources: listResources() }, flux.changes, folder),
     )
-    const root = { ...this.#toRoot(top, key), flux }
+    const root = { ...this.#toRoot(top, buildKey), key, flux }
     if (!hasKustomization(folder)) root.from.file = this.nameOf(folder)
     this.#applied.set(key, root)
     return root
@@ -209,7 +223,14 @@ export class KustomizationTree {
     const [name, file] = [this.nameOf(top.folder), this.nameOf(top.file)]
     const { repository } = this.#getScope(top.folder)
     const parts = this.listParts([top])
-    return { from: { type: 'kustomization', name, file }, key, repository, top, parts }
+    return {
+      from: { type: 'kustomization', name, file },
+      key,
+      buildKey: key,
+      repository,
+      top,
+      parts,
+    }
   }
 
   #get(folder: string): Kustomization {

@@ -1,6 +1,7 @@
-import { fieldAt, objectAt, objectsAt } from '#shared/json/fields.ts'
-import type { JsonValue } from '#shared/json.ts'
+import { objectAt, objectsAt } from '#shared/json/fields.ts'
 import { MIB } from '#shared/limits/units.ts'
+import { canHide, isBoolean } from '#shared/tools/scan/read/secrets.ts'
+import type { FluxKustomization } from './flux.ts'
 
 /** What the values may add to one build, characters. Further variables stay, and are unknown. */
 const MAX_ADDED_CHARS = 16 * MIB
@@ -9,7 +10,7 @@ const MAX_ADDED_CHARS = 16 * MIB
 const MAX_DEPTH = 16
 
 /** `$$`, which escapes a dollar sign, `${name}`, the start of `${name:=default}`, or its end. */
-const TOKEN = /(\$\$|\$\{[A-Za-z_]\w*(?:\}|:[=-])|\$\{|[}\n])/
+const TOKEN = /(\$\$|\$\{[A-Za-z_]\w*(?:\}|:[=-])|\$\{|\})/
 const VARIABLE = /^\$\{(\w+)/
 
 const OPTED_OUT = /^ {4}kustomize\.toolkit\.fluxcd\.io\/substitute: disabled$/m
@@ -17,29 +18,88 @@ const OPTED_OUT = /^ {4}kustomize\.toolkit\.fluxcd\.io\/substitute: disabled$/m
 /** Kustomize indents all other text that could look like this line. */
 const BEFORE_DOCUMENT = /^(?=---$)/m
 
+/** A value that neither YAML nor a message cuts or escapes, so that reports can hide it. */
+const PLAIN_VALUE = /^[\w./+][\w./:@+=-]*(?<!:)$/
+
+/** The line of a name, or of a key with a variable. */
+const NAMING = /^ {2}(name|generateName|namespace):|^[ -]*[^\s:]*\$\{[^\s]*:( |$)/
+
+/** The objects of Flux and Argo CD, whose paths, addresses and names the scan prints. */
+const OF_CONTROLLER = /^apiVersion: (\w+\.toolkit\.fluxcd|argoproj)\.io\//m
+
+export interface Variable {
+  /** Undefined if it is set, but only the cluster can read it. */
+  text: string | undefined
+  isSecret: boolean
+}
+
+/** What the sources of `postBuild.substituteFrom` set. */
+export interface Variables {
+  values: ReadonlyMap<string, Variable>
+  /** True if a source is missing, which may set any other name. */
+  hasOthers: boolean
+}
+
+export interface Substituted {
+  output: string
+  /** The values of Secrets that went into it, with the names of their variables. */
+  secrets: ReadonlyMap<string, string>
+}
+
 /**
- * Fills in the variables whose values `postBuild.substitute` makes certain. Like Flux, it edits the
- * YAML text, so a value can be a number. The other variables are left for the scan to call unknown.
+ * Fills in the variables whose values are certain. Like Flux, it edits the YAML text, so a value
+ * can be a number. The other variables are left for the scan to call unknown.
  */
-export function substituteVariables(output: string, postBuild: JsonValue | undefined): string {
-  const values = objectAt(postBuild, 'substitute')
-  if (Object.keys(values).length === 0) return output
-  const hasOthers = objectsAt(postBuild, 'substituteFrom').length > 0
+export function substituteVariables(output: string, flux?: FluxKustomization): Substituted {
+  const secrets = new Map<string, string>()
+  const postBuild = objectAt(flux?.changes, 'postBuild')
+  const hasOthers = flux?.variables?.hasOthers ?? objectsAt(postBuild, 'substituteFrom').length > 0
+  const values = new Map(flux?.variables?.values)
+  for (const [name, text] of Object.entries(objectAt(postBuild, 'substitute')))
+    values.set(name, { text: typeof text === 'string' ? text : undefined, isSecret: false })
+  // Without any variable, Flux does not even fill in defaults.
+  if (values.size === 0) return { output, secrets }
   let charsLeft = MAX_ADDED_CHARS
 
-  function getValue(opening: string, fallback?: string): string | undefined {
+  function getValue(opening: string, fallback: string | undefined, takesSecrets: boolean) {
     const name = VARIABLE.exec(opening)?.[1]
     if (name === undefined || fallback?.includes('\\')) return undefined
-    const given = fieldAt(values, name)
+    const given = values.get(name)
     if (given === undefined) return hasOthers ? undefined : fallback
-    if (typeof given !== 'string') return undefined
-    charsLeft -= given.length
-    return charsLeft < 0 ? undefined : given.replaceAll('\n', '') || (fallback ?? '')
+    const text = given.text?.replaceAll('\n', '')
+    if (text === undefined) return undefined
+    if (given.isSecret && text !== '' && !isBoolean(text)) {
+      if (!takesSecrets || !canHide(text) || !PLAIN_VALUE.test(text)) return undefined
+      secrets.set(text, name)
+    }
+    charsLeft -= text.length
+    return charsLeft < 0 ? undefined : text || (fallback ?? '')
   }
-  return output
-    .split(BEFORE_DOCUMENT)
-    .map((text) => (OPTED_OUT.test(text) ? text : replaceVariables(text, getValue)))
-    .join('')
+
+  function substitute(document: string): string {
+    if (!document.includes('${') || OPTED_OUT.test(document)) return document
+    const takesSecrets = createSecretTest(document)
+    const lines = document.split('\n').map((line) => {
+      const isTaken = takesSecrets(line)
+      return replaceVariables(line, (opening, fallback) => getValue(opening, fallback, isTaken))
+    })
+    return lines.join('\n')
+  }
+  return { output: output.split(BEFORE_DOCUMENT).map(substitute).join(''), secrets }
+}
+
+/**
+ * Reports and baselines cannot hide what identifies an object, a field or a source, so no Secret's
+ * value may get there, not even through the variables of a ConfigMap. The test takes each line in turn.
+ */
+function createSecretTest(document: string): (line: string) => boolean {
+  if (/^kind: ConfigMap$/m.test(document)) return () => false
+  const isOfController = OF_CONTROLLER.test(document)
+  let isInValues = false
+  return (line) => {
+    if (/^ {0,2}\S/.test(line)) isInValues = line.startsWith('  values:')
+    return !NAMING.test(line) && (isInValues || !isOfController)
+  }
 }
 
 /** A default can hold variables, so the innermost come first. One without a value stays. */
@@ -57,7 +117,7 @@ function replaceVariables(
     } else if (token.startsWith('${') && token.endsWith('}')) done.push(getValue(token) ?? token)
     else {
       if (token.startsWith('${')) open.push(done.length)
-      if (token === '\n' || open.length > MAX_DEPTH) open = []
+      if (open.length > MAX_DEPTH) open = []
       done.push(token)
     }
   }

@@ -1,3 +1,4 @@
+import { objectAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { SkippedRelease } from '#shared/tools/scan/input.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
@@ -5,7 +6,7 @@ import type { ScanFlags } from '../../options.ts'
 import type { SourceFile, SourceGatherer } from '../../sources/gather.ts'
 import { findKustomizationFiles } from '../../sources/kustomizations.ts'
 import { toRenderedFile } from '../helm/output.ts'
-import type { Release } from '../helm/release.ts'
+import { type Release, toText } from '../helm/release.ts'
 import type { ChartRenderer, RenderedChart } from '../helm/render.ts'
 import { toRootChart } from '../helm/roots.ts'
 import { Refusal } from '../kustomize/files.ts'
@@ -15,7 +16,7 @@ import type { Checkout } from './checkout.ts'
 import { readDirectory } from './directory.ts'
 import type { Install, LocalFolder, MissingValues } from './install.ts'
 import type { Plan } from './plan.ts'
-import { toReleaseFile } from './trace.ts'
+import { listSubstitutedSecrets, toReleaseFile } from './trace.ts'
 import { findEffectsOfFile, findEffectsOfVariables } from './unknown-values.ts'
 
 export interface SourceSettings {
@@ -36,6 +37,9 @@ export interface RenderedSource extends RenderedSources {
 
 const NOTHING: RenderedSource = { files: [], unrendered: [], installed: [] }
 
+/** The fields of a HelmRelease that decide when it is installed, but not what. */
+const TIMING_FIELDS = ['interval', 'timeout', 'suspend', 'dependsOn']
+
 const FIRST_INSTALL: ScanNotice = {
   type: 'assumed',
   message:
@@ -51,7 +55,16 @@ export class SourceRenderer {
     this.#settings = settings
   }
 
+  /** A template can decide anything by a value, so a release with an unknown one is not fully judged. */
   async render(plan: Plan): Promise<RenderedSource> {
+    const result = await this.#render(plan)
+    const reason = result.skipped || result.unrendered.length > 0 ? undefined : findUnknown(plan)
+    if (reason === undefined) return result
+    const message = `the release may install more than was judged: ${reason}`
+    return { ...result, unrendered: [{ from: plan.from, message }] }
+  }
+
+  async #render(plan: Plan): Promise<RenderedSource> {
     const { planned, key } = plan
     if ('skipped' in planned) return { ...NOTHING, ...planned }
     if ('failure' in planned) return fail(plan, planned.failure)
@@ -102,6 +115,7 @@ export class SourceRenderer {
     missing: MissingValues | undefined,
   ): Promise<RenderedSource> {
     const { key, variables } = plan
+    for (const value of listSubstitutedSecrets(plan).keys()) variables.addSecret(value)
     const unknownChart = variables.findReason(JSON.stringify(given.chart))
     if (unknownChart) return skip(`the chart is remote, and ${unknownChart}`)
     const unknown =
@@ -144,13 +158,23 @@ export class SourceRenderer {
     const namespace = flags.namespace ?? 'default'
     const alone =
       root && (await renderAgain({ chart: root, name: root.release, namespace, values: [] }))
-    const message = `the chart may install more than was judged: ${effects.reason}`
     return {
       files: [toReleaseFile(file, install, plan, { effects, former: alone ? [alone] : undefined })],
-      unrendered: effects.reason ? [{ from, message }] : [],
+      unrendered: [],
       notices: chart.asksCluster ? [FIRST_INSTALL, ...chart.notices] : chart.notices,
     }
   }
+}
+
+/** Returns the reason of the first value that only the cluster has. */
+function findUnknown({ planned, variables, manifests: [release] }: Plan): string | undefined {
+  if (!('source' in planned)) return undefined
+  const missing = 'helm' in planned.source ? planned.source.missingValues : undefined
+  // A variable in the place of a map or a boolean leaves no trace in the plan.
+  const spec =
+    release.object.kind === 'HelmRelease' ? objectAt(variables.mask(release), 'spec') : {}
+  const fields = Object.entries(spec).filter(([key]) => !TIMING_FIELDS.includes(key))
+  return missing?.reason ?? variables.findReason(toText([planned, fields]))
 }
 
 function skip(message: string): RenderedSource {

@@ -10,15 +10,8 @@ import type { MissingValues } from './install.ts'
 import { getManifestKey, pairManifests } from './pairs.ts'
 import type { ReleaseVariables } from './variables.ts'
 
-type Effect = Omit<UnknownValues, 'variables'>
-
-/** What the values that only the cluster has may change in the output of a chart. */
-export interface Effects {
-  /** By `getManifestKey`. */
-  objects: Map<string, Effect>
-  /** Present if the chart may also print what the scan has not seen. */
-  reason?: string | undefined
-}
+/** What the values that only the cluster has may change in the output of a chart, by `getManifestKey`. */
+export type Effects = Map<string, Omit<UnknownValues, 'variables'>>
 
 interface Rendered {
   release: Release
@@ -37,15 +30,13 @@ export async function findEffectsOfVariables(
 ): Promise<Effects> {
   const { emptied, standIns } = withEmptyValues(release, variables)
   const reason = variables.findReason(standIns.join())
-  const objects = new Map<string, Effect>()
-  if (reason === undefined) return { objects }
+  const objects: Effects = new Map()
+  if (reason === undefined) return objects
   const other = await renderAgain(emptied)
   const twins = listManifests([other ?? file])
-  const unpaired = new Set(twins)
   const isPrinted = (value: JsonValue | undefined) =>
     typeof value === 'string' && variables.findReason(value) !== undefined
   for (const [own, twin] of pairManifests(listManifests([file]), twins)) {
-    if (twin) unpaired.delete(twin)
     const paths = listDifferences(own.object, (twin ?? own).object).filter(
       (path) => !isPrinted(fieldAt(own.object, ...path)),
     )
@@ -53,10 +44,7 @@ export async function findEffectsOfVariables(
     const doubt = twin ? undefined : { reason, isCertain: () => false, keepsPasses: true }
     objects.set(getManifestKey(own), { fields: paths.map((path) => ({ path, reason })), doubt })
   }
-  // A value that is never printed may be compared with any text.
-  const printed = withDecoded(file.text)
-  const compared = standIns.filter((each) => !printed.includes(each))
-  return { objects, reason: unpaired.size > 0 ? reason : variables.findReason(compared.join()) }
+  return objects
 }
 
 /**
@@ -70,7 +58,7 @@ export async function findEffectsOfFile(
   const values = release.values.slice(0, after)
   const other = (await renderAgain({ ...release, values, parameters: [] })) ?? file
   const templates = new Map(file.rendered?.sources?.map(({ name, text }) => [name, text]))
-  const objects = new Map<string, Effect>()
+  const objects: Effects = new Map()
   for (const [own, twin = own] of pairManifests(listManifests([file]), listManifests([other]))) {
     const overridden = listDifferences(own.object, twin.object)
     const isCertain = (path: FieldSteps) =>
@@ -78,10 +66,10 @@ export async function findEffectsOfFile(
       isLiteral(own, path, templates)
     objects.set(getManifestKey(own), { doubt: { reason, isCertain, keepsPasses: false } })
   }
-  return { objects, reason }
+  return objects
 }
 
-/** Only a whole value can be empty, or equal to what a template compares it with. */
+/** Only a whole value can be empty. */
 function withEmptyValues(release: Release, variables: ReleaseVariables) {
   const standIns: string[] = []
   function empty(text: string): string {
@@ -114,14 +102,6 @@ function listDifferences(
       listDifferences(fieldAt(one, key), fieldAt(other, key), [...path, key]),
     )
   return isJsonEqual(one ?? null, other ?? null) ? [] : [path]
-}
-
-/** Charts put passwords into Secrets. */
-function withDecoded(text: string): string {
-  const encoded = [...text.matchAll(/:[ "']+([A-Za-z\d+/]{8,})/g)]
-  return [text, ...encoded.map(([, each = '']) => Buffer.from(each, 'base64').toString())].join(
-    '\n',
-  )
 }
 
 /** True for a field on a line without an action, outside of every `if`, `with` and `range`. */

@@ -1,5 +1,5 @@
 import { fieldAt, objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
-import type { JsonObject } from '#shared/json.ts'
+import { type JsonObject, mapStrings } from '#shared/json.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import type { Parameter, ValuesFile } from '../helm/release.ts'
 import { Refusal, toYaml } from '../kustomize/files.ts'
@@ -23,7 +23,11 @@ export function readValues(
     const found = readReference(reference, name, context)
     const path = stringAt(reference, 'targetPath')
     if (found === undefined) continue
-    if ('text' in found && reference.kind === 'Secret') context.variables.addSecret(found.text)
+    if ('text' in found && reference.kind === 'Secret') {
+      context.variables.addSecret(found.text)
+      for (const each of path ? [found.text.trim()] : listTexts(found.text))
+        context.variables.secrets.add(each)
+    }
     if (path !== '') parameters.push(toParameter(path, found, inline, context))
     else if ('text' in found) {
       values.push({ name, text: found.text })
@@ -32,6 +36,15 @@ export function readValues(
   }
   values.push({ name: 'spec.values', text: toYaml(inline) })
   return { values, parameters, missingValues }
+}
+
+function listTexts(yaml: string): string[] {
+  const texts: string[] = []
+  mapStrings(objectAt(readInputDocuments('values.yaml', yaml).documents[0]?.value), (text) => {
+    texts.push(text)
+    return text
+  })
+  return texts
 }
 
 /** In Flux, a file overrides an earlier `targetPath`. It replaces a list as a whole. */

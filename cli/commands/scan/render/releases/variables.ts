@@ -16,6 +16,8 @@ const WORD = /[\p{L}\d_]{4,}/gu
 export class ReleaseVariables {
   /** Why a check is unknown that reads the variable of this name. */
   readonly reasons = new Map<string, string>()
+  /** The values that `valuesFrom` takes from Secrets. */
+  readonly secrets = new Set<string>()
   readonly #names: string[] = []
   readonly #secretWords = new Set<string>()
   readonly #hasFlux: boolean
