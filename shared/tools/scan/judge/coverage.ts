@@ -18,6 +18,7 @@ import {
   type ScannedObject,
   type ScanPolicy,
 } from '../report.ts'
+import { toEntry } from '../suppressions/baseline.ts'
 import type { KnownGaps } from '../suppressions/gaps.ts'
 import { BY_BASELINE } from '../suppressions/source.ts'
 import { getQualifiedKind } from './custom/kinds.ts'
@@ -69,11 +70,11 @@ export class CoverageCounter {
   /** Returns the object with what was not judged of it. */
   add(manifest: ScanManifest, object: Judged, judged: JudgedManifest): Judged {
     const sources = this.#listSkippedSources(manifest)
-    if (sources.length > 0) return this.#addRelease(object, sources)
+    if (sources.length > 0) return this.#addUnvalidated(this.#addRelease(object, sources), judged)
     const isCounted = judged.asked
       ? judged.customPods !== undefined || isBuiltInWorkload(manifest.object)
       : hasPods(manifest.object)
-    if (!isCounted) return object
+    if (!isCounted) return this.#addUnvalidated(object, judged)
     const gap = judged.customPods?.hasOthers
       ? describeOperated(manifest.object)
       : this.#findGap(object, judged)
@@ -141,6 +142,24 @@ export class CoverageCounter {
       return { ...gap, finding: { ...unknown, message, place, fields: [] } }
     })
     return this.#addGaps(object, gaps)
+  }
+
+  /**
+   * Lets a baseline accept that the API server's validation is undecided, as for an encrypted Secret.
+   * No comment or exception can, and the policies still judge the object.
+   */
+  #addUnvalidated(object: Judged, { asked }: JudgedManifest): Judged {
+    if (!object.findings.some(isUndecidedValidation)) return object
+    if (asked === undefined && !object.findings.some(isDecided)) return object
+    const gaps = [...(object.gaps ?? [])]
+    const findings = object.findings.map((finding) => {
+      if (!isUndecidedValidation(finding)) return finding
+      const source = toEntry(finding).fields.join(', ') || undefined
+      const gap = { reason: 'undecided', source } as const
+      gaps.push(gap)
+      return this.#known?.take(object, gap) ? { ...finding, waiver: BY_BASELINE } : finding
+    })
+    return { ...object, findings, gaps }
   }
 
   /** Each source of a release counts as a workload, but a workload counts once, by its first gap. */
@@ -218,6 +237,10 @@ export class CoverageCounter {
 /** The API server's warnings, such as one about a deprecated field, are no verdict. */
 function isDecided({ verdict, policy }: ScanFinding): boolean {
   return verdict === 'fail' || (verdict === 'warn' && policy !== API_SERVER)
+}
+
+function isUndecidedValidation({ verdict, policy, check }: ScanFinding): boolean {
+  return verdict === 'unknown' && policy === API_SERVER && check === 'validation'
 }
 
 function isAcceptedRefusal({ policy, waiver }: ScanFinding): boolean {

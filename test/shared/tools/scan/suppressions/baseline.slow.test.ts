@@ -78,6 +78,31 @@ test('unknown and excepted findings are not recorded', async () => {
   expect(() => formatBaseline({ ...report, unlisted: 1 })).toThrow('too large for a baseline')
 })
 
+const PULL_SECRET = `apiVersion: v1
+kind: Secret
+metadata: {name: pull}
+type: kubernetes.io/dockerconfigjson
+data: {.dockerconfigjson: "ENC[AES256_GCM,data:AA==,type:str]"}
+sops: {mac: "ENC[AES256_GCM,data:AA==,type:str]", version: 3.13.1}
+`
+const onSecrets = (expression: string) => [policy('p', [expression], about(['secrets']))]
+
+test.each([
+  ['is accepted', PULL_SECRET, 'true', 0],
+  ['is new under another name', PULL_SECRET.replace('pull', 'push'), 'true', 2],
+  ['still fails a policy', PULL_SECRET, 'false', 1],
+  ['leaves a policy undecided', PULL_SECRET, "object.data['.dockerconfigjson'] != ''", 2],
+])('an encrypted Secret that a baseline lists %s', async (_, text, expression, exitCode) => {
+  const before = await scanned(PULL_SECRET, onSecrets('true'))
+  const after = await scanned(text, onSecrets(expression), using(formatBaseline(before)))
+  expect([before.exitCode, after.exitCode]).toEqual([2, exitCode])
+})
+
+test('a baseline without coverage accepts no encrypted Secret', async () => {
+  const older = using('{"format": "countersign.dev/baseline/v1", "files": {}}')
+  expect((await scanned(PULL_SECRET, onSecrets('true'), older)).exitCode).toBe(2)
+})
+
 test('a known refusal that keeps an object from the policies is told', async () => {
   const text = podText('web', ['runAsUser: root'])
   const { notices, coverage, exitCode } = await scanned(
