@@ -50,6 +50,7 @@ export class Checkout {
       throw new Skipped(
         'other-repository',
         `${name} is not among the scanned repositories; add a checkout that has it as a git remote to the paths`,
+        `${name} ${fromTop || '.'}`,
       )
     if (!certain) this.assumptions.add(`${name} is the scanned repository`)
     if (!/^(|HEAD|main|master)$/.test(revision))

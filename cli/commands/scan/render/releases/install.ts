@@ -38,9 +38,11 @@ export type Planned = Install | { skipped: SkippedRelease } | { failure: string 
 /** Says why the scan does not try to render a source. */
 export class Skipped extends Error {
   readonly reason: SkippedRelease['reason']
+  readonly source: SkippedRelease['source']
 
-  constructor(reason: SkippedRelease['reason'], message: string) {
+  constructor(reason: SkippedRelease['reason'], message: string, source?: string) {
     super(message)
+    this.source = source
     this.reason = reason
   }
 }
@@ -52,7 +54,8 @@ export async function attempt(plan: () => Planned[] | Promise<Planned[]>): Promi
   } catch (thrown) {
     if (thrown instanceof Refusal) return [{ failure: `it ${thrown.message}` }]
     if (!(thrown instanceof Skipped)) throw thrown
-    return [{ skipped: { reason: thrown.reason, message: thrown.message } }]
+    const { reason, message, source } = thrown
+    return [{ skipped: { reason, message, ...(source && { source }) } }]
   }
 }
 
