@@ -1,6 +1,6 @@
 import { stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
-import { getGroup } from './cluster/kinds.ts'
+import { parseGroupVersion } from '../apiserver/api-version.ts'
 import type { SkippedRelease } from './input.ts'
 
 /** The kinds that hold or fetch other objects, and that the scan does not render, by group. */
@@ -28,7 +28,8 @@ const KINDS = new Map(
 
 /** Undefined unless the object installs others in a way that the scan cannot follow. */
 export function findOtherInstaller(object: JsonObject): SkippedRelease | undefined {
-  const [kind, group] = [stringAt(object, 'kind'), getGroup({ object })]
+  const kind = stringAt(object, 'kind')
+  const { group } = parseGroupVersion(stringAt(object, 'apiVersion'))
   if (!KINDS.get(group)?.includes(kind)) return undefined
   const message = `the scan does not render ${kind}.${group}; pipe what it installs into "countersign scan -"`
   return { reason: 'unsupported-source', message }

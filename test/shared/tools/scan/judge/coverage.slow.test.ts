@@ -108,7 +108,8 @@ test.each<[string, object, string[], Partial<ScanInput>?, object[]?]>([
     ['other-repository', 'remote-chart'],
     leftOut(RELEASE, REMOTE, OTHER),
   ],
-  ['a Flux Kustomization needs no entry', FLUX, []],
+  ['a Flux Kustomization without an entry is not built', FLUX, ['no-render']],
+  ['a built Flux Kustomization is not counted itself', FLUX, [], leftOut(FLUX)],
   [
     'a Flux Kustomization of another repository counts',
     FLUX,
@@ -119,7 +120,7 @@ test.each<[string, object, string[], Partial<ScanInput>?, object[]?]>([
     'a chart without output counts',
     FLUX,
     ['not-rendered'],
-    { unrendered: [{ from: CHART, message: 'helm failed' }] },
+    { ...leftOut(FLUX), unrendered: [{ from: CHART, message: 'helm failed' }] },
   ],
 ])('%s', async (_, object, expected, more = {}, policies = LIBRARY) => {
   const reasons = expected

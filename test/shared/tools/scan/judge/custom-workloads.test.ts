@@ -123,12 +123,17 @@ test.each<[string, object[], string[], object?, Partial<ScanInput>?]>([
   [
     'a variable in a field that nothing reads passes',
     [rollout({ args: [variable('X')] }), FLUX],
-    [],
+    ['no-render'],
   ],
   [
     'a variable in place of a boolean is unknown',
     [rollout({ securityContext: { privileged: variable('X') } }), FLUX],
-    [`unknown API server spec.template.${FIELD}`, 'unknown p validations[0]', 'undecided'],
+    [
+      `unknown API server spec.template.${FIELD}`,
+      'unknown p validations[0]',
+      'undecided',
+      'no-render',
+    ],
   ],
   ['a blank image with a trigger is valid', [triggered()], []],
   ['a trigger hides no other field', [triggered(PRIVILEGED)], FAILS],
