@@ -1,7 +1,7 @@
 import { objectAt, objectsAt } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { canHide, isBoolean } from '#shared/tools/scan/read/secrets.ts'
-import type { FluxKustomization } from './flux.ts'
 
 /** What the values may add to one build, characters. Further variables stay, and are unknown. */
 const MAX_ADDED_CHARS = 16 * MIB
@@ -50,7 +50,10 @@ export interface Substituted {
  * Fills in the variables whose values are certain. Like Flux, it edits the YAML text, so a value
  * can be a number. The other variables are left for the scan to call unknown.
  */
-export function substituteVariables(output: string, flux?: FluxKustomization): Substituted {
+export function substituteVariables(
+  output: string,
+  flux?: { changes: JsonObject; variables?: Variables },
+): Substituted {
   const secrets = new Map<string, string>()
   const postBuild = objectAt(flux?.changes, 'postBuild')
   const hasOthers = flux?.variables?.hasOthers ?? objectsAt(postBuild, 'substituteFrom').length > 0
