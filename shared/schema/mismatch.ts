@@ -11,6 +11,39 @@ export function schemaMismatch(applied: JsonValue, schema: TypeSchema): string |
   return errors.length > 1 ? ['errors:', ...errors].join('\n  ') : errors[0]
 }
 
+/** An item of a list map or set that cannot be told from the others. */
+export interface ListError {
+  /** The path of the item. */
+  steps: readonly (string | number)[]
+  /** The keys of its list. */
+  keys: readonly string[]
+  message: string
+}
+
+/** The errors of `schemaMismatch` that decoding the value would not find. */
+export function findListErrors(
+  value: JsonValue,
+  schema: TypeSchema,
+  path = '',
+  steps: ListError['steps'] = [],
+): ListError[] {
+  if (schema.type === 'any' || schema.type === 'scalar') return []
+  if (isJsonObject(value))
+    return Object.entries(value).flatMap(([name, member]) =>
+      findListErrors(member, memberSchema(schema, name), `${path}.${name}`, [...steps, name]),
+    )
+  if (!Array.isArray(value)) return []
+  const elements = listElements(value, schema)
+  const seen = new Set<string>()
+  return value.flatMap((item, index) => {
+    const element = elements?.[index]
+    const at = [...steps, index]
+    const error = element && (whyUnidentified(element, schema, index) ?? whyRepeated(element, seen))
+    if (error) return { steps: at, keys: schema.keys ?? [], message: `${path}: ${error}` }
+    return findListErrors(item, itemSchema(schema), path + (element?.step ?? `[${index}]`), at)
+  })
+}
+
 function errorsIn(value: JsonValue, schema: TypeSchema, path: string): string[] {
   if (value === null || schema.type === 'any') return []
   if (schema.type === 'scalar') return scalarErrors(value, schema, path)
@@ -44,16 +77,28 @@ function listErrors(list: JsonValue, schema: TypeSchema, path: string): string[]
   const seen = new Set<string>()
   const errors: string[][] = []
   for (const [index, element] of elements.entries()) {
-    const error = whyUnidentified(element, schema)
-    if (error) return [...errors.flat(), `${path}: element ${index}: associative list ${error}`]
-    if (seen.has(element.id)) errors.push([`${path}: duplicate entries for key ${element.step}`])
-    seen.add(element.id)
+    const error = whyUnidentified(element, schema, index)
+    if (error) return [...errors.flat(), `${path}: ${error}`]
+    const repeated = whyRepeated(element, seen)
+    if (repeated) errors.push([`${path}: ${repeated}`])
     errors.push(errorsIn(element.value, element.schema, path + element.step))
   }
   return errors.flat()
 }
 
-function whyUnidentified({ id, value }: MergeElement, list: TypeSchema): string | undefined {
+/** Adds the element to `seen`. */
+function whyRepeated({ id, step }: MergeElement, seen: Set<string>): string | undefined {
+  if (seen.has(id)) return `duplicate entries for key ${step}`
+  seen.add(id)
+  return undefined
+}
+
+function whyUnidentified(element: MergeElement, list: TypeSchema, index: number) {
+  const fault = findKeyFault(element, list)
+  return fault && `element ${index}: associative list ${fault}`
+}
+
+function findKeyFault({ id, value }: MergeElement, list: TypeSchema): string | undefined {
   if (list.topology === 'set') {
     return value === null ? "without keys has an element that's an explicit null" : undefined
   }

@@ -2,6 +2,18 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { API_SERVER } from '#shared/tools/scan/report.ts'
+import {
+  APPLIERS,
+  definition,
+  pod as podWith,
+  REPEATED,
+  SAMPLES,
+  toFiles,
+  WAYS,
+  type Way,
+  WIDGETS,
+} from '#test/cli/commands/scan/apply-methods.ts'
 import { chartYaml, dependsOn } from '#test/cli/commands/scan/charts.ts'
 import { fluxKustomization, repositoryWith } from '#test/cli/commands/scan/kustomizations.ts'
 import {
@@ -14,10 +26,11 @@ import {
   summarize,
 } from '#test/cli/commands/scan/releases.ts'
 import { good, policyOf } from '#test/cli/commands/scan/samples.ts'
-import type { Files } from '#test/cli/commands/simulate/scratch.ts'
+import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { ChartRepository } from '#test/fakes/chart-repository.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { startApiServer } from './parts/control-plane.ts'
 import { isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { type Registry, startRegistry } from './parts/registry.ts'
@@ -201,6 +214,83 @@ describe.skipIf(MISSING.length > 0 || ['helm', 'kustomize', 'flux'].some(isMissi
       await charts.close()
       const offline = await registry.while('down', () => describeRepository('none').scan())
       expect(offline.report).toMatchObject(passed)
+    })
+
+    describe('whose objects are valid', () => {
+      /** Argo CD runs kubectl's code, and `flux diff` applies as Flux does, as a dry run. */
+      const COMMANDS: Record<Way, string> = {
+        flux: 'flux diff kustomization apps --path web/templates --progress-bar=false',
+        helm4: 'helm install "$NAME" ./web -n shop --server-side=true',
+        helm3: 'helm install "$NAME" ./web -n shop --server-side=false',
+        argo: 'kubectl apply --dry-run=server -f web/templates',
+        argoServer: 'kubectl apply --dry-run=server --server-side -f web/templates',
+        argoReplace: 'kubectl create --dry-run=server -f web/templates',
+      }
+
+      beforeAll(async () => {
+        const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
+        const kustomizations = definition('kustomize.toolkit.fluxcd.io', 'Kustomization', open)
+        const ready = 'kubectl wait crd --all --for condition=Established'
+        succeeded(await shell(`kubectl create -f -; ${ready}`, WIDGETS + kustomizations))
+        succeeded(await shell('kubectl create ns flux-system; kubectl create -f -', APPLIERS.flux))
+      })
+
+      const GATE = manifest('v1', 'ConfigMap', 'flux-system/gates', {
+        data: { args: '--feature-gates=UseHelm3Defaults=true' },
+      })
+      const [on, off] = [{ serverSideApply: true }, { serverSideApply: false }]
+
+      test.each([
+        ['the gate', `${helmRelease({})}---\n${GATE}`, false],
+        ['the gate and its own setting', `${helmRelease({ install: on })}---\n${GATE}`, true],
+        ['a beta version', helmRelease({}).replace('/v2', '/v2beta2'), false],
+        [
+          'an upgrade',
+          helmRelease({ install: off, upgrade: { serverSideApply: 'enabled' } }),
+          true,
+        ],
+      ])('has the method of a HelmRelease decided by %s', async (_, release, isRefused) => {
+        const files = { ...toFiles('helm4', [podWith(REPEATED)]), 'cluster/applier.yaml': release }
+        const { said } = await repositoryWith(files, SEARCH_PATH).judge('. --render')
+        expect(said).toContain('hides previous definition of "LEVEL"')
+        expect(said.includes('duplicate entries')).toBe(isRefused)
+      })
+
+      testVariants(WAYS, (way) => way === 'flux' || way === 'helm4')(
+        'fails the scan where %s cannot apply them',
+        async (way) => {
+          const samples = SAMPLES.map(([what, object, refusing], at) => {
+            const name = `${way.toLowerCase()}-${at}`
+            const naming = 'generateName' in object.metadata ? 'generateName' : 'name'
+            const named = { ...object, metadata: { ...object.metadata, [naming]: name } }
+            return { what, name, object: named, isRefused: refusing.includes(way) }
+          })
+          const files = toFiles(
+            way,
+            samples.map(({ object }) => object),
+          )
+          const { report } = await repositoryWith(files, SEARCH_PATH).judge('. --render')
+          const compared = samples.map(async ({ what, name, object, isRefused }) => {
+            const folder = scratch(toFiles(way, [object])).at('.')
+            const { code, stdout, stderr } = await shell(
+              `cd ${folder}; NAME=${name}; ${COMMANDS[way]}`,
+            )
+            // For `flux diff`, a new object is a difference, which ends it with 1.
+            const isApplied = way === 'flux' ? stdout.includes(' created') : code === 0
+            const scanned = report.objects.find((each) => each.name.replace('*', '') === name)
+            const failures = scanned?.findings.filter(
+              ({ verdict, policy }) => verdict === 'fail' && policy === API_SERVER,
+            )
+            expect
+              .soft(
+                { server: !isApplied, scan: failures && failures.length > 0 },
+                `${what}: ${stderr}`,
+              )
+              .toEqual({ server: isRefused, scan: isRefused })
+          })
+          await Promise.all(compared)
+        },
+      )
     })
 
     const APP = {

@@ -9,7 +9,15 @@ export interface ScanFile {
   text: string
   /** Present if a release applies the file, or if a tool printed it under `rendered.from.name`. */
   rendered?: Rendering | undefined
+  /** Without one, the objects are sent as kubectl sends them. */
+  applier?: Applier | undefined
 }
+
+/** What makes Flux or Argo CD apply a file, with the settings that decide how. */
+export type Applier =
+  | { kind: 'Kustomization' }
+  | { kind: 'HelmRelease'; isServerSide: boolean }
+  | { kind: 'Application'; syncOptions: readonly string[] }
 
 /** Where the output of kustomize or Helm came from. */
 export interface Rendering {
@@ -60,6 +68,7 @@ export interface ScanManifest {
   /** The YAML comments that start with `countersign`, without their `#`. */
   directives: readonly { text: string; place: ScanRegion }[]
   renderedFrom?: RenderSource | undefined
+  applier?: Applier | undefined
   /** The object as its source file has it, if it was rendered from a whole one. */
   original?: JsonObject | undefined
   /** The object's name if its source is rendered by itself, and the name of that apply. */

@@ -14,6 +14,13 @@ const MAX_SCALAR_BYTES = 32
  * refuse the result. `namespace` is empty for a cluster-scoped object.
  */
 export function describeTooLarge(manifest: JsonObject, namespace: string): string | undefined {
+  const cause = explainTooLarge(manifest, namespace)
+  if (cause === undefined) return undefined
+  return `${stringAt(manifest, 'kind')} ${getName(manifest)} is not sent with client-side "kubectl apply", which would fail: ${cause}. Use "kubectl apply --server-side", or ServerSideApply=true in Argo CD`
+}
+
+/** The cause alone, without the object's name and the advice. */
+export function explainTooLarge(manifest: JsonObject, namespace: string): string | undefined {
   // The annotations count twice, since the copy has them too.
   if (2 * estimateBytes(manifest) < MAX_ANNOTATIONS_BYTES) return undefined
   const placed = withMetadata(manifest, { namespace: namespace || undefined })
@@ -21,7 +28,7 @@ export function describeTooLarge(manifest: JsonObject, namespace: string): strin
   const bytes = countAnnotationBytes(withLastApplied(plain, plain))
   if (bytes <= MAX_ANNOTATIONS_BYTES || countAnnotationBytes(plain) > MAX_ANNOTATIONS_BYTES)
     return undefined
-  return `${stringAt(manifest, 'kind')} ${getName(manifest)} is not sent with client-side "kubectl apply", which would fail: its last-applied annotation makes ${bytes} bytes of annotations, and the limit is ${MAX_ANNOTATIONS_BYTES}. Use "kubectl apply --server-side", or ServerSideApply=true in Argo CD`
+  return `its last-applied annotation makes ${bytes} bytes of annotations, and the limit is ${MAX_ANNOTATIONS_BYTES}`
 }
 
 /** An upper bound of the size as JSON, which spares nearly all objects the encoding. */

@@ -4,8 +4,9 @@ import { stringAt } from '../../../json/fields.ts'
 import { goJson, isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import { serverSideApply } from '../merge/apply.ts'
 import { mergePatch } from '../merge/merge-patch.ts'
+import { findRefusedNulls } from '../merge/nulls.ts'
 import { strategicMerge } from '../merge/strategic.ts'
-import { badRequest, invalid, StatusError } from '../status.ts'
+import { badRequest, conflict, invalid, StatusError } from '../status.ts'
 import type { RequestPatch } from '../types.ts'
 import { cannotUnmarshal } from '../webhooks/go-json.ts'
 import { checkBodySize, decodeWritten, entityTooLarge, withoutNewerFields } from './body.ts'
@@ -23,11 +24,24 @@ export function readPatched(
   routed.run.begin('request', 'patch')
   checkBodySize(patch.body)
   const patched = merged(live, patch, routed)
-  return decodeWritten(withoutNewerFields(patched, routed), routed, (detail) => {
+  const object = decodeWritten(withoutNewerFields(patched, routed), routed, (detail) => {
     const value = JSON.stringify(goJson(patched))
     const nothing = { group: '', version: '', kind: '' }
     return invalid(nothing, '', [{ path: 'patch', type: 'Invalid value', value, detail }])
   })
+  if (patch.type === 'apply') checkApplied(patched, live, routed)
+  return object
+}
+
+function checkApplied(applied: JsonObject, live: JsonObject | null, routed: RoutedRequest): void {
+  const { resource, name } = routed
+  const uid = stringAt(applied, 'metadata', 'uid')
+  if (live === null && uid !== '') {
+    const cause = `uid mismatch: the provided object specified uid ${uid}, and no existing object was found`
+    throw conflict(resource.gvr, name, cause)
+  }
+  const nulls = resource.subresource === '' ? findRefusedNulls(applied, resource.kind) : []
+  if (nulls.length > 0) throw invalid(resource.kind.gvk, name, nulls)
 }
 
 function merged(live: JsonObject | null, { type, body }: RequestPatch, routed: RoutedRequest) {

@@ -18,10 +18,11 @@ import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
 import type { FluxSubstitution } from '../read/flux.ts'
 import { fillPlaceholders } from '../read/placeholders.ts'
+import { sendAs } from './apply-method.ts'
 import { Placeholders } from './placeholders.ts'
 import type { ScanRequest } from './server.ts'
 
-/** Turns manifests into the requests that kubectl would send. */
+/** Turns manifests into the requests that kubectl, or their controller, would send. */
 export class ScanClient {
   readonly #input: ScanInput
   #catalog: Catalog
@@ -62,9 +63,7 @@ export class ScanClient {
     const { object, input } = manifest
     try {
       const request = this.#request(manifest, isFromHelm, assumed)
-      // Flux installs a chart without kubectl's annotation.
-      const isOfFlux = manifest.renderedFrom?.release?.kind === 'HelmRelease'
-      return isOfFlux ? request : this.#checkSize(request, input)
+      return manifest.applier ? request : this.#checkSize(request, input)
     } catch (thrown) {
       const hasPath = thrown instanceof Unsendable || thrown instanceof DecodeError
       if (!hasPath && !(thrown instanceof StatusError)) throw thrown
@@ -94,7 +93,7 @@ export class ScanClient {
   }
 
   #request(
-    { object: manifest, unknownValues, renderedFrom }: ScanManifest,
+    { object: manifest, unknownValues, renderedFrom, applier }: ScanManifest,
     isFromHelm: boolean,
     assumed: Catalog | undefined,
   ): ScanRequest {
@@ -123,7 +122,7 @@ export class ScanClient {
     const afresh = hasUnknownOwners
       ? createRequest({ object: written }, target, { ...settings, operation: 'CREATE' })
       : undefined
-    return {
+    const request = {
       sent,
       afresh,
       assumed,
@@ -132,6 +131,7 @@ export class ScanClient {
       isUserKnown: user !== undefined,
       isOldKnown,
     }
+    return applier ? sendAs(applier, request, kind, found) : request
   }
 
   /** An object that client-side apply cannot write is taken to be written in another way. */

@@ -46,6 +46,8 @@ export interface ScanRequest {
   sent: ChainRequest
   /** The manifest as a new object, if it is unknown which stored fields its UPDATE removes. */
   afresh?: ChainRequest | undefined
+  /** Why the controller's way of applying fails, even if the object is valid. */
+  refusals?: readonly UnplacedFinding[] | undefined
   /** For a custom resource without a CRD: the cluster's catalog with a guessed one. */
   assumed?: Catalog | undefined
   /** The manifest, with stand-ins for its placeholders. */
@@ -152,9 +154,11 @@ export class ScanServer {
     const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
     const result = await this.#chain.admit(sent, ports, withCatalog(this.#without(sent), assumed))
     this.#assumeNamespace(sent)
+    // An invalid object has its finding, often about the same field.
+    const refusals = (served.findings.length === 0 && request.refusals) || []
     if (result.notModelled !== undefined) {
       const findings = [createFinding(SERVER_LABEL, 'unknown', 'validation', result.notModelled)]
-      return { ...served, isNotModelled: true, findings }
+      return { ...served, isNotModelled: true, findings: [...refusals, ...findings] }
     }
     const [unknownReason] = unknownReasons
     const message =
@@ -166,12 +170,13 @@ export class ScanServer {
         ...served,
         seen: undefined,
         isMutationUnknown: true,
-        findings: [createFinding(SERVER_LABEL, 'unknown', 'mutation', message)],
+        findings: [...refusals, createFinding(SERVER_LABEL, 'unknown', 'mutation', message)],
       }
     }
     for (const { judgements } of rounds) served.mutations.push(...judgements)
     if (served.findings.length === 0) served.findings = findObjections(result)
     if (placeholders) served.findings = placeholders.reviseServer(served.findings, excused)
+    served.findings.unshift(...refusals)
     if (result.verdict === 'admitted' && this.#chain.cluster.isComplete)
       served.findings.push(...unchecked.map(notModelled))
     const disputed =

@@ -17,7 +17,7 @@ const TEMPLATE_COMMENT = new RegExp(HELM_SOURCE, 'y')
  * which is much cheaper. Never throws.
  */
 export function* readManifests(
-  { name, text, rendered }: ScanFile,
+  { name, text, rendered, applier }: ScanFile,
   kinds?: ReadonlySet<string>,
 ): Iterable<ScanManifest | ReadError> {
   let around: readonly WrittenValue[] = []
@@ -45,8 +45,11 @@ export function* readManifests(
       locate: (path) => findFieldRegion(name, each, path),
       template: getTemplate(each) ?? template,
       directives: own.length === 0 ? shared : [...shared, ...own],
+      applier,
     }
-    yield rendered ? { ...rendered.trace(manifest), renderedFrom: rendered.from } : manifest
+    yield rendered
+      ? { ...rendered.trace(manifest), renderedFrom: rendered.from, applier }
+      : manifest
   }
 }
 

@@ -5,7 +5,13 @@ import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
-import type { Rendering, ScanFile, ScanManifest, SkippedRelease } from '#shared/tools/scan/input.ts'
+import type {
+  Applier,
+  Rendering,
+  ScanFile,
+  ScanManifest,
+  SkippedRelease,
+} from '#shared/tools/scan/input.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
 import { FLUX_GROUP } from '../../sources/kustomizations.ts'
@@ -34,6 +40,8 @@ import {
 import { type Substituted, substituteVariables } from './variables.ts'
 
 const TOO_LARGE = { failure: `one scan renders at most ${MAX_SCAN_BYTES / MIB} MiB` }
+
+const FLUX: Applier = { kind: 'Kustomization' }
 
 export interface BuiltKustomizations extends RenderedSources {
   /** Leaves out the kustomizations and files that only these releases apply, by real path. */
@@ -81,7 +89,7 @@ export class KustomizationRenderer {
 
   async render(): Promise<BuiltKustomizations> {
     const { isFixing, isSeen, tools } = this.#settings
-    const { roots, plain, applied, paths } = await this.#settleRoots()
+    const { roots, plain, applied, byFlux, paths } = await this.#settleRoots()
     const changed = new Set(roots.filter(isChanging).flatMap(({ parts }) => listFiles(parts)))
     const isLeftPlain = (root: Root) =>
       !isChanging(root) &&
@@ -93,12 +101,18 @@ export class KustomizationRenderer {
         root,
         ...(isLeftPlain(root)
           ? { files: [], unrendered: [] }
-          : await this.#render(root, from, formerName)),
+          : await this.#render(root, from, formerName, byFlux.has(root) ? FLUX : undefined)),
       })),
     )
     const built = outputs.filter(({ files }) => files.length > 0).map(({ root }) => root)
     const unbuilt = outputs.filter(({ files }) => files.length === 0).map(({ root }) => root)
-    const written = this.#listPlainFiles({ built, unbuilt, plain })
+    const inFluxRoots = new Set(
+      unbuilt.filter((root) => byFlux.has(root)).flatMap(({ parts }) => listFiles(parts)),
+    )
+    const written = this.#listPlainFiles({ built, unbuilt, plain }).map((file) => {
+      const { real = '' } = file
+      return byFlux.has(real) || inFluxRoots.has(real) ? { ...file, applier: FLUX } : file
+    })
     const ofFlux = new Set([...plain, ...[...applied].flatMap(({ parts }) => listFiles(parts))])
     const without = (installed: ReadonlySet<string>) => {
       const files = written.filter(({ real = '' }) => ofFlux.has(real) || !installed.has(real))
@@ -124,7 +138,12 @@ export class KustomizationRenderer {
     return { ...output, used: output.files.length > 0 ? used : [] }
   }
 
-  async #render(root: Root, from: RenderSource, formerName?: string): Promise<RenderedSources> {
+  async #render(
+    root: Root,
+    from: RenderSource,
+    formerName?: string,
+    applier?: Applier,
+  ): Promise<RenderedSources> {
     const result = await this.#build(root)
     if ('failure' in result) {
       const message = explain(root, result.failure, this.#settings.pipedScan)
@@ -147,7 +166,7 @@ export class KustomizationRenderer {
         }),
       }),
     }
-    return { files: [{ name: from.name, text: result.output, rendered }], unrendered: [] }
+    return { files: [{ name: from.name, text: result.output, rendered, applier }], unrendered: [] }
   }
 
   async #settleRoots(): Promise<FoundRoots> {

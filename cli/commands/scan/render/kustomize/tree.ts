@@ -45,6 +45,8 @@ export interface FoundRoots {
   plain: Set<string>
   /** The roots that Flux or Argo CD applies. */
   applied: ReadonlySet<Root>
+  /** Those of the files and roots that Flux applies. */
+  byFlux: ReadonlySet<string | Root>
   paths: readonly FluxPath[]
   /** The keys of the roots and the real paths of the files that Flux applies, by `holder`. */
   targets: Map<string, string[]>
@@ -123,6 +125,7 @@ export class KustomizationTree {
       else if (!hasKustomization(folder) || this.#isScanned(folder))
         apply(this.#toFluxRoot(folder, flux), flux.holder)
     }
+    const byFlux = new Set([...plain, ...applied])
     for (const each of argo) {
       const folder = this.#findFolder(each)
       if (folder !== undefined) applyUnchanged(folder, each.isRecursive)
@@ -143,7 +146,7 @@ export class KustomizationTree {
       for (const { folder } of root.parts) covered.add(folder)
       roots.push(root)
     }
-    return { roots, plain, applied, paths, targets }
+    return { roots, plain, applied, byFlux, paths, targets }
   }
 
   /** True if a folder has scanned files, and Flux would apply none in it that the scan has not seen. */

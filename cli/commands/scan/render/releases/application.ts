@@ -20,14 +20,18 @@ export async function planApplication(
   const single = objectAt(spec.source ?? fieldAt(spec, 'sourceHydrator', 'drySource'))
   const sources = listed.length > 0 ? listed : [single]
   const namespace = stringAt(spec, 'destination', 'namespace') || 'default'
-  const isCreated = stringsAt(spec, 'syncPolicy', 'syncOptions').includes('CreateNamespace=true')
+  const syncOptions = stringsAt(spec, 'syncPolicy', 'syncOptions')
+  const applier = { kind: 'Application', syncOptions } as const
+  const isCreated = syncOptions.includes('CreateNamespace=true')
   const namespaceMetadata = isCreated
     ? objectAt(spec, 'syncPolicy', 'managedNamespaceMetadata')
     : undefined
   const reader = new SourceReader({ name: getName(object), namespace, sources }, context)
   const planned = sources
     .filter(({ ref, path, chart }) => !ref || path || chart)
-    .map((each) => attempt(() => [{ source: reader.read(each), namespace, namespaceMetadata }]))
+    .map((each) =>
+      attempt(() => [{ source: reader.read(each), applier, namespace, namespaceMetadata }]),
+    )
   return (await Promise.all(planned)).flat()
 }
 

@@ -60,10 +60,19 @@ export function planHelmRelease(object: JsonObject, context: ReleaseContext): In
   }
   return {
     source: { helm, missingValues },
+    applier: { kind: 'HelmRelease', isServerSide: isServerSide(object, context) },
     namespace,
     metadata: { labels, annotations },
     namespaceMetadata: install.createNamespace === true ? {} : undefined,
   }
+}
+
+/** The release has to work both when it is installed and when it is upgraded. */
+function isServerSide({ apiVersion, spec }: JsonObject, context: ReleaseContext): boolean {
+  if (fieldAt(spec, 'upgrade', 'serverSideApply') === 'enabled') return true
+  // No Flux that has Helm 4 serves the beta versions.
+  const isDefault = !context.hasHelm3Defaults && !String(apiVersion).includes('beta')
+  return (fieldAt(spec, 'install', 'serverSideApply') ?? isDefault) !== false
 }
 
 function shorten(name: string): string {

@@ -1,6 +1,6 @@
 import type { DiskPath } from '#cli/files/paths.ts'
 import { type JsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
-import type { SkippedRelease } from '#shared/tools/scan/input.ts'
+import type { Applier, SkippedRelease } from '#shared/tools/scan/input.ts'
 import type { Release } from '../helm/release.ts'
 import { Refusal } from '../kustomize/files.ts'
 
@@ -16,6 +16,7 @@ export interface Install {
     | { helm: Release; missingValues?: MissingValues | undefined }
     | (LocalFolder & { kustomize: JsonObject })
     | (LocalFolder & { directory: JsonObject })
+  applier: Applier
   /** For objects that name none. */
   namespace: string
   /** The labels and annotations that the controller gives every object. */

@@ -69,7 +69,8 @@ export function toReleaseFile(
     trace,
     secrets: [...variables.secrets],
   }
-  return { name: file.rendered ? from.name : file.name, text: file.text, rendered }
+  const name = file.rendered ? from.name : file.name
+  return { name, text: file.text, rendered, applier: install.applier }
 }
 
 /** The values of Secrets that Flux has put into the values of a release, with the names of their variables. */

@@ -5,6 +5,7 @@ import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.t
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import { simulate } from '#shared/tools/apiserver/input/simulate.ts'
+import { WIDGETS } from '#test/cli/commands/scan/apply-methods.ts'
 import {
   boundPolicy,
   DEPLOYMENT,
@@ -310,4 +311,21 @@ describe('scaling', () => {
     })
     expect(outcomes.slice(1)).toEqual(hasPod ? [expect.stringMatching(/^CREATE Pod default/)] : [])
   })
+})
+
+test.each([
+  [
+    'a null that the CRD does not allow',
+    manifest('example.com/v1', 'Widget', 'web', { spec: { plain: null } }),
+    'Widget.example.com "web" is invalid: spec.plain: Invalid value: "null": spec.plain in body must be of type string: "null"',
+  ],
+  [
+    'a uid in a new object',
+    { ...POD, metadata: { name: 'web', uid: 'abc' } },
+    'Operation cannot be fulfilled on pods "web": uid mismatch: the provided object specified uid abc, and no existing object was found',
+  ],
+])('only server-side apply refuses %s', async (_, object, message) => {
+  const cluster = read(JSON.parse(WIDGETS))
+  expect((await submit([object], { cluster, isServerSide: true })).outcomes).toEqual([message])
+  expect((await submit([object], { cluster })).outcomes[0]).toMatch(/^CREATE /)
 })
