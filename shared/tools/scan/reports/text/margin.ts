@@ -47,8 +47,7 @@ export function formatList<Item>(
   items: readonly Item[],
   format: (item: Item) => string,
   max = MAX_FOLDED_ITEMS,
-  more?: string,
 ): string[] {
-  const [shown, rest] = printer.fold(items, max, more)
+  const [shown, rest] = printer.fold(items, max)
   return [...shown.map(format), ...(rest ? [INDENT + rest] : [])]
 }

@@ -9,7 +9,7 @@ import { formatEntry, formatList, INDENT, type Label, paintPlace } from './margi
 
 const NOTICE_NOUNS: Readonly<Record<ScanNotice['type'], string>> = {
   'unsupported-policy': 'policies that were not evaluated',
-  'not-judged': 'reasons why workloads were not judged',
+  'not-judged': 'notes on what was not judged',
   'not-in-baseline': 'workloads that are not judged and not in the baseline',
   'unused-policy': 'policies that matched nothing',
   'uncovered-file': 'files that no policy applies to',
@@ -43,13 +43,14 @@ export function* renderNotices(
     const render = (same: NonEmpty<InputError>) =>
       renderNotice(printer, type === 'assumed' ? type : 'note', same)
     yield* groupByMessage(ofType.filter(isAboutScan)).map(render)
-    yield* formatList(
-      printer,
-      groupByMessage(ofType.filter((notice) => !isAboutScan(notice))),
-      render,
-      type === 'unsupported-policy' ? layout.policies : layout.items,
-      `more ${NOTICE_NOUNS[type]}`,
-    )
+    const groups = groupByMessage(ofType.filter((notice) => !isAboutScan(notice)))
+    const max = type === 'unsupported-policy' ? layout.policies : layout.items
+    const [shown] = printer.fold(groups, max)
+    yield* shown.map(render)
+    // One message can stand for hundreds of files or workloads, so the places are counted.
+    const hidden = groups.slice(shown.length).flat()
+    const [, rest] = printer.fold(hidden, 0, `more ${NOTICE_NOUNS[type]}`)
+    if (rest) yield INDENT + rest
   }
   yield ''
 }

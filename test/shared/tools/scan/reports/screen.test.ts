@@ -111,3 +111,13 @@ test.each([
   const scan = await sample(text, [NO_PRIVILEGE, ...NO_LATEST], more)
   expect(countExcerpts(await rendered('text', scan))).toBe(count)
 })
+
+test('the rest of a list of notices is counted by place, not by message', async () => {
+  const notices = times(30, (index) => ({
+    type: 'not-judged' as const,
+    message: `reason ${Math.min(index, 6)}`,
+    place: { file: `${index}.yaml`, line: 1, column: 1 },
+  }))
+  const text = await rendered('text', await sample(pod('a'), [NO_PRIVILEGE], { notices }))
+  expect(text).toContain('… 25 more notes on what was not judged (--verbose)')
+})
