@@ -189,3 +189,24 @@ test('a scan of nothing but a helmfile does not pass', async () => {
   const { code, said } = await repositoryWith(HELMFILE).judge('.')
   expect([code, said]).toEqual([2, expect.stringContaining('no objects were found')])
 })
+
+test.each([
+  [
+    'a Flux Kustomization',
+    fluxKustomization({ path: 'deploy', sourceRef: undefined }),
+    'sourceRef',
+  ],
+  ['one of a missing folder', fluxKustomization({ path: 'a', sourceRef: undefined }), 'sourceRef'],
+  [
+    'a HelmRelease',
+    manifest('helm.toolkit.fluxcd.io/v2', 'HelmRelease', 'a/b', { spec: {} }),
+    'source of a chart',
+  ],
+])(
+  '%s without a source is not judged, and the notice says what it lacks',
+  async (_, text, part) => {
+    const { report } = await repositoryWith({ ...OWN, 'a.yaml': text }).judge('. --render')
+    const notices = report.notices.filter(({ type }) => type === 'not-judged')
+    expect(notices.map(({ message }) => message)).toEqual([expect.stringContaining(`no ${part}`)])
+  },
+)

@@ -24,6 +24,8 @@ interface Settings {
   isScanned(folder: string): boolean
 }
 
+const NO_SOURCE =
+  'it has no sourceRef; if a patch adds one, render the kustomization that applies the patch'
 const NOT_SCANNED = 'the path of the Flux Kustomization is not among the scanned files'
 
 export function listGitRepositories(files: readonly ScanFile[]): JsonObject[] {
@@ -72,17 +74,19 @@ function followSource(
     skipped: [{ reason, message, source }],
   })
   const revision = Object.values(objectAt(spec, 'ref')).join(' ')
-  const git = { url, title: flux.source, revision, isOwn: flux.source === OWN_SOURCE }
+  const title = flux.source || 'the source of a Flux Kustomization without a sourceRef'
+  const git = { url, title, revision, isOwn: flux.source === OWN_SOURCE }
   let repository: string
   try {
     repository = checkout.findTop(git, shown).repository
   } catch (thrown) {
-    if (thrown instanceof Skipped) return skip(thrown.reason, thrown.message)
-    throw thrown
+    if (!(thrown instanceof Skipped)) throw thrown
+    return flux.source ? skip(thrown.reason, thrown.message) : skip('unsupported-source', NO_SOURCE)
   }
   const folder = resolveRealPath(path.join(repository, flux.path))
   if (!isWithin(folder, repository)) return skip('other-repository', NOT_SCANNED)
   const here = statIfThere(folder)?.isDirectory() ? folder : undefined
+  if (!flux.source) return skip('unsupported-source', NO_SOURCE, here)
   // Such an artifact is often made of this repository, so the folder is still built.
   if (!flux.source.startsWith('GitRepository/'))
     return skip('unsupported-source', `the scan cannot tell which files ${flux.source} has`, here)

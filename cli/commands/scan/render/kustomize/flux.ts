@@ -40,7 +40,7 @@ export interface FluxKustomization {
   namespace: string
   /** The file that it is written in, unless it is rendered. */
   file: string | undefined
-  /** The kind and name of its `sourceRef`. */
+  /** The kind and name of its `sourceRef`. Empty without one. */
   source: string
   sourceNamespace: string
   path: string
@@ -72,7 +72,7 @@ export function toFluxKustomization(
     name: getName(object),
     namespace,
     file,
-    source: `${stringAt(spec, 'sourceRef', 'kind')}/${stringAt(spec, 'sourceRef', 'name')}`,
+    source: ['kind', 'name'].flatMap((key) => stringAt(spec, 'sourceRef', key) || []).join('/'),
     sourceNamespace: stringAt(spec, 'sourceRef', 'namespace') || namespace,
     path: toPathFromTop(stringAt(spec, 'path')),
     changes: Object.fromEntries(changes),
