@@ -9,6 +9,7 @@ import {
   listLoaders,
   repositoryWith,
 } from '#test/cli/commands/scan/kustomizations.ts'
+import { application } from '#test/cli/commands/scan/releases.ts'
 import { bad, good, policyOf } from '#test/cli/commands/scan/samples.ts'
 import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { blocksOf, isProjectFile, readPage } from '#test/docs/pages.ts'
@@ -226,6 +227,18 @@ describe.skipIf(['kustomize', 'kubectl'].some(isMissing))('scan --render', () =>
     await repository.judge('a --render --write-baseline a.json')
     const { code, report } = await repository.judge('a b --render --baseline a.json')
     expect([code, report.counts.waived, report.counts.fail]).toEqual([1, 1, 1])
+  })
+
+  test('--fix keeps accepting a release that a baseline lists for its kustomization', async () => {
+    const source = { chart: 'agent', repoURL: 'https://127.0.0.1:1', targetRevision: '1.0.0' }
+    const files = {
+      'app/kustomization.yaml': 'resources: [agent.yaml]',
+      'app/agent.yaml': application(source),
+    }
+    const { judge } = repositoryWith(files, SEARCH_PATH)
+    await judge('. --render --write-baseline known.json')
+    const { code, said } = await judge('. --render --baseline known.json --fix')
+    expect(code, said).toBe(0)
   })
 
   test('--fix edits only what no kustomization changes', async () => {

@@ -53,9 +53,10 @@ export class KnownGaps {
 
   #listUnused(owner: GapOwner): GapEntry[] {
     const overlay = getOverlay(owner.renderedFrom)
+    // Under --fix, a kustomization that changes nothing is not built, so its objects have no overlay.
     return (this.#listed[toFileKey(owner.place.file)]?.[toObjectKey(owner)] ?? []).filter(
       (each) =>
-        (each.renderedFrom ?? [undefined]).some((name) => name === overlay) &&
+        (overlay === undefined || each.renderedFrom?.includes(overlay)) &&
         !this.#used.get(each)?.has(overlay),
     )
   }
