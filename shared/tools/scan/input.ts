@@ -39,6 +39,8 @@ export interface Unrendered {
   from: RenderSource
   /** Why it was not rendered, and the command to run. */
   message: string
+  /** What a baseline lists for it, one gap each. An empty name stands for a cause without one. */
+  listSources?: () => string[]
 }
 
 /** A release, or one source of it, that the scan did not try to render. */

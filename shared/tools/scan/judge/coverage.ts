@@ -112,8 +112,16 @@ export class CoverageCounter {
     const { findings, ...bare } = toUnknownObject(unrendered)
     const object = { ...bare, findings: [], ...(from.release && { renderedFrom: from }) }
     const hasOutput = this.#input.files.some(({ rendered }) => rendered?.from.name === from.name)
-    const source = hasOutput ? PART_OF_OUTPUT : undefined
-    return this.#addGaps(object, [{ reason: 'not-rendered', source, finding: findings[0] }])
+    const isForBaseline = this.#input.isForBaseline || this.#known
+    const listed = isForBaseline ? unrendered.listSources?.() : undefined
+    const gaps = (listed ?? [hasOutput ? PART_OF_OUTPUT : '']).map(
+      (source, at): Gap => ({
+        reason: 'not-rendered',
+        source,
+        finding: at === 0 ? findings[0] : undefined,
+      }),
+    )
+    return this.#addGaps(object, gaps, 1)
   }
 
   result(): ScanCoverage {
@@ -268,6 +276,12 @@ function isBuiltInWorkload(object: JsonObject): boolean {
 
 function hasPods(object: JsonObject): boolean {
   return isBuiltInWorkload(object) || findCustomPods(object) !== undefined
+}
+
+/** True for a workload, and for what installs others. */
+export function leadsToPods(object: JsonObject): boolean {
+  const installs = isRelease(object) || isFluxKustomization(object) || findOtherInstaller(object)
+  return Boolean(installs) || hasPods(object)
 }
 
 function describeOperated(object: JsonObject): Gap {

@@ -74,6 +74,32 @@ describe('after a baseline of a remote chart and a remote base', () => {
   })
 })
 
+describe('after a baseline of a kustomization that is not built', () => {
+  const base = `https://${HOST}/team/v1.0.0/base.yaml?ref=a`
+  const overlay = (...resources: string[]) => ({
+    'app/kustomization.yaml': JSON.stringify({ namespace: 'shop', resources }),
+  })
+  const pod = (name: string, image = 'web:1') =>
+    manifest('v1', 'Pod', name, { spec: { containers: [{ name, image }] } })
+  const own = (...more: string[]) => ({ 'app/own.yaml': [pod('web'), ...more].join('---\n') })
+  const bumped = `https://me:secret@${HOST}/team/v1.1.0/base.yaml?ref=b`
+
+  test.each<[string, Files, number]>([
+    ['another version and login of its base pass', overlay('own.yaml', bumped), 0],
+    ['a new tag passes', { 'app/own.yaml': pod('web', 'web:2') }, 0],
+    ['a new object without Pods passes', own(good('more')), 0],
+    ['a new workload fails', own(pod('more')), 1],
+    ['a new release fails', own(remote()), 1],
+    ['a second remote base fails', overlay('own.yaml', base, `https://${HOST}/other`), 1],
+    ['a missing file in place of the base is unknown', overlay('own.yaml', 'typo.yaml'), 2],
+    ['a failed build in place of the base is unknown', overlay('own.yaml'), 2],
+  ])('%s', async (_, change, code) => {
+    const folder = await accept({ 'map.yaml': good(), ...own(), ...overlay('own.yaml', base) })
+    for (const [name, text] of Object.entries(change)) folder.write(name, text)
+    expect((await folder.judge('. --render --baseline known.json')).code).toBe(code)
+  })
+})
+
 test('under --complete, an accepted release is no longer unknown', async () => {
   const openAPIV3Schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
   const spec = {

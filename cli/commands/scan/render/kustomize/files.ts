@@ -15,7 +15,15 @@ const MAX_FILE_BYTES = 64 * MIB
 const REMOTE = /^([a-z][a-z\d+.-]*:|[\w.-]+@|github\.com[/:])/i
 
 /** Why a kustomization is not built. The message continues a sentence about its file. */
-export class Refusal extends Error {}
+export class Refusal extends Error {
+  /** The path, plugin or chart that is refused, as a baseline names it. */
+  readonly source: string | undefined
+
+  constructor(message: string, source?: string) {
+    super(message)
+    this.source = source
+  }
+}
 
 /** A file or folder that passed the guard. */
 export interface LocalPath {
@@ -32,7 +40,8 @@ export function resolveLocal(
   repository: string,
   onPath: (absolute: string) => void,
 ): LocalPath {
-  const refuse = (why: string) => new Refusal(`names ${JSON.stringify(written)}, which ${why}`)
+  const refuse = (why: string) =>
+    new Refusal(`names ${JSON.stringify(written)}, which ${why}`, withoutVersion(written))
   if (REMOTE.test(written))
     throw refuse('is remote and is not fetched; copy it into the repository')
   if (path.isAbsolute(written)) throw refuse('is an absolute path')
@@ -49,6 +58,13 @@ export function resolveLocal(
   if (!stats.isFile() && !stats.isDirectory()) throw refuse('is not a regular file')
   if (stats.size > MAX_FILE_BYTES) throw refuse(`is larger than ${MAX_FILE_BYTES / MIB} MiB`)
   return { absolute, real, isFolder: stats.isDirectory() }
+}
+
+/** Drops the scheme, login and query of an address, and masks a version or commit in its path. */
+function withoutVersion(written: string): string {
+  if (!REMOTE.test(written)) return written
+  const address = written.replace(/^[^/]*\/\//, '').replace(/^[^/]*@/, '')
+  return address.replace(/[?#].*/s, '').replaceAll(/(?<=\/.*)\b(v?\d+(\.\d+)+|[\da-f]{40})/g, '*')
 }
 
 /** Throws `Refusal`. */

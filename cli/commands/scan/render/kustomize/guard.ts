@@ -51,7 +51,7 @@ export interface Kustomization {
   /** Folders that hold its generators and transformers. `document` has these inline. */
   configFolders: string[]
   /** If there is one, it must not be built. */
-  refusals: string[]
+  refusals: Refusal[]
   needsHelm: boolean
 }
 
@@ -113,7 +113,7 @@ class Guard {
       return work()
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown
-      this.#result.refusals.push(thrown.message)
+      this.#result.refusals.push(thrown)
       return undefined
     }
   }
@@ -221,12 +221,16 @@ class Guard {
     const fields = apiVersion === 'builtin' ? BUILTIN_FIELDS.get(kind) : undefined
     if (fields && isJsonObject(config))
       return this.#checkFields(config, { ...TYPE_FIELDS, ...fields })
-    throw new Refusal(`uses the plugin ${JSON.stringify(kind)}, and plugins are not run`)
+    throw new Refusal(`uses the plugin ${JSON.stringify(kind)}, and plugins are not run`, kind)
   }
 
   #refuseCharts(charts: readonly JsonValue[]): never {
     this.#result.needsHelm = true
-    this.#result.refusals.push('inflates a Helm chart, which kustomize may download')
+    for (const chart of charts) {
+      const name = stringAt(chart, 'name') || stringAt(chart, 'chartName')
+      const message = 'inflates a Helm chart, which kustomize may download'
+      this.#result.refusals.push(new Refusal(message, `chart ${name}`))
+    }
     const values = charts
       .filter(isJsonObject)
       .flatMap((chart) =>

@@ -37,6 +37,7 @@ import {
   listFiles,
   type Root,
 } from './tree.ts'
+import { UnbuiltSources } from './unbuilt.ts'
 import { type Substituted, substituteVariables } from './variables.ts'
 
 const TOO_LARGE = { failure: `one scan renders at most ${MAX_SCAN_BYTES / MIB} MiB` }
@@ -72,6 +73,7 @@ export class KustomizationRenderer {
   readonly #files: readonly SourceFile[]
   readonly #settings: Settings
   readonly #tree: KustomizationTree
+  readonly #unbuilt: UnbuiltSources
   readonly #argo: readonly ArgoPath[]
   readonly #texts = new Map<string, ScanFile>()
   readonly #builds = new Map<string, Promise<ToolResult>>()
@@ -83,6 +85,7 @@ export class KustomizationRenderer {
     this.#files = found.files
     this.#settings = settings
     this.#tree = new KustomizationTree(found, settings.onPath)
+    this.#unbuilt = new UnbuiltSources(this.#tree, (real) => this.#read(real))
     this.#argo = settings.tools ? [] : found.files.flatMap(listArgoPaths)
     for (const file of found.files) if (file.real) this.#texts.set(file.real, file)
   }
@@ -147,7 +150,8 @@ export class KustomizationRenderer {
     const result = await this.#build(root)
     if ('failure' in result) {
       const message = explain(root, result.failure, this.#settings.pipedScan)
-      return { files: [], unrendered: [{ from, message }] }
+      const listSources = () => this.#unbuilt.listSources(root)
+      return { files: [], unrendered: [{ from, message, listSources }] }
     }
     const { secrets } = result
     const traced = this.#tracer.toRendering(root, from)
@@ -233,7 +237,8 @@ export class KustomizationRenderer {
   async #buildOnce(root: Root): Promise<ToolResult> {
     const { tools } = this.#settings
     const refused = root.parts.find(({ refusals }) => refusals.length > 0)
-    if (refused) return { failure: `${this.#tree.nameOf(refused.file)} ${refused.refusals[0]}` }
+    if (refused)
+      return { failure: `${this.#tree.nameOf(refused.file)} ${refused.refusals[0]?.message}` }
     if (!tools) return { failure: 'the scan runs without --render' }
     const kustomize = findKustomize(tools)
     if (!kustomize) return { failure: NO_KUSTOMIZE }

@@ -179,6 +179,14 @@ export class KustomizationTree {
     return [...all.values()]
   }
 
+  /** The parts of a root that is not built whose files are neither judged as written nor built apart. */
+  listHiddenParts(root: Root): Kustomization[] {
+    const listing = this.listParts([root.top], ({ isChanging }) => !isChanging)
+    const sound = this.withSoundParts([root]).slice(1)
+    const seen = new Set([...listing, ...sound.flatMap(({ parts }) => parts)])
+    return root.parts.filter((part) => !seen.has(part))
+  }
+
   #findFolder({ path: fromTop }: { path: string }): string | undefined {
     return this.#repositories
       .map((repository) => resolveRealPath(path.join(repository, fromTop)))

@@ -103,7 +103,7 @@ export class SourceRenderer {
       files: built.files.map((file) =>
         toReleaseFile(file, install, plan, { former: file.rendered && former?.files }),
       ),
-      unrendered: built.unrendered.map(({ message }) => ({ from: plan.from, message })),
+      unrendered: built.unrendered.map((each) => ({ ...each, from: plan.from })),
       installed: [...findKustomizationFiles(real), ...built.used],
     }
   }

@@ -1,0 +1,37 @@
+import { getName } from '#shared/json/fields.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
+import { leadsToPods } from '#shared/tools/scan/judge/coverage.ts'
+import { readManifests } from '#shared/tools/scan/read/manifests.ts'
+import { type KustomizationTree, listFiles, type Root } from './tree.ts'
+
+/** Names what a baseline accepts of a kustomization that is not built, so that it accepts no more. */
+export class UnbuiltSources {
+  readonly #tree: KustomizationTree
+  readonly #read: (real: string) => ScanFile
+  readonly #workloads = new Map<string, string[]>()
+
+  constructor(tree: KustomizationTree, read: (real: string) => ScanFile) {
+    this.#tree = tree
+    this.#read = read
+  }
+
+  /** What keeps it from being built, and then the workloads and releases that this hides. */
+  listSources(root: Root): string[] {
+    const refused = root.parts.flatMap(({ refusals }) => refusals.map((each) => each.source ?? ''))
+    const hidden = listFiles(this.#tree.listHiddenParts(root), 'resource')
+    const causes = refused.length > 0 ? refused : ['']
+    return [...new Set(causes), ...hidden.flatMap((real) => this.#listWorkloads(real))]
+  }
+
+  #listWorkloads(real: string): string[] {
+    const names =
+      this.#workloads.get(real) ??
+      [...readManifests(this.#read(real))].flatMap((each) =>
+        'object' in each && leadsToPods(each.object)
+          ? `${each.object.kind} ${getName(each.object)}`
+          : [],
+      )
+    this.#workloads.set(real, names)
+    return names
+  }
+}
