@@ -161,16 +161,22 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('the variables of substit
     expect(verdicts.sort().join(' '), said).toBe(expected)
   })
 
-  test('a baseline entry counts in its own cluster, or in all if it names none', async () => {
+  test.each([
+    ['a baseline accepts nothing in a cluster that is added later', [], { waived: 0, fail: 1 }],
+    ['an older baseline counts in all clusters', ['notJudged'], { waived: 1, fail: 0 }],
+  ])('%s', async (_, dropped, counts) => {
     const repository = repositoryWith(
       { 'app/map.yaml': frozenBy('X'), ...prod(flux([A]), map('a', NO)) },
       SEARCH_PATH,
     )
     await repository.judge(`${SCAN} --write-baseline known.json`)
-    const more = inFolder('test', flux([A]), map('a', YES))
+    const baseline = JSON.parse(readFileSync(repository.at('known.json'), 'utf8'))
+    for (const member of dropped) delete baseline[member]
+    repository.write('known.json', JSON.stringify(baseline))
+    const more = { ...prod(flux([A]), map('a', YES)), ...inFolder('test', flux([A]), map('a', NO)) }
     for (const [name, text] of Object.entries(more)) repository.write(name, text)
     const { report } = await repository.judge(`${SCAN} --baseline known.json`)
-    expect(report.counts).toMatchObject({ waived: 1, fail: 0 })
+    expect(report.counts).toMatchObject(counts)
     const names = report.objects.map(({ renderedFrom }) => renderedFrom?.name)
     expect(names).toContain('app for apps of prod')
   })

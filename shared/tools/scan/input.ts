@@ -75,6 +75,8 @@ export interface ScanManifest {
   original?: JsonObject | undefined
   /** The object's name if its source is rendered by itself, and the name of that apply. */
   withoutRelease?: { name: string; namespace: string; apply: string | undefined } | undefined
+  /** The name of its apply without the cluster, if that name has one. */
+  withoutCluster?: string | undefined
   /** The values of Secrets that went into its apply, with the names of their variables. */
   secrets?: ReadonlyMap<string, string> | undefined
   /** Present if a release installs the object. Flux substitutes nothing in it. */

@@ -32,13 +32,15 @@ export function createBaselineSuppressions(
   return {
     gaps,
     open(manifest, object, asked) {
-      const { renderedFrom, withoutRelease } = manifest
+      const { renderedFrom, withoutRelease, withoutCluster } = manifest
       const findings = [object, ...listEarlierNames(object, manifest, scope)]
         .map((each) => known.get(`${toObjectKey(each)} in ${toFileKey(object.place.file)}`))
         .find(Boolean)
       if (findings === undefined) return undefined
       // Several overlays can render one source, and an entry counts in each one that it names.
-      const isOwn = (name: string) => name === renderedFrom?.name || name === withoutRelease?.apply
+      // A baseline from before `notJudged` could not tell clusters apart, so it counts in all.
+      const names = [renderedFrom?.name, withoutRelease?.apply, gaps ? undefined : withoutCluster]
+      const isOwn = (name: string) => names.includes(name)
       const own =
         renderedFrom &&
         new KnownFindings(findings.entries.filter((each) => each.renderedFrom?.some(isOwn) ?? true))

@@ -5,8 +5,8 @@ import type { Root } from './tree.ts'
 interface NamedRoot {
   root: Root
   from: RenderSource
-  /** The name without the cluster. A baseline that has it counts in all clusters. */
-  formerName?: string
+  /** The name without the cluster. Older baselines have it. */
+  withoutCluster?: string
 }
 
 /** Flux can apply one folder in several ways. Each is an apply, and needs a name of its own. */
@@ -27,7 +27,7 @@ export function withSources(roots: readonly Root[]): NamedRoot[] {
           ...from,
           name: numberApply(`${name} for ${each.flux?.name} of ${each.flux?.cluster}`),
         },
-        formerName: name,
+        withoutCluster: name,
       }))
     })
   })

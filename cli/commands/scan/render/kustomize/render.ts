@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { decodeText } from '#cli/files/encoding.ts'
 import { isWithin } from '#cli/files/paths.ts'
-import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
@@ -100,11 +99,11 @@ export class KustomizationRenderer {
       listFiles(root.parts).every(isSeen) &&
       (!tools || (isFixing && !listFiles(root.parts).some((real) => changed.has(real))))
     const outputs = await Promise.all(
-      withSources(await this.#listDistinct(roots)).map(async ({ root, from, formerName }) => ({
+      withSources(await this.#listDistinct(roots)).map(async ({ root, from, withoutCluster }) => ({
         root,
         ...(isLeftPlain(root)
           ? { files: [], unrendered: [] }
-          : await this.#render(root, from, formerName, byFlux.has(root) ? FLUX : undefined)),
+          : await this.#render(root, from, withoutCluster, byFlux.has(root) ? FLUX : undefined)),
       })),
     )
     const built = outputs.filter(({ files }) => files.length > 0).map(({ root }) => root)
@@ -144,7 +143,7 @@ export class KustomizationRenderer {
   async #render(
     root: Root,
     from: RenderSource,
-    formerName?: string,
+    withoutCluster?: string,
     applier?: Applier,
   ): Promise<RenderedSources> {
     const result = await this.#build(root)
@@ -161,13 +160,7 @@ export class KustomizationRenderer {
       trace: (manifest) => ({
         ...traced.trace(manifest),
         secrets,
-        ...(formerName && {
-          withoutRelease: {
-            name: '',
-            namespace: stringAt(manifest.object, 'metadata', 'namespace'),
-            apply: formerName,
-          },
-        }),
+        withoutCluster,
       }),
     }
     return { files: [{ name: from.name, text: result.output, rendered, applier }], unrendered: [] }
