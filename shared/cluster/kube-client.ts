@@ -41,6 +41,11 @@ export class KubeStatusError extends AdmissionError {
   }
 }
 
+/** True if the API server has answered 403. */
+export function isForbidden(thrown: unknown): thrown is KubeStatusError {
+  return thrown instanceof KubeStatusError && thrown.status === 403
+}
+
 export interface ListOptions {
   labelSelector?: string
   fieldSelector?: string

@@ -1,7 +1,7 @@
 import { utf8 } from '#shared/bytes.ts'
 import { listServedResources } from '#shared/cluster/discovery.ts'
 import { unusable } from '#shared/cluster/errors.ts'
-import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
+import { isForbidden, type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import { POD_OWNERS } from '#shared/cluster/owners.ts'
 import { groupPath } from '#shared/cluster/path.ts'
 import type { Collection } from '#shared/cluster/types.ts'
@@ -97,7 +97,7 @@ async function findParent(
   if (uid !== undefined) return { kind, uid }
   const stored = await client.get(collection, name, { metadataOnly: true }).catch((thrown) => {
     // Without the right, `kubectl get events` still shows the Event.
-    if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined
+    if (isForbidden(thrown)) return undefined
     throw thrown
   })
   return { kind, uid: getUid(stored) }

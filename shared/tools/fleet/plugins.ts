@@ -1,4 +1,4 @@
-import { type KubeClient, KubeStatusError } from '../../cluster/kube-client.ts'
+import { isForbidden, type KubeClient } from '../../cluster/kube-client.ts'
 import { getName, objectAt, objectsAt, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { labelsIn, matchesLabels } from '../../policy/selector.ts'
@@ -102,7 +102,7 @@ async function listBoundAccounts(client: KubeClient): Promise<Set<string>> {
     )
     return new Set(bound.flat())
   } catch (thrown) {
-    if (thrown instanceof KubeStatusError && thrown.status === 403) return new Set()
+    if (isForbidden(thrown)) return new Set()
     throw thrown
   }
 }

@@ -3,7 +3,7 @@ import { type Context, readContext } from '#cli/common/kubeconfig/context.ts'
 import { createTransport } from '#cli/common/kubeconfig.ts'
 import { hashToken } from '#cli/common/logins/token.ts'
 import { hasRight } from '#shared/cluster/access-review.ts'
-import { KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
+import { isForbidden, KubeClient } from '#shared/cluster/kube-client.ts'
 import type { PlatformName } from '#shared/cluster/types.ts'
 import type { EksCluster } from '#shared/deployment/config.ts'
 import { stringAt } from '#shared/json/fields.ts'
@@ -84,7 +84,7 @@ export async function inspectContext(
 }
 
 export function ifForbidden(thrown: unknown): undefined {
-  if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined
+  if (isForbidden(thrown)) return undefined
   throw thrown
 }
 

@@ -1,4 +1,4 @@
-import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import { isForbidden, type KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig, Config } from '../../../deployment/config.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { objectsAt, stringAt } from '../../../json/fields.ts'
@@ -80,7 +80,7 @@ async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
     return found.flat()
   } catch (thrown) {
     // Webhook URLs hold tokens, so an auditor need not have the right to read them.
-    if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined
+    if (isForbidden(thrown)) return undefined
     throw thrown
   }
 }

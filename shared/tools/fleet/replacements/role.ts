@@ -1,4 +1,4 @@
-import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import { isForbidden, type KubeClient } from '../../../cluster/kube-client.ts'
 import { objectsAt, stringAt, stringsAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
@@ -76,7 +76,7 @@ export async function isListBound(client: KubeClient): Promise<boolean | undefin
       )
     )
   } catch (thrown) {
-    if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined
+    if (isForbidden(thrown)) return undefined
     throw thrown
   }
 }

@@ -1,5 +1,10 @@
 import { hasRight } from '../../../cluster/access-review.ts'
-import { FIELD_MANAGER, type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import {
+  FIELD_MANAGER,
+  isForbidden,
+  type KubeClient,
+  KubeStatusError,
+} from '../../../cluster/kube-client.ts'
 import { objectPath } from '../../../cluster/path.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { AdmissionError } from '../../../errors.ts'
@@ -137,10 +142,6 @@ export class NoRightError extends AdmissionError {
       `this login may not refresh ${THE_ROLE}: give it the task replacements of \`countersign rbac --cluster ${name}\`, unless another login refreshes`,
     )
   }
-}
-
-function isForbidden(thrown: unknown): boolean {
-  return thrown instanceof KubeStatusError && thrown.status === 403
 }
 
 export const KEEPS_CHANGING = `${THE_ROLE} keeps changing: refresh again, and let no other tool write its rules`

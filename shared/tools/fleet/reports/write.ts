@@ -1,5 +1,5 @@
 import pLimit from 'p-limit'
-import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import { isForbidden, type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
 import { AdmissionError } from '../../../errors.ts'
 import type { PolicyReport, ReportApi } from '../../../events/policy-report.ts'
 import {
@@ -172,10 +172,6 @@ function toRemoval(client: KubeClient, api: ReportApi, report: StoredReport): Wr
 
 function getKey({ namespace = '', name }: Named): string {
   return `${namespace}/${name}`
-}
-
-function isForbidden(thrown: unknown): thrown is KubeStatusError {
-  return thrown instanceof KubeStatusError && thrown.status === 403
 }
 
 function explainForbidden(

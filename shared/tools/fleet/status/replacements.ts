@@ -1,4 +1,4 @@
-import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import { isForbidden, type KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
@@ -170,6 +170,6 @@ function describeUnread(what: string, { name }: ClusterConfig): Problem {
 }
 
 function ifForbidden(thrown: unknown): 'forbidden' {
-  if (thrown instanceof KubeStatusError && thrown.status === 403) return 'forbidden'
+  if (isForbidden(thrown)) return 'forbidden'
   throw thrown
 }

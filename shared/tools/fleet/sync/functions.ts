@@ -1,4 +1,4 @@
-import { KubeStatusError } from '../../../cluster/kube-client.ts'
+import { isForbidden } from '../../../cluster/kube-client.ts'
 import { hashAccess } from '../../../deployment/settings-hash.ts'
 import { AdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
@@ -76,7 +76,7 @@ async function askStored(
 
 /** A login for `--check` alone need not have the right to list namespaces. */
 function assumeDefaultNamespace(thrown: unknown): Namespace[] {
-  if (!(thrown instanceof KubeStatusError && thrown.status === 403)) throw thrown
+  if (!isForbidden(thrown)) throw thrown
   return [{ name: 'default', labels: { [NAMESPACE_NAME_LABEL]: 'default' } }]
 }
 

@@ -1,4 +1,4 @@
-import { KubeStatusError } from '../../../cluster/kube-client.ts'
+import { isForbidden } from '../../../cluster/kube-client.ts'
 import { getClusterPolicies } from '../../../deployment/deployment.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
 import { findGaps } from '../../webhook/gaps.ts'
@@ -90,7 +90,7 @@ export async function warnOfUncovered(
       result.warnings.push(`the change stops covering these namespaces: ${names.join(', ')}`)
   } catch (thrown) {
     // A login for `--check` alone need not have the right to list namespaces.
-    if (!(thrown instanceof KubeStatusError && thrown.status === 403)) throw thrown
+    if (!isForbidden(thrown)) throw thrown
     result.warnings.push(
       'the namespace selectors change, and this login may not list namespaces to see which that stops covering',
     )

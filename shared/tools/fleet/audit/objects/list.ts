@@ -1,5 +1,5 @@
 import { ruleMismatch } from '../../../../admission/rule.ts'
-import { KubeStatusError } from '../../../../cluster/kube-client.ts'
+import { isForbidden } from '../../../../cluster/kube-client.ts'
 import { toAdmissionError } from '../../../../errors.ts'
 import { REPORT_APIS } from '../../../../events/policy-report.ts'
 import type { JsonObject } from '../../../../json.ts'
@@ -123,8 +123,7 @@ function whyNotListed({ group, isListable }: ApiResource): string | undefined {
 
 function explainFailure(resource: string, thrown: unknown): Pick<Gap, 'type' | 'message'> {
   const { message } = toAdmissionError(thrown, `listing ${resource}`)
-  if (!(thrown instanceof KubeStatusError && thrown.status === 403))
-    return { type: 'unknown', message }
+  if (!isForbidden(thrown)) return { type: 'unknown', message }
   // `countersign rbac` never grants this, so the refusal is no fault.
   if (resource === 'secrets')
     return { type: 'not-covered', message: 'the login may not list Secrets' }

@@ -1,6 +1,6 @@
 import { findController, type Owner, toOwner } from '../../../../admission/owner.ts'
 import { toApiVersion } from '../../../../admission/workloads.ts'
-import { KubeStatusError } from '../../../../cluster/kube-client.ts'
+import { isForbidden } from '../../../../cluster/kube-client.ts'
 import { isBelowTop } from '../../../../cluster/owners.ts'
 import { toAdmissionError } from '../../../../errors.ts'
 import { fieldAt, listAt, objectAt, stringAt } from '../../../../json/fields.ts'
@@ -104,7 +104,7 @@ function explainFailure(
   thrown: unknown,
   { cluster, isWhatIf }: { cluster: string; isWhatIf: boolean },
 ): Pick<UnlistedResource, 'type' | 'message'> {
-  if (!(thrown instanceof KubeStatusError && thrown.status === 403))
+  if (!isForbidden(thrown))
     return { type: 'unknown', message: toAdmissionError(thrown, `listing ${resource}`).message }
   return {
     type: isWhatIf ? 'unknown' : 'not-covered',
