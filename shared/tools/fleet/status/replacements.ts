@@ -1,6 +1,6 @@
 import { isForbidden, type KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
-import { objectsAt, stringAt } from '../../../json/fields.ts'
+import { objectsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { counted } from '../../../numbers.ts'
 import { policyKey } from '../../../policy/types.ts'
@@ -8,10 +8,10 @@ import { groupsOf } from '../../grouped.ts'
 import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/replacements/names.ts'
 import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
-import { getWebhooks } from '../inspect/objects.ts'
 import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import { formatSetupCommand } from '../rbac/replacements.ts'
+import { asksFor } from '../replacements/asked.ts'
 import { getAlarmSeconds } from '../replacements/remaining.ts'
 import { findFirstEnd, isListBound, readList, type StoredList } from '../replacements/role.ts'
 import type { ListStatus } from './report.ts'
@@ -152,13 +152,6 @@ function judgeEntries(
   ].filter((problem) => problem !== false)
   const state = until !== undefined ? 'in-force' : hasExpired ? 'expired' : 'empty'
   return { list: { state, entries: entries.length, outdated, ...(until && { until }) }, problems }
-}
-
-function asksFor(stored: readonly JsonObject[], hash: string): boolean {
-  return stored
-    .flatMap(getWebhooks)
-    .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
-    .some((condition) => stringAt(condition, 'expression').includes(hash))
 }
 
 function describeUnread(what: string, { name }: ClusterConfig): Problem {

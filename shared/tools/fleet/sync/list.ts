@@ -1,16 +1,11 @@
 import { toAdmissionError } from '../../../errors.ts'
-import { getName, objectsAt, stringAt } from '../../../json/fields.ts'
-import type { JsonObject } from '../../../json.ts'
+import { getName } from '../../../json/fields.ts'
 import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
-import {
-  VERIFIED_BINDING,
-  VERIFIED_GROUP,
-  VERIFIED_ROLE,
-} from '../../webhook/replacements/names.ts'
+import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/replacements/names.ts'
 import type { Applied, Change } from '../inspect/applied.ts'
 import type { Deployed } from '../inspect/functions.ts'
-import { getWebhooks } from '../inspect/objects.ts'
 import { chooseToken } from '../inspect/wanted.ts'
+import { asksFor, listQuestions } from '../replacements/asked.ts'
 import { judgeFit } from '../replacements/confirm.ts'
 import { type RefreshOptions, refreshList } from '../replacements/refresh.ts'
 import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../replacements/role.ts'
@@ -53,12 +48,12 @@ export async function prepareList(
   reports: readonly Deployed[],
 ): Promise<void> {
   const { cluster, refresher } = run
-  const asked = listQuestions(applied.own)
-  if (cluster.replacements === undefined) return asked.length > 0 ? emptyList(run) : undefined
+  if (cluster.replacements === undefined)
+    return listQuestions(applied.own).length > 0 ? emptyList(run) : undefined
   if (refresher === undefined) return
   const { refusal } = judgeFit({ reports: [...reports], problems: [] }, { ...run, ...refresher })
   const { lists } = await findReplacementLists(run)
-  const isNew = lists.some(({ hash }) => !asked.some((each) => each.includes(hash)))
+  const isNew = lists.some(({ hash }) => !asksFor(applied.own, hash))
   if (isNew && refusal === undefined) await refresh(run, 'apply', applied)
 }
 
@@ -123,13 +118,4 @@ export async function removeList(run: Run, changes: readonly Change[]): Promise<
 function describeKept(thrown: unknown): string {
   const { message } = toAdmissionError(thrown, 'deleting the list')
   return `the list of verified Pods stays (${message}): ${DELETE}`
-}
-
-/** The match conditions of these objects that ask the list. */
-function listQuestions(objects: readonly JsonObject[]): string[] {
-  return objects
-    .flatMap(getWebhooks)
-    .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
-    .map((condition) => stringAt(condition, 'expression'))
-    .filter((expression) => expression.includes(VERIFIED_GROUP))
 }
