@@ -54,6 +54,7 @@ export interface ReplacementCount {
 export type BlockReason =
   | 'blocking-policy'
   | 'shared-webhook'
+  | 'match-condition'
   | 'job'
   | 'tag'
   | 'pin-pods'

@@ -7,14 +7,21 @@ import { loadCatalog, TYPES_MINOR } from '../../apiserver/kinds/load.ts'
 import { bareNamespace, createClusterState } from '../../apiserver/server/cluster.ts'
 import { pastContext, toCreateRequest } from '../../apiserver/server/stored.ts'
 import { StatusError } from '../../apiserver/status.ts'
-import { type Hook, readHooks } from '../../apiserver/webhooks/hook.ts'
+import { readHooks } from '../../apiserver/webhooks/hook.ts'
 import { selectHook } from '../../apiserver/webhooks/select.ts'
 import { listNeededWebhooks, type NeededWebhook } from '../../webhook/generate.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { Namespaces } from '../audit/coverage.ts'
 
-/** The policies that would stop the creation of a Pod or Job in some outage, were it not for a list. */
-export type CallFinder = (object: JsonObject, user: UserInfo) => CompiledPolicy[]
+export interface Calls {
+  /** The policies that would stop the request in some outage, were it not for a list. */
+  called: CompiledPolicy[]
+  /** Those of them whose match conditions fail in the API server, with its refusal. No list prevents that. */
+  refusals: ReadonlyMap<CompiledPolicy, string>
+}
+
+/** Finds the calls for the creation of a Pod or Job. */
+export type CallFinder = (object: JsonObject, user: UserInfo) => Calls
 
 /** Asks the model of the API server, with each policy's own webhook and without break-glass labels. */
 export async function createCallFinder(
@@ -45,14 +52,16 @@ export async function createCallFinder(
     const resource = catalog.resourceOf(stringAt(object, 'apiVersion'), stringAt(object, 'kind'))
     if (resource === undefined) throw new TypeError('only Pods and Jobs are asked about')
     const request = { ...toCreateRequest(object, resource), user }
-    const isCalled = (hook: Hook) => {
+    const refusals = new Map<CompiledPolicy, string>()
+    const reached = hooks.filter(({ hook, policy }) => {
       try {
         return selectHook(hook, request, context) !== undefined
       } catch (thrown) {
-        if (thrown instanceof StatusError) return true
-        throw thrown
+        if (!(thrown instanceof StatusError)) throw thrown
+        refusals.set(policy, thrown.message)
+        return true
       }
-    }
-    return [...new Set(hooks.filter(({ hook }) => isCalled(hook)).map(({ policy }) => policy))]
+    })
+    return { called: [...new Set(reached.map(({ policy }) => policy))], refusals }
   }
 }

@@ -113,7 +113,7 @@ async function findBlocks({ namespace, next, jobs }: ReplacedWorkload, run: Run)
     )
     .map(fromObstacle)
   for (const pod of next) {
-    const called = findCalls(pod.object, creatorsOf(pod.sender)[0])
+    const { called, refusals } = findCalls(pod.object, creatorsOf(pod.sender)[0])
     const lists = run.lists.filter(({ policies }) => policies.some((each) => called.includes(each)))
     const unlisted = called.filter((each) => !lists.some(({ policies }) => policies.includes(each)))
     const known = unlisted.flatMap((policy) => findObstacle(policy) ?? [])
@@ -125,9 +125,13 @@ async function findBlocks({ namespace, next, jobs }: ReplacedWorkload, run: Run)
             toBlock('shared-webhook', cluster.name, { policy: policyKey(each) }),
           )),
     )
+    for (const [policy, detail] of refusals) {
+      if (unlisted.includes(policy)) continue
+      blocks.push(toBlock('match-condition', cluster.name, { policy: policyKey(policy), detail }))
+    }
     for (const list of lists) blocks.push(...(await checkEntry({ namespace, pod, list }, run)))
   }
-  for (const policy of jobs.flatMap((job) => findCalls(job, CRON_JOB_CONTROLLER))) {
+  for (const policy of jobs.flatMap((job) => findCalls(job, CRON_JOB_CONTROLLER).called)) {
     const obstacle = findObstacle(policy)
     blocks.push(
       obstacle

@@ -14,6 +14,10 @@ const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
     `policy ${policy} shares its webhook with a policy that the list cannot stand in for`,
     'set webhookConfiguration.timeoutSeconds in this policy, which gives it a webhook of its own',
   ],
+  'match-condition': ({ policy }) => [
+    `a match condition of policy ${policy} fails for the Pod, so the API server refuses it, listed or not`,
+    "let the condition handle a missing field, as in object.metadata.?labels.?tier.orValue('')",
+  ],
   job: ({ policy }) => [
     `policy ${policy} is asked about each new Job, and the list has only Pods`,
     'keep Jobs out of the policy, which for autogen means removing jobs from podControllers; an image policy still judges their Pods',

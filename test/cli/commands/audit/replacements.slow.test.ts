@@ -40,6 +40,9 @@ const policy = (spec: object = {}, name = 'signed') =>
     name,
   )
 const readsLabels = { validations: [{ expression: `${SIGNED} && has(object.metadata.labels)` }] }
+const readsTier = {
+  matchConditions: [{ name: 'a', expression: "object.metadata.labels.tier == 'strict'" }],
+}
 const web = (image: string, options = {}) => storedWorkload('Deployment', 'web', [image], options)
 /** A dump needs a Pod. This one has no controller, and so is not counted. */
 const BARE = runningPod('bare', [[signed.pinned, '']])
@@ -165,6 +168,23 @@ test.each<[string, JsonObject[], string, Setup?]>([
         policy({ ...readsLabels, failurePolicy: 'Ignore', validationActions: ['Audit'] }, 'b'),
       ],
     },
+  ],
+  [
+    'a match condition that fails stops a listed Pod',
+    [
+      ownedPod('with', [signed.pinned], { labels: { tier: 'strict' } }),
+      ownedPod('other', [unsigned.pinned], { labels: { tier: 'other' } }),
+      ownedPod('without', [signed.pinned]),
+      web(signed.pinned),
+    ],
+    '2 of 4, match-condition signed',
+    { policies: [policy(readsTier)] },
+  ],
+  [
+    'it does not under failurePolicy: Ignore',
+    [web(signed.pinned)],
+    '1 of 1',
+    { policies: [policy({ ...readsTier, failurePolicy: 'Ignore' })] },
   ],
   [
     'a policy that is asked about Jobs stops a CronJob only',

@@ -191,31 +191,37 @@ test(
   },
 )
 
-test('a workload that the audit counts comes back while the functions are down', async () => {
-  const seen = { counted: 0, blocked: 0 }
-  for (const seed of listSeeds(10)) {
-    const drawn = await drawCluster(new Random(seed))
-    const { files, target, namespaces, pods, webhooks, list, description } = drawn
-    const report = await auditClusters(files.deployment, [target], {
-      platform,
-      signal,
-      countReplacements: (_, ...rest) => countReplacements(files, ...rest),
-    })
-    const [{ replacements, error } = {}] = report.clusters as Partial<(typeof report.clusters)[0]>[]
-    if (error?.startsWith('none of its policies can be audited')) continue
-    const blocked = replacements!.blocked.flatMap(({ workloads }) =>
-      workloads.map(({ name }) => name),
-    )
-    const chain = await createChain([...namespaces, ...webhooks, ...list])
-    for (const object of pods.slice(0, 4)) {
-      const isCounted = !blocked.includes(getName(object))
-      seen[isCounted ? 'counted' : 'blocked']++
-      if (!isCounted) continue
-      const { status } = await play(chain, { operation: 'CREATE', object }, DOWN)
-      expect(status.message, `seed ${seed}: ${JSON.stringify(object)} under ${description}`).toBe(
-        '',
+test(
+  'a workload that the audit counts comes back while the functions are down',
+  LIMIT,
+  async () => {
+    const seen = { counted: 0, blocked: 0 }
+    for (const seed of listSeeds(10)) {
+      const drawn = await drawCluster(new Random(seed))
+      const { files, target, namespaces, pods, webhooks, list, description } = drawn
+      const report = await auditClusters(files.deployment, [target], {
+        platform,
+        signal,
+        countReplacements: (_, ...rest) => countReplacements(files, ...rest),
+      })
+      const [{ replacements, error } = {}] = report.clusters as Partial<
+        (typeof report.clusters)[0]
+      >[]
+      if (error?.startsWith('none of its policies can be audited')) continue
+      const blocked = replacements!.blocked.flatMap(({ workloads }) =>
+        workloads.map(({ name }) => name),
       )
+      const chain = await createChain([...namespaces, ...webhooks, ...list])
+      for (const object of pods.slice(0, 4)) {
+        const isCounted = !blocked.includes(getName(object))
+        seen[isCounted ? 'counted' : 'blocked']++
+        if (!isCounted) continue
+        const { status } = await play(chain, { operation: 'CREATE', object }, DOWN)
+        expect(status.message, `seed ${seed}: ${JSON.stringify(object)} under ${description}`).toBe(
+          '',
+        )
+      }
     }
-  }
-  expect(Math.min(seen.counted, seen.blocked)).toBeGreaterThan(2)
-})
+    expect(Math.min(seen.counted, seen.blocked)).toBeGreaterThan(2)
+  },
+)
