@@ -9,7 +9,7 @@ import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import type { Random } from '#test/generator/random.ts'
 import type { Supply } from './installation.ts'
 import { FAILURES, type Neighbour, otherPolicy, otherWebhook } from './neighbours.ts'
-import { KINDS } from './objects.ts'
+import { imagesIn, KINDS } from './objects.ts'
 
 /** Countersign among other webhooks and policies. */
 export interface GeneratedCluster {
@@ -18,10 +18,13 @@ export interface GeneratedCluster {
   kind: string
   /** Nothing in it gives a reason to refuse signed images. */
   isCalm: boolean
-  /** Neighbours before and after Countersign insist on different images for one container. */
-  isContested: boolean
   /** Of Countersign's webhooks, those of the phase `down` fail. */
-  submit(submission: Submission, down?: Phase): Promise<ChainResult>
+  submit(submission: Submission, down?: Phase): Promise<Submitted>
+}
+
+interface Submitted extends ChainResult {
+  /** A neighbour replaced an image after the last call of mutate. */
+  isOverruled: boolean
 }
 
 /** A reference by tag or with its digest, mostly of a signed image. */
@@ -75,25 +78,27 @@ export async function drawCluster(
       neighbours: neighbours.map(({ name }) => name),
     }),
     kind,
-    isContested: isContested(neighbours),
     isCalm: neighbours.every(isHarmless),
     async submit(submission, down) {
+      let shown: JsonObject | undefined
       const answer: WebhookClient = async (call) => {
         const other = neighbours.find(({ name }) => name === call.webhook)
         if (other?.reply) return other.reply(call)
+        if (call.phase === 'mutate') shown = objectAt(call.review, 'request', 'object')
         if (call.phase !== down) return ours.answer(call)
         return scriptedReply(random.pick(Object.values(FAILURES)), call)
       }
       const ports = { answer, startedAt: supply.world.clock.now, random: () => random.next() }
       const result = await chain.admit(toChainRequest(submission, chain.cluster.catalog), ports)
       if (result.verdict === 'admitted') stolen = objectAt(result.object, 'metadata', 'annotations')
-      return result
+      const isOverruled = shown !== undefined && listTags(shown) !== listTags(result.object ?? {})
+      return { ...result, isOverruled }
     },
   }
 }
 
-function isContested(neighbours: readonly Neighbour[]): boolean {
-  const earlier = neighbours.findLast(({ name }) => /^(policy|a\d)\.swap(\.|$)/.test(name))
-  const later = neighbours.findLast(({ name }) => /^z\d\.swap\./.test(name))
-  return earlier !== undefined && later !== undefined && earlier.image !== later.image
+function listTags(object: JsonObject): string {
+  return imagesIn(object)
+    .map((image) => image.replace(/@.*/, ''))
+    .join()
 }

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
 import type { ChainResult } from '#shared/tools/apiserver/types.ts'
 import { Random } from '#test/generator/random.ts'
@@ -10,6 +10,14 @@ import { imagesIn } from './objects.ts'
 import { drawRequest } from './requests.ts'
 
 const REQUESTS_PER_CLUSTER = 5
+
+/** What changes when mutate seals anew. A Deployment's generation counts its annotations too. */
+const OF_NEW_SEAL = [
+  'metadata.annotations',
+  `metadata.annotations[${SEAL_ANNOTATION}]`,
+  `metadata.annotations[${OUTCOMES_ANNOTATION}]`,
+  'metadata.generation',
+]
 
 /** One generated request and what became of it. */
 interface Trial {
@@ -123,5 +131,5 @@ async function unrestOf(object: JsonObject, cluster: GeneratedCluster): Promise<
   if (again.verdict !== 'admitted') return [again.status.message]
   const paths = findChanges(object, again.object).map(({ path }) => path)
   // Mutate is then shown a new image each time, and cannot know that it will be taken back.
-  return cluster.isContested ? paths.filter((path) => !path.includes(SEAL_ANNOTATION)) : paths
+  return again.isOverruled ? paths.filter((path) => !OF_NEW_SEAL.includes(path)) : paths
 }
