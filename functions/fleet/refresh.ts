@@ -33,7 +33,9 @@ export function recordList(
 ): void {
   const { status, entries, until, isBound, functions, warnings, errors } = list
   run.warnings.push(
-    ...[...warnings, ...describeEntries(list)].map((each) => `replacements: ${each}`),
+    ...[...warnings, ...describeEntries(list, { isForLog: true })].map(
+      (each) => `replacements: ${each}`,
+    ),
   )
   run.errors.push(...errors.map((each) => `replacements: ${each}`))
   if (functions !== undefined) run.functions ??= functions

@@ -4,7 +4,7 @@ import type { FunctionsState } from '../inspect/functions.ts'
 import { type Entry, getEntryKey } from './role.ts'
 import type { JudgedEntries, JudgedEntry } from './verdicts.ts'
 
-/** Entries that a text names for each cause. JSON has them all. */
+/** Entries that a text names for each cause, if a command can name the others. */
 const MAX_NAMED = 10
 
 /** An entry for people: whose it is, and what happened to it. */
@@ -97,19 +97,29 @@ export function describeList(result: ListResult): string | undefined {
   ].join('')
 }
 
-/** A line for each of the first entries that were revoked, not verified or left out. */
-export function describeEntries({ revoked, unverified, leftOut }: ListResult): string[] {
-  const describe = (what: string, entries: readonly NamedEntry[] = []) => {
-    const lines = entries.slice(0, MAX_NAMED).map(({ name, workloads, message }) => {
+const LIST_ALL = '`countersign sync --refresh-only --dry-run -o json` names'
+const LIST_FAILING = 'are among the workloads that `countersign audit --verbose` names'
+
+/**
+ * A line for each of the first entries that were revoked, not verified or left out. No later refresh
+ * knows what this one has revoked, so those are all named, except in a log, whose records have a limit.
+ */
+export function describeEntries(
+  { revoked = [], unverified = [], leftOut = [] }: ListResult,
+  { isForLog = false } = {},
+): string[] {
+  const describe = (what: string, entries: readonly NamedEntry[], advice?: string) => {
+    const lines = entries.map(({ name, workloads, message }) => {
       const whose = workloads.length === 0 ? `entry "${name}"` : workloads.join(', ')
       return [what, whose, ...(message === undefined ? [] : [message])].join(': ')
     })
-    const more = `${what}: ${entries.length - MAX_NAMED} more, which \`countersign sync --refresh-only -o json\` names`
-    return entries.length > MAX_NAMED ? [...lines, more] : lines
+    if (advice === undefined || lines.length <= MAX_NAMED) return lines
+    const more = `${what}: ${lines.length - MAX_NAMED} more, which ${advice}`
+    return [...lines.slice(0, MAX_NAMED), more]
   }
   return [
-    ...describe('revoked', revoked),
-    ...describe('not verified', unverified),
-    ...describe('left out, because the list is full', leftOut),
+    ...describe('revoked', revoked, isForLog ? LIST_FAILING : undefined),
+    ...describe('not verified', unverified, LIST_ALL),
+    ...describe('left out, because the list is full', leftOut, LIST_ALL),
   ]
 }

@@ -5,6 +5,7 @@ import type { PinnedKeys } from '#shared/deployment/config.ts'
 import { objectsAt, stringsAt } from '#shared/json/fields.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
 import { describeEntries } from '#shared/tools/fleet/replacements/result.ts'
+import type { JudgedEntry } from '#shared/tools/fleet/replacements/verdicts.ts'
 import { refreshCluster, removeWebhooks, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
@@ -214,8 +215,36 @@ test('workloads past the size of the list are named', async () => {
   expect(replacements).toMatchObject({ status: 'partial', entries: 99, leftOut: { length: 12 } })
   expect(describeEntries(replacements!).slice(-2)).toEqual([
     'left out, because the list is full: shop/App/108',
-    expect.stringContaining('2 more'),
+    expect.stringMatching(/2 more, which `countersign sync --refresh-only --dry-run -o json`/),
   ])
+  const again = await cluster.sync({}, { step: refreshCluster, judge, mode: 'dry-run' })
+  expect(again.replacements?.leftOut).toEqual(replacements?.leftOut)
+})
+
+test('every revoked entry is named at once, since the next refresh no longer has it', async () => {
+  const cluster = await startSynced()
+  const refresh = async (verdict: JudgedEntry['verdict']) => {
+    const judge: RefreshPorts['judge'] = async ([list]) => {
+      const entries = Array.from({ length: 12 }, (_, at) => ({
+        hash: list!.hash,
+        name: `shop 1=app-${at} 0= 0=`,
+        workloads: [`shop/App/${at}`],
+        verdict,
+      }))
+      return { entries, isComplete: true, gaps: [] }
+    }
+    return (await cluster.sync({}, { step: refreshCluster, judge })).replacements!
+  }
+  const rejected = { status: 'rejected', policy: 'signed', message: 'not signed' } as const
+  await refresh({ status: 'pass' })
+  const result = await refresh(rejected)
+  expect(describeEntries(result)).toEqual(
+    Array.from({ length: 12 }, (_, at) => `revoked: shop/App/${at}: policy signed: not signed`),
+  )
+  expect(describeEntries(result, { isForLog: true }).slice(10)).toEqual([
+    'revoked: 2 more, which are among the workloads that `countersign audit --verbose` names',
+  ])
+  expect((await refresh(rejected)).revoked).toEqual([])
 })
 
 test('turning the key off empties the list, and later syncs ask nothing about it', async () => {
