@@ -1,4 +1,5 @@
 import { stringAt } from '../../../json/fields.ts'
+import { counted } from '../../../numbers.ts'
 import { StoredCharges } from '../../apiserver/input/quota-charges.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
 import { getApply } from '../cluster/gather.ts'
@@ -172,6 +173,7 @@ async function judgeAll(
     const { verdicts, asked, deadEnd, assumptions = [] } = result
     for (const text of assumptions) diagnostics.notice('assumed', text)
     if (deadEnd) diagnostics.notice('info', deadEnd.message, manifest.locate(deadEnd.path))
+    if (asked === undefined || deadEnd) tally.unseen++
     const object = identify(manifest, served.sent.namespace ?? '')
     const all = withRefusals(verdicts.findings, refusals)
     const placed = placeFindings(all, manifest, served.sent.stored)
@@ -274,11 +276,16 @@ function reportUnmatched(
     .result()
     .policies.filter(({ name, counts }) => !hasMatched(counts) && !tally.exempting.has(name))
   const own = unused.filter(({ name }) => !libraryPolicies.has(name))
+  const { unseen } = tally
+  const but =
+    unseen === 0
+      ? ''
+      : `, but did not see ${counted(unseen, 'object or its Pods', 'objects or their Pods')}`
   for (const { name, place } of own)
-    diagnostics.notice('unused-policy', `policy ${name} matched no object`, place)
+    diagnostics.notice('unused-policy', `policy ${name} matched no object${but}`, place)
   const others = unused.length - own.length
   if (others > 0)
-    diagnostics.notice('info', `${others} of the libraries' policies matched no object`)
+    diagnostics.notice('info', `${others} of the libraries' policies matched no object${but}`)
   for (const place of tally.uncovered.filter(
     ({ file }) => !sourceFiles.has(file) && !skippedFiles?.has(file),
   ))

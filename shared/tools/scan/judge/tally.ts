@@ -28,6 +28,8 @@ export class ScanTally {
   readonly #files = new Map<string, ScannedObject['place'] | 'covered'>()
   /** The policies that matched an object which an exception then exempted. */
   readonly exempting = new Set<string>()
+  /** How many objects did not get as far as the policies, or have Pods that did not. */
+  unseen = 0
   #listed = 0
   #unlisted = 0
 

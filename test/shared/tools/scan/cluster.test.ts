@@ -100,6 +100,25 @@ describe('a scan never passes in silence', () => {
     expect((await scanned(files, policies, { isStrict: true })).exitCode).toBe(1)
   })
 
+  const NEWER = {
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'CSIDriver',
+    metadata: { name: 'a' },
+    spec: { serviceAccountTokenInSecrets: true },
+  }
+  const REFUSED = object('ConfigMap', 'Not_A_Name')
+  test.each([
+    ['all objects were judged', [], ''],
+    ['one is undecided', [NEWER], ', but did not see 1 object or its Pods'],
+    ['another is refused', [NEWER, REFUSED], ', but did not see 2 objects or their Pods'],
+  ])('the notice of an unused policy says what it rests on if %s', async (_, more, end) => {
+    const policies = [GOOD, policy('p', 'false', about(['csidrivers']))]
+    const { notices } = await scanned(yamlOf(pod(), ...more), policies, { minor: 35 })
+    expect(notices.filter(({ type }) => type === 'unused-policy')).toMatchObject([
+      { message: `policy p matched no object${end}` },
+    ])
+  })
+
   test.each(['Widget', 'widget.example.com'])(
     'the kind %s can be left out, which is told',
     async (kind) => {
