@@ -456,6 +456,21 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     expect(await listOurs()).toEqual([])
   })
 
+  test('the advice to deploy is left out if neither the functions nor a controller change', async () => {
+    const getNext = async (flags: string) =>
+      /^Next: (\w+)/m.exec(await succeeds(`clusters add shop-eu ${flags}--yes`))?.[1]
+    const dropKey = () => edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
+    expect(await getNext('')).toBe('deploy')
+    expect(await getNext('--with replacements ')).toBe('run')
+    dropKey()
+    expect(await getNext('--with controller ')).toBe('deploy')
+    expect(await getNext('--with replacements ')).toBe('deploy')
+    await kubectl('delete clusterrolebinding countersign-verified')
+    expect(await getNext('--with replacements ')).toBe('run')
+    await succeeds('clusters remove shop-eu --yes')
+    await finishNamespace()
+  })
+
   test('a project with its sealing key in KMS gets its tokens in Secrets Manager', async () => {
     rmSync(project, { recursive: true })
     await countersign(['init', project, '--endpoint', 'https://127.0.0.1:1'])

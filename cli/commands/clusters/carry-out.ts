@@ -30,7 +30,8 @@ interface Words {
   /** Of a cluster whose changes were made. */
   done: string
   ask: (count: string) => string
-  next: string
+  /** What to do after the changes to these clusters. */
+  next: (changed: readonly string[]) => string
 }
 
 /** Shows the plans, asks, and applies one after the other. A failure does not stop the others. */
@@ -73,8 +74,10 @@ export async function carryOut(
       applied.some((each) => each === plans[at]),
     ),
   }))
-  const isChanged = clusters.some(({ status }) => status === 'changed')
-  print(io, flags.output, { clusters }, () => (isChanged ? `\n${words.next}\n` : ''))
+  const changed = clusters.filter(({ status }) => status === 'changed').map((each) => each.cluster)
+  print(io, flags.output, { clusters }, () =>
+    changed.length > 0 ? `\n${words.next(changed)}\n` : '',
+  )
   refuseInterrupted(io.signal)
   return clusters.some(({ status }) => status === 'failed') ? 2 : 0
 }

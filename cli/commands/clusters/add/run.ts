@@ -1,4 +1,5 @@
 import path from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { onStderr } from '#cli/common/deployment.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
@@ -9,6 +10,9 @@ import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { hashSettings } from '#shared/deployment/settings-hash.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { findPlatformRisks } from '#shared/tools/webhook/platforms.ts'
 import { carryOut, noteFailure, type Plan } from '../carry-out.ts'
@@ -31,6 +35,8 @@ interface Run {
   placeholder: Entry | undefined
   /** The config with the plans so far. */
   planned: YamlFile
+  /** The clusters whose plans change what the functions or the controller need. */
+  toDeploy: Set<string>
 }
 
 export async function addClusters(
@@ -44,7 +50,7 @@ export async function addClusters(
   const entries = readDocument(yaml).clusters
   const policies = listWantedLogins(flags).length === 0 ? [] : await readPolicies(io, flags)
   const { clusters, failures, placeholder } = await selectClusters(io, entries, names, flags)
-  const run: Run = { io, flags, policies, entries, placeholder, planned: yaml }
+  const run: Run = { io, flags, policies, entries, placeholder, planned: yaml, toDeploy: new Set() }
   const empty = () => ({ facts: [], changes: [], warnings: [] })
   const plans: Plan[] = []
   for (const selected of clusters) {
@@ -61,7 +67,10 @@ export async function addClusters(
     done: 'saved',
     ask: (count) =>
       `After the next sync, webhooks that fail closed decide on the Pods of these clusters.\nMake these changes for ${count}?`,
-    next: 'Next: deploy, then run `countersign sync`.',
+    next: (changed) =>
+      changed.some((name) => run.toDeploy.has(name))
+        ? 'Next: deploy, then run `countersign sync`.'
+        : 'Next: run `countersign sync`.',
   })
 }
 
@@ -114,7 +123,8 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
   const { keys: ofList, addsTask } = describeReplacements(plan, { ...entry, ...keys }, flags)
   Object.assign(keys, ofList)
   const logins = await describeLogins(plan, found, { ...entry, ...keys }, flags)
-  const store = flags.store ?? chooseStore(checkConfig(run.planned), flags.config)
+  const before = checkConfig(run.planned)
+  const store = flags.store ?? chooseStore(before, flags.config)
   const wanted: Wanted = { name, keys, logins, addsTask, store, replaces }
   const { yaml, config } = preview(run.planned, listChanges(run.planned, wanted))
   const cluster = config.clusters.find((each) => each.name === name)
@@ -130,6 +140,8 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
   const steps: Awaited<ReturnType<typeof planLogin>>[] = []
   for (const word of listWantedLogins(flags)) steps.push(await planLogin(plan, job, word))
   steps.push(await planList(plan, job))
+  if (listWantedLogins(flags).length > 0 || needsDeploy(before, config, cluster))
+    run.toDeploy.add(name)
   run.planned = yaml
 
   // The config comes last, so that it never names a token or a file that is not there.
@@ -145,4 +157,12 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
     await saveConfig(current, changes)
     if (replaces !== undefined) await removeTokens(flags.config, replaces)
   }
+}
+
+/** A controller reads the whole entry, and the functions only their settings. */
+function needsDeploy(before: Config, after: Config, cluster: ClusterConfig): boolean {
+  const known = before.clusters.find(({ name }) => name === cluster.name)
+  if (known === undefined) return true
+  if (cluster.controller !== undefined) return !isDeepStrictEqual(known, cluster)
+  return hashSettings(before, known, nodeHash) !== hashSettings(after, cluster, nodeHash)
 }

@@ -69,7 +69,8 @@ export async function removeClusters(
   return carryOut(io, plans, flags, {
     done: 'removed',
     ask: (count) => `Stop verifying images in ${count}, and delete all this?`,
-    next: 'Next: deploy, so that the functions forget the removed clusters, or delete the deployment if none is left.',
+    next: () =>
+      'Next: deploy, so that the functions forget the removed clusters, or delete the deployment if none is left.',
   })
 }
 
