@@ -10,10 +10,10 @@ import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
 import { counted } from '#shared/numbers.ts'
 import { listHints } from './hints.ts'
 import { readSources } from './inputs.ts'
-import { inOrder, type MigratedPolicy, migrate } from './migration.ts'
-import type { MigrationNote, NoteLevel } from './notes.ts'
+import { inOrder, migrate } from './migration.ts'
 import type { MigrationOptions } from './plan.ts'
 import { formatNote } from './policy.ts'
+import { describeRules, formatReport } from './report.ts'
 import { versionParser } from './versions.ts'
 
 interface MigrateOptions extends MigrationOptions {
@@ -35,6 +35,7 @@ export function migrateCommand(cli: Cli): Command {
     .option('--out <folder>', 'where policies/ and tests/ are written', 'migrated')
     .addOption(new RenamedOption('--overwrite', 'overwrite existing files', { from: '--force' }))
     .option('--dry-run', 'write nothing')
+    .option('--validate', "also translate Kyverno's validate rules and their exceptions")
     .option('-n, --namespace <name>', 'namespace for a Kyverno Policy that has none')
     .option(
       '--kyverno-version <version>',
@@ -64,11 +65,13 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
   const { out, dryRun = false } = options
   const sources = await readSources(io, paths)
   const migration = await migrate(sources.origins, options)
+  const { rules } = migration
   const notes = inOrder([...sources.notes, ...migration.notes])
   if (migration.policies.length === 0 && !notes.some(({ level }) => level !== 'note')) {
-    io.err(notes.map((note) => `${formatNote(note)}\n`).join(''))
+    const lines = [...notes.map(formatNote), ...describeRules(rules, options)]
+    io.err(lines.map((line) => `${line}\n`).join(''))
     throw badInput(
-      'found no ClusterPolicy or Policy with verifyImages, no ClusterImagePolicy and no values of Connaisseur',
+      `found no ClusterPolicy or Policy with ${options.validate ? 'rules' : 'verifyImages'}, no ClusterImagePolicy and no values of Connaisseur`,
     )
   }
   const files = migration.files.map(([name, content]) => ({ file: path.join(out, name), content }))
@@ -80,11 +83,16 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
     if (!options.force) await refuseChanges(files)
     await writeWhole(files)
   }
-  const policies = migration.policies.map((each) => ({ ...each, file: path.join(out, each.file) }))
+  const inOut = <T extends { file: string }>(each: T) => ({
+    ...each,
+    file: path.join(out, each.file),
+  })
+  const [policies, exceptions] = [migration.policies.map(inOut), migration.exceptions.map(inOut)]
   const complete = notes.every(({ level }) => level === 'note')
-  const hints = listHints(sources.origins, options.kyvernoVersion)
-  print(io, options.output, { complete, written: !dryRun, policies, notes, hints }, () =>
-    formatReport(policies, notes, hints, options),
+  const hints = listHints(sources.origins, policies, options)
+  const report = { policies, exceptions, rules, notes, hints }
+  print(io, options.output, { complete, written: !dryRun, ...report }, () =>
+    formatReport(report, options),
   )
   return complete ? 0 : 1
 }
@@ -99,32 +107,13 @@ async function refuseChanges(files: readonly NewContent[]): Promise<void> {
   throw badInput(`refusing to overwrite ${changed[0]}${more}: use --overwrite, or another --out`)
 }
 
-function formatReport(
-  policies: readonly MigratedPolicy[],
-  notes: readonly MigrationNote[],
-  hints: readonly string[],
-  { out, dryRun }: MigrateOptions,
-): string {
-  const count = (level: NoteLevel) => notes.filter((note) => note.level === level).length
-  const made = counted(policies.length, 'policy', 'policies')
-  const hasTests = !dryRun && policies.some(({ cases }) => cases > 0)
-  const lines = [
-    ...notes.map(formatNote),
-    ...hints,
-    ...policies.map(({ file, actions, closed, cases }) => {
-      const facts = [...actions, counted(cases, 'test case'), ...(closed ? ['fails closed'] : [])]
-      return `${dryRun ? 'would write' : 'wrote'} ${file} (${facts.join(', ')})`
-    }),
-    `${made}: ${counted(count('closed'), 'part')} failing closed, ${count('omitted')} omitted, ${counted(count('note'), 'note')}`,
-    ...(hasTests ? [`Next: countersign test ${path.join(out, 'tests')} --offline`] : []),
-  ]
-  return `${lines.join('\n')}\n`
-}
-
 const HELP = `
 Reads Kyverno's ClusterPolicy and Policy with verifyImages, policy-controller's ClusterImagePolicy,
 and the Helm values of Connaisseur 2 and 3. Keys also come from Secrets and TrustRoots in the input.
-Each policy gets a test whose expected results are those of the original.
+Each image policy gets a test whose expected results are those of the original.
+
+With --validate, each validate rule becomes a ValidatingPolicy that admits and denies the same, or
+is omitted. CustomResourceDefinitions in the input give the names and types of custom kinds.
 
 Anything that cannot be translated is reported with its file and line, here and in the policy:
   closed   the policy is written, and denies more than the original until you finish it
@@ -134,7 +123,7 @@ Anything that cannot be translated is reported with its file and line, here and 
 Exit codes: 0 everything is migrated, 1 a part fails closed or is omitted, 2 bad input or usage.
 
 Examples:
-  $ countersign migrate kyverno/
+  $ countersign migrate kyverno/ --validate --kyverno-version 1.18
   $ kubectl get clusterimagepolicies,trustroots -o yaml | countersign migrate - --unmatched deny
   $ countersign migrate values.yaml --dry-run -o json
 `

@@ -1,5 +1,5 @@
 /** Operands are put on lines of their own beyond this width. */
-const LINE_CHARS = 90
+export const LINE_CHARS = 90
 
 /** A CEL string literal. Patterns are raw, so that they read as they do elsewhere. */
 export function quoted(text: string): string {
@@ -32,7 +32,7 @@ function joined(all: readonly string[], operator: string, neutral: string, decis
   if (all.includes(decisive)) return decisive
   const operands = [...new Set(all)].filter((each) => each !== neutral)
   if (operands.length < 2) return operands[0] ?? neutral
-  const other = operator === '&&' ? / \|\|| \? / : / &&| \? /
+  const other = operator === '&&' ? / \|\|| \?\s/ : / &&| \?\s/
   const parts = operands.map((each) =>
     other.test(outermost(each)) ? `(${each.replaceAll('\n', '\n  ')})` : each,
   )

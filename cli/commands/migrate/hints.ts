@@ -1,6 +1,11 @@
 import { migratableKind } from '#shared/policy/document/foreign.ts'
+import { listWrittenRules, verifiesImages } from './kyverno/rules.ts'
+import type { MigratedPolicy } from './migration.ts'
 import type { Origin } from './notes.ts'
-import type { SourceVersion } from './versions.ts'
+import type { MigrationOptions } from './plan.ts'
+
+const UNREAD_SETTINGS =
+  'Kyverno skips what resourceFilters and excludeGroups in its ConfigMap name, by default the requests of kubelets. The migrated policies judge those too, until you exclude them.'
 
 /** The first 1.x release of Kyverno whose `verifyImages` uses a Pod's pull secrets. */
 const FIRST_MINOR_WITH_PULL_SECRETS = 18
@@ -8,17 +13,23 @@ const FIRST_MINOR_WITH_PULL_SECRETS = 18
 /** What the config needs for all policies of a run, which no line of the input shows. */
 export function listHints(
   origins: readonly Origin[],
-  kyvernoVersion: SourceVersion | undefined,
+  policies: readonly MigratedPolicy[],
+  { kyvernoVersion, validate }: MigrationOptions,
 ): string[] {
   const kinds = new Set(origins.map(({ object }) => migratableKind(object.value)))
   const isOldKyverno = kyvernoVersion && kyvernoVersion.minor < FIRST_MINOR_WITH_PULL_SECRETS
-  return [
+  const hasImageRules = origins.flatMap(listWrittenRules).some(({ rule }) => verifiesImages(rule))
+  const verifiers = [
     ...(kinds.has('policy-controller') ? ['policy-controller'] : []),
-    ...(kinds.has('kyverno') && !isOldKyverno
+    ...(kinds.has('kyverno') && !isOldKyverno && (hasImageRules || !validate)
       ? [`Since 1.${FIRST_MINOR_WITH_PULL_SECRETS}, Kyverno`]
       : []),
-  ].map(
-    (verifier) =>
-      `${verifier} logs in with each Pod's imagePullSecrets. Private images are denied until the config has clusters[].pullSecrets or registries.credentials.`,
-  )
+  ]
+  return [
+    ...verifiers.map(
+      (verifier) =>
+        `${verifier} logs in with each Pod's imagePullSecrets. Private images are denied until the config has clusters[].pullSecrets or registries.credentials.`,
+    ),
+    ...(policies.some(({ kind }) => !kind.includes('Image')) ? [UNREAD_SETTINGS] : []),
+  ]
 }

@@ -5,8 +5,13 @@ import { isPolicyKind } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { compareTexts } from '#shared/policy/types.ts'
 import { planConnaisseur } from './connaisseur/values.ts'
+import { FileNames } from './file-names.ts'
 import { findSecret } from './inputs.ts'
 import { planKyverno } from './kyverno/policy.ts'
+import { type CountedRule, countRules } from './kyverno/rules.ts'
+import { needsRewriting } from './kyverno/validate/exceptions.ts'
+import { planValidation } from './kyverno/validate/policy.ts'
+import { writeValidating } from './kyverno/validate/write.ts'
 import type { MigrationNote, Origin } from './notes.ts'
 import {
   failClosed,
@@ -20,6 +25,7 @@ import { readTrustRoots } from './policy-controller/trust-roots.ts'
 import { TestWriter } from './tests.ts'
 
 export interface MigratedPolicy {
+  kind: string
   name: string
   namespace?: string
   /** Relative to the output folder. */
@@ -33,8 +39,16 @@ export interface MigratedPolicy {
   cases: number
 }
 
+export interface MigratedException extends Pick<MigratedPolicy, 'name' | 'file' | 'source'> {
+  namespace: string
+  /** The names of the policies that it exempts from. */
+  policies: string[]
+}
+
 export interface Migration {
   policies: MigratedPolicy[]
+  exceptions: MigratedException[]
+  rules: CountedRule[]
   notes: MigrationNote[]
   /** Contents by path, relative to the output folder. */
   files: [string, string][]
@@ -46,43 +60,110 @@ export async function migrate(
   options: MigrationOptions,
 ): Promise<Migration> {
   const trustRoots = await readTrustRoots(origins)
-  const plans = createPlans(origins, {
+  const settings: MigrationSettings = {
     ...options,
     trustRoots,
     secret: (name, namespace) => findSecret(origins, name, namespace),
-  })
+    definitions: origins.map(({ object }) => object.value).filter(isDefinition),
+    exceptions: origins.filter(({ object }) => isKyvernoException(object.value)),
+  }
+  const plans = createPlans(origins, settings)
+  const planned = origins.map((each) => options.validate && planValidation(each, settings))
   const remotes = [...trustRoots.values()].filter((each) => 'mirror' in each)
   const load = await loadOptions(remotes.map(({ mirror }) => mirror))
+  const names = new FileNames()
+  const images = await writeImagePolicies(plans, names, load)
+  const others = await writeValidating(
+    planned.flatMap((each) => each?.plans ?? []),
+    names,
+    load,
+  )
+  const policies = [...images.policies, ...others.policies]
+  const toFile = ({ stem }: Written) => `policies/${stem}.yaml`
+  const locate = (written: Written) => {
+    const { name, origin } = written.plan
+    return { name, file: toFile(written), source: `${origin.file}:${origin.place.line}` }
+  }
+  const noted = [
+    ...origins,
+    ...plans.map(({ origin }) => origin),
+    ...planned.flatMap((each) => each?.origins ?? []),
+  ]
+  return {
+    policies: policies.map((each) => {
+      const { namespace, origin, actions } = each.plan
+      const isForImages = 'cases' in each
+      return {
+        kind: `${namespace ? 'Namespaced' : ''}${isForImages ? 'Image' : ''}ValidatingPolicy`,
+        ...locate(each),
+        ...(namespace && { namespace }),
+        actions,
+        closed: origin.notes.some(({ level }) => level === 'closed'),
+        cases: isForImages ? each.cases : 0,
+      }
+    }),
+    exceptions: others.exceptions.map((each) => ({
+      ...locate(each),
+      namespace: each.plan.namespace,
+      policies: each.plan.policies.map(({ name }) => name),
+    })),
+    rules: countRules(
+      origins,
+      policies.map(({ plan }) => plan),
+    ),
+    notes: noted.flatMap((each) => each.notes),
+    files: [
+      ...[...policies, ...others.exceptions].map((each): [string, string] => [
+        toFile(each),
+        each.text,
+      ]),
+      ...images.tests.map(([name, text]): [string, string] => [`tests/${name}`, text]),
+      ...remotes.flatMap(({ root }): [string, string][] => (root ? [[root.file, root.text]] : [])),
+    ],
+  }
+}
+
+/** A document, with the name of its file without extension. */
+interface Written {
+  plan: { name: string; origin: Origin }
+  stem: string
+}
+
+async function writeImagePolicies(
+  plans: readonly PolicyPlan[],
+  names: FileNames,
+  load: LoadOptions,
+) {
   const tests = new TestWriter()
-  const policies: MigratedPolicy[] = []
-  const files: Migration['files'] = []
-  const stems = new Set<string>()
+  const policies: { plan: PolicyPlan; stem: string; text: string; cases: number }[] = []
   for (const planned of plans) {
-    const { plan, stem } = uniquelyNamed(planned, stems)
+    const { name, stem } = names.take(planned.name, planned.namespace)
+    const plan = { ...planned, name }
     const written = await writePolicy(plan, load)
     if (written === undefined) continue
-    const { name, namespace, origin, actions } = plan
-    const file = `policies/${stem}.yaml`
-    files.push([file, written.text])
     policies.push({
-      name,
-      ...(namespace && { namespace }),
-      file,
-      source: `${origin.file}:${origin.place.line}`,
-      actions,
-      closed: origin.notes.some(({ level }) => level === 'closed'),
+      plan,
+      stem,
+      text: written.text,
       cases: tests.add(plan, stem, written.attestors),
     })
   }
-  for (const [name, text] of tests.files()) files.push([`tests/${name}`, text])
-  for (const { root } of remotes) if (root !== undefined) files.push([root.file, root.text])
-  const notes = [...origins, ...plans.map(({ origin }) => origin)].flatMap((each) => each.notes)
-  return { policies, notes, files }
+  return { policies, tests: tests.files() }
+}
+
+function isDefinition(value: Record<string, unknown>): boolean {
+  return value.kind === 'CustomResourceDefinition'
+}
+
+function isKyvernoException(value: Record<string, unknown>): boolean {
+  return (
+    value.kind === 'PolicyException' && /^kyverno\.io\//.test(textAt(value, 'apiVersion') ?? '')
+  )
 }
 
 function createPlans(origins: readonly Origin[], settings: MigrationSettings) {
   const plans = [
-    ...origins.flatMap((each) => objectPlans(each, settings)),
+    ...origins.flatMap((each) => objectPlans(each, origins, settings)),
     ...planPolicyController(origins, settings),
   ]
   const lenient = plans.find(
@@ -98,7 +179,11 @@ function withoutRequired(plan: PolicyPlan, lenient: PolicyPlan): PolicyPlan {
   return { ...plan, checks: [{ demand: failClosed(plan.origin, reason), message: 'not verified' }] }
 }
 
-function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] {
+function objectPlans(
+  origin: Origin,
+  all: readonly Origin[],
+  settings: MigrationSettings,
+): PolicyPlan[] {
   const { value } = origin.object
   const system = migratableKind(value)
   if (system !== undefined) return system === 'kyverno' ? planKyverno(origin, settings) : []
@@ -107,7 +192,8 @@ function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] 
   const kind = textAt(value, 'kind') ?? ''
   const apiVersion = textAt(value, 'apiVersion') ?? ''
   const at = origin.at('kind')
-  if (kind === 'PolicyException' && apiVersion.startsWith('kyverno.io/')) {
+  if (isKyvernoException(value)) {
+    if (settings.validate && !needsRewriting(origin, all, settings)) return []
     at.report(
       'closed',
       'write this as a PolicyException of policies.kyverno.io; until then it exempts nothing',
@@ -129,28 +215,6 @@ function looksLikePolicy(value: Record<string, unknown>, kind: string): boolean 
     /^Cluster(Image)?Policy$/i.test(kind) ||
     /"(verifyImages|authorities)":\[/.test(JSON.stringify(value))
   )
-}
-
-/** Rules may have any text for a name, and policies of several sources may share one. */
-function uniquelyNamed(plan: PolicyPlan, stems: Set<string>) {
-  const base = toSlug(plan.name)
-  const prefix = plan.namespace === undefined ? '' : `${toSlug(plan.namespace)}_`
-  let name = base
-  // `images` is the folder of the tests' layouts.
-  for (let number = 2; stems.has(prefix + name) || prefix + name === 'images'; number++) {
-    name = `${base}-${number}`
-  }
-  stems.add(prefix + name)
-  return { plan: { ...plan, name }, stem: prefix + name }
-}
-
-/** Leaves room for a number within the 63 characters of a label. */
-function toSlug(name: string): string {
-  const plain = name
-    .toLowerCase()
-    .replaceAll(/[^a-z0-9]+/g, '-')
-    .slice(0, 58)
-  return plain.replaceAll(/^-|-$/g, '') || 'policy'
 }
 
 /** Loads as any config would that has the key services and mirrors; the notes say which those are. */

@@ -45,6 +45,11 @@ export class Origin {
     return new Origin(this.file, this.object, [...this.notes], this.#path)
   }
 
+  /** True if the other location is this one, or lies within it. */
+  contains(other: Origin): boolean {
+    return other.object === this.object && this.#path.every((step, at) => other.#path[at] === step)
+  }
+
   get place(): Omit<MigrationNote, 'level' | 'message'> {
     const path = [...this.object.path, ...this.#path]
     return { file: this.file, ...this.object.document.place(path, 'key'), path: formatPath(path) }

@@ -83,6 +83,7 @@ export interface MigrationOptions {
   namespace?: string
   unmatched?: string
   newestAttestation?: true
+  validate?: true
   kyvernoVersion?: SourceVersion
   connaisseurVersion?: SourceVersion
 }
@@ -90,6 +91,10 @@ export interface MigrationOptions {
 /** What the command line and the other input documents say. */
 export interface MigrationSettings extends MigrationOptions {
   trustRoots: ReadonlyMap<string, TrustRoot>
+  /** The CustomResourceDefinitions among the input. */
+  definitions: readonly unknown[]
+  /** The PolicyExceptions of `kyverno.io`. */
+  exceptions: readonly Origin[]
   /** The entries of a Secret among the input. Without a namespace, the name must be unique. */
   secret: (name: string, namespace?: string) => Readonly<Record<string, string>> | undefined
 }

@@ -8,7 +8,7 @@ import { contradiction } from '#shared/policy/document/unmatchable.ts'
 import { printable } from '#shared/text.ts'
 import { DemandWriter } from './demands.ts'
 import { indented, not, quoted } from './expression.ts'
-import type { MigrationNote } from './notes.ts'
+import type { MigrationNote, Origin } from './notes.ts'
 import { failClosed, type MigratedAttestor, type PolicyPlan } from './plan.ts'
 import { given } from './signers.ts'
 import { resourceRules } from './workloads.ts'
@@ -37,7 +37,8 @@ export async function writePolicy(
     const body = compact(kubernetesYaml(toDocument(plan, writer)))
     const { errors } = await loadPolicies([{ name: plan.name, text: body }], options)
     const attestors = writer.attestors.map(({ planned }) => planned)
-    if (errors.length === 0) return { text: `${formatHeader(plan)}${body}`, attestors }
+    if (errors.length === 0)
+      return { text: `${formatHeader(plan.title, plan.origin)}${body}`, attestors }
     const before = unusable.size
     for (const { path, message } of errors) {
       const attestor = attestors[Number(/^spec\.attestors\[(\d+)]/.exec(path)?.[1])]
@@ -54,7 +55,7 @@ export async function writePolicy(
 }
 
 /** Puts each list of the resource rules on one line. Their items never need quotes. */
-function compact(yaml: string): string {
+export function compact(yaml: string): string {
   return yaml.replace(/^ {4}resourceRules:\n( {6}.*\n)+/m, (rules) =>
     rules.replaceAll(/:\n((?: {10}- .*\n)+)/g, (_, items: string) => {
       return `: [${items.replaceAll(/^ +- /gm, '').trim().replaceAll('\n', ', ')}]\n`
@@ -115,14 +116,16 @@ function filtered(list: string, condition: string): string {
   return condition === 'true' ? list : `${list}.filter(ref,\n${indented(condition)})`
 }
 
-function filled<T>(list: readonly T[]): readonly T[] | undefined {
+export function filled<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length > 0 ? list : undefined
 }
 
-function formatHeader({ title, origin }: PolicyPlan): string {
+/** The comments at the top of a file. */
+export function formatHeader(title: string, origin: Origin, remarks: readonly string[] = []) {
   const { file, line } = origin.place
   const lines = new Set([
     `Migrated from ${title}, ${file}:${line}`,
+    ...remarks,
     ...origin.notes.map(formatNote),
   ])
   return [...lines].map(comment).join('')

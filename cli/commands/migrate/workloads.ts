@@ -4,8 +4,9 @@ import { WORKLOADS } from '#shared/admission/workloads.ts'
 export const WORKLOAD_KINDS: readonly string[] = WORKLOADS.map(({ kind }) => kind)
 
 /** CEL for a Pod, or for the Pod template of a controller. */
-export const POD_OF_OBJECT =
-  'object.spec.?jobTemplate.spec.template.orValue(object.spec.?template.orValue(object))'
+export function selectPod(object: string): string {
+  return `${object}.spec.?jobTemplate.spec.template.orValue(${object}.spec.?template.orValue(${object}))`
+}
 
 /**
  * Controllers are listed instead of left to autogen, which would not go together with

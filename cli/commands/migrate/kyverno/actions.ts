@@ -72,7 +72,7 @@ function defaultTerm(spec: KyvernoSpec, at: Origin): RequestTerm {
   )
 }
 
-function isEnforce(action: string | undefined): boolean {
+export function isEnforce(action: string | undefined): boolean {
   return action?.toLowerCase() === 'enforce'
 }
 

@@ -11,6 +11,8 @@ export interface KyvernoCondition {
   key: unknown
   operator: string
   value: unknown
+  /** Null for a part that is no condition. */
+  written: unknown
   origin: Origin
 }
 
@@ -22,7 +24,8 @@ export function foldConditions<T>(
 ): T {
   const one = (each: unknown, origin: Origin) => {
     const operator = (textAt(each, 'operator') ?? '').toLowerCase().replace(/equals$/, 'equal')
-    return fold.one({ key: valueAt(each, 'key'), operator, value: valueAt(each, 'value'), origin })
+    const [key, value] = [valueAt(each, 'key'), valueAt(each, 'value')]
+    return fold.one({ key, operator, value, written: each, origin })
   }
   const listed = (list: unknown, origin: Origin) =>
     Array.isArray(list)

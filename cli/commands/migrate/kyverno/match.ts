@@ -38,7 +38,7 @@ export interface RuleScope {
  */
 export type MetadataPlace = 'object' | 'template' | 'both'
 
-const AUTOGEN = 'pod-policies.kyverno.io/autogen-controllers'
+export const AUTOGEN = 'pod-policies.kyverno.io/autogen-controllers'
 
 /** Lists the controllers that Kyverno's autogen covers. Any rule can turn autogen off. */
 export function autogenKinds(policy: unknown, rules: readonly unknown[]): string[] {
@@ -110,7 +110,7 @@ export function translateScope(
 }
 
 /** Of `any`, `all` and the older form without either, only the first that is present is used. */
-function getFilters({ any = [], all = [], ...plain }: KyvernoMatch, at: Origin) {
+export function getFilters({ any = [], all = [], ...plain }: KyvernoMatch, at: Origin) {
   const listed = (name: string, list: readonly KyvernoFilter[]) =>
     list.map((filter, index) => ({ filter, origin: at.at(name, index) }))
   if (any.length > 0) return { filters: listed('any', any), join: anyOf }
@@ -119,7 +119,12 @@ function getFilters({ any = [], all = [], ...plain }: KyvernoMatch, at: Origin) 
   return { filters: [{ filter, origin: at }], join: allOf }
 }
 
-function isEmpty({ resources = {}, roles = [], clusterRoles = [], subjects = [] }: KyvernoFilter) {
+export function isEmpty({
+  resources = {},
+  roles = [],
+  clusterRoles = [],
+  subjects = [],
+}: KyvernoFilter) {
   const { selector, namespaceSelector, ...others } = resources
   const parts = [...Object.values(others), roles, clusterRoles, subjects]
   return !selector && !namespaceSelector && parts.every((part) => Object.keys(part).length === 0)
@@ -205,7 +210,7 @@ function nameTerm(patterns: readonly string[], isMatch: boolean): RequestTerm {
   }
 }
 
-function userTerms(filter: KyvernoFilter, isMatch: boolean, at: Origin): RequestTerm[] {
+export function userTerms(filter: KyvernoFilter, isMatch: boolean, at: Origin): RequestTerm[] {
   const roles = (['roles', 'clusterRoles'] as const)
     .filter((field) => filter[field]?.length)
     .map((field) =>

@@ -6,30 +6,21 @@ import { negated, opaque } from '../terms.ts'
 import { enforcedTerm } from './actions.ts'
 import { autogenKinds, translateScope } from './match.ts'
 import { preconditionTerm } from './preconditions.ts'
+import { getRuleType, verifiesImages } from './rules.ts'
 import { hasVariables, type KyvernoRule, type KyvernoSpec, ruleShape, specShape } from './shapes.ts'
 import { translateImagePart } from './verification.ts'
 
 /** What the rules of one policy share. */
-interface Parent {
+export interface Parent {
   name: string
   namespace?: string
   spec: KyvernoSpec
   settings: MigrationSettings
 }
 
-/** One plan for each entry of `verifyImages`; two where its action depends on the namespace. */
-export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPlan[] {
+/** Reads what the rules of a policy share. Undefined after it has reported why none is translated. */
+export function readParent(root: Origin, settings: MigrationSettings): Parent | undefined {
   const { value } = root.object
-  const listed = valueAt(value, 'spec', 'rules')
-  if (Array.isArray(listed) && !listed.some(verifiesImages)) {
-    root
-      .at('kind')
-      .report(
-        'note',
-        `no rule has verifyImages: this policy stays with Kyverno${adviseOnMutation(listed)}`,
-      )
-    return []
-  }
   const spec = root.at('spec').read(specShape, valueAt(value, 'spec') ?? {})
   const name = textAt(value, 'metadata', 'name')
   const isNamespaced = value.kind === 'Policy'
@@ -38,10 +29,28 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   if (isNamespaced && namespace === undefined) {
     root.at('metadata').report('omitted', 'this Policy has no namespace: set --namespace')
   }
-  if (spec?.admission === false) {
-    root.at('spec', 'admission').report('omitted', 'background scans are not supported')
+  if (spec === undefined || name === undefined || root.notes.length > 0) return undefined
+  return { name, spec, settings, ...(isNamespaced && namespace && { namespace }) }
+}
+
+/** One plan for each entry of `verifyImages`; two where its action depends on the namespace. */
+export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPlan[] {
+  const listed = valueAt(root.object.value, 'spec', 'rules')
+  const isForImages = (rule: unknown) =>
+    settings.validate ? getRuleType(rule) === 'verifyImages' : verifiesImages(rule)
+  if (Array.isArray(listed) && !listed.some(isForImages)) {
+    const message = `no rule has verifyImages: this policy stays with Kyverno${adviseOnMutation(listed)}`
+    if (!settings.validate) root.at('kind').report('note', message)
+    return []
   }
-  if (spec === undefined || name === undefined || root.notes.length > 0) return []
+  const parent = readParent(root, settings)
+  if (valueAt(root.object.value, 'spec', 'admission') === false) {
+    return (
+      root.at('spec', 'admission').report('omitted', 'background scans are not supported') ?? []
+    )
+  }
+  if (parent === undefined) return []
+  const { name, spec } = parent
   if (spec.applyRules === 'One' && spec.rules.length > 1) {
     root
       .at('spec', 'applyRules')
@@ -49,18 +58,14 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   }
   const rules = spec.rules.flatMap((written, index) => {
     const at = root.at('spec', 'rules', index)
-    if (!verifiesImages(written)) {
-      return (
-        at.report(
-          'omitted',
-          `this rule verifies no images: keep it in Kyverno${adviseOnMutation([written])}`,
-        ) ?? []
-      )
+    if (!isForImages(written)) {
+      const message = `this rule verifies no images: keep it in Kyverno${adviseOnMutation([written])}`
+      if (!settings.validate) at.report('omitted', message)
+      return []
     }
     const rule = at.read(ruleShape, written)
     return rule !== undefined && isTranslatable(rule, at) ? [{ rule, at }] : []
   })
-  const parent = { name, spec, settings, ...(isNamespaced && namespace && { namespace }) }
   const isAlone = spec.rules.filter(verifiesImages).length === 1
   return rules.flatMap(({ rule, at }) =>
     rulePlans(rule, isAlone ? name : `${name}-${rule.name}`, parent, at),
@@ -68,7 +73,7 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
 }
 
 /** A rule with targets changes existing objects, which Countersign does not do. */
-function adviseOnMutation(rules: readonly unknown[]): string {
+export function adviseOnMutation(rules: readonly unknown[]): string {
   const mutatesRequests = (rule: unknown) =>
     ['patchStrategicMerge', 'patchesJson6902', 'foreach'].some((key) =>
       valueAt(rule, 'mutate', key),
@@ -76,13 +81,6 @@ function adviseOnMutation(rules: readonly unknown[]): string {
   return rules.some(mutatesRequests)
     ? '; a mutate rule can be rewritten by hand as a MutatingPolicy, which Countersign applies before it verifies images'
     : ''
-}
-
-function verifiesImages(rule: unknown): boolean {
-  const list = valueAt(rule, 'verifyImages')
-  // With a misspelt key the rule is read, so that the key is named.
-  if (list === undefined) return /"(imageReferences|attestors)":/.test(JSON.stringify(rule))
-  return !(Array.isArray(list) && list.length === 0)
 }
 
 function isTranslatable(rule: KyvernoRule, at: Origin): boolean {

@@ -2,7 +2,7 @@ import { quoted } from '../expression.ts'
 import type { Origin } from '../notes.ts'
 import { allOf, anyOf, negated, opaque, type RequestTerm, type SampleRequest } from '../terms.ts'
 import { createMatchingText, fits, fitsCel } from '../wildcards.ts'
-import { POD_OF_OBJECT } from '../workloads.ts'
+import { selectPod } from '../workloads.ts'
 import {
   foldConditions,
   getMembers,
@@ -75,7 +75,7 @@ function readText(key: unknown, metadata: MetadataPlace): RequestText | undefine
     return undefined
   // Without a default, a missing entry is an error in Kyverno, which denies.
   if ((map !== 'labels' && map !== 'annotations') || fallback === undefined) return undefined
-  const found = `${metadata === 'template' ? POD_OF_OBJECT : 'object'}.?metadata.?${map}[?${quoted(entry)}].orValue('')`
+  const found = `${metadata === 'template' ? selectPod('object') : 'object'}.?metadata.?${map}[?${quoted(entry)}].orValue('')`
   return {
     // JMESPath's `||` also replaces an empty string.
     cel: fallback === '' ? found : `(${found} == '' ? ${quoted(fallback)} : ${found})`,

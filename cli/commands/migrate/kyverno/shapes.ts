@@ -17,7 +17,7 @@ const word = optional(text)
 const words = optional(listOf(text))
 const pairs = optional(mapOf(text))
 const unread = optional(anything)
-const action = oneOf('Enforce', 'enforce', 'Audit', 'audit')
+export const action = oneOf('Enforce', 'enforce', 'Audit', 'audit')
 const seconds = optional(integer(1, 30))
 const failurePolicy = optional(oneOf('Fail', 'Ignore'))
 
@@ -41,7 +41,7 @@ const filterFields = {
   ),
 }
 const filter = object(filterFields)
-const match = object({
+export const match = object({
   ...filterFields,
   any: optional(listOf(filter)),
   all: optional(listOf(filter)),
@@ -122,7 +122,8 @@ const verification = object({
   useCache: unread,
 })
 
-export const ruleShape = object({
+/** What rules of every type may have. */
+export const ruleFields = {
   name: required(nonBlank),
   match: required(match),
   exclude: optional(match),
@@ -130,14 +131,23 @@ export const ruleShape = object({
   celPreconditions: unread,
   context: unread,
   imageExtractors: unread,
-  verifyImages: required(listOf(verification)),
-  // A cluster stores these as empty objects beside `verifyImages`.
+  // A cluster stores empty objects for the types that a rule does not have.
   validate: unread,
   mutate: unread,
   generate: unread,
   reportProperties: unread,
   skipBackgroundRequests: unread,
-})
+}
+
+export const ruleShape = object({ ...ruleFields, verifyImages: required(listOf(verification)) })
+
+export const overrides = listOf(
+  object({
+    action: required(action),
+    namespaces: words,
+    namespaceSelector: optional(selectorShape),
+  }),
+)
 
 export const specShape = object({
   rules: required(listOf(anything)),
@@ -145,15 +155,7 @@ export const specShape = object({
   admission: optional(flag),
   emitWarning: optional(flag),
   validationFailureAction: optional(action),
-  validationFailureActionOverrides: optional(
-    listOf(
-      object({
-        action: required(action),
-        namespaces: words,
-        namespaceSelector: optional(selectorShape),
-      }),
-    ),
-  ),
+  validationFailureActionOverrides: optional(overrides),
   failurePolicy,
   webhookTimeoutSeconds: seconds,
   webhookConfiguration: optional(
@@ -173,7 +175,7 @@ export const specShape = object({
   useServerSideApply: unread,
 })
 
-type Read<S extends (...args: never[]) => unknown> = NonNullable<ReturnType<S>>
+export type Read<S extends (...args: never[]) => unknown> = NonNullable<ReturnType<S>>
 
 export type KyvernoSpec = Read<typeof specShape>
 export type KyvernoRule = Read<typeof ruleShape>

@@ -1,0 +1,43 @@
+import type { Origin } from '../../notes.ts'
+import { given } from '../../signers.ts'
+import { ANY } from './field-types.ts'
+import { toOneLine } from './messages.ts'
+import type { Scope } from './scope.ts'
+import { toPod } from './scope.ts'
+import type { Cel, ValidateRule } from './shapes.ts'
+import { refuse } from './untranslatable.ts'
+import { fromRoot, printValue } from './values.ts'
+
+/** The parts of a policy that a `cel` rule has itself. */
+export function copyCel(cel: Cel, rule: ValidateRule, scope: Scope, inline: Scope, at: Origin) {
+  if (cel.paramKind !== undefined) refuse('a rule with params', at.at('paramKind'))
+  const copyNamed = (list: Cel['variables'] = [], where: Scope) =>
+    list.map(({ name, expression }) => ({ name, expression: rewrite(expression, where) }))
+  return {
+    matchConditions: copyNamed(rule.celPreconditions, inline),
+    variables: copyNamed(cel.variables, scope),
+    validations: (cel.expressions ?? []).map(
+      ({ expression, message, messageExpression, reason }) => ({
+        expression: rewrite(expression, scope),
+        ...given({
+          message: toOneLine(message || rule.validate.message || ''),
+          messageExpression: messageExpression && rewrite(messageExpression, scope),
+          reason,
+        }),
+      }),
+    ),
+    auditAnnotations: (cel.auditAnnotations ?? []).map(({ key, valueExpression }) => ({
+      key,
+      valueExpression: rewrite(valueExpression, scope),
+    })),
+  }
+}
+
+/** Autogen replaces these paths as text. In CEL, `object` is null on DELETE. */
+function rewrite(expression: string, { targets, names }: Scope): string {
+  if (!targets.some(({ templateType }) => templateType)) return expression.trim()
+  return expression.trim().replaceAll(/\b(object|oldObject)(?=\.(spec|metadata))/g, (root) => {
+    const own = root === 'object' ? names : names.forOldObject()
+    return printValue(toPod(fromRoot(root, ANY, own), ANY))
+  })
+}

@@ -1,0 +1,90 @@
+import { chainOptionals } from './chain.ts'
+import type { Formula, Junction } from './formula.ts'
+import { branch, isSame, join, listOperands, not } from './logic.ts'
+import { print, printReference } from './print.ts'
+
+/** What is known to be true or false, by its CEL. */
+type Facts = ReadonlyMap<string, boolean>
+
+/** The CEL of a formula, without the tests that `given` and its own earlier tests decide. */
+export function toCel(formula: Formula, given: Formula = true): string {
+  return print(chainOptionals(simplify(formula, given)))
+}
+
+/** The CEL of a validation. An error denies like `false`, so it needs fewer tests of types. */
+export function toValidation(formula: Formula): string {
+  return toCel(dropMapTests(simplify(formula)))
+}
+
+export function simplify(formula: Formula, given: Formula = true): Formula {
+  return reduce(formula, learn(new Map(), given, true))
+}
+
+function learn(facts: Facts, formula: Formula, value: boolean): Facts {
+  const known = new Map(facts)
+  for (const each of listOperands(value ? 'and' : 'or', formula)) {
+    if (typeof each === 'object') known.set(print(each), value).set(print(not(each)), !value)
+  }
+  return known
+}
+
+function reduce(formula: Formula, facts: Facts): Formula {
+  if (typeof formula === 'boolean') return formula
+  const known = facts.get(print(formula))
+  if (known !== undefined) return known
+  switch (formula.op) {
+    case 'and':
+    case 'or':
+      return reduceJunction(formula, facts)
+    case 'if': {
+      const condition = reduce(formula.condition, facts)
+      return branch(
+        condition,
+        () => reduce(formula.ifTrue, learn(facts, condition, true)),
+        () => reduce(formula.ifFalse, learn(facts, condition, false)),
+      )
+    }
+    case 'all':
+    case 'exists': {
+      const body = reduce(formula.body, facts)
+      return body === (formula.op === 'all') ? body : { ...formula, body }
+    }
+    default:
+      return formula
+  }
+}
+
+/** Also writes `(a && b) || (a && c)` as `a && (b || c)`, and its negation likewise. */
+function reduceJunction({ op, of }: Junction, facts: Facts): Formula {
+  const inner = op === 'and' ? 'or' : 'and'
+  const kept: Formula[] = []
+  let known = facts
+  for (const operand of of) {
+    const reduced = reduce(operand, known)
+    known = learn(known, reduced, op === 'and')
+    const [first = true, ...rest] = listOperands(inner, reduced)
+    const [before = true, ...others] = listOperands(inner, kept.at(-1) ?? true)
+    if (typeof first === 'boolean' || !isSame(first, before)) kept.push(reduced)
+    else {
+      const tails = join(op, [join(inner, others), join(inner, rest)])
+      kept.splice(-1, 1, join(inner, [first, reduce(tails, new Map())]))
+    }
+  }
+  return join(op, kept)
+}
+
+/** In `type(a) == map && has(a.b)`, the second test is false or an error for every other type. */
+function dropMapTests(formula: Formula): Formula {
+  if (typeof formula === 'boolean') return formula
+  if (formula.op === 'all' || formula.op === 'exists')
+    return { ...formula, body: dropMapTests(formula.body) }
+  if (formula.op !== 'and' && formula.op !== 'or') return formula
+  const { op, of } = formula
+  const isImplied = (operand: Formula, next: Formula | undefined) => {
+    if (typeof next !== 'object' || next.op !== 'has' || next.isNegated) return false
+    const parent = printReference({ ...next.subject, steps: next.subject.steps.slice(0, -1) })
+    return print(operand) === `type(${parent}) == map`
+  }
+  const needed = of.filter((each, index) => op === 'or' || !isImplied(each, of[index + 1]))
+  return join(op, needed.map(dropMapTests))
+}

@@ -1,0 +1,144 @@
+import { isRecord } from '#shared/json.ts'
+import type { Origin } from '../../notes.ts'
+import { hasVariables } from '../shapes.ts'
+import type { Formula } from './cel/formula.ts'
+import { and, not, or } from './cel/logic.ts'
+import { translateConditions } from './conditions.ts'
+import { canSkip, hasAnchor, listKeys, splitPattern } from './pattern-keys.ts'
+import { matchPattern, type Question } from './patterns.ts'
+import type { Leaf } from './scalars.ts'
+import type { Scope } from './scope.ts'
+import type { Deny } from './shapes.ts'
+import { refuse, within } from './untranslatable.ts'
+import type { Value } from './values.ts'
+import { substitute, useAll } from './variables.ts'
+
+/** One thing that a rule checks. */
+export interface Check {
+  /** False where the rule fails because of it. */
+  holds: Formula
+  /** The field that it is about. */
+  path?: string
+  /** What follows the rule's message, or stands in its place. */
+  messages?: readonly string[]
+}
+
+/** What a rule, or one element of its `foreach`, makes of a request. */
+export interface Verdict {
+  checks: readonly Check[]
+  /** A part ends in an error. An earlier part may fail first, and then the rule fails. */
+  hasError: Formula
+  /** The variables that may have no value. */
+  fallible: readonly string[]
+  /** The result is `fail`, and the result is `error`. They are costly to tell apart in a loop. */
+  fails: () => Formula
+  errs: () => Formula
+  /** Kyverno reports some failures of the pattern as errors. */
+  mayMisreport?: boolean
+}
+
+/** A verdict whose checks hold wherever it ends in an error. */
+export function toVerdict(
+  checks: readonly Check[],
+  hasError: Formula = false,
+  fallible: readonly string[] = [],
+): Verdict {
+  const fails = () => not(and(...checks.map(({ holds }) => holds)))
+  return { checks, hasError, fallible, fails, errs: () => hasError }
+}
+
+export function translateDeny({ conditions }: Deny, scope: Scope, at: Origin): Verdict {
+  const outcome = translateConditions(conditions, scope, at.at('conditions'))
+  const checks = (outcome.alternatives ?? [outcome]).map(({ isTrue, messages }) => ({
+    holds: not(isTrue),
+    messages,
+  }))
+  return {
+    ...toVerdict(checks, not(outcome.isDecided), outcome.fallible),
+    fails: () => outcome.isTrue,
+  }
+}
+
+/** The `pattern` or the `anyPattern` of a rule or a `foreach`. */
+export interface Patterns {
+  pattern?: unknown
+  anyPattern?: readonly unknown[] | undefined
+}
+
+/** `judge` gives the formula for what the patterns apply to, from that for one value. */
+export function translatePatterns(
+  { pattern, anyPattern = [] }: Patterns,
+  judge: (admits: (value: Value) => Formula) => Formula,
+  scope: Scope,
+  at: Origin,
+): Verdict {
+  const isAnyPattern = pattern === undefined
+  const origin = at.at(isAnyPattern ? 'anyPattern' : 'pattern')
+  const texts = [...new Set(listLeaves(isAnyPattern ? anyPattern : pattern).filter(hasVariables))]
+  const withLeaves = (use: (leaves: ReadonlyMap<string, Leaf>) => Formula, error: Formula) =>
+    within(origin, () =>
+      useAll(
+        texts,
+        (text, then) => substitute(splitOperator(text).rest, scope, then, error),
+        (values) => use(toLeaves(texts, values)),
+      ),
+    )
+  const note = (message: string) => origin.report('note', message)
+  const check = (admits: (ask: (each: unknown, question: Question) => Formula) => Formula) =>
+    withLeaves(
+      (leaves) =>
+        judge((value) =>
+          admits((each, question) =>
+            matchPattern(value, each, question, { leaves, isAnyPattern, note, path: [] }),
+          ),
+        ),
+      true,
+    )
+  const isDecided = withLeaves(() => true, false)
+  const fallible = isDecided === true ? [] : texts
+  if (isAnyPattern) {
+    const holds = check((ask) =>
+      or(
+        ...anyPattern.map((each) => ask(each, 'passes')),
+        and(...anyPattern.map((each) => canSkip(each) && ask(each, 'skips'))),
+      ),
+    )
+    return toVerdict([{ holds }], not(isDecided), fallible)
+  }
+  const checks = splitPattern(pattern).map((part) => ({
+    holds: check((ask) => ask(part.pattern, 'admits')),
+    path: part.path.join('.'),
+  }))
+  return { ...toVerdict(checks, not(isDecided), fallible), mayMisreport: mayMisreport(pattern) }
+}
+
+function listLeaves(pattern: unknown): string[] {
+  if (typeof pattern === 'string') return [pattern]
+  return Array.isArray(pattern) || isRecord(pattern)
+    ? Object.values(pattern).flatMap(listLeaves)
+    : []
+}
+
+function splitOperator(text: string): { operator: string; rest: string } {
+  const [whole = '', operator = ''] = /^([<>]=?|!) */.exec(text) ?? []
+  if (/[|&]/.test(text.replaceAll(/\{\{.*?\}\}/gs, '')))
+    refuse('a pattern with both a variable and | or &')
+  return { operator, rest: text.slice(whole.length) }
+}
+
+function toLeaves(texts: readonly string[], values: readonly Value[]): Map<string, Leaf> {
+  return new Map(
+    values.map((pattern, index) => {
+      const text = texts[index] ?? ''
+      return [text, { pattern, operator: splitOperator(text).operator }]
+    }),
+  )
+}
+
+/** A pattern that fails while the key of one of these anchors was in no map is an error in Kyverno. */
+function mayMisreport(pattern: unknown): boolean {
+  const keys = isRecord(pattern) ? listKeys(pattern) : []
+  return keys.some(
+    (key) => key.anchor === 'existence' || hasAnchor(key.pattern, 'condition', 'existence'),
+  )
+}

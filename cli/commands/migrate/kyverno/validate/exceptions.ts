@@ -1,0 +1,109 @@
+import { textAt, valueAt } from '#shared/json/fields.ts'
+import { Origin } from '../../notes.ts'
+import type { MigrationSettings } from '../../plan.ts'
+import { fits } from '../../wildcards.ts'
+import type { Parent } from '../policy.ts'
+import { listWrittenRules, verifiesImages } from '../rules.ts'
+import type { Formula } from './cel/formula.ts'
+import { and } from './cel/logic.ts'
+import { translateConditions } from './conditions.ts'
+import { byTarget, translateMatch } from './match.ts'
+import { isSince, type Scope } from './scope.ts'
+import { exceptionShape, readPart, type ValidateRule } from './shapes.ts'
+import type { Target } from './targets.ts'
+import { refuse, Untranslatable } from './untranslatable.ts'
+
+/** Where an exception of the input exempts from a rule. */
+export interface Exemption {
+  origin: Origin
+  applies: Formula
+}
+
+/** Kubernetes' limit for a label, to which autogen cuts the name of a rule. */
+const MAX_RULE_NAME = 63
+
+function toId({ name, namespace }: Pick<Parent, 'name' | 'namespace'>): string {
+  return namespace === undefined ? name : `${namespace}/${name}`
+}
+
+/** The policies that an exception names, each with the patterns for its rules. */
+function listEntries({ object }: Origin) {
+  return [valueAt(object.value, 'spec', 'exceptions')].flat().map((entry) => ({
+    policy: textAt(entry, 'policyName'),
+    patterns: [valueAt(entry, 'ruleNames')].flat().filter((each) => typeof each === 'string'),
+  }))
+}
+
+/** The names of a rule, and of its copies for controllers and for CronJobs. */
+function listCopies(name: string): [string, string, string] {
+  const cut = (prefix: string) => `${prefix}-${name}`.slice(0, MAX_RULE_NAME)
+  return [name, cut('autogen'), cut('autogen-cronjob')]
+}
+
+/** True if an exception names a rule that verifies images, or a policy that is not in the input. */
+export function needsRewriting(
+  exception: Origin,
+  all: readonly Origin[],
+  settings: MigrationSettings,
+) {
+  const policies = all
+    .map((root) => {
+      const { value } = root.object
+      const name = textAt(value, 'metadata', 'name') ?? ''
+      const namespace =
+        value.kind === 'Policy' && (textAt(value, 'metadata', 'namespace') ?? settings.namespace)
+      return { id: toId({ name, ...(namespace && { namespace }) }), rules: listWrittenRules(root) }
+    })
+    .filter(({ rules }) => rules.length > 0)
+  return listEntries(exception).some(({ policy, patterns }) => {
+    const rules = policies.filter(({ id }) => id === policy).flatMap((each) => each.rules)
+    const isNamed = (rule: unknown) =>
+      listCopies(textAt(rule, 'name') ?? '').some((name) =>
+        patterns.some((each) => fits(each, name)),
+      )
+    return rules.length === 0 || rules.some(({ rule }) => verifiesImages(rule) && isNamed(rule))
+  })
+}
+
+/** The exceptions to a rule. Without one of them it would deny more, so it needs them all. */
+export function translateExceptions(rule: ValidateRule, parent: Parent, outer: Scope, at: Origin) {
+  const [own, ofControllers, ofCronJobs] = listCopies(rule.name)
+  const getName = ({ templateType, kind }: Target) =>
+    templateType === undefined ? own : kind === 'CronJob' ? ofCronJobs : ofControllers
+  // Autogen leaves an exception as it is.
+  const scope = { ...outer, pod: outer.object, old: { ...outer.old, pod: outer.old.object } }
+  const naming = parent.settings.exceptions.flatMap((origin) => {
+    const patterns = listEntries(origin).flatMap((each) =>
+      each.policy === toId(parent) ? each.patterns : [],
+    )
+    const isNamed = (target: Target) => patterns.some((each) => fits(each, getName(target)))
+    return scope.targets.some(isNamed) ? [{ origin, isNamed }] : []
+  })
+  return naming.flatMap(({ origin, isNamed }): Exemption[] => {
+    const place = new Origin(origin.file, origin.object, at.notes).at('spec')
+    try {
+      const isMatched = translateException(rule, scope, place, naming.length > 1)
+      const applies = and(byTarget(scope, isNamed, place), isMatched)
+      return applies === false ? [] : [{ origin, applies }]
+    } catch (error) {
+      if (!(error instanceof Untranslatable)) throw error
+      const { file, line } = (error.origin ?? place).place
+      throw new Untranslatable(`its exception at ${file}:${line}: ${error.message}`, at)
+    }
+  })
+}
+
+function translateException(rule: ValidateRule, scope: Scope, at: Origin, hasOthers: boolean) {
+  const spec = readPart(exceptionShape, valueAt(at.object.value, 'spec') ?? {}, at)
+  if (rule.validate.podSecurity && spec.podSecurity?.length)
+    refuse('an exception for single controls', at.at('podSecurity'))
+  const { any = [], all = [] } = spec.match
+  const isMatched =
+    any.length + all.length > 0 &&
+    translateMatch(spec.match, scope, at.at('match'), { isException: true })
+  const { isTrue, isDecided } = translateConditions(spec.conditions, scope, at.at('conditions'))
+  const before = 'drops all exceptions to a rule if a variable is missing in one'
+  if (hasOthers && isDecided !== true && !isSince(scope, 19, before))
+    refuse(`before 1.19, Kyverno ${before}, which`, at.at('conditions'))
+  return and(isMatched, isTrue)
+}

@@ -1,0 +1,172 @@
+import type { Origin } from '../../notes.ts'
+import type { Formula } from './cel/formula.ts'
+import { and, branch, not, or } from './cel/logic.ts'
+import { printMacro } from './cel/print.ts'
+import { simplify, toCel } from './cel/shorten.ts'
+import { type Check, toVerdict, translateDeny, translatePatterns, type Verdict } from './checks.ts'
+import { translateConditions } from './conditions.ts'
+import { toValue } from './jmespath.ts'
+import { exists, some, toList, withItem } from './lists.ts'
+import { isOperation, isSince, type Scope } from './scope.ts'
+import { type Foreach, readForeach } from './shapes.ts'
+import { refuse, within } from './untranslatable.ts'
+import {
+  type Data,
+  hasType,
+  ifType,
+  listTypes,
+  narrow,
+  test,
+  type Use,
+  unlessNull,
+  type Value,
+} from './values.ts'
+import { query, withContext } from './variables.ts'
+
+/** Gives the formula for what a pattern applies to. */
+type Judge = (admits: Use) => Formula
+
+/** Outside of an element, a pattern is for the whole object. Autogen leaves it as it is. */
+function judgeObject(scope: Scope): Judge {
+  return (admits) => branch(isOperation(scope, 'DELETE'), true, () => admits(scope.object))
+}
+
+/** The entries of `foreach`, of which the first that does not pass decides. */
+export function translateForeach(
+  written: readonly unknown[],
+  scope: Scope,
+  at: Origin,
+  judge = judgeObject(scope),
+): Verdict {
+  const verdicts = written.map((each, index) => {
+    const origin = at.at('foreach', index)
+    return within(origin, () => translateEntry(readForeach(each, origin), scope, origin, judge))
+  })
+  const hasError = or(...verdicts.map((each) => each.hasError))
+  const checks = verdicts.flatMap((each) => each.checks)
+  const fallible = verdicts.flatMap((each) => each.fallible)
+  if (hasError === false) return toVerdict(checks)
+  const first = (result: 'fails' | 'errs', other: 'fails' | 'errs') => () =>
+    verdicts.reduceRight<Formula>(
+      (rest, each) => or(each[result](), rest && and(not(each[other]()), rest)),
+      false,
+    )
+  return { checks, hasError, fallible, fails: first('fails', 'errs'), errs: first('errs', 'fails') }
+}
+
+const IGNORES_ERRORS = 'ignores a missing variable in all elements of a foreach but the last'
+
+function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge): Verdict {
+  // A value that is no list counts as the only element.
+  const withList = (useList: Use, useElement: Use) =>
+    readList(entry.list, scope, at.at('list'), (value) => {
+      const others = listTypes(value).filter((type) => type !== 'list')
+      return ifType(value, 'list', useList, () => useElement(narrow(value, ...others)))
+    })
+  const ofElement = (element: Value, get: (verdict: Verdict) => Formula) =>
+    unlessNull(element, (own) => get(translateElement(entry, own, scope, at, judge)), false)
+  const inAny = (get: (verdict: Verdict) => Formula) => {
+    const holds = (element: Value) => ofElement(element, get)
+    return withList((list) => some(list, holds), holds)
+  }
+  // Every element has the same checks, and the first tells what they are.
+  let sample: Verdict | undefined
+  const mayErr = inAny((verdict) => {
+    sample ??= verdict
+    return verdict.hasError
+  })
+  const { fallible = [], checks: inner = [], mayMisreport } = sample ?? {}
+  if (mayMisreport && !isSince(scope, 18, IGNORES_ERRORS))
+    refuse('before Kyverno 1.18, a pattern in a foreach with these anchors')
+  const fails = () => inAny((verdict) => verdict.fails())
+  const path = (check: Check) => [
+    `${entry.list.replace(/^request\.object\.|\[\]$/g, '')}[]`,
+    check.path,
+  ]
+  const checks = inner.map((check, index) => ({
+    ...check,
+    path: path(check).filter(Boolean).join('.'),
+    holds: not(inAny((verdict) => not(verdict.checks[index]?.holds ?? true))),
+  }))
+  if (simplify(mayErr) === false)
+    return { ...toVerdict(checks), ...(mayMisreport && { mayMisreport }) }
+  const elementErrs = (element: Value) => ofElement(element, (verdict) => verdict.errs())
+  const errsIn = (pick: (list: Data) => Formula) =>
+    withList(
+      (list) => pick(toList(list) ?? refuse('a missing variable in a foreach over such a list')),
+      elementErrs,
+    )
+  if (!isSince(scope, 18, IGNORES_ERRORS)) {
+    const lastErrs = errsIn((list) => isLast(list, elementErrs))
+    const errs = () => and(lastErrs, not(fails()))
+    return { checks: [{ holds: not(fails()) }], hasError: lastErrs, fallible, fails, errs }
+  }
+  const decides = (element: Value) => ofElement(element, (each) => or(each.hasError, each.fails()))
+  const errs = () => errsIn((list) => isFirst(list, decides, elementErrs))
+  return { checks, hasError: mayErr, fallible, errs, fails: () => and(fails(), not(errs())) }
+}
+
+/** A list that is missing has no elements. */
+function readList(expression: string, scope: Scope, at: Origin, use: Use): Formula {
+  const run = (value: Use, error: Formula) =>
+    query(
+      expression,
+      scope,
+      { value: (each) => value(toValue(each)), missing: () => false, error },
+      true,
+    )
+  within(at, () => {
+    if (expression.includes('{{')) refuse('a list between braces')
+    if (simplify(run(() => false, true)) !== false) refuse('a list that can end in an error')
+  })
+  return run(use, false)
+}
+
+function isLast(list: Data, holds: Use): Formula {
+  return withItem(list, (item, name) =>
+    list.names.withLoop('index', (index) => {
+      const isAtEnd = test(list, (cel) => `${index} == ${cel}.size() - 1`)
+      const body = holds(item)
+      return body && exists(list, `${index}, ${name}`, and(isAtEnd, body))
+    }),
+  )
+}
+
+/** The first element that `decides` also `holds`. */
+function isFirst(list: Data, decides: Use, holds: Use): Formula {
+  return withItem(list, (item, name) => {
+    const body = `${toCel(decides(item))},\n${toCel(holds(item))}`
+    return test(list, (cel) => `${printMacro(cel, 'map', name, body)}[?0] == optional.of(true)`)
+  })
+}
+
+function translateElement(entry: Foreach, element: Value, outer: Scope, at: Origin, judge: Judge) {
+  const scope = withContext({ ...outer, elements: [...outer.elements, element] }, entry.context)
+  if (entry.elementScope === true && hasType(element, 'map') !== true)
+    refuse('elementScope on an element that may be no map')
+  const inner: Judge =
+    entry.elementScope === false
+      ? judge
+      : (admits) => ifType(element, 'map', admits, () => judge(admits))
+  const applies = translateConditions(entry.preconditions, scope, at.at('preconditions'))
+  const body = translateBody(entry, scope, at, inner)
+  const errsEarly =
+    applies.isDecided !== true && !isSince(scope, 18, IGNORES_ERRORS) && not(applies.isDecided)
+  const orEarly = (errs: Formula) => or(errsEarly, errs && and(applies.isTrue, errs))
+  const verdict: Verdict = {
+    ...body,
+    checks: body.checks.map((each) => ({ ...each, holds: or(not(applies.isTrue), each.holds) })),
+    hasError: orEarly(body.hasError),
+    fallible: [...(errsEarly === false ? [] : applies.fallible), ...body.fallible],
+    fails: () => and(applies.isTrue, body.fails()),
+    errs: () => orEarly(body.errs()),
+  }
+  return verdict
+}
+
+function translateBody(entry: Foreach, scope: Scope, at: Origin, judge: Judge): Verdict {
+  if (entry.deny !== undefined) return translateDeny(entry.deny, scope, at.at('deny'))
+  if (entry.pattern !== undefined || entry.anyPattern !== undefined)
+    return translatePatterns(entry, judge, scope, at)
+  return translateForeach(entry.foreach ?? [], scope, at, judge)
+}

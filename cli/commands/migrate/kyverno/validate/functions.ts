@@ -1,0 +1,167 @@
+import { evaluate } from './cel/constant.ts'
+import type { Formula } from './cel/formula.ts'
+import { branch } from './cel/logic.ts'
+import { type FieldType, type JsonType, listOf, TEXT } from './field-types.ts'
+import { countItems, fromItems, some, someEntry } from './lists.ts'
+import { numberToText, relateNumbers } from './scalars.ts'
+import { asString, fitsPattern, matchesRegex } from './texts.ts'
+import { refuse, refuseType } from './untranslatable.ts'
+import {
+  byBoolean,
+  byType,
+  compare,
+  constant,
+  derive,
+  getText,
+  hasType,
+  ifType,
+  isField,
+  isNumber,
+  listTypes,
+  narrow,
+  printValue,
+  relate,
+  type Use,
+  unlessNull,
+  type Value,
+} from './values.ts'
+
+/** One of JMESPath's functions. An argument of another type than it takes is an error. */
+type Translation = (given: readonly [Value, Value], use: Use, error: Formula) => Formula
+
+/** By name and number of arguments. */
+const FUNCTIONS: Readonly<Record<string, Translation>> = {
+  'length/1': ([value], use, error) => {
+    const types = ['string', 'list', 'map'] as const
+    return branch(hasType(value, ...types), () => countItems(narrow(value, ...types), use), error)
+  },
+  'keys/1': ([value], use, error) => ifType(value, 'map', (map) => use(listKeys(map)), error),
+  'values/1': ([value], use, error) => ifType(value, 'map', (map) => use(listValues(map)), error),
+  'contains/2': ([within, part], use, error) =>
+    byType(within, (own, type) => {
+      if (type === 'list')
+        return answer(
+          some(own, (item) => isEqual(item, part)),
+          use,
+        )
+      if (type !== 'string') return error
+      const has = (text: Value) => relate(asString(own), text, (a, b) => `${a}.contains(${b})`)
+      return answer(ifType(part, 'string', has, false), use)
+    }),
+  'starts_with/2': withStrings((a, b, use) => answer(callMethod(a, 'startsWith', b), use)),
+  'ends_with/2': withStrings((a, b, use) => answer(callMethod(a, 'endsWith', b), use)),
+  'split/2': withStrings((text, at, use) => {
+    const separator = getText(at) || refuse('split at a variable or at an empty text')
+    return use(
+      compute(text, listOf(TEXT), (cel) => `${cel}.split(${printValue(constant(separator))})`),
+    )
+  }),
+  'to_upper/1': changeCase('upperAscii'),
+  'to_lower/1': changeCase('lowerAscii'),
+  'regex_match/2': matchText((text, regex) => {
+    if (evaluate(`''.matches(${printValue(constant(regex))})`) === undefined)
+      refuse(`the invalid regular expression ${regex}`)
+    return matchesRegex(text, regex)
+  }),
+  'pattern_match/2': matchText((text, pattern) => fitsPattern(text, constant(pattern))),
+  'to_array/1': ([value], use) =>
+    byType(value, (own, type) => use(type === 'list' ? own : fromItems([own]))),
+  'to_string/1': ([value], use) => byType(value, (own, type) => useAsJson(own, type, use)),
+  'not_null/2': ([first, second], use) => unlessNull(first, use, () => use(second)),
+  // The result can be searched, but has no index, so its order does not matter.
+  'sort/1': ([value], use, error) =>
+    ifType(
+      value,
+      'list',
+      (list) => {
+        if (some(list, (item) => listTypes(item).join() !== 'string') !== false)
+          refuseType('sort of items that may not be strings')
+        return use({ kind: 'sequence', some: (holds) => some(list, holds) })
+      },
+      error,
+    ),
+}
+
+export function callFunction(name: string, given: readonly Value[], use: Use, error: Formula) {
+  const [first = constant(null), second = constant(null)] = given
+  const translate = FUNCTIONS[`${name}/${given.length}`] ?? refuse(`JMESPath's ${name}()`)
+  return translate([first, second], use, error)
+}
+
+function answer(holds: Formula, use: Use): Formula {
+  return branch(
+    holds,
+    () => use(constant(true)),
+    () => use(constant(false)),
+  )
+}
+
+function listKeys(map: Value): Value {
+  const toCounted = () => (map.kind === 'data' ? map : undefined)
+  return { kind: 'sequence', some: (holds) => someEntry(map, (key) => holds(key)), toCounted }
+}
+
+function listValues(map: Value): Value {
+  return { kind: 'sequence', some: (holds) => someEntry(map, (_, value) => holds(value)) }
+}
+
+function callMethod(text: Value, method: string, argument: Value): Formula {
+  return relate(asString(text), argument, (a, b) => `${a}.${method}(${b})`)
+}
+
+function compute(text: Value, type: FieldType, write: (cel: string) => string): Value {
+  const own = asString(text)
+  return own.kind === 'data' ? derive(own, type, write) : constant(evaluate(write(printValue(own))))
+}
+
+function withStrings(translate: (a: Value, b: Value, use: Use) => Formula): Translation {
+  return ([first, second], use, error) =>
+    ifType(
+      first,
+      'string',
+      (a) => ifType(second, 'string', (b) => translate(a, b, use), error),
+      error,
+    )
+}
+
+function changeCase(method: string): Translation {
+  const change = (text: Value) => {
+    const form = text.kind === 'data' && text.type.form ? 'name' : undefined
+    return compute(text, { ...TEXT, form }, (cel) => `${cel}.${method}()`)
+  }
+  return ([value], use, error) => ifType(value, 'string', (text) => use(change(text)), error)
+}
+
+/** These functions take a number too, which Kyverno rounds or refuses by its representation. */
+function matchText(matches: (text: Value, pattern: string) => Formula): Translation {
+  return ([pattern, value], use, error) => {
+    const written = getText(pattern) ?? refuse('a pattern that is a variable')
+    return byType(value, (own, type) => {
+      if (isNumber(type)) return refuseType('matching a value that may be a number')
+      return type === 'string' ? answer(matches(own, written), use) : error
+    })
+  }
+}
+
+/** Uses a string as it is, and anything else as its JSON. */
+export function useAsJson(value: Value, type: JsonType, use: Use): Formula {
+  if (type === 'string') return use(asString(value))
+  if (type === 'null') return use(constant('null'))
+  if (type === 'bool') return byBoolean(value, (each) => use(constant(String(each))))
+  if (type === 'int') return use(numberToText(value))
+  return refuseType('a value that may be a list, a map or a decimal within a text')
+}
+
+/** JMESPath's `==`. */
+export function isEqual(a: Value, b: Value): Formula {
+  return byType(a, (left, leftType) =>
+    byType(b, (right, rightType) => {
+      if (isNumber(leftType) && isNumber(rightType)) {
+        // Kyverno holds such a number as an integer or as a float, and the two are never equal.
+        if (isField(left) !== isField(right)) refuse('comparing a field with a number in JMESPath')
+        return relateNumbers(left, '==', right)
+      }
+      return leftType === rightType && (leftType === 'null' || compare(left, '==', right))
+    }),
+  )
+}

@@ -1,0 +1,294 @@
+import { compile } from '@jmespath-community/jmespath'
+import type { Formula } from './cel/formula.ts'
+import { and, branch, isSame, not, or } from './cel/logic.ts'
+import { ANY, JSON_TYPES, type JsonType } from './field-types.ts'
+import { callFunction, isEqual } from './functions.ts'
+import { concatenate, filter, isFilled, some, toList, withNull } from './lists.ts'
+import { relateNumbers } from './scalars.ts'
+import { refuse, Untranslatable } from './untranslatable.ts'
+import {
+  byType,
+  compare,
+  constant,
+  derive,
+  ifField,
+  ifType,
+  isField,
+  listTypes,
+  NULL,
+  type Sequence,
+  test,
+  type Use,
+  unlessNull,
+  type Value,
+} from './values.ts'
+
+export type Node = ReturnType<typeof compile>
+
+/**
+ * How a translation goes on after an expression. Unlike JMESPath itself, Kyverno tells a key that a
+ * map lacks from null: that is an error, except where an operator or a function reads it as null.
+ */
+export interface Next {
+  value: Use<Input>
+  missing: () => Formula
+  error: Formula
+}
+
+/** Kyverno's variables, and `request` among them. Only their fields can be used. */
+export interface Context {
+  kind: 'context'
+  name: string
+  read: (field: string, next: Next) => Formula
+}
+
+export type Input = Value | Context
+
+export function parse(expression: string): Node {
+  // In Kyverno, a backslash in a raw string escapes only the quote.
+  const escaped = expression.replaceAll(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:\\'|[^'])*'/gs, (token) =>
+    token.startsWith("'") ? token.replaceAll(/\\(?!')/g, '\\\\') : token,
+  )
+  try {
+    return compile(escaped)
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error)
+    throw new Untranslatable(`${JSON.stringify(expression)} is not JMESPath: ${reason}`)
+  }
+}
+
+/** Goes on with a value, and with null for a missing key. */
+export function orNull(use: Use, error: Formula): Next {
+  return { value: (input) => use(toValue(input)), missing: () => use(NULL), error }
+}
+
+export function toValue(input: Input): Value {
+  return input.kind === 'context' ? refuse(`${input.name} as a whole`) : input
+}
+
+/** The values of `$name`, which stands for a variable within an expression. */
+export type Bindings = ReadonlyMap<string, Value>
+
+/** Translates an expression: the formula goes on with `next` for each result that it can have. */
+export function evaluate(node: Node, input: Input, next: Next, bound: Bindings): Formula {
+  const run = (each: Node, on: Input, then: Next) => evaluate(each, on, then, bound)
+  const lenient = (each: Node, use: Use) => run(each, input, orNull(use, next.error))
+  const answer = (holds: Formula) =>
+    branch(
+      holds,
+      () => next.value(constant(true)),
+      () => next.value(constant(false)),
+    )
+  switch (node.type) {
+    case 'Literal':
+      return next.value(constant(node.value))
+    case 'Identity':
+    case 'Current':
+      return next.value(input)
+    case 'Variable':
+      return next.value(bound.get(node.name) ?? refuse(`$${node.name}`))
+    case 'Field': {
+      if (input.kind === 'context') return input.read(node.name, next)
+      const read = (map: Value) => ifField(map, node.name, next.value, next.missing)
+      return ifType(input, 'map', read, () => next.value(NULL))
+    }
+    case 'Index':
+      return index(toValue(input), node.value, next.value)
+    case 'Subexpression':
+    case 'IndexExpression':
+      return run(node.left, input, { ...next, value: (left) => run(node.right, left, next) })
+    case 'Pipe': {
+      const then = (left: Input) => run(node.right, left, orNull(next.value, next.error))
+      return run(node.left, input, { ...next, value: then, missing: () => then(NULL) })
+    }
+    case 'OrExpression':
+      return alternatives(listAlternatives(node), input, next, bound)
+    case 'AndExpression':
+      return lenient(node.left, (left) =>
+        branch(
+          isTruthy(left),
+          () => run(node.right, input, next),
+          () => next.value(listTypes(left).join() === 'bool' ? constant(false) : left),
+        ),
+      )
+    case 'NotExpression':
+      return lenient(node.child, (value) => answer(not(isTruthy(value))))
+    case 'Comparator':
+      return lenient(node.left, (left) =>
+        lenient(node.right, (right) => answer(compareValues(left, node.name, right))),
+      )
+    case 'Function': {
+      const call = (given: readonly Value[]): Formula => {
+        const argument = node.children[given.length]
+        if (argument === undefined) return callFunction(node.name, given, next.value, next.error)
+        return lenient(argument, (value) => call([...given, value]))
+      }
+      return call([])
+    }
+    case 'MultiSelectList':
+      return unlessNull(
+        toValue(input),
+        (value) => select(node.children, value, next, bound),
+        () => next.value(NULL),
+      )
+    case 'Flatten':
+      return ifList(node.child, input, next, bound, (list) => next.value(flatten(list)))
+    case 'FilterProjection':
+      return ifList(node.left, input, next, bound, (list) => project(list, node, next, bound))
+    case 'Projection':
+      return lenient(node.left, (left) =>
+        ifType(
+          left,
+          'list',
+          (list) => project(list, node, next, bound),
+          () => next.value(NULL),
+        ),
+      )
+    default:
+      return refuse(`JMESPath's ${NAMES[node.type] ?? 'operator in this expression'}`)
+  }
+}
+
+const NAMES: Readonly<Record<string, string>> = {
+  ValueProjection: '.*',
+  MultiSelectHash: '{…}',
+  Slice: 'slice',
+  ExpressionReference: '&',
+}
+
+/** What is false in JMESPath, beside null. */
+const EMPTY: Partial<Record<JsonType, unknown>> = { string: '', bool: false, list: [], map: {} }
+
+function isTruthy(value: Value): Formula {
+  return byType(value, (own, type) => {
+    if (type === 'list') return isFilled(own)
+    if (type === 'map') return test(own, (cel) => `${cel}.size() != 0`)
+    if (type === 'bool') return compare(own, '==', constant(true))
+    return type === 'string' ? compare(own, '!=', constant('')) : type !== 'null'
+  })
+}
+
+/** As `unlessNull`. A value of any type needs no test of its own if `use` has the same result for null. */
+function skipNull(value: Value, use: Use, otherwise: Formula): Formula {
+  const isAlike = listTypes(value).length === JSON_TYPES.length && isSame(use(NULL), otherwise)
+  return isAlike ? use(value) : unlessNull(value, use, otherwise)
+}
+
+function listAlternatives(node: Node): Node[] {
+  return node.type === 'OrExpression' ? [node.left, node.right].flatMap(listAlternatives) : [node]
+}
+
+function alternatives(nodes: readonly Node[], input: Input, next: Next, bound: Bindings): Formula {
+  return (
+    nodes.reduceRight<Formula | undefined>((rest, node) => {
+      const use = (value: Value) => {
+        if (rest === undefined) return next.value(value)
+        const [type = 'null', ...others] = listTypes(value).filter((each) => each !== 'null')
+        const empty = others.length === 0 ? EMPTY[type] : undefined
+        // Mostly the default has the effect of an empty value, which then needs no test.
+        const isAlike = empty !== undefined && isSame(next.value(constant(empty)), rest)
+        return branch(isAlike || isTruthy(value), () => skipNull(value, next.value, rest), rest)
+      }
+      return evaluate(node, input, orNull(use, next.error), bound)
+    }, undefined) ?? next.error
+  )
+}
+
+const ORDER: Readonly<Record<string, string>> = { GT: '>', GTE: '>=', LT: '<', LTE: '<=' }
+
+function compareValues(left: Value, name: string, right: Value): Formula {
+  const operator = ORDER[name]
+  if (operator === undefined)
+    return name === 'EQ' ? isEqual(left, right) : not(isEqual(left, right))
+  // Kyverno compares a number of the object only in some of its representations.
+  const isCounted = (value: Value) => listTypes(value).join() === 'int' && !isField(value)
+  if (!isCounted(left) || !isCounted(right)) return refuse(`${operator} on a field in JMESPath`)
+  return relateNumbers(left, operator, right)
+}
+
+function index(value: Value, position: number, use: Use): Formula {
+  const item = (list: Value) => {
+    if (list.kind === 'constant')
+      return use(constant((Array.isArray(list.value) ? list.value.at(position) : null) ?? null))
+    const data = toList(list) ?? refuse('an index into this list')
+    const at = (cel: string) => (position < 0 ? `${cel}.size() - ${-position}` : position)
+    return branch(
+      test(data, (cel) => `${cel}.size() > ${position < 0 ? -position - 1 : position}`),
+      () => use(derive(data, data.type.getItems?.() ?? ANY, (cel) => `${cel}[${at(cel)}]`)),
+      () => use(NULL),
+    )
+  }
+  return ifType(value, 'list', item, () => use(NULL))
+}
+
+/** Before `[]` and `[?…]`, an error counts as null too. */
+function ifList(node: Node, input: Input, next: Next, bound: Bindings, use: Use): Formula {
+  const none = next.value(NULL)
+  const ifItIs = (value: Value) => ifType(value, 'list', use, none)
+  return evaluate(node, input, orNull(ifItIs, none), bound)
+}
+
+function flatten(list: Value): Sequence {
+  if (list.kind === 'sequence' && list.flattened) return list.flattened
+  const isNested = some(list, (item) => listTypes(item).includes('list')) !== false
+  if (!isNested && list.kind === 'sequence') return list
+  const inItem = (item: Value, holds: Use) =>
+    byType(item, (own, type) => (type === 'list' ? some(own, holds) : holds(own)))
+  if (isNested)
+    return { kind: 'sequence', some: (holds) => some(list, (item) => inItem(item, holds)) }
+  return { kind: 'sequence', some: (holds) => some(list, holds), toList: () => toList(list) }
+}
+
+/** `[a, b]` */
+function select(nodes: readonly Node[], input: Value, next: Next, bound: Bindings): Formula {
+  const inAny = (use: Use, error: Formula) =>
+    or(...nodes.map((node) => evaluate(node, input, orNull(use, error), bound)))
+  const names = nodes.flatMap((node) => (node.type === 'Field' ? node.name : []))
+  const all = names.length === nodes.length ? concatenate(input, names) : undefined
+  const lacksOne = () => or(...names.map((name) => ifField(input, name, () => false, true)))
+  const list: Sequence = {
+    kind: 'sequence',
+    some: (holds) => inAny(holds, false),
+    flattened: all && withNull(all, lacksOne()),
+  }
+  return branch(
+    inAny(() => false, true),
+    next.error,
+    () => next.value(list),
+  )
+}
+
+/** What `right` gives for each item that meets the condition, without nulls. */
+function project(
+  list: Value,
+  { right, condition }: { right: Node; condition?: Node },
+  next: Next,
+  bound: Bindings,
+): Formula {
+  const forItem = (item: Value, use: Use, error: Formula) => {
+    const unlessDropped = (value: Value) => skipNull(value, use, false)
+    const result = () => evaluate(right, item, orNull(unlessDropped, error), bound)
+    if (condition === undefined) return result()
+    const meets = evaluate(condition, item, orNull(isTruthy, false), bound)
+    const errs = evaluate(
+      condition,
+      item,
+      orNull(() => false, error),
+      bound,
+    )
+    return or(errs, meets && and(meets, result()))
+  }
+  const toCounted = () => {
+    // The null for a field that a multi-select lacks is in no CEL list.
+    const source = forItem(NULL, () => true, false) === false ? toList(list) : undefined
+    return source && filter(source, (item) => forItem(item, () => true, false))
+  }
+  const projected: Sequence = {
+    kind: 'sequence',
+    some: (holds) => some(list, (item) => forItem(item, holds, false)),
+    toCounted,
+    toList: right.type === 'Identity' ? toCounted : undefined,
+  }
+  const errs = some(list, (item) => forItem(item, () => false, true))
+  return branch(errs, next.error, () => next.value(projected))
+}

@@ -1,0 +1,185 @@
+import type { Origin } from '../../notes.ts'
+import { entryTerm, isValidSelector, type SourceSelector, selectorTerm } from '../../terms.ts'
+import { fits, fitsCel } from '../../wildcards.ts'
+import { getFilters, isEmpty, userTerms } from '../match.ts'
+import type { KyvernoFilter, KyvernoMatch } from '../shapes.ts'
+import type { Formula } from './cel/formula.ts'
+import { and, branch, fromCel, isSame, not, or } from './cel/logic.ts'
+import { getNamespace, isNamespaced } from './request.ts'
+import { isOperation, type Scope } from './scope.ts'
+import { type KindSelector, parseKind, type Target } from './targets.ts'
+import { refuse, Untranslatable } from './untranslatable.ts'
+import { printValue } from './values.ts'
+
+export interface MatchOptions {
+  /** The API server evaluates this selector, so no expression has to. */
+  hoisted?: SourceSelector | undefined
+  /** In a PolicyException, autogen changes no kind, and `operations` is not read. */
+  isException?: boolean
+}
+
+/** The request fits a `match` or an `exclude`. */
+export function translateMatch(
+  match: KyvernoMatch,
+  scope: Scope,
+  at: Origin,
+  options: MatchOptions = {},
+): Formula {
+  const { filters } = getFilters(match, at)
+  const join = match.any?.length ? or : and
+  return join(
+    ...filters.map(
+      ({ filter, origin }) => !isEmpty(filter) && translateFilter(filter, scope, origin, options),
+    ),
+  )
+}
+
+function translateFilter(filter: KyvernoFilter, scope: Scope, at: Origin, options: MatchOptions) {
+  const { kinds = [], operations = [] } = filter.resources ?? {}
+  const selectors = kinds.map(parseKind)
+  const isKind = (target: Target) =>
+    target.templateType && !options.isException
+      ? selectsController(selectors, target)
+      : or(...selectors.map((selector) => selects(selector, target)))
+  const isSent = and(
+    kinds.length === 0 || byTarget(scope, isKind, at),
+    operations.length === 0 || options.isException === true || isOperation(scope, ...operations),
+  )
+  return (
+    isSent &&
+    and(isSent, describe(filter, scope, at.at('resources'), options), isUser(filter, scope, at))
+  )
+}
+
+/** Autogen replaces `Pod` by the controllers, and in the copy for CronJobs every other kind too. */
+function selectsController(selectors: readonly KindSelector[], target: Target): Formula {
+  if (target.kind === 'CronJob' || selectors.some(({ kind }) => kind === 'Pod')) return true
+  return or(...selectors.map((selector) => selects(selector, target)))
+}
+
+/** What the target leaves open is read from the request. */
+function selects(selector: KindSelector, target: Target): Formula {
+  const parts = (['group', 'version', 'kind'] as const).map((part) =>
+    target[part] === '*'
+      ? fromCel(fitsCel(`request.kind.${part}`, [selector[part]]))
+      : fits(selector[part], target[part]),
+  )
+  const isDebug = target.subresource === 'ephemeralcontainers'
+  return and(isDebug || fits(selector.subresource, target.subresource), ...parts)
+}
+
+/** A formula that depends on which of the targets a request is for. */
+export function byTarget(
+  { targets }: Scope,
+  get: (target: Target) => Formula,
+  at: Origin,
+): Formula {
+  const results = targets.map((target) => ({ target, result: get(target) }))
+  const [first = false, ...others] = results.map(({ result }) => result)
+  if (others.every((each) => isSame(each, first))) return first
+  const open = results.find(({ target }) => target.kind === '*')
+  const named = results.filter((each) => each !== open)
+  const isAmbiguous = named.some(
+    ({ target, result }) =>
+      !['', 'ephemeralcontainers'].includes(target.subresource) ||
+      named.some((other) => other.target.kind === target.kind && !isSame(other.result, result)),
+  )
+  if (isAmbiguous) refuse('telling these kinds or subresources apart', at)
+  if (open !== undefined) return open.result
+  return or(...named.map(({ target, result }) => and(isKind(target.kind), result)))
+}
+
+function isKind(kind: string): Formula {
+  return fromCel(fitsCel('request.kind.kind', [kind]))
+}
+
+/** True for a Namespace, to which `namespaces` applies by its name. */
+export function isForNamespace(scope: Scope, at: Origin): Formula {
+  return byTarget(
+    scope,
+    (target) =>
+      selects(parseKind('v1/Namespace'), { ...target, group: '', version: 'v1', subresource: '' }),
+    at,
+  )
+}
+
+function describe(
+  { resources = {} }: KyvernoFilter,
+  scope: Scope,
+  at: Origin,
+  options: MatchOptions,
+) {
+  const {
+    name,
+    names = [],
+    namespaces = [],
+    annotations = {},
+    selector,
+    namespaceSelector,
+  } = resources
+  const root = printValue(scope.object)
+  const readsObject = name || names.length > 0 || selector || Object.keys(annotations).length > 0
+  if (readsObject && scope.targets.some(({ type }) => !type.getField?.('metadata')?.isRequired))
+    refuse('a name, a label or an annotation of this subresource', at)
+  const fitsName = (patterns: readonly string[]) =>
+    fromCel(fitsCel(`${root}.metadata.name`, patterns))
+  const fitsNamespace = () => fromCel(fitsCel(printValue(getNamespace(scope)), namespaces))
+  const fitsLabels = (own: SourceSelector) =>
+    branch(isForNamespace(scope, at), options.isException === true, () =>
+      selectsNamespace(own, scope, at.at('namespaceSelector')),
+    )
+  return and(
+    namespaces.length === 0 ||
+      branch(isForNamespace(scope, at), () => fitsName(namespaces), fitsNamespace),
+    !name || fitsName([name]),
+    names.length === 0 || fitsName(names),
+    ...Object.entries(annotations).map(([key, value]) =>
+      fromCel(entryTerm('annotations', key, [value], root).cel),
+    ),
+    !selector || fromCel(selectorTerm('labels', checked(selector, at.at('selector')), root).cel),
+    !namespaceSelector || namespaceSelector === options.hoisted || fitsLabels(namespaceSelector),
+  )
+}
+
+function checked(selector: SourceSelector, at: Origin): SourceSelector {
+  if (isValidSelector(selector)) return selector
+  const message =
+    'Kyverno cannot parse these matchExpressions: use keys and values without wildcards'
+  throw new Untranslatable(message, at)
+}
+
+/** An object without a namespace is selected like one in a namespace without labels. */
+export function selectsNamespace(selector: SourceSelector, scope: Scope, at: Origin): Formula {
+  at.report('note', 'this selector reads namespaceObject, which needs clusters[].api in the config')
+  const { cel, holds } = selectorTerm('namespaceLabels', checked(selector, at))
+  const bare = {
+    kind: '',
+    name: '',
+    namespace: '',
+    labels: {},
+    annotations: {},
+    namespaceLabels: {},
+  }
+  return branch(hasNamespace(scope), fromCel(cel), holds(bare) === true)
+}
+
+export function hasNamespace(scope: Scope): Formula {
+  if (scope.targets.every((target) => target.isNamespaced === false)) return false
+  return isNamespaced(scope) || not(fromCel(`${printValue(getNamespace(scope))} == ''`))
+}
+
+/** Kyverno matches the object before an update as if this user had created it. */
+const NOBODY = { User: 'kyverno:kyverno-invalid-controller', Group: 'kyverno:invalidgroup' }
+
+function isUser(filter: KyvernoFilter, scope: Scope, at: Origin): Formula {
+  const { subjects = [] } = filter
+  for (const field of ['roles', 'clusterRoles'] as const) {
+    const message =
+      'admission requests do not include roles: list their users or groups in subjects'
+    if (filter[field]?.length) throw new Untranslatable(message, at.at(field))
+  }
+  if (!scope.isOld) return and(...userTerms(filter, true, at).map(({ cel }) => fromCel(cel)))
+  const isNobody = ({ kind, name }: { kind: string; name: string }) =>
+    (kind === 'User' || kind === 'Group') && fits(name, NOBODY[kind])
+  return subjects.length === 0 || subjects.some(isNobody)
+}

@@ -1,0 +1,187 @@
+import { hasWildcard } from '../../wildcards.ts'
+import { toLiteral } from './cel/constant.ts'
+import type { Formula } from './cel/formula.ts'
+import { not, or } from './cel/logic.ts'
+import { printList, printMacro } from './cel/print.ts'
+import type { JsonType } from './field-types.ts'
+import { every, fromItems, some } from './lists.ts'
+import { matchesLeaf, numberToText, RANGE, relateNumbers } from './scalars.ts'
+import { asString, fitsPattern, mayHaveWildcard, toRegex } from './texts.ts'
+import { refuse, refuseType } from './untranslatable.ts'
+import {
+  byBoolean,
+  byType,
+  compare,
+  constant,
+  getText,
+  isNumber,
+  listTypes,
+  test,
+  type Value,
+} from './values.ts'
+
+/** `AnyIn`, `AllIn`, `AnyNotIn`, `AllNotIn` and the older `In` and `NotIn`, in lower case. */
+export function isAmong(key: Value, operator: string, value: Value): Formula {
+  return byType(key, (ownKey, keyType) =>
+    byType(value, (ownValue, valueType) => {
+      if ([keyType, valueType].some((type) => type === 'null' || type === 'map')) return false
+      const text =
+        valueType === 'string'
+          ? (getText(ownValue) ??
+            refuseType('a value of In that is a variable and may be a string'))
+          : undefined
+      if (keyType === 'list') return areAmong(ownKey, operator, ownValue, text)
+      if (text !== undefined) return isInText(ownKey, keyType, operator, text)
+      if (valueType !== 'list') return false
+      const isIn = fitsSome(ownKey, ownValue)
+      return operator.includes('not') ? not(isIn) : isIn
+    }),
+  )
+}
+
+/** The strings of a text that is JSON. Undefined for other JSON, with which no operator holds. */
+function parseMembers(text: string): string[] | undefined {
+  let json: unknown
+  try {
+    json = JSON.parse(text)
+  } catch {
+    return [text]
+  }
+  if (json === null) return []
+  return Array.isArray(json) && json.every((each) => typeof each === 'string') ? json : undefined
+}
+
+function isInRange(item: Value, range: string): Formula {
+  return byType(
+    item,
+    (own, type) =>
+      (type === 'string' || isNumber(type)) && matchesLeaf(own, { pattern: constant(range) }),
+  )
+}
+
+function isRange(text: string): boolean {
+  return RANGE.exec(text)?.[2] === ''
+}
+
+/** A single key, and a value that is a pattern, a range or a list in JSON. */
+function isInText(key: Value, type: JsonType, operator: string, text: string): Formula {
+  const isOlder = !/^(any|all)/.test(operator)
+  const parsed = parseMembers(text)
+  const members = isOlder && parsed?.[0] === text ? undefined : parsed
+  const asRange = !isOlder && isRange(text)
+  const isListed = (member: string) => !hasWildcard(member) && fitsOne(key, type, member)
+  if (members?.[0] !== text && members?.some(hasWildcard)) refuse('a wildcard in a list in JSON')
+  const isIn = asRange
+    ? isInRange(key, text)
+    : or(fitsOne(key, type, text), ...(members ?? []).map(isListed))
+  if (!operator.includes('not')) return isIn
+  return members !== undefined && not(isIn)
+}
+
+/** A key that is a list. `text` is the value if that is a string. */
+function areAmong(keys: Value, operator: string, value: Value, text: string | undefined): Formula {
+  if (operator === 'in' || operator === 'notin') return areListed(keys, operator, value)
+  if (text !== undefined && isRange(text)) {
+    if (operator === 'anynotin') return some(keys, (key) => isInRange(key, text.replace('-', '!-')))
+    const quantify = operator === 'allin' ? every : some
+    const result = quantify(keys, (key) => isInRange(key, text))
+    return operator === 'allnotin' ? not(result) : result
+  }
+  const isList = listTypes(value).join() === 'list'
+  if (text === undefined && !isList && operator.startsWith('all')) return false
+  const members =
+    text === undefined
+      ? isList
+        ? value
+        : fromItems([value])
+      : constant(parseMembers(text) ?? refuse(`comparing a list with the text ${text}`))
+  if (operator === 'allin' || operator === 'anynotin') {
+    const areAll = every(keys, (key) => fitsSome(key, members))
+    return operator === 'allin' ? areAll : not(areAll)
+  }
+  const [outer, inner] = keys.kind === 'constant' ? [members, keys] : [keys, members]
+  const isAny = some(outer, (each) => fitsSome(each, inner))
+  return operator === 'anyin' ? isAny : not(isAny)
+}
+
+/** The older operators compare the strings of two lists without wildcards. */
+function areListed(keys: Value, operator: string, value: Value): Formula {
+  const hasOnlyStrings = (list: Value) =>
+    listTypes(list).join() === 'list' &&
+    some(list, (item) => listTypes(item).join() !== 'string') === false
+  if (!hasOnlyStrings(keys) || !hasOnlyStrings(value))
+    refuseType('In or NotIn on a key that may be a list of other values than strings')
+  const areAll = every(keys, (key) => some(value, (each) => compare(key, '==', each)))
+  return operator === 'in' ? areAll : not(areAll)
+}
+
+/** The item fits a member, or a member fits the item: Kyverno reads wildcards in both. */
+function fitsSome(item: Value, members: Value): Formula {
+  if (members.kind === 'constant' && Array.isArray(members.value))
+    return fitsTexts(item, members.value.map(toText))
+  if (item.kind === 'constant')
+    return some(members, (each) => fitsTexts(each, [toText(item.value)]))
+  const asText = (value: Value, use: (text: Value) => Formula) =>
+    byType(value, (own, type) => {
+      if (type !== 'string' && type !== 'int')
+        refuseType('comparing two variables that may have other values than strings')
+      return use(type === 'int' ? numberToText(own) : own)
+    })
+  return some(members, (member) =>
+    member.kind === 'constant'
+      ? fitsTexts(item, [toText(member.value)])
+      : asText(item, (a) =>
+          asText(member, (b) => or(fitsPattern(a, b), mayHaveWildcard(a) && fitsPattern(b, a))),
+        ),
+  )
+}
+
+function toText(json: unknown): string {
+  if (json === null) return '<nil>'
+  // Go writes such a number as 1e+06 or as 1000000, by how Kyverno happens to hold it.
+  if (typeof json === 'object' || (typeof json !== 'string' && Math.abs(Number(json)) >= 1e6))
+    refuse(`${toLiteral(json)} as a member of a list`)
+  return String(json)
+}
+
+function fitsTexts(item: Value, texts: readonly string[]): Formula {
+  if (item.kind === 'constant') {
+    const own = constant(toText(item.value))
+    return or(
+      ...texts.map(constant).flatMap((each) => [fitsPattern(own, each), fitsPattern(each, own)]),
+    )
+  }
+  return byType(item, (own, type) => {
+    if (own.kind === 'constant') return fitsTexts(own, texts)
+    const fitsAny = (among: readonly string[]) =>
+      or(...among.map((each) => fitsOne(own, type, each)))
+    if (own.kind !== 'data' || type !== 'string' || !mayHaveWildcard(own)) return fitsAny(texts)
+    const [only, ...more] = texts.map(toLiteral)
+    const fitsItem = (cel: string) =>
+      more.length === 0
+        ? `${only}.matches(${toRegex(cel)})`
+        : printMacro(
+            printList(texts.map(toLiteral)),
+            'exists',
+            'listed',
+            `listed.matches(${toRegex(cel)})`,
+          )
+    // A text without wildcards fits itself, so one test covers both directions.
+    return or(fitsAny(texts.filter(hasWildcard)), only !== undefined && test(own, fitsItem))
+  })
+}
+
+/** The item, as Go prints it, fits the pattern. */
+function fitsOne(item: Value, type: JsonType, pattern: string): Formula {
+  const fits = (text: Value) => fitsPattern(text, constant(pattern))
+  if (type === 'string') return fits(hasWildcard(pattern) ? item : asString(item))
+  if (type === 'bool') return byBoolean(item, (each) => fits(constant(String(each))))
+  if (/^\**(\?\*+|\*\??)$/.test(pattern)) return true
+  if (isNumber(type)) {
+    if (hasWildcard(pattern)) return !/[^-+\d.e*?]/.test(pattern) && fits(numberToText(item))
+    const number = Number(pattern)
+    return String(number) === pattern && relateNumbers(item, '==', constant(Number(toText(number))))
+  }
+  const mayFit = /^(map\[|\[|m?a?p?[*?])/.test(pattern) && /[\]*?]$/.test(pattern)
+  return mayFit && refuseType(`matching ${pattern} with an item that may be a list or a map`)
+}

@@ -1,0 +1,67 @@
+import { quoted } from '../../expression.ts'
+import type { Origin } from '../../notes.ts'
+import { hasVariables } from '../shapes.ts'
+import { printReference } from './cel/print.ts'
+import type { Scope } from './scope.ts'
+import { Untranslatable } from './untranslatable.ts'
+import { type Data, getText, type Value } from './values.ts'
+import { splitVariables, substitute } from './variables.ts'
+
+export type Message = { message: string } | { messageExpression: string }
+
+/** Kubernetes refuses a message with a line break. */
+export function toOneLine(message: string): string {
+  return message.replaceAll(/\s+/g, ' ').trim()
+}
+
+/** The message of a validation. A variable that cannot be translated is left as it is written. */
+export function translateMessage(written: string, scope: Scope, at: Origin): Message {
+  const message = toOneLine(written)
+  if (!hasVariables(message)) return { message }
+  try {
+    const parts = splitVariables(message).map((part) =>
+      'text' in part ? quoted(part.text) : translateVariable(part.expression, scope),
+    )
+    return { messageExpression: parts.join(' + ') }
+  } catch (error) {
+    if (!(error instanceof Untranslatable)) throw error
+    at.report('note', 'the variables of this message are not replaced: write a messageExpression')
+    return { message }
+  }
+}
+
+/** CEL for the text of a variable that is one field, or a default where that is missing. */
+function translateVariable(expression: string, scope: Scope): string {
+  if (/^request\.operation( *\|\| *'\w*')?$/.test(expression)) return 'request.operation'
+  const values: Value[] = []
+  const collect = (value: Value) => values.push(value) > 0
+  substitute(`{{${expression}}}`, scope, collect, false)
+  const texts = values.flatMap((each) => getText(each) ?? [])
+  const fallback = quoted(texts.findLast((each) => each !== '') ?? '')
+  const written = values.flatMap((each) =>
+    each.kind === 'constant' ? [] : printText(each, fallback),
+  )
+  const [only, ...more] = new Set(written)
+  if (only === undefined && new Set(texts).size === 1 && texts.length === values.length)
+    return fallback
+  if (only === undefined || more.length > 0) throw new Untranslatable('not one field')
+  return only
+}
+
+function printText(value: Value, fallback: string): string {
+  if (value.kind !== 'data' || value.type.types.join() === 'map')
+    throw new Untranslatable('no text')
+  const { types } = value.type
+  if (types.join() === 'list' && value.type.getItems?.().types.join() === 'string')
+    return `${printOptional(value, '[]')}.join(', ')`
+  const cel = printOptional(value, fallback)
+  return types.join() === 'string' && value.type.form !== 'quantity' ? cel : `string(${cel})`
+}
+
+function printOptional({ reference, write, type }: Data, fallback: string): string {
+  const isThere =
+    reference.steps.length === 0 ||
+    (type.isRequired &&
+      /^(kind|apiVersion|metadata\.name(space)?|username)$/.test(reference.steps.join('.')))
+  return write(printReference(isThere ? reference : { ...reference, optionalFrom: 0, fallback }))
+}

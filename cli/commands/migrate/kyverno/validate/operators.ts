@@ -1,0 +1,184 @@
+import { evaluate } from './cel/constant.ts'
+import type { Formula } from './cel/formula.ts'
+import { and, branch, not } from './cel/logic.ts'
+import type { JsonType } from './field-types.ts'
+import { isFilled } from './lists.ts'
+import { isAmong } from './membership.ts'
+import { relateNumbers } from './scalars.ts'
+import { isSince, type Scope } from './scope.ts'
+import {
+  areBoth,
+  compareDurations,
+  compareQuantities,
+  fitsPattern,
+  isAlwaysQuantity,
+  isDecimal,
+  isDuration,
+  isQuantity,
+  mayHaveWildcard,
+} from './texts.ts'
+import { refuse, refuseType } from './untranslatable.ts'
+import {
+  byType,
+  compare,
+  constant,
+  getText,
+  isNumber,
+  printValue,
+  relate,
+  test,
+  type Value,
+} from './values.ts'
+
+const ORDER: Readonly<Record<string, string>> = {
+  GreaterThan: '>',
+  GreaterThanOrEquals: '>=',
+  LessThan: '<',
+  LessThanOrEquals: '<=',
+}
+
+/** An operand of one type. */
+interface Typed {
+  value: Value
+  type: JsonType
+}
+
+/** One of Kyverno's operators. Every one is false for a key that is null, the negated ones too. */
+export function applyOperator(key: Value, operator: string, value: Value, scope: Scope): Formula {
+  if (/^(any|all)?(not)?in$/i.test(operator)) return isAmong(key, operator.toLowerCase(), value)
+  const order = Object.hasOwn(ORDER, operator) ? ORDER[operator] : undefined
+  if (order === undefined && !/^(not)?equals?$/i.test(operator)) refuse(`the operator ${operator}`)
+  return byType(key, (ownKey, keyType) =>
+    byType(value, (ownValue, valueType) => {
+      if (keyType === 'null') return false
+      const [a, b] = [
+        { value: ownKey, type: keyType },
+        { value: ownValue, type: valueType },
+      ]
+      if (order !== undefined) return isInOrder(a, order, b)
+      return /^not/i.test(operator) ? differs(a, b, scope) : equals(a, b)
+    }),
+  )
+}
+
+/** In a condition, `0` is no duration. */
+function hasUnit(text: Value): Formula {
+  const is = isDuration(text)
+  return is && and(is, compare(text, '!=', constant('0')))
+}
+
+/** Compares as durations if one is a duration and the other is too, or a number of seconds. */
+function asDurations(a: Typed, operator: string, b: Typed, otherwise: () => Formula): Formula {
+  const [text, other] = a.type === 'string' ? [a, b] : [b, a]
+  if (text.type !== 'string') return otherwise()
+  if (other.type === 'string') {
+    // Durations that are quantities too have the same order.
+    const areAmounts = isAlwaysQuantity(a.value) && isAlwaysQuantity(b.value)
+    const are = !areAmounts && areBoth(hasUnit, a.value, b.value)
+    return branch(are, () => compareDurations(a.value, operator, b.value), otherwise)
+  }
+  const toDuration = (each: Typed) => (cel: string) =>
+    each === text ? `duration(string(${cel}))` : `duration(string(int(${cel})) + 's')`
+  const write = (x: string, y: string) => `${toDuration(a)(x)} ${operator} ${toDuration(b)(y)}`
+  const is = isNumber(other.type) && hasUnit(text.value)
+  return branch(is, () => relate(a.value, b.value, write), otherwise)
+}
+
+function equals(key: Typed, value: Typed): Formula {
+  const [a, b] = [key.value, value.value]
+  if (key.type === 'string')
+    return asDurations(key, '==', value, () => value.type === 'string' && equalsText(a, b))
+  if (isNumber(key.type)) {
+    if (value.type !== 'string') return isNumber(value.type) && relateNumbers(a, '==', b)
+    const text = getText(b) ?? refuseType('comparing a number with a variable that may be a string')
+    if (/^[-+]?\d{1,15}$/.test(text)) return relateNumbers(a, '==', constant(Number(text)))
+    // Kyverno holds a number as an integer or as a float, and only the latter equals such a text.
+    return isDecimal(b) === true && refuse(`comparing a number with the text ${text}`)
+  }
+  if (key.type !== value.type) return false
+  const isEmpty = (each: Value) => each.kind === 'constant' && printValue(each) === '[]'
+  if (isEmpty(a) || isEmpty(b)) return not(isFilled(isEmpty(a) ? b : a))
+  return compare(a, '==', b)
+}
+
+/** A key that is a quantity equals only a quantity, and fits no wildcard. */
+function equalsText(key: Value, value: Value): Formula {
+  const isValueQuantity = isQuantity(value)
+  if (isValueQuantity === false && !mayFitQuantity(value)) return fitsPattern(key, value)
+  return branch(
+    isQuantity(key),
+    () => branch(isValueQuantity, () => compareQuantities(key, '==', value), false),
+    () => isValueQuantity !== true && fitsPattern(key, value),
+  )
+}
+
+function mayFitQuantity(pattern: Value): boolean {
+  return mayHaveWildcard(pattern) && /^[-+.\deEinumkKMGTP*?]*$/.test(getText(pattern) ?? '')
+}
+
+function differs(key: Typed, value: Typed, scope: Scope): Formula {
+  const [a, b] = [key.value, value.value]
+  if (key.type === 'int' && value.type === 'double')
+    refuseType('NotEquals between a whole number and a decimal')
+  const result = not(equals(key, value))
+  if (key.type !== 'string' || value.type !== 'string' || getText(b) === '') return result
+  const areDurations = areBoth(hasUnit, a, b)
+  const isMixed = and(
+    isQuantity(a),
+    not(isQuantity(b)),
+    compare(b, '!=', constant('')),
+    isAlwaysQuantity(a) && isAlwaysQuantity(b) ? true : not(areDurations),
+  )
+  if (isMixed === false) return result
+  const before = 'takes NotEquals as false for a key such as 10 and a value that is no quantity'
+  return isSince(scope, 19, before) ? result : and(not(isMixed), result)
+}
+
+function isInOrder(key: Typed, operator: string, value: Typed): Formula {
+  const [a, b] = [key.value, value.value]
+  const isComparable = ({ type }: Typed) => type === 'string' || isNumber(type)
+  if (!isComparable(key) || !isComparable(value)) return false
+  if (isNumber(key.type) && isNumber(value.type)) return relateNumbers(a, operator, b)
+  const isText = (each: Typed) => each.type === 'string'
+  const areQuantities = isText(key) && isText(value) && areBoth(isQuantity, a, b)
+  if (areQuantities === true) return compareQuantities(a, operator, b)
+  if (isText(value) && b.kind !== 'constant')
+    return refuseType(`${operator} with a value that is a variable and may be a string`)
+  const number = toNumber(value)
+  if (!isText(key)) {
+    if (number === undefined) return false
+    const isTruncated = key.type === 'double' && hasUnit(b) === true
+    return isTruncated
+      ? relate(a, number, (x, y) => `dyn(int(${x})) ${operator} ${y}`)
+      : relateNumbers(a, operator, number)
+  }
+  const asNumbers = (limit: Value) =>
+    relate(
+      a,
+      limit,
+      (x, y) =>
+        `${hasUnit(b) === true ? `dyn(int(double(${x})))` : `double(${x})`} ${operator} ${y}`,
+    )
+  const asRest = () =>
+    // What is a decimal is a quantity too.
+    number === undefined || (isText(value) && isQuantity(b) === true)
+      ? isText(value) && asVersions(a, operator, b)
+      : branch(isDecimal(a), () => asNumbers(number), false)
+  return asDurations(key, operator, value, () =>
+    branch(areQuantities, () => compareQuantities(a, operator, b), asRest),
+  )
+}
+
+/** A number, or the number or the seconds that a constant text stands for. */
+function toNumber({ value, type }: Typed): Value | undefined {
+  if (type !== 'string') return value
+  if (hasUnit(value) !== true)
+    return isDecimal(value) === true ? constant(Number(getText(value))) : undefined
+  return constant(Number(evaluate(`duration(${printValue(value)}).getMilliseconds()`)) / 1000)
+}
+
+function asVersions(a: Value, operator: string, b: Value): Formula {
+  const isVersion = (text: Value) => test(text, (cel) => `isSemver(${cel})`)
+  const write = (x: string, y: string) => `semver(${x}).compareTo(semver(${y})) ${operator} 0`
+  return branch(areBoth(isVersion, a, b), () => relate(a, b, write), false)
+}

@@ -1,0 +1,224 @@
+import { CONTAINER_LISTS } from '#shared/admission/workloads.ts'
+import { isRecord } from '#shared/json.ts'
+import { hasWildcard } from '../../wildcards.ts'
+import { hasVariables } from '../shapes.ts'
+import type { Formula } from './cel/formula.ts'
+import { and, branch, not, or } from './cel/logic.ts'
+import { ANY, listOf } from './field-types.ts'
+import { concatenate, every, isFilled, some, someEntry } from './lists.ts'
+import { canSkip, groupKeys, hasAnchor, listKeys, type PatternKey } from './pattern-keys.ts'
+import { type Leaf, matchesLeaf } from './scalars.ts'
+import { fitsPattern } from './texts.ts'
+import { refuse } from './untranslatable.ts'
+import {
+  constant,
+  derive,
+  hasType,
+  ifField,
+  ifType,
+  listTypes,
+  NULL,
+  type Use,
+  type Value,
+} from './values.ts'
+
+/** A pattern passes, is skipped because of an anchor, or fails. It admits unless it fails. */
+export type Question = 'admits' | 'passes' | 'skips'
+
+export interface PatternPlace {
+  /** The values of the leaves that have variables, by their text. */
+  leaves: ReadonlyMap<string, Leaf>
+  isAnyPattern: boolean
+  /** Takes a difference from Kyverno that the user has to know of. */
+  note: (message: string) => void
+  /** The keys from the top of the pattern, with `[]` for an item. */
+  path: readonly string[]
+}
+
+/** Kyverno's pattern is `*`, which asks only for a value, unless its key has an anchor. */
+const ANYTHING = '*'
+
+export function matchPattern(
+  value: Value,
+  pattern: unknown,
+  question: Question,
+  place: PatternPlace,
+): Formula {
+  if (question === 'skips' && !canSkip(pattern)) return false
+  if (isRecord(pattern))
+    return ifType(value, 'map', (map) => matchMap(map, listKeys(pattern), question, place), false)
+  if (Array.isArray(pattern))
+    return ifType(value, 'list', (list) => matchList(list, pattern, question, place), false)
+  return every(asList(value), (item) => matchLeaf(item, pattern, place))
+}
+
+function matchLeaf(value: Value, pattern: unknown, { leaves, isAnyPattern }: PatternPlace) {
+  const leaf = (typeof pattern === 'string' && leaves.get(pattern)) || {
+    pattern: constant(pattern),
+  }
+  return matchesLeaf(value, { ...leaf, isDecimal: isAnyPattern })
+}
+
+/** A leaf of a pattern is for each item of a list, and for any other value itself. */
+function asList(value: Value): Value {
+  const types = listTypes(value)
+  if (types.join() === 'list') return value
+  const alone: Value = { kind: 'sequence', some: (holds) => holds(value) }
+  if (!types.includes('list') || value.kind !== 'data') return alone
+  const items = types.length === 2 && types.includes('null') ? value.type.getItems?.() : undefined
+  const type = items ? { ...items, types: [...items.types, 'null' as const] } : ANY
+  return { ...derive(value, listOf(type), (cel) => `dyn([${cel}].flatten())`), label: 'values' }
+}
+
+/** Only the first item of a list in a pattern counts. */
+function matchList(list: Value, [first]: readonly unknown[], question: Question, at: PatternPlace) {
+  if (first === undefined || Array.isArray(first)) refuse('an empty or nested list in a pattern')
+  if (!isRecord(first)) return every(list, (item) => matchLeaf(item, first, at))
+  const place = { ...at, path: [...at.path, '[]'] }
+  const each = (asked: Question) => every(list, (item) => matchPattern(item, first, asked, place))
+  // A list is skipped if every item is.
+  const skips = () => canSkip(first) && and(isFilled(list), each('skips'))
+  if (question === 'skips') return skips()
+  return and(each('admits'), question === 'admits' || not(skips()))
+}
+
+/** Kyverno evaluates the anchors first, and the first of the other keys that does not pass decides. */
+function matchMap(map: Value, all: readonly PatternKey[], question: Question, place: PatternPlace) {
+  const keys = dropUnread(all, place)
+  const ask = (key: PatternKey, asked: Question) => matchKey(map, key, asked, place)
+  if (!keys.some((key) => canSkip({ [key.written]: key.pattern })))
+    return (
+      question !== 'skips' && and(...groupKeys(keys).map((each) => matchGroup(map, each, place)))
+    )
+  const conditions = keys.filter(({ anchor }) => anchor === 'condition')
+  const plain = keys.filter(({ anchor }) => anchor === undefined || anchor === 'global')
+  const anchors = keys.filter((key) => !conditions.includes(key) && !plain.includes(key))
+  if (
+    anchors.length + conditions.length > 1 &&
+    anchors.some(({ pattern }) => hasAnchor(pattern, 'global'))
+  )
+    refuse('a global anchor below one of several anchors')
+  const isMet = and(...conditions.map((key) => ask(key, 'passes')))
+  const anchorsAdmit = and(...anchors.map((key) => ask(key, 'admits')))
+  const areSkipped =
+    conditions.length === 0 && anchors.length > 0 && and(...anchors.map((key) => ask(key, 'skips')))
+  const rest = inOrder(plain).reduceRight<Formula>((after, key) => {
+    if (question === 'passes') return and(ask(key, 'passes'), after)
+    if (question === 'admits') return and(ask(key, 'admits'), or(ask(key, 'skips'), after))
+    return or(ask(key, 'skips'), after && and(ask(key, 'passes'), after))
+  }, question !== 'skips')
+  if (question === 'passes') return and(isMet, anchorsAdmit, not(areSkipped), rest)
+  if (question === 'admits') return or(not(isMet), and(anchorsAdmit, or(areSkipped, rest)))
+  return or(not(isMet), areSkipped, and(anchorsAdmit, rest))
+}
+
+/** Keys with an anchor at or below them come first, in the reverse order of their names. */
+function inOrder(keys: readonly PatternKey[]): PatternKey[] {
+  const sorted = keys.toSorted((a, b) => (a.written < b.written ? -1 : 1))
+  const isFirst = ({ anchor, pattern }: PatternKey) =>
+    anchor === 'global' ||
+    hasAnchor(pattern, 'condition', 'global', 'equality', 'negation', 'existence')
+  return [...sorted.filter(isFirst).reverse(), ...sorted.filter((key) => !isFirst(key))]
+}
+
+/** True within `labels` or `annotations` of any `metadata`. */
+function isInEntries({ path }: PatternPlace): boolean {
+  return /^metadata (labels|annotations)$/.test(path.slice(-2).join(' '))
+}
+
+function dropUnread(keys: readonly PatternKey[], place: PatternPlace): readonly PatternKey[] {
+  if (!isInEntries(place)) return keys
+  return keys.filter(({ written, pattern }) => {
+    if (typeof pattern !== 'string') {
+      place.note(
+        `Kyverno ignores ${written}, since its pattern is no string, and so does this policy: quote the pattern to check it`,
+      )
+      return false
+    }
+    const variable = place.leaves.get(pattern)?.pattern
+    if (variable && listTypes(variable).join() !== 'string')
+      refuse('a variable for a label or an annotation that may be no string')
+    return true
+  })
+}
+
+/** The lists of containers that have the same pattern are checked in one loop. */
+function matchGroup(map: Value, keys: readonly PatternKey[], place: PatternPlace): Formula {
+  const names = CONTAINER_LISTS.filter((name) => keys.some((key) => key.name === name))
+  const [first] = keys
+  const all = keys.length > 1 ? concatenate(map, names) : undefined
+  const isComplete = keys.every(
+    ({ anchor, name }) => anchor === 'equality' || ifField(map, name, () => true, false) === true,
+  )
+  if (first === undefined || all === undefined || !isComplete)
+    return and(...keys.map((key) => matchKey(map, key, 'admits', place)))
+  return matchPattern(all, first.pattern, 'admits', { ...place, path: [...place.path, first.name] })
+}
+
+function matchKey(map: Value, key: PatternKey, question: Question, at: PatternPlace): Formula {
+  const { anchor, name, pattern } = key
+  if (hasVariables(name)) refuse('a variable in a key of a pattern')
+  const place = { ...at, path: [...at.path, name] }
+  const match = (asked: Question) => (value: Value) => matchPattern(value, pattern, asked, place)
+  const read = (use: Use, ifAbsent: Formula) =>
+    isInEntries(at) && hasWildcard(name)
+      ? readEntries(map, key, use, ifAbsent, at)
+      : ifField(map, name, use, ifAbsent)
+  const isSkip = question === 'skips'
+  switch (anchor) {
+    case 'condition':
+      return read(match('passes'), false)
+    case 'global': {
+      const isMet = question === 'admits' || read(match('passes'), true)
+      return isSkip ? not(isMet) : isMet
+    }
+    case 'equality':
+      return read(match(question), !isSkip)
+    case 'negation':
+      return !isSkip && read(() => false, true)
+    case 'existence':
+      return !isSkip && read((value) => matchSome(value, pattern, place), true)
+    case 'addition':
+      return refuse('the anchor +()')
+    default: {
+      const variable = typeof pattern === 'string' ? place.leaves.get(pattern) : undefined
+      const text =
+        variable?.pattern.kind === 'constant' && !variable.operator
+          ? variable.pattern.value
+          : pattern
+      if (text === ANYTHING) return !isSkip && read((value) => not(hasType(value, 'null')), false)
+      return read(match(question), match(question)(NULL))
+    }
+  }
+}
+
+/** Each map of the pattern passes for some item of the list. */
+function matchSome(value: Value, patterns: unknown, at: PatternPlace): Formula {
+  if (!Array.isArray(patterns) || !patterns.every(isRecord))
+    return refuse('an existence anchor on anything but a list of maps')
+  const place = { ...at, path: [...at.path, '[]'] }
+  const hasAll = (list: Value) =>
+    and(...patterns.map((each) => some(list, (item) => matchPattern(item, each, 'passes', place))))
+  return ifType(value, 'list', hasAll, false)
+}
+
+/** Reads the labels or annotations whose keys fit a wildcard. */
+function readEntries(
+  map: Value,
+  key: PatternKey,
+  use: Use,
+  ifAbsent: Formula,
+  place: PatternPlace,
+) {
+  // Kyverno keeps the key that it found in one item for the next.
+  if (place.path.includes('[]')) refuse('a wildcard in a key within a list')
+  const someFitting = (holds: Use) =>
+    someEntry(map, (name, value) =>
+      and(fitsPattern(name, constant(key.name)), ifType(value, 'string', holds, false)),
+    )
+  const all = not(someFitting((value) => not(use(value))))
+  const isAny = someFitting(() => true)
+  if (key.anchor !== 'negation' && all !== true)
+    place.note(`every key that fits ${key.name} is checked, where Kyverno checks one at random`)
+  return ifAbsent === true ? all : branch(isAny, all, ifAbsent)
+}

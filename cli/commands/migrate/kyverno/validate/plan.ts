@@ -1,0 +1,31 @@
+import type { Origin } from '../../notes.ts'
+import type { SourceSelector } from '../../terms.ts'
+import type { Parent } from '../policy.ts'
+
+/** A match condition or a variable. */
+export interface Named {
+  name: string
+  expression: string
+}
+
+/** One ValidatingPolicy to write. */
+export interface ValidatingPlan {
+  name: string
+  namespace: string | undefined
+  /** The rule. It holds the notes that become the policy's comments. */
+  origin: Origin
+  rule: string
+  parent: Parent
+  actions: readonly ('Deny' | 'Audit' | 'Warn')[]
+  failurePolicy: string | undefined
+  resourceRules: readonly object[]
+  namespaceSelector: SourceSelector | undefined
+  matchConditions: readonly Named[]
+  variables: readonly Named[]
+  validations: readonly object[]
+  auditAnnotations: readonly object[]
+  /** Kyverno denies an update even if it leaves alone what the rule reads. */
+  judgesEveryUpdate: boolean
+  /** The exceptions of the input that apply, each with its match conditions for this policy. */
+  exemptions: readonly { origin: Origin; conditions: readonly Named[] }[]
+}

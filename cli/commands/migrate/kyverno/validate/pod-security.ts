@@ -1,0 +1,105 @@
+import type { Control } from '#cli/common/library/control.ts'
+import { BASELINE, RESTRICTED } from '#cli/common/library/pod-security.ts'
+import { POD_VARIABLES, requireOfPodAndContainers } from '#cli/common/library/pods.ts'
+import { WORKLOADS } from '#shared/admission/workloads.ts'
+import { celList, LINE_CHARS } from '../../expression.ts'
+import type { Origin } from '../../notes.ts'
+import { fromCel, or } from './cel/logic.ts'
+import { type Check, toVerdict, type Verdict } from './checks.ts'
+import { ANY } from './field-types.ts'
+import { isOperation, type Scope, toPod } from './scope.ts'
+import type { PodSecurity } from './shapes.ts'
+import { refuse } from './untranslatable.ts'
+import { printValue } from './values.ts'
+
+/** Before this version, the standards also ask Windows Pods for the settings of Linux. */
+const OLDEST_MINOR = 25
+
+/** The sysctls that the library allows, by the version of the standards that added them. */
+const ADDED_SYSCTLS: readonly [minor: number, names: string][] = [
+  [27, 'ip_local_reserved_ports'],
+  [29, 'tcp_fin_timeout tcp_keepalive_intvl tcp_keepalive_probes tcp_keepalive_time'],
+  [32, 'tcp_rmem tcp_wmem'],
+]
+const SELINUX_ENGINE_MINOR = 31
+
+const IS_WINDOWS = "variables.spec.?os.?name.orValue('') == 'windows'"
+
+/** One check for each control of the built-in library. */
+export function translatePodSecurity(written: PodSecurity, scope: Scope, at: Origin): Verdict {
+  const { level, version = 'latest', exclude = [] } = written
+  if (exclude.length > 0) refuse('podSecurity with exclusions', at.at('exclude'))
+  const minor = /^(latest)?$/.test(version)
+    ? Number.POSITIVE_INFINITY
+    : Number(/^v1\.(\d+)$/.exec(version)?.[1])
+  if (!(minor >= OLDEST_MINOR))
+    refuse(`a version of the standards before v1.${OLDEST_MINOR}`, at.at('version'))
+  const isWorkload = ({ group, kind }: { group: string; kind: string }) =>
+    WORKLOADS.some((each) => each.group === group && each.kind === kind)
+  if (!scope.targets.every(isWorkload))
+    refuse('podSecurity on other kinds than Pods and their controllers', at)
+  const controls = [...BASELINE, ...(level === 'baseline' ? [] : RESTRICTED)]
+  const checks = [...controls, ...listOlderControls(minor)].map(
+    ({ rule, remedy, conditions, check }): Check => ({
+      holds: or(
+        isOperation(scope, 'DELETE'),
+        ...[...(conditions ? [IS_WINDOWS] : []), check.expression].map((cel) =>
+          fromCel(define(breakLines(cel), scope)),
+        ),
+      ),
+      messages: [`${rule} ${remedy}`],
+    }),
+  )
+  return toVerdict(checks)
+}
+
+type PartialControl = Pick<Control, 'rule' | 'remedy' | 'conditions' | 'check'>
+
+/** What the library allows, and this version of the standards does not yet. */
+function listOlderControls(minor: number): PartialControl[] {
+  const sysctls = ADDED_SYSCTLS.filter(([since]) => since > minor)
+    .flatMap(([, names]) => names.split(' '))
+    .map((name) => `net.ipv4.${name}`)
+  const ofSysctls = {
+    rule: `Pods may set only the sysctls that Kubernetes 1.${minor} counts as safe.`,
+    remedy: 'Remove the others from securityContext.sysctls.',
+    check: {
+      expression: `variables.spec.?securityContext.?sysctls.orValue([]).all(s, !(s.name in ${celList(sysctls)}))`,
+    },
+  }
+  const ofSelinux = {
+    rule: `Kubernetes 1.${minor} does not allow the SELinux type container_engine_t.`,
+    remedy: 'Remove it from seLinuxOptions.',
+    check: requireOfPodAndContainers(
+      "s.?securityContext.?seLinuxOptions.?type.orValue('') != 'container_engine_t'",
+    ),
+  }
+  return [
+    ...(sysctls.length > 0 ? [ofSysctls] : []),
+    ...(minor < SELINUX_ENGINE_MINOR ? [ofSelinux] : []),
+  ]
+}
+
+/** An expression of the library, with its variables defined in this policy. */
+function define(cel: string, scope: Scope): string {
+  return cel.replaceAll(/\bvariables\.(\w+)/g, (_, name: string) => {
+    const isPod = scope.targets.every(({ kind }) => kind === 'Pod')
+    if (name === 'pod') return printValue(isPod ? scope.object : toPod(scope.object, ANY))
+    const [, expression = ''] = Object.entries(POD_VARIABLES).find(([each]) => each === name) ?? []
+    return scope.names.define(
+      name,
+      define(expression.replaceAll(/(?<=\S{20}) \+ /g, ' +\n'), scope),
+    )
+  })
+}
+
+/** The library has each expression on one line. */
+function breakLines(cel: string): string {
+  if (cel.length <= LINE_CHARS) return cel
+  return cel
+    .replaceAll(/ (&&|\|\|) /g, (_, operator, at) => {
+      const isNext = /^ && variables\.\w+[.?\w({})]*\.all\(/.test(cel.slice(at))
+      return ` ${operator}\n${isNext || !cel.includes('.all(') ? '' : '  '}`
+    })
+    .replaceAll(/^(variables\S*\.all\(\w+,) /gm, '$1\n  ')
+}

@@ -1,0 +1,51 @@
+import { textAt } from '#shared/json/fields.ts'
+import { MAX_NAME_CHARS } from '../../file-names.ts'
+import { Origin } from '../../notes.ts'
+import type { MigrationSettings } from '../../plan.ts'
+import { adviseOnMutation, readParent } from '../policy.ts'
+import { getRuleType, listWrittenRules } from '../rules.ts'
+import type { ValidatingPlan } from './plan.ts'
+import { planRule } from './rule.ts'
+import { readPart, validateRuleShape } from './shapes.ts'
+import { refuse, Untranslatable } from './untranslatable.ts'
+
+/** The plans for the validate rules of a policy. Every other rule but `verifyImages` is reported. */
+export function planValidation(source: Origin, settings: MigrationSettings) {
+  const root = new Origin(source.file, source.object)
+  const rules = listWrittenRules(root).filter(({ rule }) => getRuleType(rule) !== 'verifyImages')
+  const parent = rules.length > 0 ? readParent(root, settings) : undefined
+  if (parent === undefined) return { plans: [], origins: [root] }
+  const isAlone = parent.spec.rules.length === 1
+  const origins = rules.map(({ at }) => at.fork())
+  const plans = rules.flatMap(({ rule: written }, index): ValidatingPlan[] => {
+    const at = origins[index] ?? root
+    const type = getRuleType(written)
+    try {
+      if (type === 'mutate' || type === 'generate')
+        throw new Untranslatable(
+          `${type} rules are not translated: keep it in Kyverno${adviseOnMutation([written])}`,
+        )
+      const rule = readPart(validateRuleShape, written, at)
+      if (parent.spec.applyRules === 'One' && !isAlone) refuse('a rule under applyRules: One')
+      return planRule(rule, isAlone ? parent.name : joinNames(parent.name, rule.name), parent, at)
+    } catch (error) {
+      if (!(error instanceof Untranslatable)) throw error
+      // What would have been noted about its policy no longer matters.
+      at.notes.length = 0
+      const name = textAt(written, 'name') ?? String(index + 1)
+      ;(error.origin ?? at).report('omitted', `rule ${name}: ${error.message}`)
+      return []
+    }
+  })
+  return { plans, origins }
+}
+
+/** The start of a long policy's name that its rules keep, so that they stay together in a list. */
+const MIN_PREFIX_CHARS = 20
+
+/** If both are too long for one name, the policy's loses its last words, since the rules' differ. */
+function joinNames(policy: string, rule: string): string {
+  const room = Math.max(MAX_NAME_CHARS - rule.length - 1, MIN_PREFIX_CHARS)
+  const prefix = policy.length > room ? policy.slice(0, room + 1).replace(/-[^-]*$/, '') : policy
+  return `${prefix}-${rule}`
+}

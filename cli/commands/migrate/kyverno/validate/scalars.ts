@@ -1,0 +1,149 @@
+import { parseQuantity, Quantity } from '#shared/cel/library/quantity.ts'
+import { hasWildcard } from '../../wildcards.ts'
+import type { Formula } from './cel/formula.ts'
+import { and, branch, not, or } from './cel/logic.ts'
+import type { JsonType } from './field-types.ts'
+import { NAME } from './field-types.ts'
+import {
+  areBoth,
+  compareDurations,
+  compareQuantities,
+  fitsPattern,
+  isAlwaysQuantity,
+  isDecimal,
+  isDuration,
+  isQuantity,
+  matchesRegex,
+} from './texts.ts'
+import { refuse, refuseType } from './untranslatable.ts'
+import {
+  byBoolean,
+  byType,
+  compare,
+  constant,
+  derive,
+  getText,
+  isNumber,
+  listTypes,
+  relate,
+  type Value,
+} from './values.ts'
+
+/** A leaf of a pattern: a value, and the operator that stood before it if it is a variable. */
+export interface Leaf {
+  operator?: string
+  pattern: Value
+  /** Kyverno reads every number of an `anyPattern` as a decimal. */
+  isDecimal?: boolean
+}
+
+export const RANGE = /^([-+]?\d+(?:\.\d+)?[A-Za-z]*)(!?)-([-+]?\d+(?:\.\d+)?[A-Za-z]*)$/
+
+/** A value that is no list matches a leaf of a pattern. */
+export function matchesLeaf(value: Value, leaf: Leaf): Formula {
+  return byType(leaf.pattern, (pattern, patternType) =>
+    byType(value, (own, type) => {
+      if (patternType === 'list' || patternType === 'map')
+        return refuseType('a variable in a pattern that may be a list or a map')
+      if (type === 'list' || type === 'map') return false
+      if (patternType !== 'string') return equalsLiteral(own, type, { ...leaf, pattern })
+      const text = getText(pattern)
+      if (text !== undefined) return matchesText(own, type, `${leaf.operator ?? ''}${text}`)
+      if (pattern.kind === 'data' && pattern.type.form === undefined && pattern.start === undefined)
+        return refuse('a variable in a pattern whose value may have operators')
+      return compareWith(own, type, leaf.operator ?? '', pattern)
+    }),
+  )
+}
+
+const ZEROS: Partial<Record<JsonType, unknown>> = { string: '', int: 0, double: 0, bool: false }
+
+function equalsLiteral(value: Value, type: JsonType, leaf: Leaf): Formula {
+  const { pattern } = leaf
+  const [patternType = 'null'] = listTypes(pattern)
+  if (patternType === 'null') return type === 'null' || compare(value, '==', constant(ZEROS[type]))
+  if (patternType === 'bool') return type === 'bool' && compare(value, '==', pattern)
+  if (isNumber(type)) return relateNumbers(value, '==', pattern)
+  if (type !== 'string') return false
+  if (pattern.kind !== 'constant') return refuseType('comparing a string with a numeric variable')
+  const [, sign, digits] = /^(-?)(\d+)$/.exec(String(pattern.value)) ?? []
+  if (digits !== undefined && !leaf.isDecimal)
+    return matchesRegex(value, `^${sign || (digits === '0' ? '[-+]?' : '[+]?')}0*${digits}$`)
+  return branch(
+    isDecimal(value),
+    () => relate(value, pattern, (a, b) => `double(${a}) == double(${b})`),
+    false,
+  )
+}
+
+/** CEL compares an int with a double only if their types are not known. */
+export function relateNumbers(a: Value, operator: string, b: Value): Formula {
+  if (a.kind === 'data' && a.isPositive && b.kind === 'constant') {
+    const isAlikeForAll = Number(b.value) < 1 || (b.value === 1 && ['<', '>='].includes(operator))
+    if (isAlikeForAll) return relateNumbers(constant(1), operator, b)
+  }
+  if (a.kind !== 'constant' || b.kind !== 'constant') return compare(a, operator, b)
+  return relate(a, b, (x, y) => `dyn(${x}) ${operator} ${y}`)
+}
+
+function matchesText(value: Value, type: JsonType, pattern: string): Formula {
+  const split = (text: string, at: string) =>
+    text.split(at).map((part) => part.replaceAll(/^ +| +$/g, ''))
+  const compareText = (operator: string, text: string) =>
+    compareWith(value, type, operator, constant(text.trim()))
+  const matchesPart = (part: string) => {
+    const [, from, isOutside, to = ''] = RANGE.exec(part) ?? []
+    if (from !== undefined) {
+      return isOutside
+        ? or(compareText('<', from), compareText('>', to))
+        : and(compareText('>=', from), compareText('<=', to))
+    }
+    const [operator = ''] = (part.length > 1 && /^([<>]=?|!)/.exec(part)) || []
+    return compareText(operator, part.slice(operator.length))
+  }
+  return or(...split(pattern, '|').map((each) => and(...split(each, '&').map(matchesPart))))
+}
+
+/** Kyverno compares as durations, or else as quantities, or else as texts with wildcards. */
+function compareWith(value: Value, type: JsonType, written: string, operand: Value): Formula {
+  const operator = { '': '==', '!': '!=' }[written] ?? written
+  const ifFits = (fits: () => Formula) =>
+    operator === '==' ? fits() : operator === '!=' && not(fits())
+  if (type === 'bool')
+    return ifFits(() => byBoolean(value, (each) => fitsPattern(constant(String(each)), operand)))
+  const asAmounts = (text: Value, otherwise: () => Formula) =>
+    branch(
+      // Durations that are quantities too have the same order.
+      !(isAlwaysQuantity(text) && isAlwaysQuantity(operand)) && areBoth(isDuration, text, operand),
+      () => compareDurations(text, operator, operand),
+      () =>
+        branch(
+          areBoth(isQuantity, text, operand),
+          () => compareQuantities(text, operator, operand),
+          otherwise,
+        ),
+    )
+  if (type === 'null') return asAmounts(constant('0'), () => false)
+  if (type === 'string') return asAmounts(value, () => ifFits(() => fitsPattern(value, operand)))
+  const text = getText(operand) ?? refuseType('comparing a number with a variable that is a string')
+  const quantity = parseQuantity(text)
+  if (quantity instanceof Quantity)
+    return relateNumbers(value, operator, constant(Number(`${quantity.value}e${quantity.scale}`)))
+  const asText = () => ifFits(() => fitsNumber(value, type, text))
+  if (type === 'double' || isDuration(operand) !== true) return asText()
+  const isZero = relateNumbers(value, '==', constant(0))
+  return branch(isZero, () => compareDurations(constant('0'), operator, operand), asText)
+}
+
+function fitsNumber(number: Value, type: JsonType, pattern: string): Formula {
+  if (!hasWildcard(pattern) || /[^-+\d.E*?]/.test(pattern)) return false
+  if (/^\**(\?\*+|\*\??)$/.test(pattern)) return true
+  // Kyverno writes 1.5 as 1.5E+00.
+  if (type === 'double') return refuseType(`matching ${pattern} with a number that is not whole`)
+  return fitsPattern(numberToText(number), constant(pattern))
+}
+
+export function numberToText(number: Value): Value {
+  if (number.kind === 'constant') return constant(String(number.value))
+  return number.kind === 'data' ? derive(number, NAME, (cel) => `string(${cel})`) : number
+}

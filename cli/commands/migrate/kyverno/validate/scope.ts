@@ -1,0 +1,103 @@
+import type { SourceVersion } from '../../versions.ts'
+import { selectPod } from '../../workloads.ts'
+import type { Formula } from './cel/formula.ts'
+import { branch, fromCel, groupByResult, not, or } from './cel/logic.ts'
+import type { Names } from './cel/names.ts'
+import { type FieldType, unite } from './field-types.ts'
+import type { Operation, Target } from './targets.ts'
+import { Untranslatable } from './untranslatable.ts'
+import { constant, type Data, fromRoot, printValue, type Use, type Value } from './values.ts'
+
+/** The requests that a translation is for. */
+export interface Requests {
+  targets: readonly Target[]
+  operations: readonly Operation[]
+  version: SourceVersion | undefined
+}
+
+/** An object, and what a rule reads as its `metadata` and `spec`. */
+export interface Subject {
+  object: Data
+  /** With autogen, the Pod or the template of its controller. Otherwise the object. */
+  pod: Data
+}
+
+/** An entry of a rule's `context`. */
+export type Variable = (use: Use, error: Formula) => Formula
+
+/** What the expressions at one place of a rule can read. */
+export interface Scope extends Requests, Subject {
+  names: Names
+  old: Subject
+  /** The object before an update is judged as if it were created, and has an empty `oldObject`. */
+  isOld: boolean
+  /** The element of each `foreach` around this place. */
+  elements: readonly Value[]
+  variables: ReadonlyMap<string, Variable>
+}
+
+/** On DELETE, `object` is the old object, as it is in Kyverno's variables. */
+export function createScope(requests: Requests, names: Names): Scope {
+  const { operations } = requests
+  const either = () => names.define('subject', 'object != null ? object : oldObject')
+  const ofDeletion = operations.length === 1 ? () => 'oldObject' : either
+  const root = operations.includes('DELETE') ? ofDeletion() : 'object'
+  return {
+    ...requests,
+    ...createSubject(root, requests, names),
+    names,
+    old: createSubject('oldObject', requests, names.forOldObject()),
+    isOld: false,
+    elements: [],
+    variables: new Map(),
+  }
+}
+
+/** The scope in which Kyverno looks for an existing violation. */
+export function toOldScope(scope: Scope): Scope {
+  return {
+    ...scope,
+    ...scope.old,
+    names: scope.old.object.names,
+    targets: scope.targets.map((each) => ({ ...each, subresource: '' })),
+    operations: ['CREATE'],
+    isOld: true,
+  }
+}
+
+function createSubject(root: string, { targets }: Requests, names: Names): Subject {
+  const object = fromRoot(root, unite(targets.map(({ type }) => type)), names)
+  if (!targets.some(({ templateType }) => templateType)) return { object, pod: object }
+  return {
+    object,
+    pod: toPod(object, unite(targets.map((each) => each.templateType ?? each.type))),
+  }
+}
+
+/** A Pod, or the template of a controller. */
+export function toPod(object: Data, type: FieldType): Data {
+  return fromRoot(object.names.define('pod', selectPod(printValue(object))), type, object.names)
+}
+
+export function isOperation({ operations }: Requests, ...among: readonly Operation[]): Formula {
+  const is = (operation: Operation) => fromCel(`request.operation == '${operation}'`)
+  const listed = operations.filter((each) => among.includes(each))
+  const others = operations.filter((each) => !among.includes(each))
+  return others.length < listed.length ? not(or(...others.map(is))) : or(...listed.map(is))
+}
+
+/** Uses the operation as each constant that it may be. */
+export function byOperation(requests: Requests, use: Use): Formula {
+  const groups = groupByResult(requests.operations, (operation) => use(constant(operation)))
+  const [last, ...others] = groups.reverse()
+  return others.reduce(
+    (rest, { result, members }) => branch(isOperation(requests, ...members), result, rest),
+    last?.result ?? false,
+  )
+}
+
+/** Whether Kyverno has the behavior that it got in a 1.x release. `before` says the older one. */
+export function isSince({ version }: Requests, minor: number, before: string): boolean {
+  if (version !== undefined) return version.minor >= minor
+  throw new Untranslatable(`before 1.${minor}, Kyverno ${before}: set --kyverno-version`)
+}

@@ -1,0 +1,192 @@
+import { isRecord } from '#shared/json.ts'
+import { hasVariables } from '../shapes.ts'
+import type { Formula } from './cel/formula.ts'
+import { branch } from './cel/logic.ts'
+import { parenthesize } from './cel/print.ts'
+import { TEXT } from './field-types.ts'
+import { useAsJson } from './functions.ts'
+import { type Context, evaluate, type Next, orNull, parse, toValue } from './jmespath.ts'
+import { fromItems } from './lists.ts'
+import { readBuiltIn } from './request.ts'
+import type { Scope, Variable } from './scope.ts'
+import type { ContextEntry } from './shapes.ts'
+import { mayHaveWildcard } from './texts.ts'
+import { refuse } from './untranslatable.ts'
+import {
+  byType,
+  constant,
+  fromRoot,
+  getText,
+  printValue,
+  type Use,
+  unlessNull,
+  type Value,
+} from './values.ts'
+
+/** A variable without another one in it, as Kyverno finds them. */
+const VARIABLE = /\{\{((?:\{[^{}]*\}|[^{}])*)\}\}/
+
+/** Uses a value of a rule with its `{{ variables }}` replaced. One that is missing is an error. */
+export function substitute(written: unknown, scope: Scope, use: Use, error: Formula): Formula {
+  if (!hasVariables(written)) return use(constant(written ?? null))
+  if (Array.isArray(written)) {
+    const read = (item: unknown, then: Use) => substitute(item, scope, then, error)
+    return useAll(written, read, (items) => use(fromItems(items)))
+  }
+  if (isRecord(written)) return refuse('a variable within a map')
+  const parts = splitVariables(String(written))
+  const read = (part: Part, then: Use) =>
+    'text' in part
+      ? then(constant(part.text))
+      : query(part.expression, scope, {
+          value: (input) => then(toValue(input)),
+          missing: () => error,
+          error,
+        })
+  const [only, ...more] = parts
+  if (only !== undefined && more.length === 0) return read(only, use)
+  const readText = (part: Part, then: Use) =>
+    read(part, (value) => byType(value, (own, type) => useAsJson(own, type, then)))
+  return useAll(parts, readText, (texts) => use(concatenateTexts(texts, scope)))
+}
+
+/** Reads the items one after the other, and uses all their values. */
+export function useAll<T>(
+  items: readonly T[],
+  read: (item: T, then: Use) => Formula,
+  use: Use<readonly Value[]>,
+  values: readonly Value[] = [],
+): Formula {
+  const [item] = items.slice(values.length)
+  if (item === undefined) return use(values)
+  return read(item, (value) => useAll(items, read, use, [...values, value]))
+}
+
+type Part = { text: string } | { expression: string }
+
+/** The texts and the expressions of a string. A quoted variable stays within its expression. */
+export function splitVariables(written: string): Part[] {
+  if (written.includes('$(')) refuse('a reference with $(…)')
+  if (written.includes('\\{{')) refuse('an escaped variable')
+  const parts: Part[] = []
+  let rest = written
+  for (let start = rest.indexOf('{{'); start >= 0; start = rest.indexOf('{{')) {
+    const masked = rest.replaceAll(QUOTED, (each) =>
+      rest.indexOf(each) > start ? '_'.repeat(each.length) : each,
+    )
+    const found = VARIABLE.exec(masked)
+    if (found?.index !== start) return refuse('a variable within a variable')
+    const end = start + found[0].length
+    parts.push(
+      { text: rest.slice(0, start) },
+      { expression: rest.slice(start + 2, end - 2).trim() },
+    )
+    rest = rest.slice(end)
+  }
+  return [...parts, { text: rest }].filter((part) => !('text' in part) || part.text !== '')
+}
+
+/** A variable that is a whole string of JMESPath, as in `[?name == '{{ element.name }}']`. */
+const QUOTED = /'\{\{([^{}]*)\}\}'/g
+
+function concatenateTexts(texts: readonly Value[], { names }: Scope): Value {
+  const fixed = texts.flatMap((each) => getText(each) ?? [])
+  if (fixed.length === texts.length) return constant(fixed.join(''))
+  const write = (all: readonly Value[]) => parenthesize(all.map(printValue).join(' + '))
+  const last = getText(texts.at(-1) ?? constant(null))
+  const start = last?.endsWith('*') ? [...texts.slice(0, -1), constant(last.slice(0, -1))] : texts
+  const joined = fromRoot(write(texts), TEXT, names)
+  if (start.some(mayHaveWildcard) || /[|&!<>\s]/.test(fixed.join(''))) return joined
+  if (start !== texts)
+    return { ...joined, start: write(start.filter((each) => getText(each) !== '')) }
+  const mayBeAmount = /^[-+.\deEinumkKMGTPsh]*$/.test(fixed.join(''))
+  return { ...joined, type: { ...TEXT, form: mayBeAmount ? 'name' : 'word' } }
+}
+
+/**
+ * Translates an expression about Kyverno's variables. On DELETE, `request.object` is the old object
+ * only between braces, and otherwise null.
+ */
+export function query(expression: string, scope: Scope, next: Next, isBare = false): Formula {
+  const inner: string[] = []
+  const outer = expression.replaceAll(QUOTED, (_, each) => `$quoted${inner.push(each)}`)
+  const named = [...scope.variables].filter(
+    ([name]) => /^\w+$/.test(name) && new RegExp(`(?<![.\\dA-Za-z])${name}\\b`).test(outer),
+  )
+  const reads = [
+    ...inner.map(
+      (each): Variable =>
+        (use, error) =>
+          readQuoted(each, scope, use, error),
+    ),
+    ...named.map(([, variable]) => variable),
+  ]
+  // Autogen replaces these paths as text.
+  const node = parse(
+    outer.replaceAll(/(?<=request\.)(object|oldObject)(?=\.(spec|metadata))/g, '"$1 as pod"'),
+  )
+  return useAll(
+    reads,
+    (read, then) => read(then, next.error),
+    (values) => {
+      const bound = new Map(values.map((value, index) => [`quoted${index + 1}`, value]))
+      const own = new Map(named.map(([name], index) => [name, values[inner.length + index]]))
+      const context: Context = {
+        kind: 'context',
+        name: '@',
+        read: (name, then) => {
+          const value = own.get(name)
+          return value ? then.value(value) : readBuiltIn(name, scope, then, isBare)
+        },
+      }
+      return evaluate(node, context, next, bound)
+    },
+  )
+}
+
+function readQuoted(expression: string, scope: Scope, use: Use, error: Formula): Formula {
+  // Kyverno pastes the value into the expression, where a quote would end the string.
+  const ifPlain = (text: Value) =>
+    text.kind === 'data' && text.type.form === undefined
+      ? refuse(`'{{${expression}}}', whose value may have a quote,`)
+      : use(text)
+  const asText = (value: Value) => byType(value, (own, type) => useAsJson(own, type, ifPlain))
+  return substitute(`{{${expression}}}`, scope, asText, error)
+}
+
+/** The scope with the entries of a `context`. As in Kyverno, only one that is used is read. */
+export function withContext(scope: Scope, [entry, ...rest]: readonly ContextEntry[] = []): Scope {
+  if (entry === undefined) return scope
+  const variable: Variable = (use, error) => readEntry(entry, scope, use, error)
+  const variables = new Map(scope.variables).set(entry.name, variable)
+  return withContext({ ...scope, variables }, rest)
+}
+
+function readEntry(entry: ContextEntry, scope: Scope, use: Use, error: Formula): Formula {
+  const { name, variable, ...sources } = entry
+  if (variable === undefined)
+    return refuse(`the context entry ${name}, with its ${Object.keys(sources).join(' and ')},`)
+  const { jmesPath = '', value } = variable
+  const orError = (found: Value) => unlessNull(found, use, error)
+  const withDefault = (fallback: Value) => {
+    const otherwise = orError(fallback)
+    if (value === undefined || value === null) {
+      if (jmesPath === '') return otherwise
+      const found = orNull((each) => unlessNull(each, use, otherwise), otherwise)
+      return query(jmesPath, scope, found, true)
+    }
+    const next: Next = {
+      value: (each) => orError(toValue(each)),
+      missing: () => otherwise,
+      error: otherwise,
+    }
+    const apply = (given: Value) =>
+      branch(
+        jmesPath === '',
+        () => orError(given),
+        () => evaluate(parse(jmesPath), given, next, new Map()),
+      )
+    return substitute(value, scope, apply, error)
+  }
+  return substitute(variable.default, scope, withDefault, error)
+}
