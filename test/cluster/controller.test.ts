@@ -192,8 +192,10 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
       await project.deploy()
       expect(await runOnce()).toMatchObject({ code: 0, sync: { hadDrift: true }, errors: [] })
       expect(await kubectl('get mutatingwebhookconfigurations -o name')).not.toContain('zzz')
+      // Applying the output of rbac deletes nothing, and later tests start without a list.
+      const second = 'countersign-controller-replacements'
       await kubectl(
-        'delete clusterroles,clusterrolebindings countersign-verified --ignore-not-found',
+        `delete clusterroles,clusterrolebindings countersign-verified ${second} ${second}-system --ignore-not-found`,
       )
       await ns.kubectl('delete deployment web')
     },
