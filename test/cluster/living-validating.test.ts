@@ -3,6 +3,7 @@ import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { describeVariants } from '#test/runner/variants.ts'
+import { describeMigrated } from './parts/migrated.ts'
 import { type KubeObject, type Metadata, pod, type Workload, workload } from './parts/objects.ts'
 import { describeCluster, installed, ns, stage } from './parts/suite.ts'
 import { validatingPolicy } from './parts/validating.ts'
@@ -209,4 +210,6 @@ describeCluster('objects under ValidatingPolicies', () => {
       expect(listOutputs().join()).not.toContain('Tr0ub4dor')
     })
   })
+
+  describeMigrated()
 })
