@@ -25,7 +25,10 @@ const uses = (await loadCommands()).flatMap((command) =>
     .map((option) => ({ command: command.name(), option })),
 )
 const unique = <T>(values: T[]) => [...new Set(values)].sort()
-const flags = unique(uses.map(({ option }) => option.long)).map((flag) => {
+/** `simulate` has it from kubectl, and `migrate` from the name of Kyverno's rules. */
+const TWO_MEANINGS = '--validate'
+const names = unique(uses.map(({ option }) => option.long)).filter((flag) => flag !== TWO_MEANINGS)
+const flags = names.map((flag) => {
   const same = uses.filter(({ option }) => option.long === flag)
   return {
     flag,

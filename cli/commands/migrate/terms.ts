@@ -87,21 +87,20 @@ export function namespaceTerm(patterns: readonly string[]): RequestTerm {
   }
 }
 
-type MapName = 'labels' | 'annotations' | 'namespaceLabels'
+const MAPS = {
+  labels: 'object.metadata.?labels',
+  annotations: 'object.metadata.?annotations',
+  namespaceLabels: 'namespaceObject.metadata.?labels',
+}
+
+type MapName = keyof typeof MAPS
 
 /** The map has an entry whose key fits `key` and whose value fits one of `values`. */
-export function entryTerm(
-  map: MapName,
-  key: string,
-  values: readonly string[],
-  object = 'object',
-): RequestTerm {
-  const optional =
-    map === 'namespaceLabels' ? 'namespaceObject.metadata.?labels' : `${object}.metadata.?${map}`
-  const all = `${optional}.orValue({})`
+export function entryTerm(map: MapName, key: string, values: readonly string[]): RequestTerm {
+  const all = `${MAPS[map]}.orValue({})`
   const isPlain = !hasWildcard(key) && !values.some((value) => hasWildcard(value) || value === '')
   const cel = isPlain
-    ? fitsCel(`${optional}[?${quoted(key)}].orValue('')`, values)
+    ? fitsCel(`${MAPS[map]}[?${quoted(key)}].orValue('')`, values)
     : `${all}.exists(key, ${and([fitsCel('key', [key]), fitsCel(`${all}[key]`, values)])})`
   return {
     cel,
@@ -143,12 +142,12 @@ export function isValidSelector({ matchExpressions = [] }: SourceSelector): bool
 const LABEL_VALUE = /^([A-Za-z0-9]([-\w.]{0,61}[A-Za-z0-9])?)?$/
 
 /** A label selector, with Kyverno's wildcards. */
-export function selectorTerm(map: MapName, selector: SourceSelector, object?: string): RequestTerm {
+export function selectorTerm(map: MapName, selector: SourceSelector): RequestTerm {
   const { matchLabels = {}, matchExpressions = [] } = selector
   return allOf([
-    ...Object.entries(matchLabels).map(([key, value]) => entryTerm(map, key, [value], object)),
+    ...Object.entries(matchLabels).map(([key, value]) => entryTerm(map, key, [value])),
     ...matchExpressions.map(({ key, operator, values = [] }) => {
-      const term = entryTerm(map, key, operator.endsWith('In') ? values : ['*'], object)
+      const term = entryTerm(map, key, operator.endsWith('In') ? values : ['*'])
       return operator.includes('Not') ? negated(term) : term
     }),
   ])
