@@ -1,3 +1,4 @@
+import { valueAt } from '../../json/fields.ts'
 import { isRecord } from '../../json.ts'
 import { own } from './shape.ts'
 
@@ -27,17 +28,11 @@ export function connaisseurPath(value: Record<string, unknown>): string[] | unde
 /** The end of a message about an object that `countersign migrate` translates; otherwise empty. */
 export function migrateAdvice(value: Record<string, unknown>): string {
   const kind = migratableKind(value)
-  const isAboutImages =
-    kind === 'kyverno'
-      ? verifiesImages(own(value, 'spec'))
-      : kind !== undefined || connaisseurPath(value) !== undefined
-  return isAboutImages ? '; countersign migrate translates it' : ''
-}
-
-function verifiesImages(spec: unknown): boolean {
-  const rules = isRecord(spec) ? own(spec, 'rules') : undefined
-  return (
-    Array.isArray(rules) &&
-    rules.some((rule) => isRecord(rule) && own(rule, 'verifyImages') !== undefined)
-  )
+  if (kind !== 'kyverno')
+    return kind || connaisseurPath(value) ? '; countersign migrate translates it' : ''
+  const rules = valueAt(value, 'spec', 'rules')
+  const has = (type: string) =>
+    Array.isArray(rules) && rules.some((rule) => valueAt(rule, type) !== undefined)
+  if (has('verifyImages')) return '; countersign migrate translates it'
+  return has('validate') ? '; countersign migrate --validate translates it' : ''
 }
