@@ -5,7 +5,7 @@ import type { Origin } from './notes.ts'
 import type { MigrationOptions } from './plan.ts'
 
 const UNREAD_SETTINGS =
-  'Kyverno skips what resourceFilters and excludeGroups in its ConfigMap name, by default the requests of kubelets. The migrated policies judge those too, until you exclude them.'
+  "Kyverno's own settings are not read. If its ConfigMap has more resourceFilters or excluded users than by default, add them to the migrated policies."
 
 /** The first 1.x release of Kyverno whose `verifyImages` uses a Pod's pull secrets. */
 const FIRST_MINOR_WITH_PULL_SECRETS = 18

@@ -56,7 +56,7 @@ export async function writePolicy(
 
 /** Puts each list of the resource rules on one line. Their items never need quotes. */
 export function compact(yaml: string): string {
-  return yaml.replace(/^ {4}resourceRules:\n( {6}.*\n)+/m, (rules) =>
+  return yaml.replaceAll(/^ {4}(r|excludeR)esourceRules:\n( {6}.*\n)+/gm, (rules) =>
     rules.replaceAll(/:\n((?: {10}- .*\n)+)/g, (_, items: string) => {
       return `: [${items.replaceAll(/^ +- /gm, '').trim().replaceAll('\n', ', ')}]\n`
     }),

@@ -3,8 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { stringify } from 'yaml'
-import type { MigratedPolicy } from '#cli/commands/migrate/migration.ts'
-import type { MigrationNote } from '#cli/commands/migrate/notes.ts'
+import type { Report } from '#cli/commands/migrate/report.ts'
 import type { Row } from '#cli/commands/test/judge.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { keyPair, pemOf } from '#test/shared/signature/setup.ts'
@@ -65,7 +64,7 @@ export async function migrated(documents: readonly object[], flags: readonly str
   await writeFile(source, yamlOf(documents))
   const ran = await countersign(['migrate', source, '--out', folder, '-o', 'json', ...flags])
   expect(ran.err).toBe('')
-  const report: { policies: MigratedPolicy[]; notes: MigrationNote[] } = JSON.parse(ran.out)
+  const report: Report = JSON.parse(ran.out)
   const texts = await Promise.all(report.policies.map(({ file }) => readFile(file, 'utf8')))
 
   /** What was written passes its own tests and, if asked, `lint`. */

@@ -48,7 +48,7 @@ function translateOne({ written, origin }: KyvernoCondition, scope: Scope): Outc
     const { key, operator, value, message } = readPart(conditionShape, written, origin)
     const withOperands = (use: (key: Value, value: Value) => Formula) =>
       substitute(key, scope, (a) => substitute(value, scope, (b) => use(a, b), false), false)
-    const holds = (a: Value, b: Value) => applyOperator(a, operator, b, scope)
+    const holds = (a: Value, b: Value) => applyOperator(a, operator, b, scope, origin)
     const isDecided = simplify(withOperands(() => true))
     const isTrue = withOperands(holds)
     const mayErr = (operand: unknown) =>

@@ -5,18 +5,21 @@ import { type Origin, toText } from '../../notes.ts'
 import { compact, filled, formatHeader } from '../../policy.ts'
 import { given } from '../../signers.ts'
 import { AUTOGEN } from '../match.ts'
+import { NOT_KUBELET, NOT_TERMINATING } from './default-filters.ts'
 import type { Named, ValidatingPlan } from './plan.ts'
 import { AS_WILDCARDS } from './texts.ts'
 
 const API_VERSION = 'policies.kyverno.io/v1'
 
-/** A policy that reads `oldObject` judges every update, also one that changes no field that it reads. */
-const EVERY_UPDATE = { name: 'every-update', expression: 'object != oldObject' }
+/** The engine spares an update by the fields that it changes, unless the policy reads `oldObject`. */
+const EVERY_UPDATE = { name: 'everyUpdate', expression: 'oldObject != null' }
 
 /** Comments for the match conditions and variables that the translation adds. */
 const COMMENTS: Readonly<Record<string, string>> = {
   [EVERY_UPDATE.name]:
-    'Without this, an update passes if it changes no field that the policy reads.',
+    'Unless a policy reads oldObject, an update passes if it changes no checked field.',
+  [NOT_KUBELET.name]: 'By default, Kyverno skips the requests of kubelets.',
+  [NOT_TERMINATING.name]: 'A kubelet has to finish a deletion that has begun.',
   existingViolation:
     'As with allowExistingViolations, an object that failed before may be updated.',
   subject: 'A deletion has only the old object.',
@@ -53,9 +56,13 @@ export function formatPolicy(plan: ValidatingPlan): string {
         background: disabled(spec.background),
       }),
       autogen: isOnlyPods ? { podControllers: { controllers: [] } } : undefined,
-      matchConstraints: given({ namespaceSelector: plan.namespaceSelector, resourceRules }),
-      matchConditions: filled([...plan.matchConditions, ...everyUpdate]),
-      variables: filled(variables),
+      matchConstraints: given({
+        namespaceSelector: plan.namespaceSelector,
+        resourceRules,
+        excludeResourceRules: filled(plan.excludeResourceRules),
+      }),
+      matchConditions: filled(plan.matchConditions),
+      variables: filled([...variables, ...everyUpdate]),
       validations: filled(validations),
       auditAnnotations: filled(plan.auditAnnotations),
     }),
@@ -64,8 +71,8 @@ export function formatPolicy(plan: ValidatingPlan): string {
     Object.hasOwn(COMMENTS, key) ? `    # ${COMMENTS[key]}\n${line}` : line,
   )
   const remarks = [
-    ...(JSON.stringify(resourceRules).includes('"DELETE"')
-      ? ['As in Kyverno, it also judges deletions.']
+    ...(plan.excludeResourceRules.length > 0
+      ? ["It excludes the kinds that Kyverno's resourceFilters do by default."]
       : []),
     ...(body.includes(AS_WILDCARDS)
       ? ["As in Kyverno, * and ? in the object's values are wildcards."]

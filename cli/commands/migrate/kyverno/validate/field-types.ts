@@ -58,7 +58,7 @@ export function unite(all: readonly FieldType[]): FieldType {
   const having = (...types: JsonType[]) =>
     all.filter((each) => types.some((type) => each.types.includes(type)))
   const shared = (forms: (StringForm | undefined)[]) =>
-    new Set(forms).size === 1 ? forms[0] : undefined
+    new Set(forms).size === 1 ? forms[0] : forms.includes(undefined) ? undefined : 'name'
   return {
     types: JSON_TYPES.filter((type) => having(type).length > 0),
     form: shared(having('string').map(({ form }) => form)),
@@ -94,6 +94,12 @@ const VALIDATED: Readonly<Record<string, FieldType>> = {
   'Volume.name': required(NAME),
   'PodSpec.serviceAccountName': NAME,
   'PodSpec.priorityClassName': NAME,
+  'PodSpec.runtimeClassName': NAME,
+  'PodSpec.nodeName': NAME,
+  'PersistentVolumeClaimSpec.storageClassName': NAME,
+  'IngressSpec.ingressClassName': NAME,
+  'RoleRef.kind': required(WORD),
+  'Subject.kind': required(WORD),
   'ObjectMeta.labels': mapOf(() => NAME, 'name'),
   'ObjectMeta.annotations': mapOf(() => TEXT, 'name'),
 }

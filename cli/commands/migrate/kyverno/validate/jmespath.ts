@@ -1,4 +1,5 @@
 import { compile } from '@jmespath-community/jmespath'
+import { hasVariables } from '../shapes.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, isSame, not, or } from './cel/logic.ts'
 import { ANY, JSON_TYPES, type JsonType } from './field-types.ts'
@@ -45,6 +46,7 @@ export interface Context {
 export type Input = Value | Context
 
 export function parse(expression: string): Node {
+  if (hasVariables(expression)) refuse('a variable within a variable')
   // In Kyverno, a backslash in a raw string escapes only the quote.
   const escaped = expression.replaceAll(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:\\'|[^'])*'/gs, (token) =>
     token.startsWith("'") ? token.replaceAll(/\\(?!')/g, '\\\\') : token,
@@ -183,10 +185,10 @@ function alternatives(nodes: readonly Node[], input: Input, next: Next, bound: B
     nodes.reduceRight<Formula | undefined>((rest, node) => {
       const use = (value: Value) => {
         if (rest === undefined) return next.value(value)
-        const [type = 'null', ...others] = listTypes(value).filter((each) => each !== 'null')
-        const empty = others.length === 0 ? EMPTY[type] : undefined
         // Mostly the default has the effect of an empty value, which then needs no test.
-        const isAlike = empty !== undefined && isSame(next.value(constant(empty)), rest)
+        const isAlike = listTypes(value).every(
+          (type) => EMPTY[type] === undefined || isSame(next.value(constant(EMPTY[type])), rest),
+        )
         return branch(isAlike || isTruthy(value), () => skipNull(value, next.value, rest), rest)
       }
       return evaluate(node, input, orNull(use, next.error), bound)

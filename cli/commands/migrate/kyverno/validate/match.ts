@@ -1,15 +1,17 @@
 import type { Origin } from '../../notes.ts'
-import { entryTerm, isValidSelector, type SourceSelector, selectorTerm } from '../../terms.ts'
+import type { SourceSelector } from '../../terms.ts'
 import { fits, fitsCel } from '../../wildcards.ts'
 import { getFilters, isEmpty, userTerms } from '../match.ts'
 import type { KyvernoFilter, KyvernoMatch } from '../shapes.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, fromCel, isSame, not, or } from './cel/logic.ts'
+import { ANY, NAME, withMetadata } from './field-types.ts'
+import { hasEntry, isSelected, selectsNoLabels } from './labels.ts'
 import { getNamespace, isNamespaced } from './request.ts'
 import { isOperation, type Scope } from './scope.ts'
 import { type KindSelector, parseKind, type Target } from './targets.ts'
 import { refuse, Untranslatable } from './untranslatable.ts'
-import { printValue } from './values.ts'
+import { fromRoot, printValue } from './values.ts'
 
 export interface MatchOptions {
   /** The API server evaluates this selector, so no expression has to. */
@@ -75,18 +77,20 @@ export function byTarget(
   at: Origin,
 ): Formula {
   const results = targets.map((target) => ({ target, result: get(target) }))
-  const [first = false, ...others] = results.map(({ result }) => result)
-  if (others.every((each) => isSame(each, first))) return first
-  const open = results.find(({ target }) => target.kind === '*')
-  const named = results.filter((each) => each !== open)
-  const isAmbiguous = named.some(
-    ({ target, result }) =>
-      !['', 'ephemeralcontainers'].includes(target.subresource) ||
-      named.some((other) => other.target.kind === target.kind && !isSame(other.result, result)),
-  )
+  const [first] = results
+  if (first === undefined) return false
+  if (results.every(({ result }) => isSame(result, first.result))) return first.result
+  const isOpen = targets.some(({ kind }) => kind === '*')
+  const isAmbiguous = results.some(({ target, result }) => {
+    if (target.subresource === 'ephemeralcontainers')
+      return !isSame(result, get({ ...target, subresource: '' }))
+    const differs = (other: (typeof results)[number]) =>
+      other.target.kind === target.kind && !isSame(other.result, result)
+    return target.subresource !== '' || (!isOpen && results.some(differs))
+  })
   if (isAmbiguous) refuse('telling these kinds or subresources apart', at)
-  if (open !== undefined) return open.result
-  return or(...named.map(({ target, result }) => and(isKind(target.kind), result)))
+  if (isOpen) return get({ ...first.target, group: '*', version: '*', kind: '*', subresource: '' })
+  return or(...results.map(({ target, result }) => and(isKind(target.kind), result)))
 }
 
 function isKind(kind: string): Formula {
@@ -134,33 +138,23 @@ function describe(
     !name || fitsName([name]),
     names.length === 0 || fitsName(names),
     ...Object.entries(annotations).map(([key, value]) =>
-      fromCel(entryTerm('annotations', key, [value], root).cel),
+      hasEntry(scope.object, 'annotations', key, [value]),
     ),
-    !selector || fromCel(selectorTerm('labels', checked(selector, at.at('selector')), root).cel),
+    !selector || isSelected(scope.object, selector, at.at('selector')),
     !namespaceSelector || namespaceSelector === options.hoisted || fitsLabels(namespaceSelector),
   )
 }
 
-function checked(selector: SourceSelector, at: Origin): SourceSelector {
-  if (isValidSelector(selector)) return selector
-  const message =
-    'Kyverno cannot parse these matchExpressions: use keys and values without wildcards'
-  throw new Untranslatable(message, at)
-}
-
-/** An object without a namespace is selected like one in a namespace without labels. */
 export function selectsNamespace(selector: SourceSelector, scope: Scope, at: Origin): Formula {
-  at.report('note', 'this selector reads namespaceObject, which needs clusters[].api in the config')
-  const { cel, holds } = selectorTerm('namespaceLabels', checked(selector, at))
-  const bare = {
-    kind: '',
-    name: '',
-    namespace: '',
-    labels: {},
-    annotations: {},
-    namespaceLabels: {},
+  const isSelectedByLabels = () => {
+    at.report(
+      'note',
+      'this selector reads namespaceObject, which needs clusters[].api in the config',
+    )
+    const namespace = fromRoot('namespaceObject', withMetadata(ANY, NAME, false), scope.names)
+    return isSelected(namespace, selector, at)
   }
-  return branch(hasNamespace(scope), fromCel(cel), holds(bare) === true)
+  return branch(hasNamespace(scope), isSelectedByLabels, selectsNoLabels(selector, at))
 }
 
 export function hasNamespace(scope: Scope): Formula {

@@ -4,7 +4,7 @@ import { hasVariables } from '../shapes.ts'
 import { printReference } from './cel/print.ts'
 import type { Scope } from './scope.ts'
 import { Untranslatable } from './untranslatable.ts'
-import { type Data, getText, type Value } from './values.ts'
+import type { Data, Value } from './values.ts'
 import { splitVariables, substitute } from './variables.ts'
 
 export type Message = { message: string } | { messageExpression: string }
@@ -36,7 +36,9 @@ function translateVariable(expression: string, scope: Scope): string {
   const values: Value[] = []
   const collect = (value: Value) => values.push(value) > 0
   substitute(`{{${expression}}}`, scope, collect, false)
-  const texts = values.flatMap((each) => getText(each) ?? [])
+  const texts = values.flatMap((each) =>
+    each.kind === 'constant' && typeof each.value !== 'object' ? String(each.value) : [],
+  )
   const fallback = quoted(texts.findLast((each) => each !== '') ?? '')
   const written = values.flatMap((each) =>
     each.kind === 'constant' ? [] : printText(each, fallback),
@@ -54,8 +56,9 @@ function printText(value: Value, fallback: string): string {
   const { types } = value.type
   if (types.join() === 'list' && value.type.getItems?.().types.join() === 'string')
     return `${printOptional(value, '[]')}.join(', ')`
-  const cel = printOptional(value, fallback)
-  return types.join() === 'string' && value.type.form !== 'quantity' ? cel : `string(${cel})`
+  if (types.join() === 'string' && value.type.form !== 'quantity')
+    return printOptional(value, fallback)
+  return `string(${printOptional(value, `dyn(${fallback})`)})`
 }
 
 function printOptional({ reference, write, type }: Data, fallback: string): string {

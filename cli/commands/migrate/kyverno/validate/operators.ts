@@ -1,3 +1,4 @@
+import type { Origin } from '../../notes.ts'
 import { evaluate } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, not } from './cel/logic.ts'
@@ -27,6 +28,7 @@ import {
   printValue,
   relate,
   test,
+  toVariable,
   type Value,
 } from './values.ts'
 
@@ -44,19 +46,29 @@ interface Typed {
 }
 
 /** One of Kyverno's operators. Every one is false for a key that is null, the negated ones too. */
-export function applyOperator(key: Value, operator: string, value: Value, scope: Scope): Formula {
+export function applyOperator(
+  key: Value,
+  operator: string,
+  value: Value,
+  scope: Scope,
+  at: Origin,
+): Formula {
   if (/^(any|all)?(not)?in$/i.test(operator)) return isAmong(key, operator.toLowerCase(), value)
   const order = Object.hasOwn(ORDER, operator) ? ORDER[operator] : undefined
   if (order === undefined && !/^(not)?equals?$/i.test(operator)) refuse(`the operator ${operator}`)
   return byType(key, (ownKey, keyType) =>
     byType(value, (ownValue, valueType) => {
       if (keyType === 'null') return false
+      const areTexts = [ownKey, ownValue].every(
+        (each) => each.kind === 'data' && each.type.types.join() === 'string',
+      )
+      // Comparing two strings of the request reads each of them many times.
       const [a, b] = [
-        { value: ownKey, type: keyType },
-        { value: ownValue, type: valueType },
+        { value: areTexts ? toVariable(ownKey) : ownKey, type: keyType },
+        { value: areTexts ? toVariable(ownValue) : ownValue, type: valueType },
       ]
       if (order !== undefined) return isInOrder(a, order, b)
-      return /^not/i.test(operator) ? differs(a, b, scope) : equals(a, b)
+      return /^not/i.test(operator) ? differs(a, b, scope, at) : equals(a, b)
     }),
   )
 }
@@ -116,7 +128,7 @@ function mayFitQuantity(pattern: Value): boolean {
   return mayHaveWildcard(pattern) && /^[-+.\deEinumkKMGTP*?]*$/.test(getText(pattern) ?? '')
 }
 
-function differs(key: Typed, value: Typed, scope: Scope): Formula {
+function differs(key: Typed, value: Typed, scope: Scope, at: Origin): Formula {
   const [a, b] = [key.value, value.value]
   if (key.type === 'int' && value.type === 'double')
     refuseType('NotEquals between a whole number and a decimal')
@@ -130,8 +142,10 @@ function differs(key: Typed, value: Typed, scope: Scope): Formula {
     isAlwaysQuantity(a) && isAlwaysQuantity(b) ? true : not(areDurations),
   )
   if (isMixed === false) return result
-  const before = 'takes NotEquals as false for a key such as 10 and a value that is no quantity'
-  return isSince(scope, 19, before) ? result : and(not(isMixed), result)
+  const before = 'takes NotEquals as false if the field holds a number in a string, such as "10"'
+  if (isSince(scope, 19, before)) return result
+  at.report('note', `before 1.19, Kyverno ${before}, and so does the test with isQuantity`)
+  return and(not(isMixed), result)
 }
 
 function isInOrder(key: Typed, operator: string, value: Typed): Formula {
@@ -145,9 +159,11 @@ function isInOrder(key: Typed, operator: string, value: Typed): Formula {
   if (isText(value) && b.kind !== 'constant')
     return refuseType(`${operator} with a value that is a variable and may be a string`)
   const number = toNumber(value)
+  // Beside a duration, Kyverno cuts a number to whole seconds.
+  const isSeconds = isText(value) && hasUnit(b) === true
   if (!isText(key)) {
     if (number === undefined) return false
-    const isTruncated = key.type === 'double' && hasUnit(b) === true
+    const isTruncated = key.type === 'double' && isSeconds
     return isTruncated
       ? relate(a, number, (x, y) => `dyn(int(${x})) ${operator} ${y}`)
       : relateNumbers(a, operator, number)
@@ -156,8 +172,7 @@ function isInOrder(key: Typed, operator: string, value: Typed): Formula {
     relate(
       a,
       limit,
-      (x, y) =>
-        `${hasUnit(b) === true ? `dyn(int(double(${x})))` : `double(${x})`} ${operator} ${y}`,
+      (x, y) => `${isSeconds ? `dyn(int(double(${x})))` : `double(${x})`} ${operator} ${y}`,
     )
   const asRest = () =>
     // What is a decimal is a quantity too.

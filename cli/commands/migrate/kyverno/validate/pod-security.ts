@@ -44,7 +44,9 @@ export function translatePodSecurity(written: PodSecurity, scope: Scope, at: Ori
       holds: or(
         isOperation(scope, 'DELETE'),
         ...[...(conditions ? [IS_WINDOWS] : []), check.expression].map((cel) =>
-          fromCel(define(breakLines(cel), scope)),
+          fromCel(
+            define(breakLines(cel).replaceAll(/variables\.pod\b/g, 'variables.annotated'), scope),
+          ),
         ),
       ),
       messages: [`${rule} ${remedy}`],
@@ -84,7 +86,14 @@ function listOlderControls(minor: number): PartialControl[] {
 function define(cel: string, scope: Scope): string {
   return cel.replaceAll(/\bvariables\.(\w+)/g, (_, name: string) => {
     const isPod = scope.targets.every(({ kind }) => kind === 'Pod')
-    if (name === 'pod') return printValue(isPod ? scope.object : toPod(scope.object, ANY))
+    const pod = () => printValue(isPod ? scope.object : toPod(scope.object, ANY))
+    if (name === 'pod' || (name === 'annotated' && isPod)) return pod()
+    // Kyverno takes the annotations of a CronJob from its Job template.
+    if (name === 'annotated')
+      return scope.names.define(
+        name,
+        `${printValue(scope.object)}.spec.?jobTemplate.orValue(${pod()})`,
+      )
     const [, expression = ''] = Object.entries(POD_VARIABLES).find(([each]) => each === name) ?? []
     return scope.names.define(
       name,

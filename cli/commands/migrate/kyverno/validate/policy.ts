@@ -2,7 +2,7 @@ import { textAt } from '#shared/json/fields.ts'
 import { MAX_NAME_CHARS } from '../../file-names.ts'
 import { Origin } from '../../notes.ts'
 import type { MigrationSettings } from '../../plan.ts'
-import { adviseOnMutation, readParent } from '../policy.ts'
+import { adviseOnMutation, type Parent, readParent } from '../policy.ts'
 import { getRuleType, listWrittenRules } from '../rules.ts'
 import type { ValidatingPlan } from './plan.ts'
 import { planRule } from './rule.ts'
@@ -23,11 +23,11 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
     try {
       if (type === 'mutate' || type === 'generate')
         throw new Untranslatable(
-          `${type} rules are not translated: keep it in Kyverno${adviseOnMutation([written])}`,
+          `keep it in Kyverno, since ${type} rules are not translated${adviseOnMutation([written])}`,
         )
       const rule = readPart(validateRuleShape, written, at)
       if (parent.spec.applyRules === 'One' && !isAlone) refuse('a rule under applyRules: One')
-      return planRule(rule, isAlone ? parent.name : joinNames(parent.name, rule.name), parent, at)
+      return planRule(rule, isAlone ? parent.name : joinNames(parent, rule.name), parent, at)
     } catch (error) {
       if (!(error instanceof Untranslatable)) throw error
       // What would have been noted about its policy no longer matters.
@@ -43,9 +43,12 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
 /** The start of a long policy's name that its rules keep, so that they stay together in a list. */
 const MIN_PREFIX_CHARS = 20
 
-/** If both are too long for one name, the policy's loses its last words, since the rules' differ. */
-function joinNames(policy: string, rule: string): string {
-  const room = Math.max(MAX_NAME_CHARS - rule.length - 1, MIN_PREFIX_CHARS)
-  const prefix = policy.length > room ? policy.slice(0, room + 1).replace(/-[^-]*$/, '') : policy
-  return `${prefix}-${rule}`
+/** The policy's name and the rule's. Where they are too long, each loses its last words. */
+function joinNames({ name, spec }: Parent, rule: string): string {
+  const toWords = (text: string) => text.replaceAll(/(?<=[a-z])(?=[A-Z])/g, '-')
+  const cut = (text: string, most: number) =>
+    text.length > most ? text.slice(0, most + 1).replace(/-[^-]*$/, '') : text
+  const longest = Math.max(...spec.rules.map((each) => toWords(textAt(each, 'name') ?? '').length))
+  const prefix = cut(name, Math.max(MAX_NAME_CHARS - longest - 1, MIN_PREFIX_CHARS))
+  return `${prefix}-${cut(toWords(rule), MAX_NAME_CHARS - prefix.length - 1)}`
 }

@@ -10,13 +10,21 @@ import { simplify, toCel } from './cel/shorten.ts'
 import { copyCel } from './cel-rule.ts'
 import { toVerdict, translateDeny, translatePatterns, type Verdict } from './checks.ts'
 import { type Outcome, translateConditions } from './conditions.ts'
+import { listFilteredRules, listKubeletConditions } from './default-filters.ts'
 import { translateExceptions } from './exceptions.ts'
 import { translateForeach } from './foreach.ts'
 import { translateMatch } from './match.ts'
 import type { Named, ValidatingPlan } from './plan.ts'
 import { translatePodSecurity } from './pod-security.ts'
-import { createScope, isOperation, type Requests, type Scope, toOldScope } from './scope.ts'
-import { findHoisted, listTargets } from './selection.ts'
+import {
+  bindRepeated,
+  createScope,
+  isOperation,
+  type Requests,
+  type Scope,
+  toOldScope,
+} from './scope.ts'
+import { hoistSelector, listTargets } from './selection.ts'
 import type { ValidateRule } from './shapes.ts'
 import { OPERATIONS, toResourceRules } from './targets.ts'
 import { refuse, Untranslatable } from './untranslatable.ts'
@@ -40,11 +48,10 @@ export function planRule(rule: ValidateRule, name: string, parent: Parent, at: O
     throw new Untranslatable('match and exclude cannot have variables', at.at('match'))
   const { spec } = parent
   const failurePolicy = spec.webhookConfiguration?.failurePolicy ?? spec.failurePolicy
-  const named = listTargets(rule, parent, at)
-  const hoisted = findHoisted(rule, named, at)
+  const { targets, hoisted } = hoistSelector(rule, listTargets(rule, parent, at), at)
   const source = { rule, parent, at, hoisted, ignoresErrors: failurePolicy === 'Ignore' }
   const requests = findRequests(source, {
-    targets: named,
+    targets,
     operations: [],
     version: parent.settings.kyvernoVersion,
   })
@@ -59,8 +66,15 @@ export function planRule(rule: ValidateRule, name: string, parent: Parent, at: O
     actions: action === 'Audit' && spec.emitWarning ? ['Audit', 'Warn'] : [action],
     failurePolicy,
     namespaceSelector: hoisted,
-    resourceRules: toResourceRules(requests.targets, parent.namespace !== undefined),
+    excludeResourceRules: listFilteredRules(requests.targets),
+    resourceRules: toResourceRules(requests.targets),
   })
+  const namesDeletion = JSON.stringify(rule).includes('DELETE')
+  if (enforced !== false && requests.operations.includes('DELETE') && !namesDeletion) {
+    const message =
+      'as in Kyverno, an object that fails this rule cannot be deleted: to allow that, set operations: [CREATE, UPDATE]'
+    at.at('match').report('note', message)
+  }
   if (typeof enforced === 'boolean') return [plan(enforced ? 'Deny' : 'Audit', true, name)]
   return [plan('Deny', enforced, name), plan('Audit', not(enforced), `${name}-audit`)]
 }
@@ -146,9 +160,10 @@ function translateRule(source: Source, requests: Requests, where: Formula, isDen
   const verdict = translateVerdict(source, scope)
   if (ignoresErrors && (verdict.mayMisreport || (cel && rule.celPreconditions?.length)))
     refuse('this rule under failurePolicy: Ignore', at.at('validate'))
-  const excuses =
-    isDeny && allowExistingViolations && !cel && isEnforcedByDefault(rule, parent.spec)
-  const existing = excuses && isExistingViolation(source, scope)
+  // Kyverno cannot evaluate preconditions for the old object, and then takes it as not matched.
+  const canExcuse = !cel && !rule.preconditions && isEnforcedByDefault(rule, parent.spec)
+  const existing =
+    isDeny && allowExistingViolations && canExcuse && isExistingViolation(source, scope)
   const copied = cel && copyCel(cel, rule, scope, inline, at.at('validate', 'cel'))
   const validations = listValidations({
     rule,
@@ -168,6 +183,7 @@ function translateRule(source: Source, requests: Requests, where: Formula, isDen
   const parts = {
     matchConditions: [
       ...toNamed(conditions),
+      ...listKubeletConditions(requests.targets),
       ...webhook.map(({ expression }, index) => ({ name: `webhook-${index + 1}`, expression })),
       ...(copied?.matchConditions ?? []),
     ],
@@ -189,7 +205,7 @@ function translateRule(source: Source, requests: Requests, where: Formula, isDen
 
 function toNamed(formulas: Readonly<Record<string, Formula>>, neutral = true): Named[] {
   return Object.entries(formulas)
-    .map(([name, formula]) => ({ name, expression: toCel(formula) }))
+    .map(([name, formula]) => ({ name, expression: bindRepeated(toCel(formula)) }))
     .filter(({ expression }) => expression !== String(neutral))
 }
 
@@ -200,12 +216,10 @@ function isExistingViolation(source: Source, scope: Scope): Formula {
   const old = toOldScope(scope)
   const [before, now] = [translateScope(source, old), translateScope(source, scope)]
   const applied = and(before.match, before.exclude)
-  const held = applied && translatePreconditions(source, old).isTrue
-  if (held === false) return false
+  if (applied === false) return false
   const { rule, parent, at } = source
   const exempted = rule.validate.podSecurity ? translateExceptions(rule, parent, old, at) : []
   const failed = and(
-    held,
     ...exempted.map(({ applies }) => not(applies)),
     translateVerdict(source, old).fails(),
   )

@@ -82,6 +82,13 @@ export function relateNumbers(a: Value, operator: string, b: Value): Formula {
     const isAlikeForAll = Number(b.value) < 1 || (b.value === 1 && ['<', '>='].includes(operator))
     if (isAlikeForAll) return relateNumbers(constant(1), operator, b)
   }
+  const isMixed =
+    [a, b]
+      .map((each) => listTypes(each).join())
+      .sort()
+      .join() === 'double,int'
+  const isFraction = (each: Value) => each.kind === 'constant' && !Number.isInteger(each.value)
+  if (isMixed && /^[=!]=$/.test(operator) && [a, b].some(isFraction)) return operator === '!='
   if (a.kind !== 'constant' || b.kind !== 'constant') return compare(a, operator, b)
   return relate(a, b, (x, y) => `dyn(${x}) ${operator} ${y}`)
 }
@@ -124,8 +131,11 @@ function compareWith(value: Value, type: JsonType, written: string, operand: Val
         ),
     )
   if (type === 'null') return asAmounts(constant('0'), () => false)
-  if (type === 'string') return asAmounts(value, () => ifFits(() => fitsPattern(value, operand)))
-  const text = getText(operand) ?? refuseType('comparing a number with a variable that is a string')
+  const text = getText(operand)
+  if (type === 'string' || text === undefined) {
+    const own = type === 'string' ? value : numberToText(value)
+    return asAmounts(own, () => ifFits(() => fitsPattern(own, operand)))
+  }
   const quantity = parseQuantity(text)
   if (quantity instanceof Quantity)
     return relateNumbers(value, operator, constant(Number(`${quantity.value}e${quantity.scale}`)))

@@ -3,6 +3,7 @@ import { selectPod } from '../../workloads.ts'
 import type { Formula } from './cel/formula.ts'
 import { branch, fromCel, groupByResult, not, or } from './cel/logic.ts'
 import type { Names } from './cel/names.ts'
+import { parenthesize, printMacro } from './cel/print.ts'
 import { type FieldType, unite } from './field-types.ts'
 import type { Operation, Target } from './targets.ts'
 import { Untranslatable } from './untranslatable.ts'
@@ -36,10 +37,12 @@ export interface Scope extends Requests, Subject {
   variables: ReadonlyMap<string, Variable>
 }
 
+const SUBJECT = 'object != null ? object : oldObject'
+
 /** On DELETE, `object` is the old object, as it is in Kyverno's variables. */
 export function createScope(requests: Requests, names: Names): Scope {
   const { operations } = requests
-  const either = () => names.define('subject', 'object != null ? object : oldObject')
+  const either = () => names.define('subject', SUBJECT)
   const ofDeletion = operations.length === 1 ? () => 'oldObject' : either
   const root = operations.includes('DELETE') ? ofDeletion() : 'object'
   return {
@@ -79,6 +82,19 @@ export function toPod(object: Data, type: FieldType): Data {
   return fromRoot(object.names.define('pod', selectPod(printValue(object))), type, object.names)
 }
 
+/** A match condition has no variables, so a loop over one item names what it reads several times. */
+export function bindRepeated(condition: string): string {
+  const bind = (body: string, name: string, cel: string) => {
+    const parts = body.split(parenthesize(cel))
+    return parts.length > 2 ? printMacro(`[${cel}]`, 'all', name, parts.join(name)) : body
+  }
+  const withPod = ['object', `(${SUBJECT})`].reduce(
+    (body, root) => bind(body, 'pod', selectPod(root)),
+    condition,
+  )
+  return bind(withPod, 'subject', SUBJECT)
+}
+
 export function isOperation({ operations }: Requests, ...among: readonly Operation[]): Formula {
   const is = (operation: Operation) => fromCel(`request.operation == '${operation}'`)
   const listed = operations.filter((each) => among.includes(each))
@@ -99,5 +115,5 @@ export function byOperation(requests: Requests, use: Use): Formula {
 /** Whether Kyverno has the behavior that it got in a 1.x release. `before` says the older one. */
 export function isSince({ version }: Requests, minor: number, before: string): boolean {
   if (version !== undefined) return version.minor >= minor
-  throw new Untranslatable(`before 1.${minor}, Kyverno ${before}: set --kyverno-version`)
+  throw new Untranslatable(`set --kyverno-version, since before 1.${minor} Kyverno ${before}`)
 }

@@ -1,11 +1,12 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import type { Origin } from '../../notes.ts'
 import { isValidSelector } from '../../terms.ts'
-import { hasWildcard } from '../../wildcards.ts'
+import { fits, hasWildcard } from '../../wildcards.ts'
 import { AUTOGEN, autogenKinds, getFilters } from '../match.ts'
 import type { Parent } from '../policy.ts'
 import { getRuleType } from '../rules.ts'
 import type { KyvernoMatch } from '../shapes.ts'
+import { selectsNoLabels } from './labels.ts'
 import type { ValidateRule } from './shapes.ts'
 import {
   findTargets,
@@ -37,10 +38,15 @@ export function listTargets(rule: ValidateRule, parent: Parent, at: Origin): Tar
   const distinct = new Map(
     all.map((each) => [[each.group, each.version, each.kind, each.subresource].join(), each]),
   )
-  if (parent.namespace === undefined) return [...distinct.values()]
-  return [...distinct.values()]
+  return parent.namespace === undefined
+    ? [...distinct.values()]
+    : keepNamespaced([...distinct.values()])
+}
+
+function keepNamespaced(targets: readonly Target[]): Target[] {
+  return targets
     .filter(({ isNamespaced }) => isNamespaced !== false)
-    .map((each) => ({ ...each, isNamespaced: true }))
+    .map((each) => (each.isNamespaced ? each : { ...each, isNamespaced: true, needsScope: true }))
 }
 
 function listKinds(match: KyvernoMatch = {}): string[] {
@@ -78,10 +84,18 @@ function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origin): str
   return covered
 }
 
-/** The namespace selector that the API server can evaluate in place of an expression. */
-export function findHoisted({ match }: ValidateRule, targets: readonly Target[], at: Origin) {
+/**
+ * The namespace selector that the API server can evaluate in place of an expression, and the targets
+ * that are left with it. The API server passes whatever has no namespace, and tests a Namespace itself.
+ */
+export function hoistSelector({ match }: ValidateRule, targets: readonly Target[], at: Origin) {
   const [only, ...more] = getFilters(match, at).filters
   const selector = more.length === 0 ? only?.filter.resources?.namespaceSelector : undefined
   const isPlain = selector && isValidSelector(selector) && !hasWildcard(JSON.stringify(selector))
-  return isPlain && targets.every(({ isNamespaced }) => isNamespaced) ? selector : undefined
+  if (!isPlain) return { targets, hoisted: undefined }
+  if (!selectsNoLabels(selector, at)) return { targets: keepNamespaced(targets), hoisted: selector }
+  const mayBeNamespace = targets.some(
+    ({ kind, isNamespaced }) => !isNamespaced && fits(kind, 'Namespace'),
+  )
+  return { targets, hoisted: mayBeNamespace ? undefined : selector }
 }

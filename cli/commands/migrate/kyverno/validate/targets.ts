@@ -33,6 +33,8 @@ export interface Target extends KindSelector {
   resources: readonly string[]
   /** Undefined if that is not known. */
   isNamespaced: boolean | undefined
+  /** Only the `scope` of its rule makes it namespaced. */
+  needsScope?: true
   operations: readonly Operation[]
   type: FieldType
   /** For a controller that autogen adds, the type of its Pod template. */
@@ -166,9 +168,9 @@ export function listDebugTargets(targets: readonly Target[]): Target[] {
 }
 
 /** The `resourceRules` for the operations of each target. */
-export function toResourceRules(sent: readonly Target[], isNamespaced: boolean): object[] {
+export function toResourceRules(sent: readonly Target[]): object[] {
   const rules = new Map<string, { resources: string[] } & Record<string, unknown>>()
-  for (const { group, version, resources, subresource, operations, kind } of sent) {
+  for (const { group, version, resources, subresource, operations, needsScope } of sent) {
     const isOfPod = subresource === 'ephemeralcontainers'
     const pods = sent.find((each) => isOfPod && each.kind === 'Pod' && each.subresource === '')
     const shared = {
@@ -179,7 +181,7 @@ export function toResourceRules(sent: readonly Target[], isNamespaced: boolean):
     const key = JSON.stringify(shared)
     const own = resources.map((each) => (subresource ? `${each}/${subresource}` : each))
     const listed = [...new Set([...(rules.get(key)?.resources ?? []), ...own])]
-    const scope = isNamespaced && kind === '*' ? { scope: 'Namespaced' } : {}
+    const scope = needsScope ? { scope: 'Namespaced' } : {}
     // The API server refuses a rule that has `*` beside another resource.
     const kept = listed.includes('*') ? listed.filter((each) => /[*/]/.test(each)) : listed
     rules.set(key, { ...rules.get(key), ...shared, resources: kept, ...scope })

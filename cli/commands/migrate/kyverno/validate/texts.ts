@@ -17,11 +17,16 @@ function getForm(text: Value) {
 }
 
 export function isDuration(text: Value): Formula {
-  return getForm(text) !== 'word' && matchesRegex(text, DURATION)
+  return getForm(text) !== 'word' && matchesNamed(text, 'durationFormat', DURATION)
 }
 
 export function isDecimal(text: Value): Formula {
-  return getForm(text) !== 'word' && matchesRegex(text, DECIMAL)
+  return getForm(text) !== 'word' && matchesNamed(text, 'numberFormat', DECIMAL)
+}
+
+function matchesNamed(text: Value, name: string, regex: string): Formula {
+  const cel = text.kind === 'data' ? text.names.defineShared(name, quoted(regex)) : quoted(regex)
+  return test(asString(text), (subject) => `${subject}.matches(${cel})`)
 }
 
 export function isQuantity(text: Value): Formula {

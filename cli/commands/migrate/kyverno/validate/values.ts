@@ -1,8 +1,9 @@
 import { isRecord } from '#shared/json.ts'
+import { ANY_BLANK } from './cel/chain.ts'
 import { evaluate, toLiteral } from './cel/constant.ts'
 import type { Formula, Reference } from './cel/formula.ts'
 import { and, branch, groupByResult, type Lazy, not, or } from './cel/logic.ts'
-import type { Names } from './cel/names.ts'
+import { type Names, toIdentifier } from './cel/names.ts'
 import { isLiteral, print, printReference, splitComparison } from './cel/print.ts'
 import { ANY, type FieldType, type JsonType } from './field-types.ts'
 import { refuse } from './untranslatable.ts'
@@ -62,6 +63,14 @@ export function derive(data: Data, type: FieldType, write: (cel: string) => stri
   return { kind: 'data', reference, write: (cel) => write(data.write(cel)), type, names, label }
 }
 
+/** The value as a variable of the policy, which is named after its field. */
+export function toVariable(value: Value): Value {
+  if (value.kind !== 'data' || value.reference.steps.length === 0) return value
+  const { names, type, label } = value
+  const name = names.defineIfPossible(toIdentifier(label), printValue(value))
+  return name === undefined ? value : { ...value, ...fromRoot(name, type, names, label) }
+}
+
 export function printValue(value: Value): string {
   if (value.kind === 'constant') return toLiteral(value.value)
   const data = value.kind === 'data' ? value : value.toList?.()
@@ -97,7 +106,9 @@ export function test(value: Value, write: (cel: string) => string): Formula {
 
 function decide(cel: string): boolean {
   const result = evaluate(cel)
-  return typeof result === 'boolean' ? result : refuse(cel)
+  return typeof result === 'boolean'
+    ? result
+    : refuse('a comparison of constants that ends in an error')
 }
 
 /** A test of two values. */
@@ -209,8 +220,8 @@ export function isField(value: Value): boolean {
 export function selectField(map: Data, name: string): Data {
   const type = map.type.getField?.(name) ?? ANY
   const [only, ...more] = type.types
-  const blank = only === undefined || more.length > 0 ? 'null' : BLANKS[only]
-  const blanks = type.form === 'quantity' ? [blank, "'0'"] : [blank]
+  const blank = only === undefined || more.length > 0 ? ANY_BLANK : BLANKS[only]
+  const blanks = type.form === 'quantity' ? [blank, "dyn('0')"] : [blank]
   const { root, steps } = isField(map) ? map.reference : { root: printValue(map), steps: [] }
   const reference = { root, steps: [...steps, name], blanks }
   return { ...fromRoot(root, type, map.names, name), reference }

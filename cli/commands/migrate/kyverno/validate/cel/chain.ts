@@ -3,6 +3,9 @@ import type { Formula, Junction, Loop, Presence, Reference, Test } from './formu
 import { join, listOperands } from './logic.ts'
 import { isLiteral, print, printReference, splitComparison } from './print.ts'
 
+/** CEL takes the type of `orValue` from its argument, so a field of several types needs `dyn`. */
+export const ANY_BLANK = 'dyn(null)'
+
 /** A part of a formula that reads one value. */
 type Reading = Presence | Test | Loop
 
@@ -66,7 +69,10 @@ function isOptional(reading: Reading): boolean {
 function listCompared(reading: Reading): string[] {
   const { left, right = '' } = splitComparison(print(reading)) ?? {}
   if (left !== printReference(reading.subject) || !isLiteral(right)) return []
-  return /^\d{1,15}$/.test(right) ? [right, String(Number(right) + 1)] : [right]
+  const literals = /^\d{1,15}$/.test(right) ? [right, String(Number(right) + 1)] : [right]
+  return reading.subject.blanks?.includes(ANY_BLANK)
+    ? literals.map((each) => `dyn(${each})`)
+    : literals
 }
 
 function isBelow({ root, steps }: Reference, field: Reference): boolean {

@@ -1,0 +1,263 @@
+import { readdir } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { countersign } from '#test/cli/harness.ts'
+import { piped } from '../command-setup.ts'
+import { clusterPolicy, scratch, yamlOf } from '../world.ts'
+import { denyIf, is, kinds, oldException, oldPolicy, translated } from './setup.ts'
+
+const PATTERN = { pattern: { spec: { '=(hostPID)': false } } }
+const LABEL = "{{ request.object.metadata.labels.tier || '' }}"
+const deny = (key: unknown, operator = 'Equals', value: unknown = 'a', rule = {}) =>
+  oldPolicy(denyIf(is(key, operator, value)), rule)
+const CONDITION = 'validate.deny.conditions.all[0]'
+const foreach = (entry: object) =>
+  oldPolicy({ foreach: [{ list: 'request.object.spec.containers', ...entry }] })
+
+test.each<[string, object | object[], string, string]>([
+  [
+    'a call to the API server',
+    deny('{{ count }}', 'Equals', 1, { context: [{ name: 'count', apiCall: {} }] }),
+    CONDITION,
+    'the context entry count, with its apiCall',
+  ],
+  [
+    'the images of Kyverno',
+    deny('{{ images.containers.a.tag }}'),
+    CONDITION,
+    'the variable images',
+  ],
+  ['another function', deny('{{ time_now() }}'), CONDITION, 'time_now()'],
+  ['an expression that is no JMESPath', deny('{{ a..b }}'), CONDITION, 'is not JMESPath'],
+  [
+    'a variable within a variable',
+    deny('{{ request.object.data."{{ request.name }}" }}'),
+    CONDITION,
+    'a variable within a variable',
+  ],
+  [
+    'a variable in the jmesPath of a variable',
+    deny('{{ tier }}', 'Equals', 'a', {
+      context: [{ name: 'tier', variable: { value: {}, jmesPath: '"{{ request.name }}"' } }],
+    }),
+    CONDITION,
+    'a variable within a variable',
+  ],
+  ['an unknown operator', deny(LABEL, 'Near'), CONDITION, 'the operator Near'],
+  [
+    'a result that depends on the release',
+    deny(LABEL, 'NotEquals'),
+    CONDITION,
+    'set --kyverno-version',
+  ],
+  [
+    'a missing field in a foreach',
+    foreach(denyIf(is('{{ element.tty }}', 'Equals', true))),
+    'validate.foreach[0]',
+    'set --kyverno-version',
+  ],
+  [
+    'a reference',
+    oldPolicy({ pattern: { spec: { a: '$(./../b)' } } }),
+    'validate.pattern',
+    'a reference',
+  ],
+  ['an unknown field', foreach({ patern: {} }), 'validate.foreach[0].patern', 'unknown field'],
+  [
+    'roles',
+    oldPolicy(PATTERN, { exclude: { clusterRoles: ['admin'] } }),
+    'exclude.clusterRoles',
+    'do not include roles',
+  ],
+  [
+    'a wildcard within a kind',
+    oldPolicy(PATTERN, { match: kinds('Pod*') }),
+    'match.any[0].resources.kinds[0]',
+    'the wildcard in Pod*',
+  ],
+  [
+    'exclusions from Pod Security',
+    oldPolicy({ podSecurity: { level: 'baseline', exclude: [{}] } }),
+    'validate.podSecurity.exclude',
+    'exclusions',
+  ],
+  [
+    'params',
+    oldPolicy({ cel: { paramKind: {}, expressions: [] } }),
+    'validate.cel.paramKind',
+    'params',
+  ],
+  [
+    'CEL that does not load',
+    oldPolicy({ cel: { expressions: [{ expression: 'authorizer.a' }] } }),
+    '',
+    'would not load',
+  ],
+  [
+    'signed manifests',
+    oldPolicy({ manifests: { attestors: [] } }),
+    'validate.manifests',
+    'validate.manifests',
+  ],
+  [
+    'an exception that cannot be translated',
+    [oldPolicy(PATTERN), oldException({ match: { any: [{ clusterRoles: ['admin'] }] } })],
+    '',
+    'its exception at',
+  ],
+])('a rule with %s is omitted, and its place is named', async (_, documents, place, reason) => {
+  const { code, policies, omitted, rules } = await translated([documents].flat(), null)
+  const path = ['spec.rules[0]', place].filter(Boolean).join('.')
+  expect({ code, policies, omitted, rules }).toMatchObject({
+    code: 1,
+    policies: [],
+    omitted: [{ level: 'omitted', path, message: expect.stringContaining(reason) }],
+    rules: [{ policy: 'old', name: 'check', type: 'validate', policies: [] }],
+  })
+})
+
+test('a policy has the names and annotations of the original, reads well, and passes lint', async () => {
+  const containers = [{ image: '!*:latest', '=(securityContext)': { '=(runAsUser)': '>0' } }]
+  const annotations = {
+    'policies.kyverno.io/title': 'Tags',
+    'kubectl.kubernetes.io/last-applied-configuration': '{}',
+  }
+  const source = oldPolicy(
+    {
+      failureAction: 'Audit',
+      message: 'No.',
+      pattern: { spec: { containers, '=(initContainers)': containers } },
+    },
+    { exclude: { any: [{ resources: { namespaces: ['lab', 'kube-*'] } }] } },
+    { emitWarning: true, background: false },
+    { annotations },
+  )
+  const { code, notes, written, expectSound } = await translated([source], null)
+  await expectSound('lint')
+  expect([code, notes]).toEqual([0, []])
+  expect(written[0].metadata).toEqual({
+    name: 'old',
+    annotations: { 'policies.kyverno.io/title': 'Tags' },
+  })
+  expect(written[0].spec).toMatchObject({
+    validationActions: ['Audit', 'Warn'],
+    evaluation: { background: { enabled: false } },
+    matchConditions: [
+      {
+        name: 'exclude',
+        expression: "!(request.namespace == 'lab' || request.namespace.startsWith('kube-'))",
+      },
+    ],
+    variables: [{ name: 'pod' }, { name: 'containers' }],
+    validations: [
+      {
+        expression: "variables.containers.all(container, !container.image.endsWith(':latest'))",
+        message: 'No. (containers[].image)',
+      },
+      {
+        expression:
+          'variables.containers.all(container, container.?securityContext.?runAsUser.orValue(1) > 0)',
+        message: 'No. (containers[].securityContext.runAsUser)',
+      },
+    ],
+  })
+})
+
+const rule = (name: string, fields: object) => ({ name, match: kinds('Service'), ...fields })
+const MIXED = yamlOf([
+  clusterPolicy({}),
+  oldPolicy(
+    PATTERN,
+    {},
+    {
+      rules: [
+        rule('type', {
+          validate: { pattern: { spec: { type: 'ClusterIP' } } },
+          mutate: {},
+          generate: { clone: {} },
+        }),
+        rule('roles', { validate: { deny: {} }, exclude: { roles: ['a'] } }),
+        rule('label', { mutate: { patchStrategicMerge: { metadata: { name: 'a' } } } }),
+        rule('quota', { generate: { kind: 'ResourceQuota' } }),
+      ],
+    },
+  ),
+])
+
+test.each<[string, string, string[], number, string[], string]>([
+  [
+    'names the flag, and keeps its exit code',
+    MIXED,
+    [],
+    0,
+    ['signed.yaml'],
+    '5 Kyverno rules: 1 translated, 4 left behind (2 validate, 1 mutate, 1 generate)\nAdd --validate to translate the validate rules.\n',
+  ],
+  [
+    'is not green about what the flag leaves behind',
+    MIXED,
+    ['--validate'],
+    1,
+    ['old-type.yaml', 'signed.yaml'],
+    '3 omitted, 0 notes\n5 Kyverno rules: 2 translated, 3 left behind (1 validate, 1 mutate, 1 generate)\nNext',
+  ],
+  [
+    'names the flag where there is nothing else',
+    yamlOf([oldPolicy(PATTERN)]),
+    [],
+    2,
+    [],
+    '1 left behind (1 validate)\nAdd --validate',
+  ],
+])('the summary counts every rule and %s', async (_, input, flags, code, files, summary) => {
+  const folder = await scratch()
+  const ran = await countersign(['migrate', '-', '--out', folder, ...flags], piped(input))
+  expect(ran.out + ran.err).toContain(summary)
+  expect([ran.code, await readdir(`${folder}/policies`).catch(() => [])]).toEqual([code, files])
+})
+
+test.each<[string, string, string[], string[]]>([
+  ['a validate rule is translated', 'old', [], ['legacy']],
+  ['a rule that verifies images is left to the user', 'signed', ['closed'], []],
+  ['a policy that is not in the input is left to the user', 'other', ['closed'], []],
+])('an exception to %s', async (_, policy, levels, names) => {
+  const exception = oldException(
+    { match: { any: [{ resources: { names: ['a'] } }] } },
+    ['check'],
+    policy,
+  )
+  const { notes, exceptions } = await translated([oldPolicy(PATTERN), clusterPolicy({}), exception])
+  expect([notes.map(({ level }) => level), exceptions.map(({ name }) => name)]).toEqual([
+    levels,
+    names,
+  ])
+})
+
+test.each<[string, object, string]>([
+  ['a denied deletion', oldPolicy({ deny: {} }), 'cannot be deleted'],
+  [
+    'a guessed resource',
+    oldPolicy(PATTERN, { match: kinds('Redis') }),
+    'taken to be redises or redis',
+  ],
+  [
+    'a message with a variable that is not translated',
+    oldPolicy({ ...PATTERN, message: '{{ images }}' }),
+    'are not replaced',
+  ],
+  [
+    'an annotation that Kyverno does not read as it seems',
+    oldPolicy(
+      PATTERN,
+      {},
+      {},
+      { annotations: { 'pod-policies.kyverno.io/autogen-controllers': 'Job, CronJob' } },
+    ),
+    'does not apply this to CronJob',
+  ],
+])('%s is noted, and fails nothing', async (_, source, message) => {
+  const { code, notes } = await translated([source])
+  expect({ code, notes }).toMatchObject({
+    code: 0,
+    notes: [{ level: 'note', message: expect.stringContaining(message) }],
+  })
+})
