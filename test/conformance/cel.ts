@@ -15,6 +15,8 @@ export interface SuiteResult {
   /** Cases that are out of scope for this implementation. */
   skipped: number
   failures: readonly { id: string; expected: string; got: string }[]
+  /** Lines to print below the totals. */
+  notes?: readonly string[]
 }
 
 interface Expected {

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs'
+import path from 'node:path'
 import { runCelKubernetes, runCelSpec, type SuiteResult } from './cel.ts'
 import { runChain } from './chain.ts'
 import { runDefaults, runFields } from './kinds.ts'
 import { runKyvernoChainsaw } from './kyverno.ts'
 import { runKyvernoCli } from './kyverno-cli.ts'
+import { runClusterPolicies } from './kyverno-cluster-policies.ts'
 import { runKyvernoLibrary } from './kyverno-library.ts'
 import { runNotation } from './notation.ts'
 import { runScanDefaults } from './scan-defaults.ts'
@@ -19,6 +21,7 @@ import { runWebhooks } from './webhooks.ts'
 // Runs the suites over the recordings in test/cases, and with `--cases DIR` the public suites in that
 // folder too, printing one line per suite. Exits 1 on a failure that is not a recorded deviation, on a
 // recorded deviation that passes and on an empty suite. Exits 2 if the folder does not exist.
+// `--cluster-policies DIR` only migrates and plays the tests in a checkout of Kyverno's policy library.
 
 type Suites = Readonly<Record<string, (casesDir: string) => Promise<SuiteResult>>>
 
@@ -42,6 +45,8 @@ const PUBLIC_SUITES: Suites = {
   'kyverno/cli': runKyvernoCli,
   'kyverno-validating': (cases) => runKyvernoLibrary(cases, 'kyverno-validating'),
   'kyverno-mutating': (cases) => runKyvernoLibrary(cases, 'kyverno-mutating'),
+  'kyverno-cluster-policies': (cases) =>
+    runClusterPolicies(path.join(cases, 'kyverno-cluster-policies')),
   'kyverno/webhooks': runWebhooks,
   'vap/live/library.jsonl': runPolicyLibrary,
   'vap/live/library-all.jsonl': runWholePolicyLibrary,
@@ -55,15 +60,18 @@ const PUBLIC_SUITES: Suites = {
 /** The most failures printed per suite; the totals include all. */
 const MAX_PRINTED = 20
 
-const publicCases = argument('--cases')
-if (publicCases !== undefined && !existsSync(publicCases)) {
-  console.error(`--cases: there is no folder ${publicCases}`)
-  process.exit(2)
-}
+const publicCases = getFolder('--cases')
+const library = getFolder('--cluster-policies')
 
-let failed = await runAll(OWN_SUITES, OWN_CASES)
-if (publicCases === undefined) console.log('The public suites did not run: they need --cases DIR.')
-else failed += await runAll(PUBLIC_SUITES, publicCases)
+let failed = 0
+if (library !== undefined) {
+  failed += await runAll({ 'kyverno-cluster-policies': runClusterPolicies }, library)
+} else {
+  failed += await runAll(OWN_SUITES, OWN_CASES)
+  if (publicCases === undefined)
+    console.log('The public suites did not run: they need --cases DIR.')
+  else failed += await runAll(PUBLIC_SUITES, publicCases)
+}
 process.exitCode = failed === 0 ? 0 : 1
 
 /** Runs the suites and returns the number of failures. */
@@ -80,16 +88,21 @@ async function runAll(suites: Suites, casesDir: string): Promise<number> {
   return failures
 }
 
-function print(name: string, { passed, failed, known, skipped, failures }: SuiteResult): void {
+function print(name: string, result: SuiteResult): void {
+  const { passed, failed, known, skipped, failures, notes = [] } = result
   console.log(
     `${name.padEnd(28)} ${passed} passed, ${failed} failed, ${known} known deviations, ${skipped} skipped`,
   )
+  for (const note of notes) console.log(`  ${note}`)
   for (const { id, expected, got } of failures.slice(0, MAX_PRINTED)) {
     console.log(`  ${id}\n    expected ${expected}\n    got      ${got}`)
   }
 }
 
-function argument(name: string): string | undefined {
-  const at = process.argv.indexOf(name)
-  return at < 0 ? undefined : process.argv[at + 1]
+function getFolder(flag: string): string | undefined {
+  const at = process.argv.indexOf(flag)
+  const folder = at < 0 ? undefined : process.argv[at + 1]
+  if (folder === undefined || existsSync(folder)) return folder
+  console.error(`${flag}: there is no folder ${folder}`)
+  process.exit(2)
 }
