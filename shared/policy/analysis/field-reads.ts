@@ -162,6 +162,8 @@ class Reader {
         return this.#useAll(operands, scope, -sign)
       case 'hasValue':
         return this.#test(visitAll(operands), sign)
+      case 'type':
+        return this.record(visitAll(operands), 'presence')
       case 'size':
         return this.record(visitAll(operands), 'size')
       case 'flatten':
