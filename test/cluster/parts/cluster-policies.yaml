@@ -43,7 +43,7 @@ spec:
   match:
     any:
       - resources:
-          kinds: [Pod, ReplicaSet, Deployment]
+          kinds: [Pod, Deployment]
           names: [legacy*]
 ---
 apiVersion: kyverno.io/v1

@@ -67,7 +67,7 @@ export function getMembers(value: unknown): string[] | undefined {
   return texts.length === value.length && !texts.some(hasWildcard) ? texts : undefined
 }
 
-const ORDER: Readonly<Record<string, string>> = {
+export const ORDER: Readonly<Record<string, string>> = {
   greaterthan: '>',
   greaterthanorequal: '>=',
   lessthan: '<',

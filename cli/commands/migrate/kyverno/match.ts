@@ -40,14 +40,21 @@ export type MetadataPlace = 'object' | 'template' | 'both'
 
 export const AUTOGEN = 'pod-policies.kyverno.io/autogen-controllers'
 
-/** Lists the controllers that Kyverno's autogen covers. Any rule can turn autogen off. */
-export function autogenKinds(policy: unknown, rules: readonly unknown[]): string[] {
-  const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [])
-  const descriptions = rules
+function listOf(value: unknown): unknown[] {
+  return Array.isArray(value) ? value : []
+}
+
+/** Every `resources` in the `match` and the `exclude` of the rules. */
+export function listDescriptions(rules: readonly unknown[]): unknown[] {
+  return rules
     .flatMap((rule) => [valueAt(rule, 'match'), valueAt(rule, 'exclude')])
     .flatMap((match) => [match, ...listOf(valueAt(match, 'any')), ...listOf(valueAt(match, 'all'))])
     .map((filter) => valueAt(filter, 'resources'))
-  const isAboutOneObject = descriptions.some((each) => {
+}
+
+/** Lists the controllers that Kyverno's autogen covers. Any rule can turn autogen off. */
+export function autogenKinds(policy: unknown, rules: readonly unknown[]): string[] {
+  const isAboutOneObject = listDescriptions(rules).some((each) => {
     const kinds = listOf(valueAt(each, 'kinds'))
     const isMixed = kinds.length > 1 && kinds.some((kind) => /(^|\/)Pod$/.test(toText(kind)))
     const isNamed = textAt(each, 'name') !== undefined || listOf(valueAt(each, 'names')).length > 0

@@ -13,10 +13,10 @@ import {
 } from '#shared/policy/document/shape.ts'
 import { selectorShape } from '../terms.ts'
 
-const word = optional(text)
+export const word = optional(text)
 const words = optional(listOf(text))
 const pairs = optional(mapOf(text))
-const unread = optional(anything)
+export const unread = optional(anything)
 export const action = oneOf('Enforce', 'enforce', 'Audit', 'audit')
 const seconds = optional(integer(1, 30))
 const failurePolicy = optional(oneOf('Fail', 'Ignore'))

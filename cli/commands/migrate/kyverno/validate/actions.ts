@@ -1,9 +1,10 @@
+import { textAt } from '#shared/json/fields.ts'
 import type { Origin } from '../../notes.ts'
-import { fitsCel } from '../../wildcards.ts'
+import { fitsCel, hasWildcard } from '../../wildcards.ts'
 import { isEnforce } from '../actions.ts'
 import type { KyvernoSpec } from '../shapes.ts'
 import type { Formula } from './cel/formula.ts'
-import { and, branch, fromCel, not } from './cel/logic.ts'
+import { and, branch, fromCel } from './cel/logic.ts'
 import { hasNamespace, isForNamespace, selectsNamespace } from './match.ts'
 import { getNamespace } from './request.ts'
 import type { Scope } from './scope.ts'
@@ -24,30 +25,46 @@ export function isEnforcedByDefault({ validate }: ValidateRule, spec: KyvernoSpe
  */
 export function translateActions(rule: ValidateRule, spec: KyvernoSpec, scope: Scope, at: Origin) {
   const { failureAction, failureActionOverrides: own = [] } = rule.validate
-  const withOwn = (otherwise: Formula) =>
-    override(own, otherwise, scope, at.at('validate', 'failureActionOverrides'))
-  const withSpec = (otherwise: Formula) =>
-    override(
-      spec.validationFailureActionOverrides ?? [],
-      otherwise,
-      scope,
-      at.root('spec', 'validationFailureActionOverrides'),
+  const ofSpec = spec.validationFailureActionOverrides ?? []
+  const specAt = at.root('spec', 'validationFailureActionOverrides')
+  // A policy with match conditions has a webhook of its own, for which Kyverno picks no rules.
+  const actions = spec.rules.map((each) =>
+    isEnforce(textAt(each, 'validate', 'failureAction') ?? spec.validationFailureAction),
+  )
+  const isMixed = new Set(actions).size > 1 || own.length + ofSpec.length > 0
+  if (spec.webhookConfiguration?.matchConditions?.length && isMixed)
+    refuse(
+      'a policy with matchConditions and several failure actions',
+      at.root('spec', 'webhookConfiguration'),
     )
+  if (own.length + ofSpec.length > 0 && isForNamespace(scope, at) !== false)
+    refuse('an override for a rule that matches Namespaces')
+  if (ofSpec.some(({ namespaceSelector }) => namespaceSelector))
+    specAt.report(
+      'note',
+      'Kyverno evaluates these selectors only if another enforced policy has one: check that they work today',
+    )
+  const ownAt = at.at('validate', 'failureActionOverrides')
   const byDefault = isEnforcedByDefault(rule, spec)
-  const isPicked = own.length > 0 ? withOwn(byDefault) : withSpec(byDefault)
-  return and(isPicked, withOwn(failureAction === undefined ? withSpec(byDefault) : byDefault))
+  const pick = (overrides: Overrides, origin: Origin) =>
+    branch(hasNamespace(scope), () => override(overrides, byDefault, scope, origin), byDefault)
+  const isPicked = own.length > 0 ? pick(own, ownAt) : pick(ofSpec, specAt)
+  const withoutOwn =
+    failureAction === undefined ? override(ofSpec, byDefault, scope, specAt) : byDefault
+  return and(isPicked, override(own, withoutOwn, scope, ownAt))
 }
 
-/** The first override that fits decides. None fits an object without a namespace. */
+/** The first override that fits decides. */
 function override(overrides: Overrides, otherwise: Formula, scope: Scope, at: Origin): Formula {
   return overrides.reduceRight((rest, { action, namespaces = [], namespaceSelector }, index) => {
     const origin = at.at(index)
     if (namespaces.length > 0 === (namespaceSelector !== undefined))
       refuse('an override with both or neither of namespaces and namespaceSelector', origin)
-    const isThere = namespaceSelector
+    if (hasWildcard(JSON.stringify(namespaceSelector ?? {})))
+      refuse('a wildcard in the selector of an override', origin)
+    const fits = namespaceSelector
       ? selectsNamespace(namespaceSelector, scope, origin)
       : fromCel(fitsCel(printValue(getNamespace(scope)), namespaces))
-    const fits = and(hasNamespace(scope), not(isForNamespace(scope, origin)), isThere)
     return branch(fits, isEnforce(action), rest)
   }, otherwise)
 }

@@ -1,20 +1,25 @@
-import type { Origin } from '../../notes.ts'
 import { given } from '../../signers.ts'
 import { ANY } from './field-types.ts'
 import { toOneLine } from './messages.ts'
-import type { Scope } from './scope.ts'
-import { toPod } from './scope.ts'
-import type { Cel, ValidateRule } from './shapes.ts'
+import { type Scope, toPod } from './scope.ts'
+import type { Cel } from './shapes.ts'
+import type { Source } from './source.ts'
 import { refuse } from './untranslatable.ts'
 import { fromRoot, printValue } from './values.ts'
 
-/** The parts of a policy that a `cel` rule has itself. */
-export function copyCel(cel: Cel, rule: ValidateRule, scope: Scope, inline: Scope, at: Origin) {
-  if (cel.paramKind !== undefined) refuse('a rule with params', at.at('paramKind'))
+/** The parts of a policy that a `cel` rule has itself. They are empty for any other rule. */
+export function copyCel({ rule, at, ignoresErrors }: Source, scope: Scope, inline: Scope) {
+  const { cel = {} } = rule.validate
+  const preconditions = rule.validate.cel && rule.celPreconditions
+  if (cel.paramKind !== undefined)
+    refuse('a rule with params', at.at('validate', 'cel', 'paramKind'))
+  // Kyverno denies for an error in one of these, whatever the failurePolicy is.
+  if (ignoresErrors && preconditions?.length)
+    refuse('celPreconditions under failurePolicy: Ignore', at.at('celPreconditions'))
   const copyNamed = (list: Cel['variables'] = [], where: Scope) =>
     list.map(({ name, expression }) => ({ name, expression: rewrite(expression, where) }))
   return {
-    matchConditions: copyNamed(rule.celPreconditions, inline),
+    matchConditions: copyNamed(preconditions, inline),
     variables: copyNamed(cel.variables, scope),
     validations: (cel.expressions ?? []).map(
       ({ expression, message, messageExpression, reason }) => ({

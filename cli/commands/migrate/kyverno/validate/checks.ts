@@ -10,7 +10,7 @@ import type { Leaf } from './scalars.ts'
 import type { Scope } from './scope.ts'
 import type { Deny } from './shapes.ts'
 import { refuse, within } from './untranslatable.ts'
-import type { Value } from './values.ts'
+import type { Use, Value } from './values.ts'
 import { substitute, useAll } from './variables.ts'
 
 /** One thing that a rule checks. */
@@ -37,13 +37,13 @@ export interface Verdict {
   mayMisreport?: boolean
 }
 
-/** A verdict whose checks hold wherever it ends in an error. */
+/** A verdict in which an error comes before every check. */
 export function toVerdict(
   checks: readonly Check[],
   hasError: Formula = false,
   fallible: readonly string[] = [],
 ): Verdict {
-  const fails = () => not(and(...checks.map(({ holds }) => holds)))
+  const fails = () => not(or(hasError, and(...checks.map(({ holds }) => holds))))
   return { checks, hasError, fallible, fails, errs: () => hasError }
 }
 
@@ -74,43 +74,40 @@ export function translatePatterns(
 ): Verdict {
   const isAnyPattern = pattern === undefined
   const origin = at.at(isAnyPattern ? 'anyPattern' : 'pattern')
-  const texts = [...new Set(listLeaves(isAnyPattern ? anyPattern : pattern).filter(hasVariables))]
-  const withLeaves = (use: (leaves: ReadonlyMap<string, Leaf>) => Formula, error: Formula) =>
-    within(origin, () =>
-      useAll(
-        texts,
-        (text, then) => substitute(splitOperator(text).rest, scope, then, error),
-        (values) => use(toLeaves(texts, values)),
-      ),
-    )
+  const listTexts = (part: unknown) => [...new Set(listLeaves(part).filter(hasVariables))]
+  const read = (text: string, then: Use, error: Formula) =>
+    within(origin, () => substitute(splitOperator(text).rest, scope, then, error))
   const note = (message: string) => origin.report('note', message)
-  const check = (admits: (ask: (each: unknown, question: Question) => Formula) => Formula) =>
-    withLeaves(
-      (leaves) =>
-        judge((value) =>
-          admits((each, question) =>
-            matchPattern(value, each, question, { leaves, isAnyPattern, note, path: [] }),
-          ),
-        ),
-      true,
-    )
-  const isDecided = withLeaves(() => true, false)
-  const fallible = isDecided === true ? [] : texts
+  const check = (part: unknown, admits: (ask: Ask) => Formula) => {
+    const texts = listTexts(part)
+    const withValues = (values: readonly Value[]) => {
+      const place = { leaves: toLeaves(texts, values), isAnyPattern, note, path: [] }
+      return judge((value) =>
+        admits((each, question) => matchPattern(value, each, question, place)),
+      )
+    }
+    return within(origin, () => useAll(texts, (text, then) => read(text, then, true), withValues))
+  }
+  const isThere = (text: string) => read(text, () => true, false)
+  const fallible = listTexts(pattern ?? anyPattern).filter((text) => isThere(text) !== true)
+  const hasError = not(and(...fallible.map(isThere)))
   if (isAnyPattern) {
-    const holds = check((ask) =>
+    const holds = check(anyPattern, (ask) =>
       or(
         ...anyPattern.map((each) => ask(each, 'passes')),
         and(...anyPattern.map((each) => canSkip(each) && ask(each, 'skips'))),
       ),
     )
-    return toVerdict([{ holds }], not(isDecided), fallible)
+    return toVerdict([{ holds }], hasError, fallible)
   }
   const checks = splitPattern(pattern).map((part) => ({
-    holds: check((ask) => ask(part.pattern, 'admits')),
+    holds: check(part.pattern, (ask) => ask(part.pattern, 'admits')),
     path: part.path.join('.'),
   }))
-  return { ...toVerdict(checks, not(isDecided), fallible), mayMisreport: mayMisreport(pattern) }
+  return { ...toVerdict(checks, hasError, fallible), mayMisreport: mayMisreport(pattern) }
 }
+
+type Ask = (pattern: unknown, question: Question) => Formula
 
 function listLeaves(pattern: unknown): string[] {
   if (typeof pattern === 'string') return [pattern]

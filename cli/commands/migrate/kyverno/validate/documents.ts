@@ -5,39 +5,19 @@ import { type Origin, toText } from '../../notes.ts'
 import { compact, filled, formatHeader } from '../../policy.ts'
 import { given } from '../../signers.ts'
 import { AUTOGEN } from '../match.ts'
-import { NOT_KUBELET, NOT_TERMINATING } from './default-filters.ts'
+import { TTL } from './exceptions.ts'
 import type { Named, ValidatingPlan } from './plan.ts'
 import { AS_WILDCARDS } from './texts.ts'
 
 const API_VERSION = 'policies.kyverno.io/v1'
-
-/** The engine spares an update by the fields that it changes, unless the policy reads `oldObject`. */
-const EVERY_UPDATE = { name: 'everyUpdate', expression: 'oldObject != null' }
-
-/** Comments for the match conditions and variables that the translation adds. */
-const COMMENTS: Readonly<Record<string, string>> = {
-  [EVERY_UPDATE.name]:
-    'Unless a policy reads oldObject, an update passes if it changes no checked field.',
-  [NOT_KUBELET.name]: 'By default, Kyverno skips the requests of kubelets.',
-  [NOT_TERMINATING.name]: 'A kubelet has to finish a deletion that has begun.',
-  existingViolation:
-    'As with allowExistingViolations, an object that failed before may be updated.',
-  subject: 'A deletion has only the old object.',
-  pod: 'The Pod, or the Pod template of a controller.',
-}
 
 function getKind({ namespace }: ValidatingPlan): string {
   return `${namespace === undefined ? '' : 'Namespaced'}ValidatingPolicy`
 }
 
 export function formatPolicy(plan: ValidatingPlan): string {
-  const { name, parent, origin, resourceRules, validations, variables } = plan
+  const { name, parent, origin, resourceRules, matchConditions, variables, validations } = plan
   const { spec, namespace } = parent
-  const readsObject = /\bobject\b/.test(JSON.stringify([validations, variables]))
-  const readsOld = /\boldObject\b/.test(
-    JSON.stringify([validations, variables, plan.matchConditions]),
-  )
-  const everyUpdate = plan.judgesEveryUpdate && readsObject && !readsOld ? [EVERY_UPDATE] : []
   const isOnlyPods =
     JSON.stringify(resourceRules.map((rule) => valueAt(rule, 'resources'))) === '[["pods"]]'
   const disabled = (isEnabled: unknown) => (isEnabled === false ? { enabled: false } : undefined)
@@ -61,15 +41,16 @@ export function formatPolicy(plan: ValidatingPlan): string {
         resourceRules,
         excludeResourceRules: filled(plan.excludeResourceRules),
       }),
-      matchConditions: filled(plan.matchConditions),
-      variables: filled([...variables, ...everyUpdate]),
+      matchConditions: filled(withoutComments(matchConditions)),
+      variables: filled(withoutComments(variables)),
       validations: filled(validations),
       auditAnnotations: filled(plan.auditAnnotations),
     }),
   }
-  const body = compact(kubernetesYaml(document)).replaceAll(/^ {4}- name: (.+)$/gm, (line, key) =>
-    Object.hasOwn(COMMENTS, key) ? `    # ${COMMENTS[key]}\n${line}` : line,
-  )
+  const body = compact(kubernetesYaml(document)).replaceAll(/^ {4}- name: (.+)$/gm, (line, key) => {
+    const { comment } = [...matchConditions, ...variables].find((each) => each.name === key) ?? {}
+    return comment === undefined ? line : `    # ${comment}\n${line}`
+  })
   const remarks = [
     ...(plan.excludeResourceRules.length > 0
       ? ["It excludes the kinds that Kyverno's resourceFilters do by default."]
@@ -81,16 +62,22 @@ export function formatPolicy(plan: ValidatingPlan): string {
   return `${formatHeader(`rule ${plan.rule} of Kyverno's ${parent.name}`, origin, remarks)}${body}`
 }
 
+function withoutComments(list: readonly Named[]): object[] {
+  return list.map(({ name, expression }) => ({ name, expression }))
+}
+
 /** An exception, and the policies for which it has the same conditions. */
 export interface ExceptionPlan {
   name: string
   namespace: string
   origin: Origin
+  expiresAt: string | undefined
   conditions: readonly Named[]
   policies: readonly ValidatingPlan[]
 }
 
-export function formatException({ name, namespace, origin, conditions, policies }: ExceptionPlan) {
+export function formatException(plan: ExceptionPlan): string {
+  const { name, namespace, origin, expiresAt, conditions, policies } = plan
   const body = kubernetesYaml({
     apiVersion: API_VERSION,
     kind: 'PolicyException',
@@ -98,6 +85,7 @@ export function formatException({ name, namespace, origin, conditions, policies 
     spec: given({
       policyRefs: policies.map((each) => ({ kind: getKind(each), name: each.name })),
       matchConditions: filled(conditions),
+      expiresAt,
     }),
   })
   const title = `Kyverno's PolicyException ${textAt(origin.object.value, 'metadata', 'name')}`
@@ -111,7 +99,9 @@ function copyMetadata({ object }: Origin) {
   const copy = (field: string) => {
     const written = valueAt(object.value, 'metadata', field)
     const entries = Object.entries(isRecord(written) ? written : {})
-      .filter(([key, value]) => key !== AUTOGEN && !NOT_COPIED.test(key) && value !== null)
+      .filter(
+        ([key, value]) => key !== AUTOGEN && key !== TTL && !NOT_COPIED.test(key) && value !== null,
+      )
       .map(([key, value]) => [key, toText(value)])
     return given(Object.fromEntries(entries))
   }

@@ -17,6 +17,7 @@ import { refuse, Untranslatable } from './untranslatable.ts'
 export interface Exemption {
   origin: Origin
   applies: Formula
+  expiresAt: string | undefined
 }
 
 /** Kubernetes' limit for a label, to which autogen cuts the name of a rule. */
@@ -84,7 +85,7 @@ export function translateExceptions(rule: ValidateRule, parent: Parent, outer: S
     try {
       const isMatched = translateException(rule, scope, place, naming.length > 1)
       const applies = and(byTarget(scope, isNamed, place), isMatched)
-      return applies === false ? [] : [{ origin, applies }]
+      return applies === false ? [] : [{ origin, applies, expiresAt: findExpiry(origin) }]
     } catch (error) {
       if (!(error instanceof Untranslatable)) throw error
       const { file, line } = (error.origin ?? place).place
@@ -106,4 +107,35 @@ function translateException(rule: ValidateRule, scope: Scope, at: Origin, hasOth
   if (hasOthers && isDecided !== true && !isSince(scope, 19, before))
     refuse(`before 1.19, Kyverno ${before}, which`, at.at('conditions'))
   return and(isMatched, isTrue)
+}
+
+/** Kyverno deletes an object with this label at a date, or some time after its creation. */
+export const TTL = 'cleanup.kyverno.io/ttl'
+
+const UNIT_SECONDS: Readonly<Record<string, number>> = {
+  s: 1,
+  m: 60,
+  h: 3600,
+  d: 86_400,
+  w: 604_800,
+}
+
+function findExpiry(exception: Origin): string | undefined {
+  const metadata = valueAt(exception.object.value, 'metadata')
+  const written = textAt(metadata, 'labels', TTL)
+  if (written === undefined) return undefined
+  const [, day, hours = '00', minutes = '00', seconds = '00'] =
+    /^(\d{4}-\d\d-\d\d)(?:T(\d\d)(\d\d)(\d\d)Z)?$/.exec(written) ?? []
+  if (day !== undefined) return `${day}T${hours}:${minutes}:${seconds}Z`
+  const parts = /^(\d{1,6}[smhdw])+$/.test(written) ? [...written.matchAll(/(\d+)(.)/g)] : undefined
+  const lifetime = parts?.reduce(
+    (sum, [, count, unit = '']) => sum + Number(count) * (UNIT_SECONDS[unit] ?? 0),
+    0,
+  )
+  const end =
+    Date.parse(textAt(metadata, 'creationTimestamp') ?? '') + (lifetime ?? Number.NaN) * 1000
+  if (!Number.isNaN(end)) return new Date(end).toISOString().replace('.000', '')
+  const message =
+    'its end is not known: export it from the cluster, or write the label as a date such as 2027-01-31'
+  throw new Untranslatable(message, exception.at('metadata', 'labels', TTL))
 }

@@ -169,10 +169,10 @@ export function fromSchema(schema: unknown): FieldType {
   }
 }
 
-/** A whole object. `name` is what its kind allows as a name. */
+/** A whole object. `name` is the type of its name. */
 export function withMetadata(type: FieldType, name: FieldType, isNamespaced: boolean): FieldType {
   const metadata = withFields(fromGoType(builtInType('meta/v1.ObjectMeta')), {
-    name: required(name),
+    name,
     namespace: isNamespaced ? required(NAME) : NAME,
   })
   const [apiVersion, kind] = [required(WORD), required(WORD)]

@@ -45,13 +45,21 @@ export function translateForeach(
   const hasError = or(...verdicts.map((each) => each.hasError))
   const checks = verdicts.flatMap((each) => each.checks)
   const fallible = verdicts.flatMap((each) => each.fallible)
-  if (hasError === false) return toVerdict(checks)
+  const mayMisreport = verdicts.some((each) => each.mayMisreport)
+  if (hasError === false) return { ...toVerdict(checks), mayMisreport }
   const first = (result: 'fails' | 'errs', other: 'fails' | 'errs') => () =>
     verdicts.reduceRight<Formula>(
       (rest, each) => or(each[result](), rest && and(not(each[other]()), rest)),
       false,
     )
-  return { checks, hasError, fallible, fails: first('fails', 'errs'), errs: first('errs', 'fails') }
+  return {
+    checks,
+    hasError,
+    fallible,
+    mayMisreport,
+    fails: first('fails', 'errs'),
+    errs: first('errs', 'fails'),
+  }
 }
 
 const IGNORES_ERRORS = 'ignores a missing variable in all elements of a foreach but the last'
@@ -69,13 +77,15 @@ function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge):
     const holds = (element: Value) => ofElement(element, get)
     return withList((list) => some(list, holds), holds)
   }
-  // Every element has the same checks, and the first tells what they are.
-  let sample: Verdict | undefined
+  // The elements of a constant list, or of several types, can differ in their checks.
+  const verdicts: Verdict[] = []
   const mayErr = inAny((verdict) => {
-    sample ??= verdict
+    verdicts.push(verdict)
     return verdict.hasError
   })
-  const { fallible = [], checks: inner = [], mayMisreport } = sample ?? {}
+  const [inner = []] = verdicts.map((each) => each.checks).sort((a, b) => b.length - a.length)
+  const fallible = verdicts.flatMap((each) => each.fallible)
+  const mayMisreport = verdicts.some((each) => each.mayMisreport)
   if (mayMisreport && !isSince(scope, 18, IGNORES_ERRORS))
     refuse('before Kyverno 1.18, a pattern in a foreach with these anchors')
   const fails = () => inAny((verdict) => verdict.fails())
@@ -88,8 +98,7 @@ function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge):
     path: path(check).filter(Boolean).join('.'),
     holds: not(inAny((verdict) => not(verdict.checks[index]?.holds ?? true))),
   }))
-  if (simplify(mayErr) === false)
-    return { ...toVerdict(checks), ...(mayMisreport && { mayMisreport }) }
+  if (simplify(mayErr) === false) return { ...toVerdict(checks), mayMisreport }
   const elementErrs = (element: Value) => ofElement(element, (verdict) => verdict.errs())
   const errsIn = (pick: (list: Data) => Formula) =>
     withList(
@@ -103,7 +112,8 @@ function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge):
   }
   const decides = (element: Value) => ofElement(element, (each) => or(each.hasError, each.fails()))
   const errs = () => errsIn((list) => isFirst(list, decides, elementErrs))
-  return { checks, hasError: mayErr, fallible, errs, fails: () => and(fails(), not(errs())) }
+  const failsFirst = () => and(fails(), not(errs()))
+  return { checks, hasError: mayErr, fallible, mayMisreport, errs, fails: failsFirst }
 }
 
 /** A list that is missing has no elements. */

@@ -2,7 +2,7 @@ import { evaluate } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
 import { branch } from './cel/logic.ts'
 import { type FieldType, type JsonType, listOf, TEXT } from './field-types.ts'
-import { countItems, fromItems, some, someEntry } from './lists.ts'
+import { countItems, fromItems, isFilled, some, someEntry } from './lists.ts'
 import { numberToText, relateNumbers } from './scalars.ts'
 import { asString, fitsPattern, matchesRegex } from './texts.ts'
 import { refuse, refuseType } from './untranslatable.ts'
@@ -21,8 +21,10 @@ import {
   narrow,
   printValue,
   relate,
+  test,
   type Use,
   unlessNull,
+  useAsBoolean,
   type Value,
 } from './values.ts'
 
@@ -40,16 +42,16 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
   'contains/2': ([within, part], use, error) =>
     byType(within, (own, type) => {
       if (type === 'list')
-        return answer(
+        return useAsBoolean(
           some(own, (item) => isEqual(item, part)),
           use,
         )
       if (type !== 'string') return error
       const has = (text: Value) => relate(asString(own), text, (a, b) => `${a}.contains(${b})`)
-      return answer(ifType(part, 'string', has, false), use)
+      return useAsBoolean(ifType(part, 'string', has, false), use)
     }),
-  'starts_with/2': withStrings((a, b, use) => answer(callMethod(a, 'startsWith', b), use)),
-  'ends_with/2': withStrings((a, b, use) => answer(callMethod(a, 'endsWith', b), use)),
+  'starts_with/2': withStrings((a, b, use) => useAsBoolean(callMethod(a, 'startsWith', b), use)),
+  'ends_with/2': withStrings((a, b, use) => useAsBoolean(callMethod(a, 'endsWith', b), use)),
   'split/2': withStrings((text, at, use) => {
     const separator = getText(at) || refuse('split at a variable or at an empty text')
     return use(
@@ -86,14 +88,6 @@ export function callFunction(name: string, given: readonly Value[], use: Use, er
   const [first = constant(null), second = constant(null)] = given
   const translate = FUNCTIONS[`${name}/${given.length}`] ?? refuse(`JMESPath's ${name}()`)
   return translate([first, second], use, error)
-}
-
-function answer(holds: Formula, use: Use): Formula {
-  return branch(
-    holds,
-    () => use(constant(true)),
-    () => use(constant(false)),
-  )
 }
 
 function listKeys(map: Value): Value {
@@ -138,7 +132,7 @@ function matchText(matches: (text: Value, pattern: string) => Formula): Translat
     const written = getText(pattern) ?? refuse('a pattern that is a variable')
     return byType(value, (own, type) => {
       if (isNumber(type)) return refuseType('matching a value that may be a number')
-      return type === 'string' ? answer(matches(own, written), use) : error
+      return type === 'string' ? useAsBoolean(matches(own, written), use) : error
     })
   }
 }
@@ -164,4 +158,21 @@ export function isEqual(a: Value, b: Value): Formula {
       return leftType === rightType && (leftType === 'null' || compare(left, '==', right))
     }),
   )
+}
+
+/** What is false in JMESPath, beside null. */
+export const EMPTY: Partial<Record<JsonType, unknown>> = {
+  string: '',
+  bool: false,
+  list: [],
+  map: {},
+}
+
+export function isTruthy(value: Value): Formula {
+  return byType(value, (own, type) => {
+    if (type === 'list') return isFilled(own)
+    if (type === 'map') return test(own, (cel) => `${cel}.size() != 0`)
+    if (type === 'bool') return compare(own, '==', constant(true))
+    return type === 'string' ? compare(own, '!=', constant('')) : type !== 'null'
+  })
 }

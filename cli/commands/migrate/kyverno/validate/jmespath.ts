@@ -2,14 +2,13 @@ import { compile } from '@jmespath-community/jmespath'
 import { hasVariables } from '../shapes.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, isSame, not, or } from './cel/logic.ts'
-import { ANY, JSON_TYPES, type JsonType } from './field-types.ts'
-import { callFunction, isEqual } from './functions.ts'
-import { concatenate, filter, isFilled, some, toList, withNull } from './lists.ts'
+import { ANY, JSON_TYPES } from './field-types.ts'
+import { callFunction, EMPTY, isEqual, isTruthy } from './functions.ts'
+import { concatenate, filter, some, toList, withNull } from './lists.ts'
 import { relateNumbers } from './scalars.ts'
 import { refuse, Untranslatable } from './untranslatable.ts'
 import {
   byType,
-  compare,
   constant,
   derive,
   ifField,
@@ -21,6 +20,7 @@ import {
   test,
   type Use,
   unlessNull,
+  useAsBoolean,
   type Value,
 } from './values.ts'
 
@@ -75,12 +75,7 @@ export type Bindings = ReadonlyMap<string, Value>
 export function evaluate(node: Node, input: Input, next: Next, bound: Bindings): Formula {
   const run = (each: Node, on: Input, then: Next) => evaluate(each, on, then, bound)
   const lenient = (each: Node, use: Use) => run(each, input, orNull(use, next.error))
-  const answer = (holds: Formula) =>
-    branch(
-      holds,
-      () => next.value(constant(true)),
-      () => next.value(constant(false)),
-    )
+  const answer = (holds: Formula) => useAsBoolean(holds, next.value)
   switch (node.type) {
     case 'Literal':
       return next.value(constant(node.value))
@@ -158,18 +153,6 @@ const NAMES: Readonly<Record<string, string>> = {
   ExpressionReference: '&',
 }
 
-/** What is false in JMESPath, beside null. */
-const EMPTY: Partial<Record<JsonType, unknown>> = { string: '', bool: false, list: [], map: {} }
-
-function isTruthy(value: Value): Formula {
-  return byType(value, (own, type) => {
-    if (type === 'list') return isFilled(own)
-    if (type === 'map') return test(own, (cel) => `${cel}.size() != 0`)
-    if (type === 'bool') return compare(own, '==', constant(true))
-    return type === 'string' ? compare(own, '!=', constant('')) : type !== 'null'
-  })
-}
-
 /** As `unlessNull`. A value of any type needs no test of its own if `use` has the same result for null. */
 function skipNull(value: Value, use: Use, otherwise: Formula): Formula {
   const isAlike = listTypes(value).length === JSON_TYPES.length && isSame(use(NULL), otherwise)
@@ -180,20 +163,26 @@ function listAlternatives(node: Node): Node[] {
   return node.type === 'OrExpression' ? [node.left, node.right].flatMap(listAlternatives) : [node]
 }
 
+/** `a || b || c` */
 function alternatives(nodes: readonly Node[], input: Input, next: Next, bound: Bindings): Formula {
-  return (
-    nodes.reduceRight<Formula | undefined>((rest, node) => {
-      const use = (value: Value) => {
-        if (rest === undefined) return next.value(value)
-        // Mostly the default has the effect of an empty value, which then needs no test.
-        const isAlike = listTypes(value).every(
-          (type) => EMPTY[type] === undefined || isSame(next.value(constant(EMPTY[type])), rest),
-        )
-        return branch(isAlike || isTruthy(value), () => skipNull(value, next.value, rest), rest)
-      }
-      return evaluate(node, input, orNull(use, next.error), bound)
-    }, undefined) ?? next.error
-  )
+  const [node, ...others] = nodes
+  if (node === undefined) return next.error
+  const run = (use: Use, error: Formula) => evaluate(node, input, orNull(use, error), bound)
+  if (others.length === 0) return run(next.value, next.error)
+  const rest = alternatives(others, input, next, bound)
+  if (typeof rest !== 'boolean') {
+    // A formula for the rest would be repeated for each way in which this one can be false.
+    const ifTruthy = (value: Value) =>
+      branch(isTruthy(value), () => skipNull(value, next.value, false), false)
+    return branch(run(isTruthy, true), () => run(ifTruthy, next.error), rest)
+  }
+  return run((value) => {
+    // Mostly the default has the effect of an empty value, which then needs no test.
+    const isAlike = listTypes(value).every(
+      (type) => EMPTY[type] === undefined || next.value(constant(EMPTY[type])) === rest,
+    )
+    return branch(isAlike || isTruthy(value), () => skipNull(value, next.value, rest), rest)
+  }, next.error)
 }
 
 const ORDER: Readonly<Record<string, string>> = { GT: '>', GTE: '>=', LT: '<', LTE: '<=' }

@@ -5,13 +5,14 @@ import { getFilters, isEmpty, userTerms } from '../match.ts'
 import type { KyvernoFilter, KyvernoMatch } from '../shapes.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, fromCel, isSame, not, or } from './cel/logic.ts'
-import { ANY, NAME, withMetadata } from './field-types.ts'
+import { ANY, NAME, required, withMetadata } from './field-types.ts'
 import { hasEntry, isSelected, selectsNoLabels } from './labels.ts'
 import { getNamespace, isNamespaced } from './request.ts'
-import { isOperation, type Scope } from './scope.ts'
+import { hasMetadata, isOperation, type Scope } from './scope.ts'
 import { type KindSelector, parseKind, type Target } from './targets.ts'
+import { fitsPattern } from './texts.ts'
 import { refuse, Untranslatable } from './untranslatable.ts'
-import { fromRoot, printValue } from './values.ts'
+import { constant, fromRoot, ifField, printValue, type Value } from './values.ts'
 
 export interface MatchOptions {
   /** The API server evaluates this selector, so no expression has to. */
@@ -101,8 +102,7 @@ function isKind(kind: string): Formula {
 export function isForNamespace(scope: Scope, at: Origin): Formula {
   return byTarget(
     scope,
-    (target) =>
-      selects(parseKind('v1/Namespace'), { ...target, group: '', version: 'v1', subresource: '' }),
+    ({ kind }) => (kind === '*' ? isKind('Namespace') : kind === 'Namespace'),
     at,
   )
 }
@@ -121,12 +121,16 @@ function describe(
     selector,
     namespaceSelector,
   } = resources
-  const root = printValue(scope.object)
   const readsObject = name || names.length > 0 || selector || Object.keys(annotations).length > 0
-  if (readsObject && scope.targets.some(({ type }) => !type.getField?.('metadata')?.isRequired))
+  if (readsObject && !hasMetadata(scope))
     refuse('a name, a label or an annotation of this subresource', at)
-  const fitsName = (patterns: readonly string[]) =>
-    fromCel(fitsCel(`${root}.metadata.name`, patterns))
+  const fitsName = (patterns: readonly string[]) => {
+    const fitsAny = (text: Value) =>
+      or(...patterns.map((each) => fitsPattern(text, constant(each))))
+    const ofMetadata = (metadata: Value) =>
+      ifField(metadata, 'name', fitsAny, fitsAny(constant('')))
+    return ifField(scope.object, 'metadata', ofMetadata, false)
+  }
   const fitsNamespace = () => fromCel(fitsCel(printValue(getNamespace(scope)), namespaces))
   const fitsLabels = (own: SourceSelector) =>
     branch(isForNamespace(scope, at), options.isException === true, () =>
@@ -151,7 +155,11 @@ export function selectsNamespace(selector: SourceSelector, scope: Scope, at: Ori
       'note',
       'this selector reads namespaceObject, which needs clusters[].api in the config',
     )
-    const namespace = fromRoot('namespaceObject', withMetadata(ANY, NAME, false), scope.names)
+    const namespace = fromRoot(
+      'namespaceObject',
+      withMetadata(ANY, required(NAME), false),
+      scope.names,
+    )
     return isSelected(namespace, selector, at)
   }
   return branch(hasNamespace(scope), isSelectedByLabels, selectsNoLabels(selector, at))

@@ -18,16 +18,29 @@ export function toOneLine(message: string): string {
 export function translateMessage(written: string, scope: Scope, at: Origin): Message {
   const message = toOneLine(written)
   if (!hasVariables(message)) return { message }
-  try {
-    const parts = splitVariables(message).map((part) =>
-      'text' in part ? quoted(part.text) : translateVariable(part.expression, scope),
-    )
-    return { messageExpression: parts.join(' + ') }
-  } catch (error) {
-    if (!(error instanceof Untranslatable)) throw error
-    at.report('note', 'the variables of this message are not replaced: write a messageExpression')
-    return { message }
+  const orWritten = <T>(translate: () => T): T | undefined => {
+    try {
+      return translate()
+    } catch (error) {
+      if (!(error instanceof Untranslatable)) throw error
+      return at.report(
+        'note',
+        'a variable of this message is not replaced: write it in messageExpression',
+      )
+    }
   }
+  const parts = (orWritten(() => splitVariables(message)) ?? []).map((part) =>
+    'text' in part
+      ? { text: part.text }
+      : {
+          text: `{{ ${part.expression} }}`,
+          cel: orWritten(() => translateVariable(part.expression, scope)),
+        },
+  )
+  if (parts.every(({ cel }) => cel === undefined)) return { message }
+  const joined = parts.map(({ text, cel }) => cel ?? quoted(text)).join(' + ')
+  // A field has no type, and a messageExpression needs one.
+  return { messageExpression: parts.every(({ cel }) => cel) ? `string(${joined})` : joined }
 }
 
 /** CEL for the text of a variable that is one field, or a default where that is missing. */

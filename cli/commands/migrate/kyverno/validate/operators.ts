@@ -1,4 +1,5 @@
 import type { Origin } from '../../notes.ts'
+import { ORDER } from '../conditions.ts'
 import { evaluate } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, not } from './cel/logic.ts'
@@ -32,13 +33,6 @@ import {
   type Value,
 } from './values.ts'
 
-const ORDER: Readonly<Record<string, string>> = {
-  GreaterThan: '>',
-  GreaterThanOrEquals: '>=',
-  LessThan: '<',
-  LessThanOrEquals: '<=',
-}
-
 /** An operand of one type. */
 interface Typed {
   value: Value
@@ -54,7 +48,9 @@ export function applyOperator(
   at: Origin,
 ): Formula {
   if (/^(any|all)?(not)?in$/i.test(operator)) return isAmong(key, operator.toLowerCase(), value)
-  const order = Object.hasOwn(ORDER, operator) ? ORDER[operator] : undefined
+  // Kyverno reads the other operators in any case.
+  const isOrder = /^(Greater|Less)Than(OrEquals)?$/.test(operator)
+  const order = isOrder ? ORDER[operator.toLowerCase().replace(/s$/, '')] : undefined
   if (order === undefined && !/^(not)?equals?$/i.test(operator)) refuse(`the operator ${operator}`)
   return byType(key, (ownKey, keyType) =>
     byType(value, (ownValue, valueType) => {

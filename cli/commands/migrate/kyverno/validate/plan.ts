@@ -6,6 +6,13 @@ import type { Parent } from '../policy.ts'
 export interface Named {
   name: string
   expression: string
+  comment?: string | undefined
+}
+
+export interface Validation {
+  expression: string
+  message?: string
+  messageExpression?: string
 }
 
 /** One ValidatingPolicy to write. */
@@ -23,10 +30,12 @@ export interface ValidatingPlan {
   namespaceSelector: SourceSelector | undefined
   matchConditions: readonly Named[]
   variables: readonly Named[]
-  validations: readonly object[]
+  validations: readonly Validation[]
   auditAnnotations: readonly object[]
-  /** Kyverno denies an update even if it leaves alone what the rule reads. */
-  judgesEveryUpdate: boolean
   /** The exceptions of the input that apply, each with its match conditions for this policy. */
-  exemptions: readonly { origin: Origin; conditions: readonly Named[] }[]
+  exemptions: readonly {
+    origin: Origin
+    expiresAt: string | undefined
+    conditions: readonly Named[]
+  }[]
 }

@@ -9,6 +9,7 @@ import { type Check, toVerdict, type Verdict } from './checks.ts'
 import { ANY } from './field-types.ts'
 import { isOperation, type Scope, toPod } from './scope.ts'
 import type { PodSecurity } from './shapes.ts'
+import type { Target } from './targets.ts'
 import { refuse } from './untranslatable.ts'
 import { printValue } from './values.ts'
 
@@ -34,7 +35,8 @@ export function translatePodSecurity(written: PodSecurity, scope: Scope, at: Ori
     : Number(/^v1\.(\d+)$/.exec(version)?.[1])
   if (!(minor >= OLDEST_MINOR))
     refuse(`a version of the standards before v1.${OLDEST_MINOR}`, at.at('version'))
-  const isWorkload = ({ group, kind }: { group: string; kind: string }) =>
+  const isWorkload = ({ group, kind, subresource }: Target) =>
+    ['', 'ephemeralcontainers'].includes(subresource) &&
     WORKLOADS.some((each) => each.group === group && each.kind === kind)
   if (!scope.targets.every(isWorkload))
     refuse('podSecurity on other kinds than Pods and their controllers', at)

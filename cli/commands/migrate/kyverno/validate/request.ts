@@ -64,9 +64,9 @@ function readRequest(field: string, scope: Scope, next: Next, isBare: boolean): 
     case 'namespace':
       return unlessEmpty(getNamespace(scope), isNamespaced(scope))
     case 'name': {
-      // The deletion of a collection names no object.
-      const isSet = isOperation(scope, 'DELETE') === false
-      const type = scope.object.type.getField?.('metadata')?.getField?.('name') ?? TEXT
+      // Neither a review nor the deletion of a collection names an object.
+      const type = scope.object.type.getField?.('metadata')?.getField?.('name') ?? required(TEXT)
+      const isSet = type.isRequired === true && isOperation(scope, 'DELETE') === false
       return unlessEmpty(fromRoot(isSet ? 'request.name' : member('name'), type, names), isSet)
     }
     case 'subResource':

@@ -2,8 +2,7 @@ import { parseQuantity, Quantity } from '#shared/cel/library/quantity.ts'
 import { hasWildcard } from '../../wildcards.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, not, or } from './cel/logic.ts'
-import type { JsonType } from './field-types.ts'
-import { NAME } from './field-types.ts'
+import { type JsonType, NAME } from './field-types.ts'
 import {
   areBoth,
   compareDurations,

@@ -56,13 +56,17 @@ export function createScope(requests: Requests, names: Names): Scope {
   }
 }
 
-/** The scope in which Kyverno looks for an existing violation. */
+/** The scope in which Kyverno looks for an existing violation. It matches that object by its own kind. */
 export function toOldScope(scope: Scope): Scope {
   return {
     ...scope,
     ...scope.old,
     names: scope.old.object.names,
-    targets: scope.targets.map((each) => ({ ...each, subresource: '' })),
+    targets: scope.targets.map((each) => ({
+      ...each,
+      kind: each.subresource === 'scale' ? 'Scale' : each.kind,
+      subresource: '',
+    })),
     operations: ['CREATE'],
     isOld: true,
   }
@@ -93,6 +97,11 @@ export function bindRepeated(condition: string): string {
     condition,
   )
   return bind(withPod, 'subject', SUBJECT)
+}
+
+/** False for a subresource whose object is only options, such as `exec`. */
+export function hasMetadata({ targets }: Requests): boolean {
+  return targets.every(({ type }) => type.getField?.('metadata')?.isRequired)
 }
 
 export function isOperation({ operations }: Requests, ...among: readonly Operation[]): Formula {

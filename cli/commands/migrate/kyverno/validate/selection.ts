@@ -1,20 +1,12 @@
-import { textAt, valueAt } from '#shared/json/fields.ts'
 import type { Origin } from '../../notes.ts'
 import { isValidSelector } from '../../terms.ts'
 import { fits, hasWildcard } from '../../wildcards.ts'
-import { AUTOGEN, autogenKinds, getFilters } from '../match.ts'
+import { AUTOGEN, getFilters } from '../match.ts'
 import type { Parent } from '../policy.ts'
-import { getRuleType } from '../rules.ts'
-import type { KyvernoMatch } from '../shapes.ts'
+import { listAutogenKinds } from './autogen.ts'
 import { selectsNoLabels } from './labels.ts'
 import type { ValidateRule } from './shapes.ts'
-import {
-  findTargets,
-  listControllers,
-  listDebugTargets,
-  parseKind,
-  type Target,
-} from './targets.ts'
+import { findTargets, listControllers, listDebugTargets, type Target } from './targets.ts'
 import { Untranslatable } from './untranslatable.ts'
 
 /** The resources that a rule names, and those that Kyverno adds to them. */
@@ -47,41 +39,6 @@ function keepNamespaced(targets: readonly Target[]): Target[] {
   return targets
     .filter(({ isNamespaced }) => isNamespaced !== false)
     .map((each) => (each.isNamespaced ? each : { ...each, isNamespaced: true, needsScope: true }))
-}
-
-function listKinds(match: KyvernoMatch = {}): string[] {
-  return [match, ...(match.any ?? []), ...(match.all ?? [])].flatMap(
-    (each) => each.resources?.kinds ?? [],
-  )
-}
-
-/** The controllers for which Kyverno copies this rule. */
-function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origin): string[] {
-  const hasPod = (kinds: readonly string[]) => kinds.some((each) => parseKind(each).kind === 'Pod')
-  const excluded = listKinds(rule.exclude)
-  if (!hasPod(listKinds(rule.match)) || (excluded.length > 0 && !hasPod(excluded))) return []
-  const policy = at.object.value
-  const endsAutogen = (each: unknown) =>
-    getRuleType(each) === 'generate' ||
-    /"patchesJson6902":"[^"]/.test(JSON.stringify(valueAt(each, 'mutate') ?? null))
-  // Only a kind without its version turns autogen on.
-  const startsAutogen = (each: unknown) =>
-    /"(Pod|DaemonSet|Deployment|Job|StatefulSet|ReplicaSet|ReplicationController|CronJob)"/.test(
-      JSON.stringify([valueAt(each, 'match'), valueAt(each, 'exclude')]),
-    )
-  if (spec.rules.some(endsAutogen) || !spec.rules.some(startsAutogen)) return []
-  // At admission, Kyverno looks for the kind in the annotation, and neither trims it nor reads `all`.
-  const requested = textAt(policy, 'metadata', 'annotations', AUTOGEN)?.split(',')
-  const kinds = autogenKinds(policy, spec.rules)
-  const covered = kinds.filter((kind) => requested?.includes(kind) ?? true)
-  const ignored = kinds.filter((kind) => kind !== 'Pod' && !covered.includes(kind))
-  if (ignored.length > 0) {
-    at.root('metadata', 'annotations', AUTOGEN).report(
-      'note',
-      `Kyverno does not apply this to ${ignored.join(', ')}: list the kinds by name and without spaces, or remove the annotation`,
-    )
-  }
-  return covered
 }
 
 /**

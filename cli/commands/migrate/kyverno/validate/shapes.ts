@@ -12,11 +12,9 @@ import {
   text,
 } from '#shared/policy/document/shape.ts'
 import type { Origin } from '../../notes.ts'
-import { action, match, overrides, type Read, ruleFields } from '../shapes.ts'
+import { action, match, overrides, type Read, ruleFields, unread, word } from '../shapes.ts'
 import { Untranslatable } from './untranslatable.ts'
 
-const word = optional(text)
-const unread = optional(anything)
 const named = listOf(object({ name: required(text), expression: required(text) }))
 
 export const conditionShape = object({

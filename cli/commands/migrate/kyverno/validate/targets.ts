@@ -10,6 +10,7 @@ import {
   fromGoType,
   fromSchema,
   NAME,
+  required,
   TEXT,
   unite,
   withMetadata,
@@ -81,7 +82,7 @@ export function findTargets(
   const unknown = {
     ...selector,
     isNamespaced: undefined,
-    operations: subresource ? (['UPDATE'] as const) : WRITES,
+    operations: subresource ? OPERATIONS : WRITES,
   }
   if (kind === '*') return [{ ...unknown, resources: ['*'], type: withMetadata(ANY, TEXT, false) }]
   const known = [
@@ -96,7 +97,9 @@ export function findTargets(
     'note',
     `the resource of ${kind} is taken to be ${resources.join(' or ')}: add its CustomResourceDefinition to the input to be sure, and to get shorter expressions`,
   )
-  return [{ ...unknown, resources, type: subresource ? ANY : withMetadata(ANY, NAME, false) }]
+  return [
+    { ...unknown, resources, type: subresource ? ANY : withMetadata(ANY, required(NAME), false) },
+  ]
 }
 
 function findBuiltIn(selector: KindSelector): Target[] {
@@ -118,6 +121,8 @@ function findBuiltIn(selector: KindSelector): Target[] {
     const { resource, isNamespaced, verbs } = first
     const own = unite(versions.map(({ typeName }) => fromGoType(builtInType(typeName))))
     const name = FREELY_NAMED.test(group) || resource === 'events' ? TEXT : NAME
+    // A review has no name.
+    const isStored = verbs.includes('get') || selector.subresource !== ''
     const isStable = group === '' || group === 'apps'
     return {
       ...selector,
@@ -126,7 +131,9 @@ function findBuiltIn(selector: KindSelector): Target[] {
       resources: [resource],
       isNamespaced,
       operations: OPERATIONS.filter((each) => verbs.includes(each.toLowerCase())),
-      type: own.getField?.('metadata') ? withMetadata(own, name, isNamespaced) : own,
+      type: own.getField?.('metadata')
+        ? withMetadata(own, isStored ? required(name) : name, isNamespaced)
+        : own,
     }
   })
 }
@@ -145,7 +152,9 @@ function findCustom(selector: KindSelector, definition: unknown): Target[] {
     .map((each) => fromSchema(valueAt(each, 'schema', 'openAPIV3Schema')))
   const isNamespaced = textAt(spec, 'scope') === 'Namespaced'
   const type =
-    selector.subresource === 'scale' ? ANY : withMetadata(unite(schemas), NAME, isNamespaced)
+    selector.subresource === 'scale'
+      ? ANY
+      : withMetadata(unite(schemas), required(NAME), isNamespaced)
   const operations = selector.subresource ? (['UPDATE'] as const) : WRITES
   return [{ ...selector, group, resources: [plural], isNamespaced, operations, type }]
 }

@@ -1,29 +1,24 @@
 import { or as orCel } from '../../expression.ts'
-import type { Origin } from '../../notes.ts'
 import type { Formula } from './cel/formula.ts'
 import { not } from './cel/logic.ts'
 import { toValidation } from './cel/shorten.ts'
-import type { Check, Verdict } from './checks.ts'
-import type { Outcome } from './conditions.ts'
+import type { Check } from './checks.ts'
 import { translateMessage } from './messages.ts'
-import type { Named } from './plan.ts'
+import type { Validation } from './plan.ts'
 import type { Scope } from './scope.ts'
-import type { ValidateRule } from './shapes.ts'
+import { type Source, translatePreconditions, translateVerdict } from './source.ts'
+import { refuse } from './untranslatable.ts'
 
-interface Translated {
-  rule: ValidateRule
-  scope: Scope
-  preconditions: Outcome
-  verdict: Verdict
-  ignoresErrors: boolean
-  /** The policy has the variable `existingViolation`. */
-  hasExcuse: boolean
-  at: Origin
-}
-
-/** First what ends in an error in Kyverno, which nothing excuses, and then each check. */
-export function listValidations(translated: Translated): object[] {
-  const { rule, scope, preconditions, verdict, ignoresErrors, hasExcuse, at } = translated
+/**
+ * First what ends in an error in Kyverno, and then each check. `hasExcuse` says that the policy has
+ * the variable `existingViolation`, which excuses no error.
+ */
+export function listValidations(source: Source, scope: Scope, hasExcuse: boolean): Validation[] {
+  const { rule, at, ignoresErrors } = source
+  const preconditions = translatePreconditions(source, scope)
+  const verdict = translateVerdict(source, scope)
+  if (ignoresErrors && verdict.mayMisreport)
+    refuse('a pattern with these anchors under failurePolicy: Ignore', at.at('validate'))
   const mayErr = verdict.hasError !== false
   const errors = ignoresErrors
     ? []
@@ -62,18 +57,4 @@ function requireValues(isDecided: Formula, variables: readonly string[]) {
     expression: toValidation(isDecided),
     message: `The rule needs a value for ${[...names].join(' and ')}, but a field is missing or has another type.`,
   }
-}
-
-/** The variables that the translation defined and that are read, and then those that it was given. */
-export function listVariables(
-  defined: ReadonlyMap<string, string>,
-  given: readonly Named[],
-  readers: unknown,
-): Named[] {
-  const kept = [...given]
-  for (const [name, expression] of [...defined].reverse()) {
-    const isRead = new RegExp(`variables\\.${name}\\b`).test(JSON.stringify([readers, kept]))
-    if (isRead && !given.some((each) => each.name === name)) kept.unshift({ name, expression })
-  }
-  return kept
 }

@@ -185,6 +185,15 @@ export function byBoolean(value: Value, use: Use<boolean>): Formula {
     : branch(compare(value, '==', constant(true)), ifTrue, ifFalse)
 }
 
+/** Uses the result of a formula as a value. */
+export function useAsBoolean(holds: Formula, use: Use): Formula {
+  return branch(
+    holds,
+    () => use(constant(true)),
+    () => use(constant(false)),
+  )
+}
+
 const BLANKS: Readonly<Record<JsonType, string>> = {
   string: "''",
   int: '0',
@@ -197,11 +206,10 @@ const BLANKS: Readonly<Record<JsonType, string>> = {
 
 /** Uses a field of a map, if it is there. */
 export function ifField(map: Value, name: string, use: Use, otherwise: Lazy): Formula {
-  if (map.kind === 'constant') {
-    const fields = isRecord(map.value) ? map.value : {}
+  if (map.kind !== 'data') {
+    const fields = map.kind === 'constant' && isRecord(map.value) ? map.value : {}
     return branch(Object.hasOwn(fields, name), () => use(constant(fields[name])), otherwise)
   }
-  if (map.kind !== 'data') return branch(false, false, otherwise)
   const field = selectField(map, name)
   const isThere = field.type.isRequired || {
     op: 'has' as const,

@@ -44,7 +44,7 @@ export async function writeValidating(
 function groupExceptions(plans: readonly ValidatingPlan[]): ExceptionPlan[] {
   const groups: (ExceptionPlan & { policies: ValidatingPlan[] })[] = []
   for (const plan of plans) {
-    for (const { origin, conditions } of plan.exemptions) {
+    for (const { origin, expiresAt, conditions } of plan.exemptions) {
       const metadata = (field: string) => textAt(origin.object.value, 'metadata', field)
       const namespace = plan.namespace ?? metadata('namespace') ?? 'default'
       const same = groups.find(
@@ -59,6 +59,7 @@ function groupExceptions(plans: readonly ValidatingPlan[]): ExceptionPlan[] {
           name: metadata('name') ?? plan.name,
           namespace,
           origin,
+          expiresAt,
           conditions,
           policies: [plan],
         })

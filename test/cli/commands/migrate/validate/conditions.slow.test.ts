@@ -215,6 +215,39 @@ test.each<Row>([
     [3.5, '4', '4s', null].map((size) => widget({ size })),
   ],
   [
+    'a long chain of defaults',
+    deny(
+      is(
+        `{{ ${[...'abcdefghijkl'].map((key) => `request.object.metadata.labels.${key}`).join(' || ')} || '' }}`,
+        'Equals',
+        'gold',
+      ),
+    ),
+    [pod(), pod({}, { labels: { b: 'a', l: 'gold' } })],
+    [pod({}, { labels: { a: '', l: 'gold' } })],
+  ],
+  [
+    'a foreach over constants of which the first has no elements',
+    oldPolicy(
+      {
+        foreach: [
+          {
+            list: 'teams',
+            foreach: [
+              {
+                list: 'element.apps',
+                ...denyIf(is('{{ request.namespace }}', 'Equals', '{{ element }}')),
+              },
+            ],
+          },
+        ],
+      },
+      { context: [{ name: 'teams', variable: { value: [{ apps: [] }, { apps: ['shop'] }] } }] },
+    ),
+    [pod({}, { namespace: 'lab' })],
+    [pod()],
+  ],
+  [
     'a precondition reads the template of a controller',
     oldPolicy({ deny: {} }, { preconditions: [is(LABEL, 'Equals', 'gold')] }),
     [pod(), controller('CronJob', pod())],

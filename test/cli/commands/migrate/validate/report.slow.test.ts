@@ -9,6 +9,11 @@ const PATTERN = { pattern: { spec: { '=(hostPID)': false } } }
 const LABEL = "{{ request.object.metadata.labels.tier || '' }}"
 const deny = (key: unknown, operator = 'Equals', value: unknown = 'a', rule = {}) =>
   oldPolicy(denyIf(is(key, operator, value)), rule)
+const TTL = 'cleanup.kyverno.io/ttl'
+const expiring = (metadata: object) => ({
+  ...oldException({ match: kinds('Pod') }),
+  metadata: { name: 'legacy', ...metadata },
+})
 const CONDITION = 'validate.deny.conditions.all[0]'
 const foreach = (entry: object) =>
   oldPolicy({ foreach: [{ list: 'request.object.spec.containers', ...entry }] })
@@ -41,6 +46,38 @@ test.each<[string, object | object[], string, string]>([
     }),
     CONDITION,
     'a variable within a variable',
+  ],
+  ['a number that would be rounded', deny(LABEL, 'Equals', 2 ** 53 + 2), '', 'more than 15 digits'],
+  [
+    'too many defaults in one text',
+    deny(
+      [...'abcdefghij'].map((key) => `{{ request.object.metadata.labels.${key} || '-' }}`).join(''),
+    ),
+    CONDITION,
+    'grows this long',
+  ],
+  [
+    'an existence anchor in a foreach whose errors are ignored',
+    oldPolicy(
+      {
+        foreach: [
+          {
+            list: 'request.object.spec.containers',
+            pattern: { '^(ports)': [{ name: 'a' }], name: 'b' },
+          },
+        ],
+      },
+      {},
+      { failurePolicy: 'Ignore' },
+    ),
+    'validate',
+    'failurePolicy: Ignore',
+  ],
+  [
+    'an exception whose end is not known',
+    [oldPolicy(PATTERN), expiring({ labels: { [TTL]: '1d' } })],
+    '',
+    'its end is not known',
   ],
   ['an unknown operator', deny(LABEL, 'Near'), CONDITION, 'the operator Near'],
   [
@@ -105,7 +142,8 @@ test.each<[string, object | object[], string, string]>([
     'its exception at',
   ],
 ])('a rule with %s is omitted, and its place is named', async (_, documents, place, reason) => {
-  const { code, policies, omitted, rules } = await translated([documents].flat(), null)
+  const version = reason.includes('--kyverno-version') ? null : undefined
+  const { code, policies, omitted, rules } = await translated([documents].flat(), version)
   const path = ['spec.rules[0]', place].filter(Boolean).join('.')
   expect({ code, policies, omitted, rules }).toMatchObject({
     code: 1,
@@ -146,6 +184,7 @@ test('a policy has the names and annotations of the original, reads well, and pa
         name: 'exclude',
         expression: "!(request.namespace == 'lab' || request.namespace.startsWith('kube-'))",
       },
+      { name: 'not-owned-replicaset' },
     ],
     variables: [{ name: 'pod' }, { name: 'containers' }],
     validations: [
@@ -233,6 +272,11 @@ test.each<[string, string, string[], string[]]>([
 })
 
 test.each<[string, object, string]>([
+  [
+    'a kind that Kyverno skips by default',
+    oldPolicy(PATTERN, { match: kinds('Event') }),
+    'skip Event',
+  ],
   ['a denied deletion', oldPolicy({ deny: {} }), 'cannot be deleted'],
   [
     'a guessed resource',
@@ -242,7 +286,7 @@ test.each<[string, object, string]>([
   [
     'a message with a variable that is not translated',
     oldPolicy({ ...PATTERN, message: '{{ images }}' }),
-    'are not replaced',
+    'is not replaced',
   ],
   [
     'an annotation that Kyverno does not read as it seems',
@@ -260,4 +304,30 @@ test.each<[string, object, string]>([
     code: 0,
     notes: [{ level: 'note', message: expect.stringContaining(message) }],
   })
+})
+
+test.each([
+  ['2027-01-31', '2027-01-31T00:00:00Z'],
+  ['2027-01-31T120500Z', '2027-01-31T12:05:00Z'],
+  ['1d12h', '2027-01-02T12:00:00Z'],
+])(
+  'an exception with the time to live %s ends when Kyverno would delete it',
+  async (ttl, expiresAt) => {
+    const exception = expiring({
+      labels: { [TTL]: ttl },
+      creationTimestamp: '2027-01-01T00:00:00Z',
+    })
+    const { written } = await translated([oldPolicy(PATTERN), exception])
+    expect(written[1]).toMatchObject({ kind: 'PolicyException', spec: { expiresAt } })
+  },
+)
+
+test('lint takes the test of a type for no read of the fields below it', async () => {
+  const { folder } = await translated([
+    oldPolicy(
+      { pattern: { spec: { 'X(size)': 'null' } } },
+      { match: kinds('example.com/v1/Widget') },
+    ),
+  ])
+  expect(await countersign(['lint', `${folder}/policies`, '--strict'])).toMatchObject({ code: 0 })
 })

@@ -26,6 +26,12 @@ const autogen = (value: string) => ({
 const [deployment, cronJob] = [controller('Deployment', bad), controller('CronJob', bad)]
 const namespace = (name: string) => objectOf('v1', 'Namespace', {}, { name, namespace: undefined })
 const node = objectOf('v1', 'Node', {}, { namespace: undefined })
+const replicas = (kind: string, count: number) =>
+  objectOf(kind === 'Scale' ? 'autoscaling/v1' : 'apps/v1', kind, { spec: { replicas: count } })
+const SCALE = {
+  resource: { group: 'apps', version: 'v1', resource: 'deployments' },
+  subResource: 'scale',
+}
 const LATEST = denyIf(is('{{ request.object.spec.containers[].image }}', 'AnyIn', ['*:latest']))
 const privileged = pod({
   containers: [{ name: 'a', image: 'a', securityContext: { privileged: true } }],
@@ -97,6 +103,58 @@ test.each<Row>([
     ),
     [deployment, pod()],
     [cronJob, objectOf('v1', 'Secret', {})],
+  ],
+  [
+    'a Scale is no existing violation',
+    oldPolicy(
+      { pattern: { spec: { '=(replicas)': '<5' } } },
+      { match: kinds('Deployment', 'Deployment/scale') },
+    ),
+    [update(replicas('Deployment', 6), replicas('Deployment', 7))],
+    [{ ...update(replicas('Scale', 6), replicas('Scale', 7)), ...SCALE }],
+  ],
+  [
+    'a message that names oldObject spares no update',
+    oldPolicy({
+      ...TAGGED,
+      allowExistingViolations: false,
+      message: 'oldObject {{ request.oldObject.kind }}',
+    }),
+    [],
+    [update(bad, relabelled)],
+  ],
+  [
+    'an object without a name has an empty one',
+    oldPolicy({ deny: {} }, { match: resources({ kinds: ['*'], names: ['web'] }) }),
+    [objectOf('authentication.k8s.io/v1', 'SelfSubjectReview', {}, { name: undefined })],
+    [pod()],
+  ],
+  [
+    'a ReplicaSet is judged unless a Deployment makes it',
+    oldPolicy(TAGGED),
+    [
+      {
+        ...deployment,
+        kind: 'ReplicaSet',
+        metadata: { ...deployment.metadata, ownerReferences: [{}] },
+      },
+    ],
+    [{ ...deployment, kind: 'ReplicaSet' }],
+  ],
+  [
+    'two subresources of Pods in another rule turn autogen off',
+    oldPolicy(
+      TAGGED,
+      {},
+      {
+        rules: [
+          { name: 'a', match: kinds('Pod'), validate: TAGGED },
+          { name: 'b', match: kinds('Pod/exec', 'Pod/attach'), validate: { deny: {} } },
+        ],
+      },
+    ),
+    [deployment],
+    [bad, exec('shop')],
   ],
   [
     'a rule for updates alone has no existing violations',
@@ -359,6 +417,18 @@ test.each<[string, object, ReturnType<typeof pod>, string]>([
     },
     bad,
     'CREATE of web by nobody',
+  ],
+  [
+    'a message that is one variable',
+    { ...TAGGED, message: '{{ request.object.kind }}' },
+    bad,
+    'Pod',
+  ],
+  [
+    'the variables that can be replaced',
+    { ...TAGGED, message: '{{ request.namespace }}: {{ element }}' },
+    bad,
+    'shop: {{ element }}',
   ],
   [
     'the message of the condition that holds',

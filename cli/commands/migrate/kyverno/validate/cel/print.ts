@@ -1,5 +1,9 @@
 import { and, indented, LINE_CHARS, not, or, quoted } from '../../../expression.ts'
+import { refuse } from '../untranslatable.ts'
 import type { Formula, Junction, Loop, Presence, Reference } from './formula.ts'
+
+/** Each variable with a default doubles a formula. Nobody could read a longer one. */
+const MAX_FORMULA_CHARS = 40_000
 
 const printed = new WeakMap<object, string>()
 
@@ -7,6 +11,7 @@ const printed = new WeakMap<object, string>()
 export function print(formula: Formula): string {
   if (typeof formula === 'boolean') return String(formula)
   const text = printed.get(formula) ?? printNode(formula)
+  if (text.length > MAX_FORMULA_CHARS) refuse('a rule whose CEL grows this long')
   printed.set(formula, text)
   return text
 }

@@ -1,0 +1,69 @@
+import { CONTROLLERS } from '#shared/admission/workloads.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
+import type { Origin } from '../../notes.ts'
+import { WORKLOAD_KINDS } from '../../workloads.ts'
+import { isEnforce } from '../actions.ts'
+import { AUTOGEN, autogenKinds, listDescriptions } from '../match.ts'
+import type { Parent } from '../policy.ts'
+import { getRuleType } from '../rules.ts'
+import type { ValidateRule } from './shapes.ts'
+import { parseKind } from './targets.ts'
+import { refuse, Untranslatable } from './untranslatable.ts'
+
+/** The controllers for which Kyverno copies a rule. */
+export function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origin): string[] {
+  const policy = at.object.value
+  const kinds = findKinds(policy, spec.rules)
+  if (kinds.length > 0 && rule.name.startsWith('autogen-'))
+    throw new Untranslatable('Kyverno replaces it by its own copy of the rule for Pods: delete it')
+  const excluded = listKinds({ exclude: rule.exclude })
+  if (!hasPod(listKinds({ match: rule.match })) || (excluded.length > 0 && !hasPod(excluded)))
+    return []
+  // At admission, Kyverno asks only the validate rules that have the same action.
+  const isEnforced = (each: unknown) =>
+    isEnforce(textAt(each, 'validate', 'failureAction') ?? spec.validationFailureAction)
+  const alike = spec.rules.filter(
+    (each) => getRuleType(each) === 'validate' && isEnforced(each) === isEnforced(rule),
+  )
+  const isSent = (kind: string) =>
+    spec.rules.flatMap(listKinds).some((each) => parseKind(each).kind === kind)
+  if (kinds.length === 0 && findKinds(policy, alike).some(isSent))
+    refuse('autogen that only a rule of another type or action turns off')
+  // It looks for the kind in the annotation, and neither trims that nor reads `all`.
+  const requested = textAt(policy, 'metadata', 'annotations', AUTOGEN)?.split(',')
+  const ignored = kinds.filter((kind) => requested?.includes(kind) === false)
+  if (ignored.length > 0) {
+    const message = `Kyverno does not apply this to ${ignored.join(', ')}: list the kinds by name and without spaces, or remove the annotation`
+    at.root('metadata', 'annotations', AUTOGEN).report('note', message)
+  }
+  return kinds.filter((kind) => !ignored.includes(kind))
+}
+
+/** The controllers of a policy with these rules. Any of them can turn autogen off. */
+function findKinds(policy: unknown, rules: readonly unknown[]): string[] {
+  const lists = listDescriptions(rules).map(readKinds)
+  const isMixed = lists.some((kinds) => kinds.length > 1 && hasPod(kinds))
+  // Only a kind without its version turns it on.
+  const isNeeded = lists.flat().some((kind) => WORKLOAD_KINDS.includes(kind))
+  const mutations = rules.flatMap((rule) =>
+    [valueAt(rule, 'mutate'), valueAt(rule, 'mutate', 'foreach')].flat(),
+  )
+  const hasPatch = mutations.some((each) => textAt(each, 'patchesJson6902'))
+  const generates = rules.some((rule) => getRuleType(rule) === 'generate')
+  if (isMixed || !isNeeded || hasPatch || generates) return []
+  return autogenKinds(policy, rules).filter((kind) =>
+    CONTROLLERS.some((each) => each.kind === kind),
+  )
+}
+
+function readKinds(description: unknown): string[] {
+  return [valueAt(description, 'kinds')].flat().filter((each) => typeof each === 'string')
+}
+
+function listKinds(rule: unknown): string[] {
+  return listDescriptions([rule]).flatMap(readKinds)
+}
+
+function hasPod(kinds: readonly string[]): boolean {
+  return kinds.some((each) => parseKind(each).kind === 'Pod')
+}

@@ -1,0 +1,48 @@
+import { valueAt } from '#shared/json/fields.ts'
+import { isEnforcedByDefault } from './actions.ts'
+import type { Formula } from './cel/formula.ts'
+import { and, not } from './cel/logic.ts'
+import { simplify } from './cel/shorten.ts'
+import { translateExceptions } from './exceptions.ts'
+import { isOperation, type Scope, toOldScope } from './scope.ts'
+import type { ValidateRule } from './shapes.ts'
+import { type Source, translateFilters, translateVerdict } from './source.ts'
+import { refuse } from './untranslatable.ts'
+
+/** `allowExistingViolations`: true for an update of an object whose creation would have failed. */
+export function isExistingViolation(source: Source, scope: Scope): Formula {
+  const { rule, parent, at } = source
+  const { cel, podSecurity, allowExistingViolations = true } = rule.validate
+  // Kyverno cannot evaluate preconditions for the old object, and then takes it as not matched.
+  const isAllowed = allowExistingViolations && !cel && !rule.preconditions
+  const isUpdate =
+    isAllowed && isEnforcedByDefault(rule, parent.spec) && isOperation(scope, 'UPDATE')
+  if (isUpdate === false) return false
+  const old = toOldScope(scope)
+  const [before, now] = [translateFilters(source, old), translateFilters(source, scope)]
+  const applied = and(before.match, before.exclude)
+  if (applied === false) return false
+  if (mayLoadLate(rule))
+    refuse(
+      'allowExistingViolations with a context variable that only some conditions read',
+      at.at('context'),
+    )
+  const exempted = podSecurity ? translateExceptions(rule, parent, old, at) : []
+  const failed = and(
+    ...exempted.map(({ applies }) => not(applies)),
+    translateVerdict(source, old).fails(),
+  )
+  return simplify(and(isUpdate, applied, failed), and(now.match, now.exclude))
+}
+
+/**
+ * Kyverno loads a context variable once, when it is first read. If the new object failed before
+ * that, the variable has the old object's value, and otherwise the new one's.
+ */
+function mayLoadLate({ context = [], validate }: ValidateRule): boolean {
+  const alternatives = valueAt(validate.deny?.conditions, 'any')
+  const canEndEarly =
+    validate.foreach !== undefined || (Array.isArray(alternatives) && alternatives.length > 1)
+  const variables = JSON.stringify(context.map(({ variable }) => variable))
+  return canEndEarly && /request\.(object|oldObject|operation)/.test(variables)
+}

@@ -1,0 +1,54 @@
+import type { Named, ValidatingPlan } from './plan.ts'
+
+const COMMENTS: Readonly<Record<string, string>> = {
+  subject: 'A deletion has only the old object.',
+  pod: 'The Pod, or the Pod template of a controller.',
+}
+
+const EVERY_UPDATE: Named = {
+  name: 'everyUpdate',
+  expression: 'oldObject != null',
+  comment: 'Unless a policy reads oldObject, an update passes if it changes no checked field.',
+}
+
+interface Candidates {
+  /** What the translation has named. Some of it is no longer read once the CEL is shortened. */
+  defined: ReadonlyMap<string, string>
+  /** The variables of a `cel` rule. */
+  copied: readonly Named[]
+  /** The CEL for an existing violation, or `false`. */
+  existing: string
+  deniesUpdates: boolean
+}
+
+/** The variables of a policy, each after those that it reads. */
+export function listVariables(
+  { defined, copied, existing, deniesUpdates }: Candidates,
+  parts: Pick<ValidatingPlan, 'matchConditions' | 'validations' | 'auditAnnotations'>,
+): Named[] {
+  const comment = 'As with allowExistingViolations, an object that failed before may be updated.'
+  const excuse =
+    existing === 'false' ? [] : [{ name: 'existingViolation', expression: existing, comment }]
+  const kept: Named[] = [...copied, ...excuse]
+  for (const [name, expression] of [...defined].reverse()) {
+    if (copied.some((each) => each.name === name)) continue
+    if (!new RegExp(`variables\\.${name}\\b`).test(JSON.stringify([parts, kept]))) continue
+    kept.unshift({
+      name,
+      expression,
+      ...(Object.hasOwn(COMMENTS, name) && { comment: COMMENTS[name] }),
+    })
+  }
+  // Kyverno judges every update, and the engine does so only for some policies.
+  const judging = [...kept, ...parts.validations]
+  const isSpared =
+    reads(judging, 'object') && !reads([...judging, ...parts.matchConditions], 'oldObject')
+  return deniesUpdates && isSpared ? [...kept, EVERY_UPDATE] : kept
+}
+
+function reads(parts: readonly { expression: string }[], variable: string): boolean {
+  const name = new RegExp(`(?<![\\w.?])${variable}\\b`)
+  return parts.some(({ expression }) =>
+    name.test(expression.replaceAll(/'[^']*'|"(?:[^"\\]|\\.)*"/g, '')),
+  )
+}

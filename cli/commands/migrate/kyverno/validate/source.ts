@@ -1,0 +1,58 @@
+import type { Origin } from '../../notes.ts'
+import type { SourceSelector } from '../../terms.ts'
+import type { Parent } from '../policy.ts'
+import { branch, not } from './cel/logic.ts'
+import type { Names } from './cel/names.ts'
+import { toVerdict, translateDeny, translatePatterns, type Verdict } from './checks.ts'
+import { type Outcome, translateConditions } from './conditions.ts'
+import { translateForeach } from './foreach.ts'
+import { translateMatch } from './match.ts'
+import { translatePodSecurity } from './pod-security.ts'
+import { createScope, hasMetadata, isOperation, type Requests, type Scope } from './scope.ts'
+import type { ValidateRule } from './shapes.ts'
+import { refuse } from './untranslatable.ts'
+import type { Use } from './values.ts'
+import { withContext } from './variables.ts'
+
+/** A rule with what it shares with the other rules of its policy. Each part is translated for a scope. */
+export interface Source {
+  rule: ValidateRule
+  parent: Parent
+  at: Origin
+  hoisted: SourceSelector | undefined
+  /** `failurePolicy: Ignore`, with which Kyverno admits where a rule ends in an error. */
+  ignoresErrors: boolean
+}
+
+export function createRuleScope({ rule }: Source, requests: Requests, names: Names): Scope {
+  return withContext(createScope(requests, names), rule.context)
+}
+
+/** The request is matched, and is not excluded. */
+export function translateFilters({ rule, at, hoisted }: Source, scope: Scope) {
+  const match = translateMatch(rule.match, scope, at.at('match'), { hoisted })
+  const isExcluded = match && translateMatch(rule.exclude ?? {}, scope, at.at('exclude'))
+  return { match, exclude: not(isExcluded) }
+}
+
+export function translatePreconditions({ rule, at }: Source, scope: Scope): Outcome {
+  return translateConditions(rule.preconditions, scope, at.at('preconditions'))
+}
+
+/** A `cel` rule has no checks here, since its expressions are copied. */
+export function translateVerdict({ rule, at: ruleAt }: Source, scope: Scope): Verdict {
+  const { validate } = rule
+  const at = ruleAt.at('validate')
+  for (const field of ['assert', 'manifests'] as const) {
+    if (Object.keys(validate[field] ?? {}).length > 0) refuse(`validate.${field}`, at.at(field))
+  }
+  if (validate.podSecurity)
+    return translatePodSecurity(validate.podSecurity, scope, at.at('podSecurity'))
+  if (validate.cel) return toVerdict([])
+  if (validate.deny) return translateDeny(validate.deny, scope, at.at('deny'))
+  if (validate.pattern === undefined && validate.anyPattern === undefined)
+    return translateForeach(validate.foreach ?? [], scope, at)
+  if (!hasMetadata(scope)) refuse('a pattern for this subresource', at)
+  const judge = (admits: Use) => branch(isOperation(scope, 'DELETE'), true, () => admits(scope.pod))
+  return translatePatterns(validate, judge, scope, at)
+}
