@@ -6,6 +6,7 @@ import type { Activation } from '#shared/cel/run/frame.ts'
 import type { Library } from '#shared/cel/run/implementation.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import type { RunResult } from '#shared/cel/run/program.ts'
+import { walk } from '#shared/cel/tree.ts'
 import type {
   CheckedExpression,
   CompileResult,
@@ -73,7 +74,8 @@ export function examine(source: string, setting: Setting): Examined {
   // `flatten` of a dynamic list has any type the context wants, as in cel-go.
   if (outcome.kind === 'value' && !source.includes('flatten')) {
     const type = setting.environment.type(checked.type)
-    expect(conforms(outcome.value, type), `${textOf(outcome)} is not of type ${checked.type}`)
+    const holds = conforms(outcome.value, type) || isInferredFromDyn(checked, setting.environment)
+    expect(holds, `${textOf(outcome)} is not of type ${checked.type}`)
   }
   const reprinted = rerunPrinted(checked, setting)
   expect(reprinted === `${checked.type} ${textOf(outcome)}`, `printed it gives ${reprinted}`)
@@ -142,6 +144,25 @@ function checkLimits(outcome: RunResult, run: (limit: number) => RunResult, expe
   if (outcome.cost === 0) return
   const short = run(outcome.cost - 1)
   expect(short.kind === 'error' && short.code === 'cost', 'one unit less is enough as well')
+}
+
+/**
+ * True if a generic function gets a dynamic operand. As in cel-go, the context then decides the
+ * type of its result: `dyn(optional.of(1u)).orValue(2)` is checked as an int.
+ */
+function isInferredFromDyn({ ast }: CheckedExpression, environment: Environment): boolean {
+  const isGeneric = ({ kind, params }: Type): boolean => kind === 'param' || params.some(isGeneric)
+  let found = false
+  walk(ast, (node) => {
+    if (node.k !== 'call') return
+    const { signatures = [] } = environment.function(node.fn) ?? {}
+    if (!signatures.some(({ result }) => isGeneric(result))) return
+    found ||= [...(node.target ? [node.target] : []), ...node.args].some((operand) => {
+      const alone = compile(print(operand), environment)
+      return alone.ok && isDyn(environment.type(alone.checked.type))
+    })
+  })
+  return found
 }
 
 /** True when the value has the type that the checker inferred. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { generate, type Kind } from '#test/generator/generate.ts'
-import { PROFILES } from '#test/generator/settings.ts'
+import { examine } from '#test/generator/invariants.ts'
+import { PROFILES, settingOf } from '#test/generator/settings.ts'
 import { SEED, scale } from '#test/runner/random.ts'
 
 /**
@@ -25,6 +26,14 @@ describe.each(PROFILES)('in the %s profile', (profile) => {
     // A generator that writes only one kind of expression would prove little.
     expect(phases.size).toBeGreaterThanOrEqual(3)
   })
+})
+
+test.each([
+  ['(false ? dyn(7) : optional.of(2u)).orValue(1)', 'int'],
+  ["[(true ? optional.of(1).optMap(v, 'a') : object[0]).value(), 1u]", 'list(uint)'],
+])('a dynamic operand lets the context decide the type of %s', async (source, type) => {
+  const examined = examine(source, await settingOf('kubernetes'))
+  expect(examined).toMatchObject({ phase: 'ok', type, broken: [] })
 })
 
 test('the same seed gives the same expressions', async () => {
