@@ -73,6 +73,7 @@ export function translatePatterns(
   at: Origin,
 ): Verdict {
   const isAnyPattern = pattern === undefined
+  const isInElement = scope.elements.length > 0
   const origin = at.at(isAnyPattern ? 'anyPattern' : 'pattern')
   const listTexts = (part: unknown) => [...new Set(listLeaves(part).filter(hasVariables))]
   const read = (text: string, then: Use, error: Formula) =>
@@ -81,7 +82,7 @@ export function translatePatterns(
   const check = (part: unknown, admits: (ask: Ask) => Formula) => {
     const texts = listTexts(part)
     const withValues = (values: readonly Value[]) => {
-      const place = { leaves: toLeaves(texts, values), isAnyPattern, note, path: [] }
+      const place = { leaves: toLeaves(texts, values), isAnyPattern, isInElement, note, path: [] }
       return judge((value) =>
         admits((each, question) => matchPattern(value, each, question, place)),
       )

@@ -47,7 +47,7 @@ function parseMembers(text: string): string[] | undefined {
   } catch {
     return [text]
   }
-  if (json === null) return []
+  if (json === null) return refuse('the text null as a value')
   return Array.isArray(json) && json.every((each) => typeof each === 'string') ? json : undefined
 }
 

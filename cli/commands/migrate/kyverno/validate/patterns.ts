@@ -29,6 +29,7 @@ export interface PatternPlace {
   /** The values of the leaves that have variables, by their text. */
   leaves: ReadonlyMap<string, Leaf>
   isAnyPattern: boolean
+  isInElement: boolean
   /** Takes a difference from Kyverno that the user has to know of. */
   note: (message: string) => void
   /** The keys from the top of the pattern, with `[]` for an item. */
@@ -52,11 +53,12 @@ export function matchPattern(
   return every(asList(value), (item) => matchLeaf(item, pattern, place))
 }
 
-function matchLeaf(value: Value, pattern: unknown, { leaves, isAnyPattern }: PatternPlace) {
+function matchLeaf(value: Value, pattern: unknown, place: PatternPlace) {
+  const { leaves, isAnyPattern, isInElement } = place
   const leaf = (typeof pattern === 'string' && leaves.get(pattern)) || {
     pattern: constant(pattern),
   }
-  return matchesLeaf(value, { ...leaf, isDecimal: isAnyPattern })
+  return matchesLeaf(value, { ...leaf, isDecimal: isAnyPattern, isInElement })
 }
 
 /** A leaf of a pattern is for each item of a list, and for any other value itself. */

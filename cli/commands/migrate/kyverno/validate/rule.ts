@@ -6,6 +6,7 @@ import type { Formula } from './cel/formula.ts'
 import { and, not } from './cel/logic.ts'
 import { Names } from './cel/names.ts'
 import { simplify, toCel } from './cel/shorten.ts'
+import { ensureTypes } from './cel/typed.ts'
 import { copyCel } from './cel-rule.ts'
 import { listFilterConditions, listFilteredKinds, listFilteredRules } from './default-filters.ts'
 import { translateExceptions } from './exceptions.ts'
@@ -84,7 +85,7 @@ function translateExpressions(source: Source, inline: Scope, isDeny: boolean, wh
   const defined = new Map((rule.validate.cel?.variables ?? []).map(({ name }) => [name, '']))
   const scope = createRuleScope(source, inline, new Names(defined))
   const copied = copyCel(source, scope, inline)
-  const existing = toCel(isDeny && isExistingViolation(source, scope))
+  const existing = ensureTypes(toCel(isDeny && isExistingViolation(source, scope)))
   const { isTrue, isFalse } = translatePreconditions(source, inline)
   const conditions = {
     ...translateFilters(source, inline),
@@ -122,6 +123,6 @@ function listExemptions(source: Source, inline: Scope): ValidatingPlan['exemptio
 
 function toConditions(formulas: Readonly<Record<string, Formula>>): Named[] {
   return Object.entries(formulas)
-    .map(([name, formula]) => ({ name, expression: bindRepeated(toCel(formula)) }))
+    .map(([name, formula]) => ({ name, expression: ensureTypes(bindRepeated(toCel(formula))) }))
     .filter(({ expression }) => expression !== 'true')
 }

@@ -1,7 +1,7 @@
 import { parseQuantity, Quantity } from '#shared/cel/library/quantity.ts'
 import { hasWildcard } from '../../wildcards.ts'
 import type { Formula } from './cel/formula.ts'
-import { and, branch, not, or } from './cel/logic.ts'
+import { and, branch, isSame, not, or } from './cel/logic.ts'
 import { type JsonType, NAME } from './field-types.ts'
 import {
   areBoth,
@@ -34,6 +34,8 @@ export interface Leaf {
   pattern: Value
   /** Kyverno reads every number of an `anyPattern` as a decimal. */
   isDecimal?: boolean
+  /** It holds a whole number in the element of a `foreach` as an integer or as a decimal. */
+  isInElement?: boolean
 }
 
 export const RANGE = /^([-+]?\d+(?:\.\d+)?[A-Za-z]*)(!?)-([-+]?\d+(?:\.\d+)?[A-Za-z]*)$/
@@ -47,7 +49,12 @@ export function matchesLeaf(value: Value, leaf: Leaf): Formula {
       if (type === 'list' || type === 'map') return false
       if (patternType !== 'string') return equalsLiteral(own, type, { ...leaf, pattern })
       const text = getText(pattern)
-      if (text !== undefined) return matchesText(own, type, `${leaf.operator ?? ''}${text}`)
+      if (text !== undefined) {
+        const matches = (as: JsonType) => matchesText(own, as, `${leaf.operator ?? ''}${text}`)
+        if (type === 'int' && leaf.isInElement && !isSame(matches('int'), matches('double')))
+          refuse(`matching ${text} with a number in a foreach`)
+        return matches(type)
+      }
       if (pattern.kind === 'data' && pattern.type.form === undefined && pattern.start === undefined)
         return refuse('a variable in a pattern whose value may have operators')
       return compareWith(own, type, leaf.operator ?? '', pattern)
@@ -148,7 +155,8 @@ function fitsNumber(number: Value, type: JsonType, pattern: string): Formula {
   if (!hasWildcard(pattern) || /[^-+\d.E*?]/.test(pattern)) return false
   if (/^\**(\?\*+|\*\??)$/.test(pattern)) return true
   // Kyverno writes 1.5 as 1.5E+00.
-  if (type === 'double') return refuseType(`matching ${pattern} with a number that is not whole`)
+  if (type === 'double')
+    return refuseType(`matching ${pattern} with a number that may be a decimal`)
   return fitsPattern(numberToText(number), constant(pattern))
 }
 

@@ -79,6 +79,12 @@ test.each<[string, object | object[], string, string]>([
     '',
     'its end is not known',
   ],
+  [
+    'a wildcard for a number in a foreach',
+    foreach({ pattern: { ports: [{ containerPort: '*3' }] } }),
+    'validate.foreach[0].pattern',
+    'a number',
+  ],
   ['an unknown operator', deny(LABEL, 'Near'), CONDITION, 'the operator Near'],
   [
     'a result that depends on the release',

@@ -2,20 +2,22 @@ import { chainOptionals } from './chain.ts'
 import type { Formula, Junction } from './formula.ts'
 import { branch, isSame, join, listOperands, not } from './logic.ts'
 import { print, printReference } from './print.ts'
+import { ensureTypes } from './typed.ts'
 
 /** What is known to be true or false, by its CEL. */
 type Facts = ReadonlyMap<string, boolean>
 
-/** The CEL of a formula, without the tests that `given` and its own earlier tests decide. */
-export function toCel(formula: Formula, given: Formula = true): string {
-  return print(chainOptionals(simplify(formula, given)))
+/** The CEL of a formula, without the tests that its earlier tests decide. */
+export function toCel(formula: Formula): string {
+  return print(chainOptionals(simplify(formula)))
 }
 
 /** The CEL of a validation. An error denies like `false`, so it needs fewer tests of types. */
 export function toValidation(formula: Formula): string {
-  return toCel(dropMapTests(simplify(formula)))
+  return ensureTypes(toCel(dropMapTests(simplify(formula))))
 }
 
+/** Leaves out the tests that `given` or an earlier test decides. */
 export function simplify(formula: Formula, given: Formula = true): Formula {
   return reduce(formula, learn(new Map(), given, true))
 }
