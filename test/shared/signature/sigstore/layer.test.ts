@@ -487,11 +487,14 @@ describe('a layer is rejected', () => {
     expect(verdict).toMatchObject({ status: 'inconclusive', error: { code: 'INTERNAL' } })
   })
 
-  test('or verified, but never inconclusive, whatever its annotations hold', async () => {
+  test('or verified, whatever its annotations hold, unless they name another log', async () => {
     const trust = await createTrust(ROOT)
     const signer = await byIdentity()
     const { layer, ...content } = contentOf({ timestamp: SIGNED_AT })
     const members = ['certificate', 'chain', 'bundle', 'timestamp'] as const
+    const readLogId = (bundle = ''): string => JSON.parse(bundle).Payload.logID
+    const logId = readLogId(layer?.bundle)
+    const inLogId = layer?.bundle?.indexOf(logId) ?? 0
     await fc.assert(
       fc.asyncProperty(
         fc.constantFrom(...members),
@@ -505,11 +508,13 @@ describe('a layer is rejected', () => {
             stamped: content.signature,
             [member]: whole.slice(0, cut) + text + whole.slice(cut + 1),
           }
-          const { status } = await checkSigstore({ ...content, layer: changed }, signer, trust, AT)
-          return status !== 'inconclusive'
+          const verdict = await checkSigstore({ ...content, layer: changed }, signer, trust, AT)
+          if (verdict.status !== 'inconclusive') return
+          expect(readLogId(changed.bundle)).not.toBe(readLogId(layer?.bundle))
+          expect(verdict).toMatchObject(inUnknownLog('signature'))
         },
       ),
-      { numRuns: scale(150) },
+      { numRuns: scale(150), examples: [['bundle', inLogId, logId.startsWith('a') ? 'b' : 'a']] },
     )
   })
 })
