@@ -71,8 +71,8 @@ export function splitVariables(written: string): Part[] {
   const parts: Part[] = []
   let rest = written
   for (let start = rest.indexOf('{{'); start >= 0; start = rest.indexOf('{{')) {
-    const masked = rest.replaceAll(QUOTED, (each) =>
-      rest.indexOf(each) > start ? '_'.repeat(each.length) : each,
+    const masked = rest.replaceAll(QUOTED, (each, _, at) =>
+      at > start ? '_'.repeat(each.length) : each,
     )
     const found = VARIABLE.exec(masked)
     if (found?.index !== start) return refuse('a variable within a variable')
@@ -121,7 +121,7 @@ export function query(expression: string, scope: Scope, next: Next, isBare = fal
     ),
     ...named.map(([, variable]) => variable),
   ]
-  // Autogen replaces these paths as text.
+  // Autogen replaces these paths as text, so they get a name that no request has.
   const node = parse(
     outer.replaceAll(/(?<=request\.)(object|oldObject)(?=\.(spec|metadata))/g, '"$1 as pod"'),
   )
