@@ -55,7 +55,7 @@ export const SCALARS: readonly ScalarShape[] = [
   ordered('string', '0', '500ms', '30s', '60s', '1m', '1h', '1h30m'),
   ordered('number', -0.5, 0, 0.25, 1, 1.5, 10),
   ordered('string', '-1', '0', '1', '1.0', '02', '10', '1e3'),
-  texts('true', 'false', 'null', '1.2.3', '1.10.0', '["web"]', 'é'),
+  texts('true', 'false', 'null', '1.2.3', '1.10.0', 'é'),
 ]
 
 const MARKS: MapShape = {
@@ -63,7 +63,10 @@ const MARKS: MapShape = {
   isOpen: true,
   wildcards: { app: 'a?p', 'example.com/team': 'example.com/*', size: '*ze' },
 }
-const METADATA = map({ labels: MARKS, annotations: MARKS })
+/** The API server refuses a wildcard in the value of a label. */
+const LABEL = texts('web', 'db', 'web-1', 'Web', 'a.b', '')
+const LABELS = { ...MARKS, fields: { ...MARKS.fields, app: LABEL, 'example.com/team': LABEL } }
+const METADATA = map({ labels: LABELS, annotations: MARKS })
 
 const AMOUNTS: MapShape = { ...map({ cpu: QUANTITY, memory: QUANTITY }), isOpen: true }
 const USER = ordered('integer', 0, 1, 1000, 2000)

@@ -86,7 +86,7 @@ function asDurations(a: Typed, operator: string, b: Typed, otherwise: () => Form
     return branch(are, () => compareDurations(a.value, operator, b.value), otherwise)
   }
   const toDuration = (each: Typed) => (cel: string) =>
-    each === text ? `duration(string(${cel}))` : `duration(string(int(${cel})) + 's')`
+    each === text ? `duration(string(${cel}))` : `duration(string(int(dyn(${cel}))) + 's')`
   const write = (x: string, y: string) => `${toDuration(a)(x)} ${operator} ${toDuration(b)(y)}`
   const is = isNumber(other.type) && hasUnit(text.value)
   return branch(is, () => relate(a.value, b.value, write), otherwise)

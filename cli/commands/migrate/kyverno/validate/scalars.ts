@@ -162,5 +162,6 @@ function fitsNumber(number: Value, type: JsonType, pattern: string): Formula {
 
 export function numberToText(number: Value): Value {
   if (number.kind === 'constant') return constant(String(number.value))
-  return number.kind === 'data' ? derive(number, NAME, (cel) => `string(${cel})`) : number
+  // Kyverno's CLI makes a double of every number, whatever type CEL expects.
+  return number.kind === 'data' ? derive(number, NAME, (cel) => `string(dyn(${cel}))`) : number
 }
