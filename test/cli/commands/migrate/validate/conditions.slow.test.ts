@@ -248,6 +248,12 @@ test.each<Row>([
     [pod()],
   ],
   [
+    'a list in JSON',
+    deny(is(LABEL, 'AnyIn', '["gold", "free"]')),
+    [pod(), tier('a')],
+    [tier('free')],
+  ],
+  [
     'a precondition reads the template of a controller',
     oldPolicy({ deny: {} }, { preconditions: [is(LABEL, 'Equals', 'gold')] }),
     [pod(), controller('CronJob', pod())],
