@@ -45,7 +45,8 @@ export interface Context {
 
 export type Input = Value | Context
 
-export function parse(expression: string): Node {
+/** `written` is the expression as the rule has it, for the message. */
+export function parse(expression: string, written = expression): Node {
   if (hasVariables(expression)) refuse('a variable within a variable')
   // In Kyverno, a backslash in a raw string escapes only the quote.
   const escaped = expression.replaceAll(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:\\'|[^'])*'/gs, (token) =>
@@ -55,7 +56,7 @@ export function parse(expression: string): Node {
     return compile(escaped)
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
-    throw new Untranslatable(`${JSON.stringify(expression)} is not JMESPath: ${reason}`)
+    throw new Untranslatable(`${JSON.stringify(written)} is not JMESPath: ${reason}`)
   }
 }
 

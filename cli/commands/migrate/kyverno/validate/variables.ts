@@ -124,6 +124,7 @@ export function query(expression: string, scope: Scope, next: Next, isBare = fal
   // Autogen replaces these paths as text, so they get a name that no request has.
   const node = parse(
     outer.replaceAll(/(?<=request\.)(object|oldObject)(?=\.(spec|metadata))/g, '"$1 as pod"'),
+    expression,
   )
   return useAll(
     reads,

@@ -32,7 +32,12 @@ test.each<[string, object | object[], string, string]>([
     'the variable images',
   ],
   ['another function', deny('{{ time_now() }}'), CONDITION, 'time_now()'],
-  ['an expression that is no JMESPath', deny('{{ a..b }}'), CONDITION, 'is not JMESPath'],
+  [
+    'an expression that is no JMESPath',
+    deny('{{ request.object.spec..a }}'),
+    CONDITION,
+    '"request.object.spec..a" is not JMESPath',
+  ],
   [
     'a variable within a variable',
     deny('{{ request.object.data."{{ request.name }}" }}'),
