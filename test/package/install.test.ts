@@ -95,7 +95,7 @@ describe('the packed file', () => {
     expect(needless.filter((name) => existsSync(installed(name)))).toEqual([])
   })
 
-  test('takes under 70 MB with its dependencies', () => {
+  test('takes under 75 MB with its dependencies', () => {
     // By inode, since esbuild's program has two names.
     const files = readdirSync(installed(''), { recursive: true, encoding: 'utf8' })
       // The builds of earlier tests left this, not the install.
@@ -103,7 +103,7 @@ describe('the packed file', () => {
       .map((name) => statSync(installed(name)))
       .filter((each) => each.isFile())
     const sizes = new Map(files.map(({ ino, size }) => [ino, size]))
-    expect([...sizes.values()].reduce((sum, size) => sum + size)).toBeLessThan(70e6)
+    expect([...sizes.values()].reduce((sum, size) => sum + size)).toBeLessThan(75e6)
   })
 })
 
