@@ -31,6 +31,25 @@ spec:
             =(ephemeralContainers):
               - image: '!*:latest'
 ---
+apiVersion: kyverno.io/v1
+kind: ClusterPolicy
+metadata:
+  name: no-beta
+spec:
+  rules:
+    - name: tags
+      match:
+        any:
+          - resources:
+              kinds: [Pod]
+      validate:
+        failureAction: Enforce
+        message: Use a released tag.
+        pattern:
+          spec:
+            containers:
+              - image: '!*:beta'
+---
 apiVersion: kyverno.io/v2
 kind: PolicyException
 metadata:

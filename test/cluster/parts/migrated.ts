@@ -17,6 +17,7 @@ interface Webhook {
 const WEBHOOKS = 'validate.countersign.dev'
 const GOOD = 'registry.example/web:1'
 const LATEST = 'registry.example/web:latest'
+const BETA = 'registry.example/web:beta'
 const NO_LATEST = 'Policy no-latest failed: Use a tag other than latest.'
 
 const GADGETS = gadgets(
@@ -52,6 +53,7 @@ async function migrate(): Promise<object[]> {
 export function describeMigrated(): void {
   describe('that were migrated from ClusterPolicies', () => {
     let older: Namespace
+    let idle: Namespace
     beforeAll(async () => {
       const { plane, project, neighbours } = stage
       for (const definition of [GADGETS, WIDGETS])
@@ -63,7 +65,9 @@ export function describeMigrated(): void {
       older = await stage.namespace('older')
       await older.kubectl('label namespace older stage=production')
       await older.kubectl('create -f -', configMap({ name: 'unowned', labels: { shared: 'yes' } }))
-      await older.create(workload('Deployment', LATEST, {}, { replicas: 2 }))
+      await older.create(workload('Deployment', BETA, {}, { replicas: 2 }))
+      idle = await stage.namespace('idle')
+      await idle.create(workload('Deployment', LATEST, {}, { replicas: 0 }))
       await vi.waitUntil(async () => (await older.list('Pod')).length === 2, 60_000)
       project.write({ policies: await migrate(), cluster: { context: 'test' } })
       await project.deploy()
@@ -98,13 +102,17 @@ export function describeMigrated(): void {
 
     test('an older Deployment is scaled, updated and deleted while it violates', async () => {
       await older.kubectl('scale deployment/web --replicas=1')
-      await expect.poll(() => older.images('Pod')).toEqual([LATEST])
+      await expect.poll(() => older.images('Pod')).toEqual([BETA])
       await older.kubectl('label deployment/web team=shop')
-      await older.kubectl('set image deployment/web app=registry.example/other:latest')
+      await older.kubectl('set image deployment/web app=registry.example/other:beta')
       // What the controllers create for the new template is a new violation.
-      await expect.poll(() => older.events()).toContain(NO_LATEST)
+      await expect.poll(() => older.events()).toContain('Use a released tag.')
       await older.kubectl('delete deployment/web --cascade=foreground')
       expect(await older.versions()).toEqual([])
+    })
+
+    test('as in Kyverno, a rule with preconditions denies the update of an older object', async () => {
+      expect(await idle.refusal('label deployment/web team=shop')).toContain(NO_LATEST)
     })
 
     test('without allowExistingViolations, an unrelated update of an older object is denied', async () => {
