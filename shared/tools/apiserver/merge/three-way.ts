@@ -6,6 +6,7 @@ import {
   type JsonObject,
   type JsonValue,
 } from '../../../json.ts'
+import { compareTexts } from '../../../policy/types.ts'
 import { itemSchema, memberSchema, UNTYPED } from '../../../schema/elements.ts'
 import { DecodeError, type TypeSchema } from '../../../schema/types.ts'
 import type { ServedKind } from '../catalog.ts'
@@ -107,16 +108,19 @@ function listPatch(name: string, versions: Versions<JsonValue[]>, list: TypeSche
   const live = byOccurrence(versions.live, list)
   const desired = byOccurrence(versions.desired, list)
   const changed = [...desired].flatMap(([id, item]) => {
-    if (!live.has(id)) return [item]
     const sides = {
       last: objectAt(last.get(id)),
-      live: objectAt(live.get(id)),
+      live: objectAt(live.get(id) ?? item),
       desired: objectAt(item),
     }
     const patch = objectPatch(sides, itemSchema(list), hasStrategy(list, 'retainKeys'))
+    if (!live.has(id)) return [withDeletions(item, patch, itemSchema(list))]
     return Object.keys(patch).length > 0 ? [{ ...objectAt(reference(item)), ...patch }] : []
   })
-  const removed = [...last].filter(([id]) => !desired.has(id)).map(([, item]) => reference(item))
+  const removed = [...last]
+    .filter(([id]) => !desired.has(id))
+    .map(([, item]) => reference(item))
+    .sort((a, b) => compareTexts(itemId(a, list), itemId(b, list)))
   const isInOrder = isJsonEqual([...live.keys()], [...desired.keys()])
   if (isInOrder && changed.length + removed.length === 0) return []
   const deletions = removed.filter(isJsonObject).map((item) => ({ ...item, [PATCH]: 'delete' }))
@@ -126,6 +130,32 @@ function listPatch(name: string, versions: Versions<JsonValue[]>, list: TypeSche
     [DELETE_FROM + name, key === undefined ? removed : []],
   ]
   return lists.filter(([, items]) => items.length > 0)
+}
+
+/**
+ * An item that somebody else has removed is sent whole, and still with the deletions of what it has
+ * lost since the last apply. The API server has nothing to merge them into, and stores them as values.
+ */
+function withDeletions(
+  value: JsonValue,
+  patch: JsonValue | undefined,
+  schema: TypeSchema,
+): JsonValue {
+  if (isJsonObject(value) && isJsonObject(patch)) {
+    const members = Object.entries(value).map(([name, member]) => [
+      name,
+      withDeletions(member, getOwn(patch, name), memberSchema(schema, name)),
+    ])
+    return { ...patch, ...Object.fromEntries(members) }
+  }
+  if (!Array.isArray(value) || !Array.isArray(patch)) return value
+  const patches = new Map(patch.map((item) => [itemId(item, schema), item]))
+  return [
+    ...value.map((item) =>
+      withDeletions(item, patches.get(itemId(item, schema)), itemSchema(schema)),
+    ),
+    ...patch.filter((item) => fieldAt(item, PATCH) === 'delete'),
+  ]
 }
 
 /** Merge keys may repeat, as a port's number does for TCP and UDP. Such items pair up in turn. */

@@ -1,5 +1,5 @@
 import type { JsonObject } from '#shared/json.ts'
-import { deployment, type Examples, manifest, type Situation } from '../examples.ts'
+import { container, deployment, type Examples, manifest, type Situation } from '../examples.ts'
 import { configMap, ENV, variables, withMain } from './patch-examples.ts'
 
 const PORTS = 'spec.template.spec.containers.ports'
@@ -217,6 +217,19 @@ export const APPLY_EXAMPLES: Examples = {
       stored: withMain({ env: variables('AXB') }, noted(withMain({ env: variables('AB') }))),
       manifest: withMain({ env: variables('BC') }),
       fields: { [ENV]: variables('XBC') },
+    },
+    {
+      name: 'brings back the deleted items of an item that somebody else has removed',
+      stored: deployment(
+        { containers: [container('other')] },
+        {},
+        noted(withMain({ env: variables('DAB'), args: ['a'] })),
+      ),
+      manifest: withMain({ env: variables('CA') }),
+      fields: { [ENV]: [...variables('CA'), { name: 'B' }, { name: 'D' }, undefined] },
+      warnings: ['$setElementOrder/env', 'env[2].$patch', 'env[3].$patch'].map(
+        (field) => `unknown field "spec.template.spec.containers[0].${field}"`,
+      ),
     },
     {
       name: 'clears the defaults of another strategy',
