@@ -15,7 +15,7 @@ spec:
           - key: "{{ request.object.metadata.labels.app || '' }}"
             operator: NotEquals
             value: sandbox
-          - key: '{{ request.object.spec.containers[].name }}'
+          - key: "{{ request.object.spec.containers[].name }}"
             operator: AnyIn
             value: [app, worker]
       validate:
@@ -27,9 +27,9 @@ spec:
         pattern:
           spec:
             containers:
-              - image: '!*:latest'
+              - image: "!*:latest"
             =(ephemeralContainers):
-              - image: '!*:latest'
+              - image: "!*:latest"
 ---
 apiVersion: kyverno.io/v1
 kind: ClusterPolicy
@@ -48,7 +48,7 @@ spec:
         pattern:
           spec:
             containers:
-              - image: '!*:beta'
+              - image: "!*:beta"
 ---
 apiVersion: kyverno.io/v2
 kind: PolicyException
@@ -80,7 +80,7 @@ spec:
               kinds: [ConfigMap]
               selector:
                 matchLabels:
-                  shared: 'yes'
+                  shared: "yes"
               namespaceSelector:
                 matchLabels:
                   stage: production
@@ -89,7 +89,7 @@ spec:
         message: Name the owner.
         pattern:
           data:
-            owner: '?*'
+            owner: "?*"
     - name: region
       match:
         any:
@@ -112,9 +112,9 @@ spec:
               operations: [DELETE]
               selector:
                 matchLabels:
-                  keep: 'yes'
+                  keep: "yes"
       validate:
-        message: '{{ request.oldObject.metadata.name }} has to stay.'
+        message: "{{ request.oldObject.metadata.name }} has to stay."
         deny: {}
 ---
 apiVersion: kyverno.io/v1
@@ -145,7 +145,7 @@ spec:
             any:
               - key: escalate
                 operator: AnyIn
-                value: '{{ request.object.rules[].verbs[] || `[]` }}'
+                value: "{{ request.object.rules[].verbs[] || `[]` }}"
     - name: exec
       match:
         any:
@@ -156,7 +156,7 @@ spec:
         deny:
           conditions:
             any:
-              - key: '{{ request.object.command }}'
+              - key: "{{ request.object.command }}"
                 operator: AnyIn
                 value: [sh, bash]
 ---
