@@ -1,5 +1,5 @@
 import { evaluate } from './constant.ts'
-import type { Formula, Junction, Loop, Presence, Reference, Test } from './formula.ts'
+import type { Choice, Formula, Junction, Loop, Presence, Reference, Test } from './formula.ts'
 import { join, listOperands } from './logic.ts'
 import { isLiteral, print, printReference, splitComparison } from './print.ts'
 
@@ -14,13 +14,14 @@ export function chainOptionals(formula: Formula): Formula {
   if (typeof formula === 'boolean' || formula.op === 'has' || formula.op === 'test') return formula
   if ('body' in formula) return { ...formula, body: chainOptionals(formula.body) }
   if (formula.op !== 'if') return chainJunction(formula)
-  const { condition, ifTrue, ifFalse } = formula
-  return {
-    op: 'if',
-    condition: chainOptionals(condition),
-    ifTrue: chainOptionals(ifTrue),
-    ifFalse: chainOptionals(ifFalse),
-  }
+  return mapChoice(formula, chainOptionals)
+}
+
+function mapChoice(
+  { condition, ifTrue, ifFalse }: Choice,
+  map: (part: Formula) => Formula,
+): Choice {
+  return { op: 'if', condition: map(condition), ifTrue: map(ifTrue), ifFalse: map(ifFalse) }
 }
 
 function chainJunction({ op, of }: Junction): Formula {
@@ -99,13 +100,7 @@ function replaceReadings(
   if ('subject' in formula)
     return isBelow(formula.subject, field) ? { ...formula, subject: getSubject(formula) } : formula
   if (formula.op !== 'if') return { op: formula.op, of: formula.of.map(replace) }
-  const { condition, ifTrue, ifFalse } = formula
-  return {
-    op: 'if',
-    condition: replace(condition),
-    ifTrue: replace(ifTrue),
-    ifFalse: replace(ifFalse),
-  }
+  return mapChoice(formula, replace)
 }
 
 /** The result where `field` is absent, read from left to right. Undefined if more decides it. */
