@@ -183,7 +183,8 @@ function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFin
   else if (pods.length > 0) out.line(['dim', `    Pods: ${nameFirst(pods, out)}`])
 }
 
-function printSummary(out: Printer, { clusters, isWhatIf, exceptions }: AuditReport): void {
+function printSummary(out: Printer, report: AuditReport): void {
+  const { clusters, isWhatIf, exceptions, policies } = report
   const workloads = clusters.flatMap((cluster) => cluster.workloads)
   const count = (test: (finding: AuditFinding) => boolean) =>
     workloads.filter(({ findings }) => findings.some(test)).length
@@ -205,6 +206,11 @@ function printSummary(out: Printer, { clusters, isWhatIf, exceptions }: AuditRep
     out.line(`${counted(old, noun)} with findings under the current policies too (--verbose)`)
   const unlisted = clusters.flatMap((cluster) => cluster.unlisted ?? []).length
   if (unlisted > 0) out.line(`${counted(unlisted, 'resource')} could not be listed`)
+  const unknown = policies.filter((each) => each.hasUnknownEffect).map(({ key }) => key)
+  if (unknown.length > 0) {
+    const line = `Policies whose effect is unknown: ${nameFirst(unknown, out)}`
+    out.line([TYPES.unknown.style, `${line}; try them with \`countersign simulate\``])
+  }
   const unused = clusters.flatMap(({ unusedPolicies = [] }) => unusedPolicies)
   const names = [...new Set(unused.map(({ key }) => key))]
   if (names.length > 0) {

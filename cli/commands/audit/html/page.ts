@@ -4,6 +4,7 @@ import { printable } from '#shared/text.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import {
+  type AuditedPolicy,
   type AuditReport,
   type ClusterAudit,
   describeUnforeseen,
@@ -91,7 +92,10 @@ function describeScope({ clusters }: AuditReport): string {
 
 function renderOutcome(report: AuditReport, findings: Findings, status?: StatusReport): Markup {
   const { title, tone } = getOutcome(report, status)
-  const skipped = report.policies.filter(({ skipped }) => skipped !== undefined)
+  const skipped = report.policies.filter((each) => each.skipped && !each.hasUnknownEffect)
+  const unknown = report.policies.filter((each) => each.hasUnknownEffect)
+  const renderSkipped = ({ key, skipped }: AuditedPolicy) =>
+    printable(`Policy ${key} is not audited: ${skipped}`)
   const unread = report.clusters.filter(({ error }) => error !== undefined)
   const renderUnread = ({ name, error = '' }: ClusterAudit) =>
     html`<b>${printable(name)} could not be read:</b> ${printable(error)}`
@@ -101,11 +105,12 @@ function renderOutcome(report: AuditReport, findings: Findings, status?: StatusR
       <p>${counted(findings.length, 'finding')} for ${describeScope(report)} (exit code ${report.exitCode})</p>
     </header>
     ${renderList('unread', unread, renderUnread)}
+    ${renderList('unread', unknown, renderSkipped)}
     ${renderList('unread', describeUnlisted(report), (line) => printable(`In ${line}`))}
     ${renderList('unread', listByCluster(report, describeUnused), (line) => printable(line, 1000))}
     ${renderList('muted', listByCluster(report, describeCoverage), (line) => printable(line))}
     ${renderList('muted', describeUnforeseen(report), (line) => line)}
-    ${renderList('muted', skipped, ({ key, skipped }) => printable(`Policy ${key} is not audited: ${skipped}`))}
+    ${renderList('muted', skipped, renderSkipped)}
   </section>`
 }
 

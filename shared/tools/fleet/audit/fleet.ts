@@ -102,6 +102,7 @@ export async function auditFleet(
       ...describePolicy(policy),
       ...(unknown.includes(policy) && {
         skipped: `${whySkipped(policy)}, so what its change would deny is unknown`,
+        hasUnknownEffect: true,
       }),
     })),
     attestors: policies.flatMap((policy) =>

@@ -185,6 +185,8 @@ export interface AuditedPolicy {
   isBackgroundOnly?: true
   /** Why the audit left the policy out. */
   skipped?: string | undefined
+  /** Under `--policies`: it is left out, would deny, and is new or changed. The exit code is then 2. */
+  hasUnknownEffect?: true
 }
 
 export interface AuditedException {

@@ -579,7 +579,12 @@ describe('--policies', () => {
     await writePolicies(next, withAction(after))
     const setup = { policies: withAction(before), args: ['--policies', next] }
     const { code, out } = await run([signedPod('a')], setup)
-    expect([code, out.includes('would deny is unknown')]).toEqual([expected, expected === 2])
+    const isUnknown = expected === 2
+    expect([code, out.includes('would deny is unknown')]).toEqual([expected, isUnknown])
+    expect(out.includes('\nPolicies whose effect is unknown: updates;')).toBe(isUnknown)
+    const { report } = await audit([signedPod('a')], setup)
+    const marked = report.policies.filter((each) => each.hasUnknownEffect)
+    expect(marked.map(({ key }) => key)).toEqual(isUnknown ? ['updates'] : [])
   })
 
   test('counts as new what would be denied instead of audited', async () => {
