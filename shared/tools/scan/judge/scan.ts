@@ -1,5 +1,4 @@
 import { stringAt } from '../../../json/fields.ts'
-import { counted } from '../../../numbers.ts'
 import { StoredCharges } from '../../apiserver/input/quota-charges.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
 import { getApply } from '../cluster/gather.ts'
@@ -11,15 +10,16 @@ import type { ScanInput, ScanManifest } from '../input.ts'
 import type { ScanPorts, UnplacedFinding } from '../ports.ts'
 import { readManifests } from '../read/manifests.ts'
 import { listSourceNames } from '../rendered.ts'
-import { isFailing, type ScanReport } from '../report.ts'
+import type { ScanReport } from '../report.ts'
 import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { Applies, type Apply } from './applies.ts'
 import { CoverageCounter } from './coverage.ts'
 import { applyDoubt } from './doubt.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
+import { buildReport } from './result.ts'
 import type { ScanRequest, ServedRequest } from './server.ts'
-import { hasMatched, ScanTally } from './tally.ts'
+import { ScanTally } from './tally.ts'
 import { withoutUnknownFields, withRefusals } from './unknown-fields.ts'
 
 /** How many objects are checked concurrently: enough to hide latency, too few to be throttled. */
@@ -234,71 +234,4 @@ function getSuppressions(
     now,
     minor: cluster.chain.cluster.minor,
   })
-}
-
-/** Builds the report, with errors that keep an empty scan from looking like a pass. */
-function buildReport(
-  input: ScanInput,
-  cluster: ScanCluster,
-  tally: ScanTally,
-  coverage: CoverageCounter,
-  diagnostics: ScanDiagnostics,
-): ScanReport {
-  const result = tally.result()
-  const hasPolicies = cluster.policies.length > 0
-  if (cluster.knownPolicies.length === 0 && !cluster.kyverno?.errors.length)
-    diagnostics.addError(
-      'no policies were found: give them with --policies or --library, put them among the files, or start with --library builtin:baseline ("countersign library" lists the built-in ones)',
-    )
-  else if (!hasPolicies) diagnostics.addError('no policy is left to evaluate')
-  if (tally.size === (input.skippedFiles?.size ?? 0))
-    diagnostics.addError('no objects were found to scan')
-  else if (hasPolicies) reportUnmatched(cluster, tally, diagnostics, input)
-  const { errors, notices } = diagnostics
-  const report = {
-    files: listSourceNames(input.files),
-    ...result,
-    coverage: coverage.result(),
-    faults: errors,
-    notices,
-  }
-  const { isStrict, failsOnWarnings } = input
-  return { exitCode: getExitCode(report, input), isStrict, failsOnWarnings, ...report }
-}
-
-function reportUnmatched(
-  { libraryPolicies, sourceFiles }: ScanCluster,
-  tally: ScanTally,
-  diagnostics: ScanDiagnostics,
-  { skippedFiles }: ScanInput,
-): void {
-  const unused = tally
-    .result()
-    .policies.filter(({ name, counts }) => !hasMatched(counts) && !tally.exempting.has(name))
-  const own = unused.filter(({ name }) => !libraryPolicies.has(name))
-  const { unseen } = tally
-  const but =
-    unseen === 0
-      ? ''
-      : `, but did not see ${counted(unseen, 'object or its Pods', 'objects or their Pods')}`
-  for (const { name, place } of own)
-    diagnostics.notice('unused-policy', `policy ${name} matched no object${but}`, place)
-  const others = unused.length - own.length
-  if (others > 0)
-    diagnostics.notice('info', `${others} of the libraries' policies matched no object${but}`)
-  for (const place of tally.uncovered.filter(
-    ({ file }) => !sourceFiles.has(file) && !skippedFiles?.has(file),
-  ))
-    diagnostics.notice('uncovered-file', 'no policy applies to this file', place)
-}
-
-function getExitCode(
-  { faults: errors, notices, counts }: Omit<ScanReport, 'exitCode'>,
-  { isStrict, failsOnWarnings }: ScanInput,
-): ScanReport['exitCode'] {
-  if (errors.length > 0) return 2
-  if (counts.fail > 0) return 1
-  if (counts.unknown > 0) return 2
-  if (notices.some((notice) => isFailing(notice, { isStrict }))) return 1
-  return failsOnWarnings && counts.warn > 0 ? 1 : 0
 }
