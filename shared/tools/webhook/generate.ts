@@ -1,25 +1,19 @@
 import { loadRegex } from '../../cel/regex/load.ts'
-import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { markTrial } from '../../policy/url-hashes.ts'
-import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
-import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
+import { groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
 import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
 import { longUrls, manyClients } from './limits.ts'
 import { findLockoutRisks } from './lockout.ts'
 import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
-import { ownRequestsCondition } from './own-requests.ts'
-import { ownedCondition } from './owned.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
-import { notListedCondition, notTheListCondition } from './replacements/conditions.ts'
-import { findList, type PlannedList, planLists } from './replacements/lists.ts'
+import { planLists } from './replacements/lists.ts'
 import { noteObstacle } from './replacements/obstacles.ts'
 import { splitOffPinning } from './replacements/pinning.ts'
-import { mutatingRules, toWebhookRules } from './rules.ts'
 import {
   checksImages,
   getForms,
@@ -28,11 +22,8 @@ import {
   type PolicySource,
 } from './sources.ts'
 import type {
-  ByPhase,
-  ClientConfig,
   GeneratedWebhooks,
   Webhook,
-  WebhookCondition,
   WebhookConfiguration,
   WebhookNote,
   WebhookOptions,
@@ -40,7 +31,7 @@ import type {
 } from './types.ts'
 import { createUrlSegments } from './url-segment.ts'
 import { validateWebhookConfiguration } from './validate.ts'
-import { matchesWorkload, PODS } from './workloads.ts'
+import { buildWebhook, type Run } from './webhook.ts'
 
 /**
  * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output
@@ -149,13 +140,6 @@ export function ivpolsNeedingMutation(sources: readonly PolicySource[]): PolicyS
   return sources.filter(({ base }) => base.mutateDigest)
 }
 
-/** What all webhooks of a cluster are built from. */
-interface Run {
-  options: WebhookOptions
-  lists: readonly PlannedList[]
-  hashes?: ReadonlyMap<PolicySource, string>
-}
-
 async function buildConfiguration(
   phase: WebhookPhase,
   policies: readonly Prepared[],
@@ -218,87 +202,6 @@ async function buildMutating(policies: readonly Prepared[], run: Run): Promise<W
   )
 }
 
-/** Custom workloads are neither pinned nor sealed, so they need no mutating webhook. */
-function listMutatedForms({ base, variants }: PolicySource): CompiledPolicy[] {
-  return [base, ...variants.filter(({ autogen }) => autogen !== 'extract')]
-}
-
 function sortedByKey(map: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareTexts(a, b)))
-}
-
-function buildWebhook(
-  entry: Entry,
-  { name, segment }: { name: string; segment: string | undefined },
-  phase: WebhookPhase,
-  run: Run,
-): Webhook {
-  const { options } = run
-  const { identity, matchPolicy, selectors } = entry
-  const rules =
-    phase === 'mutate'
-      ? mutatingRules(toWebhookRules(entry.sources.flatMap(listMutatedForms)))
-      : entry.rules
-  const conditions = getConditions({ ...entry, rules }, phase, run)
-  return {
-    name,
-    clientConfig: getClientConfig(entry, segment, phase, options),
-    rules,
-    failurePolicy: identity.failure === 'fail' ? 'Fail' : 'Ignore',
-    matchPolicy,
-    namespaceSelector: selectors.namespaceSelector ?? {},
-    objectSelector: selectors.objectSelector ?? {},
-    ...(conditions.length === 0 ? {} : { matchConditions: conditions }),
-    // The seal covers the object as this phase leaves it, so a later mutation must reinvoke it.
-    ...(phase === 'mutate' ? { reinvocationPolicy: 'IfNeeded' as const } : {}),
-    // A call stores nothing. With `Some` or `Unknown` the API server would refuse every dry run.
-    sideEffects: 'NoneOnDryRun',
-    timeoutSeconds: getTimeout(entry, phase, options),
-    admissionReviewVersions: ['v1'],
-  }
-}
-
-function getTimeout(
-  { timeoutSeconds }: Entry,
-  phase: WebhookPhase,
-  { timeouts }: WebhookOptions,
-): number {
-  const seconds = timeoutSeconds ?? timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
-  return Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, seconds))
-}
-
-function getClientConfig(
-  { identity, policies }: Entry,
-  segment: string | undefined,
-  phase: WebhookPhase,
-  { target, caBundle }: WebhookOptions,
-): ClientConfig {
-  const path = `/${identity.route}/${phase}/${policies.concat(segment ?? []).join('/')}`
-  const ca = caBundle === undefined ? {} : { caBundle }
-  const below = (base: ByPhase) => {
-    const start = typeof base === 'string' ? base : base[phase]
-    return `${start.replace(/\/+$/, '')}${path}`
-  }
-  if (target.kind === 'url') return { url: below(target.base), ...ca }
-  const { namespace, name, port = 443 } = target
-  return { service: { namespace, name, path: below(target.path ?? ''), port }, ...ca }
-}
-
-function getConditions(
-  { conditions, identity, sources, rules, selectors }: Entry,
-  phase: WebhookPhase,
-  { options, lists }: Run,
-): WebhookCondition[] {
-  const bootstrap = identity.failure === 'fail' ? bootstrapCondition(options) : undefined
-  const ownRequests = ownRequestsCondition(rules, selectors.namespaceSelector)
-  const mayAsk = !options.replacements?.skipsNoPod && matchesWorkload(rules, PODS, ['CREATE'])
-  const list = mayAsk ? findList(lists, sources) : undefined
-  return [
-    ...conditions,
-    bootstrap,
-    ownRequests,
-    ownedCondition(sources, phase),
-    notTheListCondition(rules, options),
-    list && notListedCondition(list, phase),
-  ].filter((each) => each !== undefined)
 }

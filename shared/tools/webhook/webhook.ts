@@ -1,0 +1,107 @@
+import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
+import { bootstrapCondition } from './bootstrap.ts'
+import type { Entry } from './entries.ts'
+import { ownRequestsCondition } from './own-requests.ts'
+import { ownedCondition } from './owned.ts'
+import { notListedCondition, notTheListCondition } from './replacements/conditions.ts'
+import { findList, type PlannedList } from './replacements/lists.ts'
+import { mutatingRules, toWebhookRules } from './rules.ts'
+import type { PolicySource } from './sources.ts'
+import type {
+  ByPhase,
+  ClientConfig,
+  Webhook,
+  WebhookCondition,
+  WebhookOptions,
+  WebhookPhase,
+} from './types.ts'
+import { matchesWorkload, PODS } from './workloads.ts'
+
+/** What all webhooks of a cluster are built from. */
+export interface Run {
+  options: WebhookOptions
+  lists: readonly PlannedList[]
+  hashes?: ReadonlyMap<PolicySource, string>
+}
+
+export function buildWebhook(
+  entry: Entry,
+  { name, segment }: { name: string; segment: string | undefined },
+  phase: WebhookPhase,
+  run: Run,
+): Webhook {
+  const { options } = run
+  const { identity, matchPolicy, selectors } = entry
+  const rules =
+    phase === 'mutate'
+      ? mutatingRules(toWebhookRules(entry.sources.flatMap(listMutatedForms)))
+      : entry.rules
+  const conditions = getConditions({ ...entry, rules }, phase, run)
+  return {
+    name,
+    clientConfig: getClientConfig(entry, segment, phase, options),
+    rules,
+    failurePolicy: identity.failure === 'fail' ? 'Fail' : 'Ignore',
+    matchPolicy,
+    namespaceSelector: selectors.namespaceSelector ?? {},
+    objectSelector: selectors.objectSelector ?? {},
+    ...(conditions.length === 0 ? {} : { matchConditions: conditions }),
+    // The seal covers the object as this phase leaves it, so a later mutation must reinvoke it.
+    ...(phase === 'mutate' ? { reinvocationPolicy: 'IfNeeded' as const } : {}),
+    // A call stores nothing. With `Some` or `Unknown` the API server would refuse every dry run.
+    sideEffects: 'NoneOnDryRun',
+    timeoutSeconds: getTimeout(entry, phase, options),
+    admissionReviewVersions: ['v1'],
+  }
+}
+
+/** Custom workloads are neither pinned nor sealed, so they need no mutating webhook. */
+function listMutatedForms({ base, variants }: PolicySource): CompiledPolicy[] {
+  return [base, ...variants.filter(({ autogen }) => autogen !== 'extract')]
+}
+
+function getTimeout(
+  { timeoutSeconds }: Entry,
+  phase: WebhookPhase,
+  { timeouts }: WebhookOptions,
+): number {
+  const seconds = timeoutSeconds ?? timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
+  return Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, seconds))
+}
+
+function getClientConfig(
+  { identity, policies }: Entry,
+  segment: string | undefined,
+  phase: WebhookPhase,
+  { target, caBundle }: WebhookOptions,
+): ClientConfig {
+  const path = `/${identity.route}/${phase}/${policies.concat(segment ?? []).join('/')}`
+  const ca = caBundle === undefined ? {} : { caBundle }
+  const below = (base: ByPhase) => {
+    const start = typeof base === 'string' ? base : base[phase]
+    return `${start.replace(/\/+$/, '')}${path}`
+  }
+  if (target.kind === 'url') return { url: below(target.base), ...ca }
+  const { namespace, name, port = 443 } = target
+  return { service: { namespace, name, path: below(target.path ?? ''), port }, ...ca }
+}
+
+function getConditions(
+  { conditions, identity, sources, rules, selectors }: Entry,
+  phase: WebhookPhase,
+  { options, lists }: Run,
+): WebhookCondition[] {
+  const bootstrap = identity.failure === 'fail' ? bootstrapCondition(options) : undefined
+  const ownRequests = ownRequestsCondition(rules, selectors.namespaceSelector)
+  const mayAsk = !options.replacements?.skipsNoPod && matchesWorkload(rules, PODS, ['CREATE'])
+  const list = mayAsk ? findList(lists, sources) : undefined
+  return [
+    ...conditions,
+    bootstrap,
+    ownRequests,
+    ownedCondition(sources, phase),
+    notTheListCondition(rules, options),
+    list && notListedCondition(list, phase),
+  ].filter((each) => each !== undefined)
+}
