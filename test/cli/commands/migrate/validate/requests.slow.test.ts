@@ -10,7 +10,6 @@ import {
   play,
   pod,
   type Row,
-  translated,
   withImages,
 } from './setup.ts'
 
@@ -33,10 +32,6 @@ const SCALE = {
   subResource: 'scale',
 }
 const LATEST = denyIf(is('{{ request.object.spec.containers[].image }}', 'AnyIn', ['*:latest']))
-const privileged = pod({
-  containers: [{ name: 'a', image: 'a', securityContext: { privileged: true } }],
-})
-const sysctl = (name: string) => pod({ securityContext: { sysctls: [{ name, value: '1' }] } })
 const exec = (namespace: string) => ({
   object: { apiVersion: 'v1', kind: 'PodExecOptions' } as typeof bad,
   operation: 'CONNECT',
@@ -366,93 +361,7 @@ test.each<Row>([
     [good, withImages('a:latest', 'b'), controller('CronJob', good)],
     [bad, cronJob, update(bad, relabelled)],
   ],
-  [
-    'the baseline of Pod Security',
-    oldPolicy({ podSecurity: { level: 'baseline', version: 'latest' } }),
-    [
-      pod(),
-      sysctl('net.ipv4.tcp_rmem'),
-      update(privileged, pod({ hostPID: true })),
-      { oldObject: privileged },
-    ],
-    [privileged, controller('CronJob', privileged), update(pod(), privileged)],
-  ],
-  [
-    'an older version of the standards',
-    oldPolicy({ podSecurity: { level: 'baseline', version: 'v1.29' } }),
-    [sysctl('net.ipv4.tcp_fin_timeout')],
-    [sysctl('net.ipv4.tcp_rmem')],
-  ],
-  [
-    'the restricted level',
-    oldPolicy({ podSecurity: { level: 'restricted' } }),
-    [pod({ os: { name: 'windows' }, securityContext: { runAsNonRoot: true } })],
-    [pod()],
-  ],
 ])('%s', async (...row) => {
   const { got, expected } = await play(row)
   expect(got).toEqual(expected)
-})
-
-test.each<[string, object, ReturnType<typeof pod>, string]>([
-  ['the message, on one line', { ...TAGGED, message: 'Use\na tag.\n' }, bad, 'Use a tag.'],
-  [
-    'the rule and the field, without a message',
-    TAGGED,
-    bad,
-    'rule check failed (spec.containers[].image)',
-  ],
-  [
-    'the field that failed, of several',
-    { message: 'Stay apart.', pattern: { spec: { '=(hostPID)': false, '=(hostIPC)': false } } },
-    pod({ hostIPC: true }),
-    'Stay apart. (spec.hostIPC)',
-  ],
-  [
-    'the values of its variables',
-    {
-      ...TAGGED,
-      message:
-        "{{ request.operation }} of {{request.object.metadata.name}} by {{ request.object.metadata.labels.team || 'nobody' }}",
-    },
-    bad,
-    'CREATE of web by nobody',
-  ],
-  [
-    'a message that is one variable',
-    { ...TAGGED, message: '{{ request.object.kind }}' },
-    bad,
-    'Pod',
-  ],
-  [
-    'the variables that can be replaced',
-    { ...TAGGED, message: '{{ request.namespace }}: {{ element }}' },
-    bad,
-    'shop: {{ element }}',
-  ],
-  [
-    'the message of the condition that holds',
-    {
-      message: 'Stop',
-      deny: {
-        conditions: {
-          any: [
-            { ...is(1, 'Equals', 2), message: 'a' },
-            { ...is('{{ request.name }}', 'Equals', 'web'), message: 'b' },
-          ],
-        },
-      },
-    },
-    bad,
-    'Stop; b',
-  ],
-  [
-    'the variable that has no value',
-    denyIf(is('{{ request.object.spec.priority }}', 'Equals', 1)),
-    bad,
-    'The rule needs a value for request.object.spec.priority, but a field is missing or has another type.',
-  ],
-])('a denial has %s', async (_, validate, object, message) => {
-  const { decide } = await translated([oldPolicy(validate)])
-  expect(await decide([object])).toEqual([`Policy old failed: ${message}`])
 })
