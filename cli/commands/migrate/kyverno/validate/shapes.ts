@@ -108,7 +108,6 @@ export type Foreach = Read<typeof foreach>
 export type PodSecurity = Read<typeof podSecurity>
 export type Cel = Read<typeof cel>
 export type ValidateRule = Read<typeof validateRuleShape>
-export type KyvernoException = Read<typeof exceptionShape>
 
 /** Parses a part of a rule. An unknown field could be a restriction, so it ends the translation. */
 export function readPart<T>(shape: Shape<T>, value: unknown, at: Origin): T {
