@@ -13,10 +13,11 @@ const RANDOM_SAMPLES = scale(30)
 const words = (text: string) => text.split(' ')
 const DIGEST = `sha256:${'a'.repeat(64)}`
 
-/** By type or format. The first is the zero value. */
+/** By type, format or name. The first is the zero value. */
 const VALUES: Readonly<Record<string, JsonValue[]>> = {
   string: words(' x cpu Resource Container User Group ClientIP ExactCount'),
   image: words(` a a:1 a:latest A h:5/a H.x/a_b a//b a@${DIGEST} a:latest@${DIGEST}`),
+  restartPolicy: words(' x Always'),
   byte: ['', 'aGk=', 'aG\nl='],
   boolean: [false, true],
   integer: [0, 1, 7, -2],
@@ -87,8 +88,8 @@ function sample(
     above: OpenApiSchema[],
   ): JsonValue {
     const { $ref = '', format = '', type = '', items, additionalProperties, properties } = schema
-    const isImage = key === 'image' && type === 'string'
-    const values = VALUES[$ref] ?? VALUES[format] ?? VALUES[isImage ? key : type]
+    const isNamed = type === 'string' && ['image', 'restartPolicy'].includes(key)
+    const values = VALUES[$ref] ?? VALUES[format] ?? VALUES[isNamed ? key : type]
     if (values) return isZero ? values[0]! : random.pick(schema.enum ?? values.slice(1))
     if (isZero) return items ? [] : {}
     const parents = [...above, schema]
