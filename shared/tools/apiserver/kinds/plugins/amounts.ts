@@ -37,11 +37,10 @@ export function thousandths(amount: string): number {
 /** A sum has the notation of its first term that is not zero: `1Gi` and `1Mi` make `1025Mi`. */
 export function plus(a: string, b: string): string {
   const first = parseManifest(a)
-  if (first.value === 0n) return b
-  const sum = add(first, parseManifest(b))
+  const sum = first.value === 0n ? parseManifest(b) : add(first, parseManifest(b))
   if (!(sum instanceof Quantity))
     throw internalError(`quantities ${a} and ${b} are too far apart to add`)
-  const text = quantityText(sum, a)
+  const text = quantityText(sum, first.value === 0n ? b : a)
   // Past the last suffix, only an exponent keeps the value.
   return compareQuantities(parseManifest(text), sum) === 0 ? text : quantityText(sum, '1e0')
 }
@@ -70,7 +69,10 @@ export function largestAmounts(lists: readonly Amounts[]): Amounts {
 function combined(lists: readonly Amounts[], combine: (a: string, b: string) => string): Amounts {
   const result = new Map<string, string>()
   for (const list of lists) {
-    for (const [name, amount] of list) result.set(name, combine(result.get(name) ?? '0', amount))
+    for (const [name, amount] of list) {
+      const before = result.get(name)
+      result.set(name, before === undefined ? amount : combine(before, amount))
+    }
   }
   return result
 }
@@ -87,17 +89,22 @@ function parseManifest(amount: string): Quantity {
  */
 export function podAmounts(pod: JsonObject, side: 'requests' | 'limits'): Amounts {
   const of = (container: JsonObject) => amountsAt(container, 'resources', side)
+  const isSidecar = (container: JsonObject) => container.restartPolicy === 'Always'
+  const initContainers = objectsAt(pod, 'spec', 'initContainers')
   const sidecars = new Map<string, string>()
   const starts: Amounts[] = []
-  for (const container of objectsAt(pod, 'spec', 'initContainers')) {
+  for (const container of initContainers) {
     for (const [name, amount] of of(container)) {
       const beside = sidecars.get(name)
-      const together = beside === undefined ? amount : plus(amount, beside)
-      if (container.restartPolicy === 'Always') sidecars.set(name, together)
-      else starts.push(new Map([[name, together]]))
+      // The order of the terms decides the notation of their sum.
+      const terms = isSidecar(container) ? [beside, amount] : [amount, beside]
+      const together = terms.filter((each) => each !== undefined).reduce(plus)
+      if (isSidecar(container)) sidecars.set(name, together)
+      starts.push(new Map([[name, together]]))
     }
   }
-  const running = totalAmounts([...objectsAt(pod, 'spec', 'containers').map(of), sidecars])
+  const lasting = [...objectsAt(pod, 'spec', 'containers'), ...initContainers.filter(isSidecar)]
+  const running = totalAmounts(lasting.map(of))
   return new Map([
     ...largestAmounts([running, ...starts]),
     ...amountsAt(pod, 'spec', 'resources', side),

@@ -43,6 +43,18 @@ describe('defaults', () => {
       '3',
     ],
     [
+      'Pod',
+      { ...cpu('limits', '4'), initContainers: [cpu('requests', '-2')] },
+      'resources.requests.cpu',
+      '-2',
+    ],
+    [
+      'Pod',
+      { ...cpu('limits', '4'), containers: [cpu('requests', '0'), cpu('requests', '1.500')] },
+      'resources.requests.cpu',
+      '1500m',
+    ],
+    [
       'batch/v1 Job',
       { template: { spec: ON_HOST } },
       'template.spec.containers.0.ports.0.hostPort',
