@@ -90,7 +90,9 @@ function sample(
     const { $ref = '', format = '', type = '', items, additionalProperties, properties } = schema
     const isNamed = type === 'string' && ['image', 'restartPolicy'].includes(key)
     const values = VALUES[$ref] ?? VALUES[format] ?? VALUES[isNamed ? key : type]
-    if (values) return isZero ? values[0]! : random.pick(schema.enum ?? values.slice(1))
+    // A value outside an enum is defaulted before it is refused.
+    const listed = schema.enum && [...schema.enum, 'x']
+    if (values) return isZero ? values[0]! : random.pick(listed ?? values.slice(1))
     if (isZero) return items ? [] : {}
     const parents = [...above, schema]
     if (items) return members([['', items]], parents).map(([, item]) => item)

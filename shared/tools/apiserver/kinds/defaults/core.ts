@@ -43,7 +43,6 @@ export const CORE_DEFAULTS: DefaultsTable = {
 
   'core/v1.ServiceSpec': [
     { type: 'ClusterIP', sessionAffinity: 'None' },
-    when('sessionAffinity', 'ClientIP', { sessionAffinityConfig: {} }),
     when('type', 'ClusterIP', { internalTrafficPolicy: 'Cluster' }),
     when('type', 'NodePort', {
       internalTrafficPolicy: 'Cluster',
@@ -59,8 +58,6 @@ export const CORE_DEFAULTS: DefaultsTable = {
         ? { externalTrafficPolicy: 'Cluster' }
         : {},
   ],
-  'core/v1.SessionAffinityConfig': { clientIP: {} },
-  'core/v1.ClientIPConfig': { timeoutSeconds: 10_800 },
   'core/v1.EndpointPort': { protocol: 'TCP' },
 
   'core/v1.NamespaceStatus': { phase: 'Active' },

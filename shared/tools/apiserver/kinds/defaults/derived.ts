@@ -39,8 +39,7 @@ export const DERIVED_DEFAULTS: RewriteTable = {
     ),
   'core/v1.Service': withIngressModes,
   'core/v1.ServicePort': (port) => withFields(port, { targetPort: port.targetPort || port.port }),
-  'core/v1.ServiceSpec': (spec) =>
-    spec.sessionAffinity === 'None' ? { ...spec, sessionAffinityConfig: null } : spec,
+  'core/v1.ServiceSpec': withAffinityConfig,
 
   'apiextensions/v1.CustomResourceDefinition': withStoredVersion,
   'apiextensions/v1.CustomResourceDefinitionSpec': (spec) => {
@@ -90,6 +89,13 @@ function withNameLabel(namespace: JsonObject): JsonObject {
     'kubernetes.io/metadata.name': name,
   }
   return name === '' ? namespace : withMetadata(namespace, { labels })
+}
+
+function withAffinityConfig(spec: JsonObject): JsonObject {
+  if (spec.sessionAffinity === 'None') return { ...spec, sessionAffinityConfig: null }
+  if (spec.sessionAffinity !== 'ClientIP') return spec
+  const config = objectAt(spec, 'sessionAffinityConfig')
+  return { ...spec, sessionAffinityConfig: fillIn(config, 'clientIP', { timeoutSeconds: 10_800 }) }
 }
 
 function withIngressModes(service: JsonObject): JsonObject {

@@ -75,6 +75,13 @@ describe('defaults', () => {
     ['Service', {}, 'externalTrafficPolicy', undefined],
     ['Service', { externalIPs: ['192.0.2.1'] }, 'externalTrafficPolicy', 'Cluster'],
     ['Service', { sessionAffinityConfig: {} }, 'sessionAffinityConfig', undefined],
+    [
+      'Service',
+      { sessionAffinity: 'ClientIP' },
+      'sessionAffinityConfig.clientIP.timeoutSeconds',
+      10_800,
+    ],
+    ['Service', { sessionAffinity: 'x', sessionAffinityConfig: {} }, 'sessionAffinityConfig', {}],
     ['Node', { podCIDR: 'a', podCIDRs: ['b', 'c'] }, 'podCIDRs', ['a']],
     [
       'LimitRange',
