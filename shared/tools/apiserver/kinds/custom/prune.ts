@@ -1,11 +1,6 @@
 import { objectAt } from '../../../../json/fields.ts'
-import {
-  isJsonObject,
-  type JsonObject,
-  type JsonValue,
-  setOwn,
-  stringifyJson,
-} from '../../../../json.ts'
+import { goJson } from '../../../../json/write.ts'
+import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../../json.ts'
 import { EMBEDDED, memberSchema, PRESERVE } from '../../../../schema/custom.ts'
 import type { GoType } from '../../../../schema/go/types.ts'
 import { DecodeError } from '../../../../schema/types.ts'
@@ -65,7 +60,7 @@ class Pruner {
 
   #resourceField(key: string, value: JsonValue, path: string): JsonValue {
     const isEmbedded = path !== key
-    const invalid = (cause: string) => `${path}: Invalid value: ${stringifyJson(value)}: ${cause}`
+    const invalid = (cause: string) => `${path}: Invalid value: ${goJson(value)}: ${cause}`
     if (key !== 'metadata') {
       if (typeof value !== 'string') throw new DecodeError(invalid('must be a string'), path)
       return value

@@ -48,6 +48,11 @@ describe('a custom resource', () => {
 
   test.each<[JsonObject, string, string]>([
     [
+      { spec: { metadata: { name: 1, generateName: 'a' } } },
+      'spec.metadata.name',
+      'spec.metadata: Invalid value: {"generateName":"a","name":1}: json: cannot unmarshal number into Go struct field ObjectMeta.name of type string',
+    ],
+    [
       { metadata: { name: 1 } },
       'metadata.name',
       'json: cannot unmarshal number into Go struct field ObjectMeta.name of type string',
