@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { denyIf, is, kinds, oldException, oldPolicy, translated } from './setup.ts'
+import { denyIf, expiring, is, kinds, oldPolicy, TTL, translated } from './setup.ts'
 
 const PATTERN = { pattern: { spec: { '=(hostPID)': false } } }
 const autogen = (value: string) => ({
@@ -14,10 +14,7 @@ const ruleFor = (name: string, ...names: string[]) => ({
 })
 const withLabel = (pattern: unknown) =>
   oldPolicy({ pattern: { metadata: { labels: { safe: pattern }, name: 'web*' } } })
-const withTtl = (ttl: string) => ({
-  ...oldException({ match: kinds('Pod') }),
-  metadata: { name: 'legacy', labels: { 'cleanup.kyverno.io/ttl': ttl } },
-})
+const withTtl = (ttl: string) => expiring({ labels: { [TTL]: ttl } })
 const selecting = (value: string) =>
   oldPolicy(PATTERN, {
     match: pods({

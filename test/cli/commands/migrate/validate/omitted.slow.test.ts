@@ -1,15 +1,10 @@
 import { expect, test } from 'vitest'
-import { denyIf, is, kinds, oldException, oldPolicy, translated } from './setup.ts'
+import { denyIf, expiring, is, kinds, oldException, oldPolicy, TTL, translated } from './setup.ts'
 
 const PATTERN = { pattern: { spec: { '=(hostPID)': false } } }
 const LABEL = "{{ request.object.metadata.labels.tier || '' }}"
 const deny = (key: unknown, operator = 'Equals', value: unknown = 'a', rule = {}) =>
   oldPolicy(denyIf(is(key, operator, value)), rule)
-const TTL = 'cleanup.kyverno.io/ttl'
-const expiring = (metadata: object) => ({
-  ...oldException({ match: kinds('Pod') }),
-  metadata: { name: 'legacy', ...metadata },
-})
 const CONDITION = 'validate.deny.conditions.all[0]'
 const foreach = (entry: object) =>
   oldPolicy({ foreach: [{ list: 'request.object.spec.containers', ...entry }] })

@@ -3,14 +3,9 @@ import { expect, test } from 'vitest'
 import { countersign } from '#test/cli/harness.ts'
 import { piped } from '../command-setup.ts'
 import { clusterPolicy, scratch, yamlOf } from '../world.ts'
-import { kinds, oldException, oldPolicy, translated } from './setup.ts'
+import { expiring, kinds, oldException, oldPolicy, TTL, translated } from './setup.ts'
 
 const PATTERN = { pattern: { spec: { '=(hostPID)': false } } }
-const TTL = 'cleanup.kyverno.io/ttl'
-const expiring = (metadata: object) => ({
-  ...oldException({ match: kinds('Pod') }),
-  metadata: { name: 'legacy', ...metadata },
-})
 
 test('a policy has the names and annotations of the original, reads well, and passes lint', async () => {
   const containers = [{ image: '!*:latest', '=(securityContext)': { '=(runAsUser)': '>0' } }]

@@ -33,6 +33,12 @@ export function oldException(spec: object, ruleNames = ['check'], policyName = '
   }
 }
 
+export const TTL = 'cleanup.kyverno.io/ttl'
+export const expiring = (metadata: object) => ({
+  ...oldException({ match: kinds('Pod') }),
+  metadata: { name: 'legacy', ...metadata },
+})
+
 export const is = (key: unknown, operator: string, value: unknown) => ({ key, operator, value })
 export const denyIf = (...all: object[]) => ({ deny: { conditions: { all } } })
 
