@@ -209,7 +209,10 @@ function printSummary(out: Printer, report: AuditReport): void {
   const unknown = policies.filter((each) => each.hasUnknownEffect).map(({ key }) => key)
   if (unknown.length > 0) {
     const line = `Policies whose effect is unknown: ${nameFirst(unknown, out)}`
-    out.line([TYPES.unknown.style, `${line}; try them with \`countersign simulate\``])
+    out.line([
+      TYPES.unknown.style,
+      `${line}; to try a request against them, see \`countersign simulate --help\``,
+    ])
   }
   const unused = clusters.flatMap(({ unusedPolicies = [] }) => unusedPolicies)
   const names = [...new Set(unused.map(({ key }) => key))]
