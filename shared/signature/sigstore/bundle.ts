@@ -1,4 +1,4 @@
-import { type Bytes, fromBase64, toBase64, toHex } from '../../bytes.ts'
+import { type Bytes, equal, fromBase64, toBase64, toHex } from '../../bytes.ts'
 import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
@@ -98,7 +98,7 @@ export function parseSigstoreBundle(
     'timestamps',
   ).map((each) => base64(fieldAt(each, 'signedTimestamp'), 'timestamp', MAX_TIMESTAMP_BYTES))
   refuseDuplicates(timestamps.map(toBase64), 'timestamp')
-  const [certificate, ...intermediates] = readSigner(verificationMaterial, version)
+  const [certificate, ...intermediates] = readSigner(verificationMaterial)
   return { certificate, intermediates, content: readContent(opened), entries, timestamps }
 }
 
@@ -133,10 +133,11 @@ export function readDigest(
   }
 }
 
-function readSigner(
-  verificationMaterial: JsonValue | undefined,
-  version: string,
-): readonly Certificate[] {
+/**
+ * The signing certificate and its intermediates. The specification of version 0.3 has no chain, but
+ * cosign 3.1.3 and later write one for `--certificate-chain`.
+ */
+function readSigner(verificationMaterial: JsonValue | undefined): readonly Certificate[] {
   const certificate = fieldAt(verificationMaterial, 'certificate') ?? undefined
   const chain = fieldAt(verificationMaterial, 'x509CertificateChain') ?? undefined
   const key = fieldAt(verificationMaterial, 'publicKey') ?? undefined
@@ -145,7 +146,6 @@ function readSigner(
   }
   if (key !== undefined) return []
   if (certificate !== undefined) return [readCertificate(certificate)]
-  if (version === '0.3') throw malformed('bundle of version 0.3 with a certificate chain')
   const certificates = fieldAt(chain, 'certificates')
   const all = Array.isArray(certificates) ? certificates : []
   if (all.length === 0 || all.length > MAX_CHAIN_CERTIFICATES) {
@@ -155,8 +155,14 @@ function readSigner(
   }
   const read = all.map(readCertificate)
   // A Sigstore bundle must not supply its own trust anchor.
-  if (read.some(isSelfIssued)) throw malformed('bundle includes a root certificate')
+  if (read.slice(1).some(isRoot)) throw malformed('bundle includes a root certificate')
   return read
+}
+
+/** A CA that changes its key signs the new one with the old one, under the same name. That is no root. */
+export function isRoot(certificate: Certificate): boolean {
+  const { authorityKeyId: issuerKey, subjectKeyId: ownKey } = certificate
+  return isSelfIssued(certificate) && !(issuerKey && ownKey && !equal(issuerKey, ownKey))
 }
 
 const readCertificate = (value: JsonValue | undefined) =>

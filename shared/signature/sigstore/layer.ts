@@ -6,9 +6,8 @@ import { MAX_CHAIN_CERTIFICATES, MAX_TIMESTAMP_BYTES } from '../../limits/signat
 import type { LayerEvidence } from '../content.ts'
 import { malformed, readJson, readSignature } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import { isSelfIssued } from '../x509/chain.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
-import { base64, decodeEntryBody, type Evidence, type LogEntry, natural } from './bundle.ts'
+import { base64, decodeEntryBody, type Evidence, isRoot, type LogEntry, natural } from './bundle.ts'
 
 /**
  * Strictly parses the Sigstore annotations of a cosign layer. `reads` selects the parts: a
@@ -28,7 +27,7 @@ export function readLayerEvidence(
   return {
     certificate: signer,
     // cosign includes the root, but trust anchors come from the verifier only.
-    intermediates: untrusted.filter((each) => !isSelfIssued(each)),
+    intermediates: untrusted.filter((each) => !isRoot(each)),
     entries: reads.entries && bundle ? [readEntry(readJson(utf8(bundle)))] : [],
     timestamps: timestamp
       ? [

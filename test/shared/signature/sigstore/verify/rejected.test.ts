@@ -111,11 +111,6 @@ describe('a bundle is rejected', () => {
       reason: 'bundle has the media type "application/vnd.dev.sigstore.bundle.v0.9+json"',
     },
     {
-      name: 'a chain in version 0.3',
-      change: (bundle) => asChain(bundle),
-      reason: 'bundle of version 0.3 with a certificate chain',
-    },
-    {
       name: 'a root of its own',
       bundle: { mediaType: V2 },
       change: (bundle) => asChain(bundle, world.caCertificate),
