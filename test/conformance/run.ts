@@ -8,6 +8,7 @@ import { runKyvernoCli } from './kyverno-cli.ts'
 import { runClusterPolicies } from './kyverno-cluster-policies.ts'
 import { runKyvernoLibrary } from './kyverno-library.ts'
 import { runNotation } from './notation.ts'
+import { runPkits } from './pkits.ts'
 import { runScanDefaults } from './scan-defaults.ts'
 import { runScanFields } from './scan-fields.ts'
 import { runScanFixes } from './scan-fixes.ts'
@@ -41,6 +42,7 @@ const PUBLIC_SUITES: Suites = {
   'cel/spec.json': runCelSpec,
   'signatures/sigstore-bundles': runSigstoreBundles,
   'signatures/notation': runNotation,
+  pkits: runPkits,
   'kyverno/chainsaw': runKyvernoChainsaw,
   'kyverno/cli': runKyvernoCli,
   'kyverno-validating': (cases) => runKyvernoLibrary(cases, 'kyverno-validating'),

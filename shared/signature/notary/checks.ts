@@ -8,7 +8,7 @@ import { importVerifyingKey, type Scheme } from '../keys/key.ts'
 import type { RevocationStatus } from '../revocation/types.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { malformed } from '../untrusted.ts'
-import { type Certificate, underNotaryProfile } from '../x509/certificate.ts'
+import type { Certificate } from '../x509/certificate.ts'
 import { areValidAt, isIssuedBy, whyNotAuthority } from '../x509/chain.ts'
 import { whyNotLeaf } from '../x509/leaf.ts'
 import { printName } from '../x509/name.ts'
@@ -70,7 +70,7 @@ export async function integrityFailure(
   const verified = signature && (await key.verify(envelope.message, signature, hash))
   if (verified?.scheme !== scheme)
     return 'the signature does not match the certificate in the envelope'
-  const chain = envelope.certificates.map(underNotaryProfile)
+  const chain = envelope.certificates
   return whyNotTarget(envelope.payload, artifact) ?? (await whyNotSigningChain(chain))
 }
 

@@ -1,22 +1,22 @@
 import { equal } from '../../bytes.ts'
 import type { SignerIdentity } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import { allows, areValidAt, buildChain, isSelfIssued } from '../x509/chain.ts'
+import { allows, isSelfIssued } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
 import { printName } from '../x509/name.ts'
-import { findChain, whyUnchained } from './authority.ts'
+import { findChain, findPolicyChain } from './authority.ts'
 import { readIdentity } from './fulcio.ts'
 import type { IdentityMatch } from './identity.ts'
-import { Refusal, UnknownLog } from './refusal.ts'
+import { Refusal, UnknownLog, Unsupported } from './refusal.ts'
 import { listSctLogs, sctError } from './sct.ts'
-import { refuseUnsupportedKey } from './signer.ts'
 import { notValid, type SigningTimes } from './signing-times.ts'
 import type { RootExpectation, SigstoreSigner } from './types.ts'
 
 /**
  * Verifies the certificate's profile, then that it and its chain to a trust anchor were valid at
  * all signing times. `untrusted` are the intermediates that came
- * with the signature. Returns the chain, leaf first. Throws `Refusal`.
+ * with the signature. Returns the chain, leaf first. Throws `Refusal`, which is `Unsupported` for a
+ * chain that leads to a trust anchor but cannot be evaluated.
  */
 export async function verifyCertificateChain(
   certificate: Certificate,
@@ -33,11 +33,14 @@ export async function verifyCertificateChain(
       `certificate ${unwitnessed === undefined ? notValid(signing) : `${lapse}, and ${unwitnessed}`}`,
     )
   }
-  const chain = await trustedChain(certificate, untrusted, signing, expected).catch(
-    refuseUnsupportedKey,
-  )
-  if (typeof chain === 'string') throw new Refusal(`certificate is not trusted: ${chain}`)
-  return chain
+  const { signer, trust } = expected
+  const found = await ('certificate' in signer
+    ? findPolicyChain(certificate, signer.certificate, { signing, untrusted })
+    : findChain(certificate, trust, { signing, untrusted }))
+  if (found.status === 'found') return found.chain
+  throw found.status === 'unsupported'
+    ? new Unsupported(`certificate cannot be verified: ${found.reason}`)
+    : new Refusal(`certificate is not trusted: ${found.reason}`)
 }
 
 /** Why the certificate is not valid at this instant, as the rest of a sentence; undefined if it is. */
@@ -98,7 +101,7 @@ function describeExtensions(differing: NonNullable<IdentityMatch['differing']>):
 }
 
 function profileError(certificate: Certificate, isIdentity: boolean): string | undefined {
-  const { basicConstraints, keyUsage, extendedKeyUsage, unhandled } = certificate
+  const { basicConstraints, keyUsage, extendedKeyUsage } = certificate
   if (isSelfIssued(certificate)) return 'is a root certificate, expected a leaf'
   if (basicConstraints?.ca === true) return 'is a CA certificate, expected a leaf'
   if (keyUsage?.usages.has('digitalSignature') === false) return 'is not for digital signatures'
@@ -106,28 +109,5 @@ function profileError(certificate: Certificate, isIdentity: boolean): string | u
   const isForCode = isIdentity
     ? extendedKeyUsage?.purposes.includes(CODE_SIGNING) === true
     : allows(certificate, CODE_SIGNING)
-  if (!isForCode) return 'is not for code signing'
-  return unhandled.length > 0 ? `has extension ${unhandled[0]}, not supported` : undefined
-}
-
-async function trustedChain(
-  certificate: Certificate,
-  untrusted: readonly Certificate[],
-  signing: SigningTimes,
-  { signer, trust }: RootExpectation,
-): Promise<readonly Certificate[] | string> {
-  if (!('certificate' in signer)) {
-    return findChain(certificate, trust, { signing, untrusted })
-  }
-  const { anchors, chain: known } = signer.certificate
-  const intermediates = [...signer.certificate.intermediates, ...untrusted]
-  const pool = { anchors, intermediates, purpose: CODE_SIGNING }
-  const chain = known ?? (await buildChain(certificate, pool))
-  if (chain === undefined) {
-    const missing = whyUnchained(certificate, [...intermediates, ...anchors], anchors)
-    return missing ?? 'it does not chain to a certificate of the policy'
-  }
-  return signing.times.every((at) => areValidAt(chain, at))
-    ? chain
-    : `its authority ${notValid(signing)}`
+  return isForCode ? undefined : 'is not for code signing'
 }

@@ -3,7 +3,7 @@ import { isWithin } from './authority.ts'
 import type { Evidence } from './bundle.ts'
 import type { SignedEntity } from './entity.ts'
 import type { LogInclusion } from './log.ts'
-import { Refusal } from './refusal.ts'
+import { Refusal, Unsupported } from './refusal.ts'
 import type { SignerKey } from './signer.ts'
 import { notValid, type SigningTimes } from './signing-times.ts'
 import { verifyTimestamp } from './tsa.ts'
@@ -24,17 +24,27 @@ export async function verifyTimestamps(
   const note = (witness: string, time: number) => witnesses.add(witness) && times.add(time)
   for (const { log, time } of inclusions) if (time !== undefined) note(toHex(log.id), time)
   let refused: string | undefined
+  const unsupported: string[] = []
   for (const response of evidence.timestamps) {
     const timestamp = await verifyTimestamp(response, timestamped, trust.timestampAuthorities)
     if ('time' in timestamp) note(timestamp.witness, timestamp.time)
+    else if ('unsupported' in timestamp) unsupported.push(timestamp.unsupported)
     else refused = timestamp.refused
   }
   const expected = trust.thresholds.times
   // A plain key never expires and needs no time, unless no log is required either: then timestamps
   // are the only independent evidence.
   const isRequired = certificate !== undefined || trust.thresholds.logs === 0
-  const unwitnessed = times.size === 0 ? whyUnwitnessed(evidence, refused, trust) : undefined
-  if (isRequired && witnesses.size < expected) {
+  const unwitnessed =
+    times.size === 0 ? whyUnwitnessed(evidence, unsupported[0] ?? refused, trust) : undefined
+  const missing = isRequired ? expected - witnesses.size : 0
+  // A certificate that has expired needs a time even where none is required.
+  const isTimeNeeded = times.size === 0 && certificate !== undefined && now > certificate.notAfter
+  const [cause] = unsupported
+  if (cause !== undefined && (missing > 0 || isTimeNeeded) && unsupported.length >= missing) {
+    throw new Unsupported(cause)
+  }
+  if (missing > 0) {
     const why = refused === undefined ? '' : ` (${refused})`
     throw new Refusal(
       unwitnessed ??

@@ -3,11 +3,14 @@ import { MAX_TSA_CERTIFICATES, MAX_TSA_INTERMEDIATES } from '../../limits/signat
 import { importVerifyingKey } from '../keys/key.ts'
 import { publicKeyFromPem } from '../keys/pem.ts'
 import type { SigstoreTrust } from '../types.ts'
+import { buildChain, type CertificatePool } from '../x509/build-chain.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import { buildChain, getKey, isSelfIssued } from '../x509/chain.ts'
-import { CODE_SIGNING } from '../x509/leaf.ts'
+import { allows, getKey, isSelfIssued, whyNotAuthority } from '../x509/chain.ts'
+import { CODE_SIGNING, TIME_STAMPING } from '../x509/leaf.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
-import { ALWAYS, findIssuers, type Issuer } from './authority.ts'
+import { withoutPolicyConstraints } from '../x509/policies.ts'
+import { whyUnsupportedExtension, whyUnsupportedKey } from '../x509/support.ts'
+import { ALWAYS, type Issuer } from './authority.ts'
 import { TrustError, type TrustField } from './trust-error.ts'
 import { loadTrustedRoots } from './trusted-root.ts'
 import { createTimestampAuthority, type TimestampAuthority } from './tsa.ts'
@@ -55,14 +58,15 @@ async function applySettings(
     ...(ignoreSct ? { certificateLogs: 0 } : {}),
     ...thresholds,
   }
+  const own = roots ? await rootsOf(roots) : undefined
   return {
     logs: ignoreTlog
       ? []
       : rekorPubKey
         ? [await logOf('ctlog.rekorPubKey', rekorPubKey)]
         : root.logs,
-    issuers: roots ? await rootsOf(roots) : root.issuers,
-    authorities: roots ? readPem('keyless.roots', roots) : root.authorities,
+    issuers: own ?? root.issuers,
+    authorities: own ?? root.authorities,
     certificateLogs: ignoreSct
       ? []
       : ctLogPubKey
@@ -124,26 +128,47 @@ async function pin(
   leaf: Certificate,
   pool: Pick<CertificateSigner, 'anchors' | 'intermediates'>,
 ): Promise<Pick<CertificateSigner, 'leaf' | 'chain'>> {
-  try {
-    await getKey(leaf.spki)
-    if (pool.anchors.length === 0) return { leaf }
-    const chain = await buildChain(leaf, { ...pool, purpose: CODE_SIGNING })
-    if (chain !== undefined) return { leaf, chain }
-  } catch (cause) {
+  await getKey(leaf.spki).catch((cause) => {
     throw asInvalid('certificate.cert', cause)
-  }
-  throw new TrustError('certificate.cert', 'a certificate that does not chain to certChain')
+  })
+  if (pool.anchors.length === 0) return { leaf }
+  const rules = { ...pool, purpose: CODE_SIGNING }
+  const built = await buildChain(leaf, rules)
+  if (built.status === 'found') return { leaf, chain: built.chain }
+  const error = await whyNotLoadable(leaf, rules, 'a certificate that does not chain to certChain')
+  if (error !== undefined) throw new TrustError('certificate.cert', error)
+  return { leaf }
+}
+
+/**
+ * Why a policy with this pinned certificate must not load. Earlier releases loaded one whose chain
+ * fails only by policy constraints or by an extension of the leaf, so `lint` warns of those instead.
+ */
+async function whyNotLoadable(
+  leaf: Certificate,
+  pool: CertificatePool,
+  unchained: string,
+): Promise<string | undefined> {
+  const built = await buildChain(
+    { ...withoutPolicyConstraints(leaf), unhandled: [] },
+    { ...pool, intermediates: pool.intermediates.map(withoutPolicyConstraints) },
+  )
+  if (built.status === 'found') return undefined
+  return built.status === 'unchained' ? unchained : built.reason
 }
 
 // --- overrides of the trusted root
 
 async function rootsOf(pem: string): Promise<readonly Issuer[]> {
   const certificates = readPem('keyless.roots', pem)
-  const issuers = await Promise.all(certificates.map((each) => findIssuers([each], ALWAYS)))
-  if (issuers.some((each) => each.length === 0)) {
-    throw new TrustError('keyless.roots', 'a certificate that is not a CA for code signing')
+  for (const each of certificates) {
+    if (whyNotAuthority(each, 0) !== undefined || !allows(each, CODE_SIGNING)) {
+      throw new TrustError('keyless.roots', 'a certificate that is not a CA for code signing')
+    }
+    const unsupported = (await whyUnsupportedKey(each)) ?? whyUnsupportedExtension(each)
+    if (unsupported !== undefined) throw new TrustError('keyless.roots', unsupported)
   }
-  return issuers.flat()
+  return certificates.map((each) => ({ chain: [each], ...ALWAYS }))
 }
 
 /** A transparency log or CT log configured by its key alone. */
@@ -182,10 +207,13 @@ async function tsaOf(pem: string): Promise<TimestampAuthority> {
   }
   if (anchors.length === 0) throw new TrustError(field, 'no root certificate')
   const parts = { leaf, intermediates, anchors, ...ALWAYS }
-  const authority = await createTimestampAuthority(parts).catch((cause) => {
-    throw asInvalid(field, cause)
-  })
-  if (authority === undefined) throw new TrustError(field, 'its certificates do not form a chain')
+  const unchained = 'its certificates do not form a chain'
+  const authority = await createTimestampAuthority(parts)
+  if (authority === undefined) throw new TrustError(field, unchained)
+  if (leaf !== undefined && authority.chain === undefined) {
+    const error = await whyNotLoadable(leaf, { ...parts, purpose: TIME_STAMPING }, unchained)
+    if (error !== undefined) throw new TrustError(field, error)
+  }
   return authority
 }
 

@@ -2,40 +2,48 @@ import { type Bytes, toHex } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { TAG } from '../der.ts'
 import { isContentError, malformed } from '../untrusted.ts'
+import { buildChain, type ChainResult } from '../x509/build-chain.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import { areValidAt, buildChain } from '../x509/chain.ts'
+import { areValidAt } from '../x509/chain.ts'
 import { TIME_STAMPING } from '../x509/leaf.ts'
 import { DerReader, smallInteger } from '../x509/reader.ts'
-import { checkSigner, openTimestamp, type TimestampToken } from '../x509/timestamp.ts'
+import type { Failure } from '../x509/support.ts'
+import {
+  checkSigner,
+  openTimestamp,
+  type TimestampToken,
+  UNCHAINED_AUTHORITY,
+  UNTIMELY_AUTHORITY,
+} from '../x509/timestamp.ts'
 import { isWithin, type Validity } from './authority.ts'
 
 /** A trusted RFC 3161 timestamp authority (TSA). */
 export interface TimestampAuthority extends Validity {
-  /**
-   * From the TSA's certificate to the anchor, verified except for time. Undefined when timestamps
-   * must embed that certificate.
-   */
+  /** The only certificate that may sign timestamps. Undefined when timestamps must embed theirs. */
+  leaf: Certificate | undefined
+  /** From `leaf` to the anchor, verified except for time. Undefined if no chain is valid. */
   chain: readonly Certificate[] | undefined
   intermediates: readonly Certificate[]
   anchors: readonly Certificate[]
 }
 
 /** A verified time and its TSA's public key, or why the timestamp is not trusted. */
-export type TimestampResult = { time: number; witness: string } | { refused: string }
+export type TimestampResult =
+  | { time: number; witness: string }
+  | { refused: string }
+  /** The timestamp may be by a trusted TSA, but cannot be checked. */
+  | { unsupported: string }
 
 /**
- * A TSA from these certificates, or undefined when they do not chain. A given leaf is pinned: no
- * other certificate may sign timestamps. Throws `KEY_INVALID` for an unsupported key.
+ * A TSA from these certificates, or undefined when no names and signatures lead from the leaf to an
+ * anchor. A TSA whose chain fails in another way is kept, so that its timestamps fail with the cause.
  */
-export async function createTimestampAuthority({
-  leaf,
-  ...parts
-}: Omit<TimestampAuthority, 'chain'> & { leaf: Certificate | undefined }): Promise<
-  TimestampAuthority | undefined
-> {
-  if (leaf === undefined) return { ...parts, chain: undefined }
-  const chain = await buildChain(leaf, { ...parts, purpose: TIME_STAMPING })
-  return chain && { ...parts, chain }
+export async function createTimestampAuthority(
+  parts: Omit<TimestampAuthority, 'chain'>,
+): Promise<TimestampAuthority | undefined> {
+  const built = parts.leaf && (await buildChain(parts.leaf, { ...parts, purpose: TIME_STAMPING }))
+  if (built?.status === 'unchained') return undefined
+  return { ...parts, chain: built?.status === 'found' ? built.chain : undefined }
 }
 
 /**
@@ -49,49 +57,53 @@ export async function verifyTimestamp(
 ): Promise<TimestampResult> {
   try {
     const timestamp = openTimestamp(tokenOf(response))
-    let refused = 'timestamp is not from a trusted authority'
+    let failure: Failure | undefined
     for (const authority of authorities) {
       const checked = await checkBy(authority, timestamp, signed)
-      if (typeof checked !== 'string') {
-        return { time: timestamp.time, witness: toHex(checked.spki) }
+      if (checked.status === 'verified') {
+        return { time: timestamp.time, witness: toHex(checked.signer.spki) }
       }
-      refused = `timestamp: ${checked}`
+      if (failure?.status !== 'unsupported') failure = checked
     }
-    return { refused }
+    if (failure === undefined) return { refused: 'timestamp is not from a trusted authority' }
+    return failure.status === 'unsupported'
+      ? { unsupported: `timestamp cannot be verified: ${failure.reason}` }
+      : { refused: `timestamp: ${failure.reason}` }
   } catch (thrown) {
-    const isPublished =
-      thrown instanceof AdmissionError && (isContentError(thrown) || thrown.code === 'KEY_INVALID')
-    if (!isPublished) throw thrown
+    if (!(thrown instanceof AdmissionError && isContentError(thrown))) throw thrown
     return { refused: `timestamp: ${thrown.message}` }
   }
 }
 
-/** The certificate that signed the timestamp, or why this TSA did not issue the timestamp. */
+/** The certificate that signed the timestamp, or why it does not count as one by this TSA. */
 async function checkBy(
   authority: TimestampAuthority,
   timestamp: TimestampToken,
   signed: Bytes,
-): Promise<Certificate | string> {
+): Promise<{ status: 'verified'; signer: Certificate } | Failure> {
+  const refuse = (reason: string): Failure => ({ status: 'refused', reason })
   const { time } = timestamp
-  const [pinned] = authority.chain ?? []
-  const checked = await checkSigner(timestamp, signed, pinned)
-  if (!checked.valid) return checked.reason
-  const { signer } = checked
-  const chain = authority.chain ?? (await chainUp(signer, authority, timestamp))
-  if (chain === undefined) return 'its authority does not chain to a trusted certificate'
-  if (!isWithin(authority, time)) return 'its authority was not trusted at that time'
-  return areValidAt(chain, time)
-    ? signer
-    : 'a certificate of its authority was not valid at its time'
+  const checked = await checkSigner(timestamp, signed, authority.leaf)
+  if (checked.status === 'refused') return checked
+  const built = await chainUp(checked.signer, authority, timestamp)
+  if (built.status === 'unchained') return refuse(UNCHAINED_AUTHORITY)
+  if (!isWithin(authority, time)) return refuse('its authority was not trusted at that time')
+  if (!areValidAt([checked.signer], time)) return refuse(UNTIMELY_AUTHORITY)
+  return built.status === 'found' ? checked : built
 }
 
-function chainUp(
+async function chainUp(
   signer: Certificate,
-  { intermediates, anchors }: TimestampAuthority,
-  { data }: TimestampToken,
-): Promise<readonly Certificate[] | undefined> {
-  const all = [...intermediates, ...data.certificates]
-  return buildChain(signer, { intermediates: all, anchors, purpose: TIME_STAMPING })
+  { leaf, chain, intermediates, anchors }: TimestampAuthority,
+  { data, time }: TimestampToken,
+): Promise<ChainResult> {
+  if (chain !== undefined && areValidAt(chain, time)) return { status: 'found', chain }
+  return buildChain(signer, {
+    intermediates: leaf === undefined ? [...intermediates, ...data.certificates] : intermediates,
+    anchors,
+    purpose: TIME_STAMPING,
+    whyNotIssuer: (issuer) => (areValidAt([issuer], time) ? undefined : UNTIMELY_AUTHORITY),
+  })
 }
 
 /** The token inside a TimeStampResp whose status says granted (RFC 3161 section 2.4.2). */

@@ -5,7 +5,7 @@ import type { Envelope } from '../dsse.ts'
 import type { VerifyingKey } from '../keys/key.ts'
 import type { CheckStep, HashAlgorithm, SignerIdentity } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import type { Issuer, Validity } from './authority.ts'
+import type { Authority, Issuer, Validity } from './authority.ts'
 import type { IdentityMatcher } from './identity.ts'
 import type { CertificateLog } from './sct.ts'
 import type { TimestampAuthority } from './tsa.ts'
@@ -23,7 +23,7 @@ export type SigstoreSigner =
 export interface CertificateSigner {
   /** The pinned certificate. Without anchors only its public key is used. */
   leaf?: Certificate
-  /** From `leaf` to an anchor, verified except for time. */
+  /** From `leaf` to an anchor, verified except for time. Absent if no chain is valid. */
   chain?: readonly Certificate[]
   anchors: readonly Certificate[]
   intermediates: readonly Certificate[]
@@ -102,8 +102,8 @@ export interface TransparencyLog extends Validity {
 export interface Trust {
   logs: readonly TransparencyLog[]
   issuers: readonly Issuer[]
-  /** Every CA certificate that is listed, usable as an issuer or not. For messages. */
-  authorities: readonly Certificate[]
+  /** Every CA that is listed, usable as an issuer or not. */
+  authorities: readonly Authority[]
   certificateLogs: readonly CertificateLog[]
   timestampAuthorities: readonly TimestampAuthority[]
   thresholds: Thresholds

@@ -25,6 +25,27 @@ const RSA_ENCRYPTION = '1.2.840.113549.1.1.1'
 const ED25519 = '1.3.101.112'
 const MGF1 = '1.2.840.113549.1.1.8'
 
+/** Names of common algorithms that are not verified here, for messages. */
+const UNSUPPORTED_NAMES: Readonly<Record<string, string>> = {
+  '1.2.840.113549.1.1.4': 'RSA and MD5',
+  '1.2.840.113549.1.1.5': 'RSA and SHA-1',
+  '1.2.840.10045.4.1': 'ECDSA and SHA-1',
+  '1.2.840.10040.4.3': 'DSA and SHA-1',
+  '2.16.840.1.101.3.4.3.2': 'DSA and SHA-256',
+  '2.16.840.1.101.3.4.3.17': 'ML-DSA-44',
+  '2.16.840.1.101.3.4.3.18': 'ML-DSA-65',
+  '2.16.840.1.101.3.4.3.19': 'ML-DSA-87',
+  '1.3.101.113': 'Ed448',
+  '1.3.14.3.2.26': 'SHA-1',
+  [RSA_PSS]: 'RSA-PSS and unusual parameters',
+}
+
+/** Names an unsupported signature or hash algorithm, from the content of its AlgorithmIdentifier. */
+export function describeAlgorithm(content: Bytes): string {
+  const { oid } = parseAlgorithm(content, 'algorithm')
+  return UNSUPPORTED_NAMES[oid] ?? `algorithm ${oid}`
+}
+
 /** The identifier's name in dotted form and its parameters, from the content of an AlgorithmIdentifier. */
 export function parseAlgorithm(
   content: Bytes,

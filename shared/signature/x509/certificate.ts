@@ -1,10 +1,14 @@
 import { type Bytes, equal } from '../../bytes.ts'
 import { MAX_CERTIFICATE_BYTES } from '../../limits/signature.ts'
+import { quote, truncate } from '../../truncate.ts'
 import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { type Extensions, parseExtensions } from './extensions.ts'
-import { type Name, parseName } from './name.ts'
+import { type Name, parseName, printName } from './name.ts'
 import { DerReader, readTime, smallInteger } from './reader.ts'
+
+/** The characters of a subject that a message shows: real ones have about a hundred. */
+const MAX_SHOWN_NAME_CHARS = 200
 
 /** A parsed certificate. Nothing about it is verified. */
 export interface Certificate extends Extensions {
@@ -55,12 +59,14 @@ export function parseCertificate(bytes: Bytes): Certificate {
   }
 }
 
-/**
- * The certificate as the Notary Project sees it. Its signature specification honours basic
- * constraints, key usage and extended key usage, and forbids evaluating any other extension.
- */
-export function underNotaryProfile(certificate: Certificate): Certificate {
-  return { ...certificate, unhandled: [] }
+/** The certificate's name for a message. Fulcio's certificates have only an alternative name. */
+export function describeCertificate({ subject, subjectAltNames }: Certificate): string {
+  const name = printName(subject)
+  if (name !== '') return truncate(name, MAX_SHOWN_NAME_CHARS)
+  const alternative = subjectAltNames?.find(({ value }) => value !== '')
+  return alternative
+    ? `the certificate for ${quote(alternative.value)}`
+    : 'a certificate without a name'
 }
 
 function parseTbs(reader: DerReader) {

@@ -1,13 +1,8 @@
 import { type Bytes, equal } from '../../bytes.ts'
-import { AdmissionError } from '../../errors.ts'
-import { MAX_CERTIFICATES } from '../../limits/signature.ts'
 import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from '../keys/key.ts'
 import { readSignatureAlgorithm } from './algorithm.ts'
-import type { Certificate } from './certificate.ts'
-import { printName } from './name.ts'
-
-/** Certificate signatures checked while one chain is looked for: cross-signed certificates would branch without end. */
-const MAX_CHAIN_CHECKS = 30
+import { type Certificate, describeCertificate } from './certificate.ts'
+import { TIME_STAMPING } from './leaf.ts'
 
 /** anyExtendedKeyUsage. */
 const ANY_PURPOSE = '2.5.29.37.0'
@@ -56,15 +51,15 @@ export async function isIssuedBy(certificate: Certificate, issuer: Certificate):
 
 /** Why the certificate may not issue others at this depth (number of CA certificates below it), or undefined when it may. */
 export function whyNotAuthority(certificate: Certificate, depth: number): string | undefined {
-  const { basicConstraints, keyUsage, unhandled, subject } = certificate
-  const name = printName(subject)
+  const { basicConstraints, keyUsage } = certificate
+  const name = describeCertificate(certificate)
   if (basicConstraints?.ca !== true) return `${name} is not a certificate authority`
   if ((basicConstraints.pathLength ?? depth) < depth)
     return `${name} has a path length limit that the chain exceeds`
   if (keyUsage !== undefined && !keyUsage.usages.has('keyCertSign')) {
     return `${name} may not sign certificates`
   }
-  return unhandled.length > 0 ? `${name} has extension ${unhandled[0]}, not supported` : undefined
+  return undefined
 }
 
 /** True when issuer and subject are the same name, as in a root. */
@@ -77,60 +72,14 @@ export function areValidAt(chain: readonly Certificate[], at: number): boolean {
   return chain.every(({ notBefore, notAfter }) => notBefore <= at && at <= notAfter)
 }
 
-/**
- * A chain from the leaf to a trust anchor, leaf and anchor included, or undefined when there is
- * none: names and signatures fit, issuers are authorities for the depth, and an intermediate that
- * limits its purposes allows this one. The caller checks validity periods. At most
- * `MAX_CERTIFICATES` long. Throws `SIGNATURE_MALFORMED` after `MAX_CHAIN_CHECKS` signature checks.
- */
-export async function buildChain(
-  leaf: Certificate,
-  { intermediates, anchors, purpose }: CertificatePool,
-): Promise<readonly Certificate[] | undefined> {
-  let checks = 0
-  const isIssuer = async (issuer: Certificate, chain: readonly Certificate[]) => {
-    const [tip] = chain.slice(-1)
-    if (tip === undefined || !equal(tip.issuer.der, issuer.subject.der)) return false
-    if (whyNotAuthority(issuer, chain.length - 1) !== undefined) return false
-    if (++checks > MAX_CHAIN_CHECKS) throw tooMany()
-    return isIssuedBy(tip, issuer)
-  }
-  const extend = async (
-    chain: readonly Certificate[],
-  ): Promise<readonly Certificate[] | undefined> => {
-    const [tip] = chain.slice(-1)
-    if (anchors.some((anchor) => tip && equal(anchor.der, tip.der))) return chain
-    if (chain.length >= MAX_CERTIFICATES) return undefined
-    for (const anchor of anchors) if (await isIssuer(anchor, chain)) return [...chain, anchor]
-    for (const each of intermediates) {
-      const usable = !chain.some(({ der }) => equal(der, each.der)) && allows(each, purpose)
-      if (!usable || !(await isIssuer(each, chain))) continue
-      const found = await extend([...chain, each])
-      if (found !== undefined) return found
-    }
-    return undefined
-  }
-  return extend([leaf])
-}
-
-/** The candidate certificates for building a chain. */
-export interface CertificatePool {
-  /** Certificates that came with the signature: untrusted. */
-  intermediates: readonly Certificate[]
-  anchors: readonly Certificate[]
-  /** Dotted object identifier of the extended key usage the leaf is used for. */
-  purpose: string
-}
-
 /** True when the certificate's purposes, if it limits them, include this one. */
 export function allows({ extendedKeyUsage }: Certificate, purpose: string): boolean {
   const purposes = extendedKeyUsage?.purposes
   return purposes === undefined || purposes.includes(purpose) || purposes.includes(ANY_PURPOSE)
 }
 
-function tooMany(): AdmissionError {
-  return new AdmissionError(
-    'SIGNATURE_MALFORMED',
-    `no certificate chain found in ${MAX_CHAIN_CHECKS} signature checks`,
-  )
+/** Why a CA may not issue certificates for this purpose, or undefined when it may. */
+export function whyNotFor(authority: Certificate, purpose: string): string | undefined {
+  if (allows(authority, purpose)) return undefined
+  return `the extended key usage of ${describeCertificate(authority)} does not allow ${purpose === TIME_STAMPING ? 'timestamps' : 'code signing'}`
 }

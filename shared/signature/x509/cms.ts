@@ -6,17 +6,18 @@ import {
 } from '../../limits/signature.ts'
 import { type DerElement, TAG } from '../der.ts'
 import { computeDigest } from '../keys/key.ts'
-import type { HashAlgorithm } from '../types.ts'
 import { malformed } from '../untrusted.ts'
-import { readHash, readSignatureAlgorithm } from './algorithm.ts'
-import { type Certificate, parseCertificate } from './certificate.ts'
+import { describeAlgorithm, readHash, readSignatureAlgorithm } from './algorithm.ts'
+import { type Certificate, describeCertificate, parseCertificate } from './certificate.ts'
 import { verifyUnder } from './chain.ts'
 import { type Name, parseName } from './name.ts'
 import { DerReader, dottedOid } from './reader.ts'
+import { type Failure, whyUnsupportedKey } from './support.ts'
 
 const SIGNED_DATA = '1.2.840.113549.1.7.2'
 const CONTENT_TYPE = '1.2.840.113549.1.9.3'
 const MESSAGE_DIGEST = '1.2.840.113549.1.9.4'
+const SIGNING_CERTIFICATE_V1 = '1.2.840.113549.1.9.16.2.12'
 const SIGNING_CERTIFICATE_V2 = '1.2.840.113549.1.9.16.2.47'
 
 /** A CMS SignedData with its content inside and one signer. Nothing about it is verified. */
@@ -30,8 +31,8 @@ export interface SignedData {
 
 interface SignerInfo {
   id: { issuer: Name; serial: Bytes } | { keyId: Bytes }
-  /** Undefined for hashes that are not used here, SHA-1 among them. */
-  hash: HashAlgorithm | undefined
+  /** Content of the digest's AlgorithmIdentifier. */
+  digestAlgorithm: Bytes
   /** The signed attributes as a SET, which is what the signature is over. */
   signedAttributes: Bytes
   attributes: ReadonlyMap<string, DerElement>
@@ -76,8 +77,10 @@ export function parseSignedData(bytes: Bytes): SignedData {
 
 /** The verified signer of a SignedData, or why verification failed. */
 export type SignedDataCheck =
-  | { valid: true; signer: Certificate }
-  | { valid: false; reason: string }
+  | { status: 'verified'; signer: Certificate }
+  /** Nothing that could be checked is wrong, but `signer` is only claimed. */
+  | { status: 'unsupported'; signer: Certificate; reason: string }
+  | { status: 'refused'; reason: string }
 
 /**
  * Whether the signer's certificate, which must be in the SignedData unless it is pinned, signed the
@@ -90,39 +93,66 @@ export async function checkSignedData(
   data: SignedData,
   pinned?: Certificate,
 ): Promise<SignedDataCheck> {
-  const no = (reason: string): SignedDataCheck => ({ valid: false, reason })
-  const { signer } = data
-  const { hash, attributes } = signer
-  if (hash === undefined) return no('its hash is not SHA-256, SHA-384 or SHA-512')
+  const { id, attributes } = data.signer
   const known = pinned === undefined ? data.certificates : [pinned]
-  const certificate = known.find((each) => isNamedBy(each, signer.id))
-  if (certificate === undefined) {
-    return no(pinned ? 'it has a different signer' : 'the certificate of its signer is not in it')
+  const signer = known.find((each) => isNamedBy(each, id))
+  if (signer === undefined) {
+    return refuse(
+      pinned ? 'it has a different signer' : 'the certificate of its signer is not in it',
+    )
   }
   const type = attributes.get(CONTENT_TYPE)
   if (type?.tag !== TAG.oid || dottedOid(type.content) !== data.contentType) {
-    return no('its signed content type does not match')
+    return refuse('its signed content type does not match')
+  }
+  const isCertain = pinned !== undefined && !attributes.has(SIGNING_CERTIFICATE_V2)
+  const failures = [
+    isCertain ? undefined : await checkSigningCertificate(attributes, signer),
+    await checkSignature(data, signer),
+  ]
+  const failure = failures.find((each) => each?.status === 'refused') ?? failures.find(Boolean)
+  if (failure === undefined) return { status: 'verified', signer }
+  const { status, reason } = failure
+  return status === 'refused' ? { status, reason } : { status, reason, signer }
+}
+
+const refuse = (reason: string) => ({ status: 'refused' as const, reason })
+
+/** The failure for an algorithm. `use` says what the signer did with it. */
+function unsupported(signer: Certificate, use: string, algorithm: string): Failure {
+  const reason = `${describeCertificate(signer)} ${use} with ${algorithm}, which is not supported`
+  return { status: 'unsupported', reason }
+}
+
+async function checkSignature(
+  { signer, content }: SignedData,
+  certificate: Certificate,
+): Promise<Failure | undefined> {
+  const { digestAlgorithm, attributes, signedAttributes, signature } = signer
+  const hash = readHash(digestAlgorithm, 'digest algorithm')
+  if (hash === undefined) {
+    return unsupported(certificate, 'hashed it', describeAlgorithm(digestAlgorithm))
   }
   const digest = attributes.get(MESSAGE_DIGEST)
   if (
     digest?.tag !== TAG.octetString ||
-    !equal(digest.content, await computeDigest(hash, data.content))
+    !equal(digest.content, await computeDigest(hash, content))
   ) {
-    return no('its message digest is not that of its content')
+    return refuse('its message digest is not that of its content')
   }
-  const named = attributes.get(SIGNING_CERTIFICATE_V2)
-  const isCertain = pinned !== undefined && named === undefined
-  if (!isCertain && !(await namesCertificate(named, certificate))) {
-    return no('its signed attributes do not name the certificate of its signer')
-  }
+  const reason = await whyUnsupportedKey(certificate)
+  if (reason !== undefined) return { status: 'unsupported', reason }
   const algorithm = readSignatureAlgorithm(signer.algorithm, 'CMS signature algorithm', hash)
-  if (algorithm === undefined || (algorithm.hash !== undefined && algorithm.hash !== hash)) {
-    return no('its signature algorithm is not supported')
+  if (algorithm === undefined) {
+    return unsupported(certificate, 'signed it', describeAlgorithm(signer.algorithm))
   }
-  const { signedAttributes, signature } = signer
-  return (await verifyUnder(certificate.spki, algorithm, signedAttributes, signature))
-    ? { valid: true, signer: certificate }
-    : no('its signature does not match the certificate of its signer')
+  if (!(await verifyUnder(certificate.spki, algorithm, signedAttributes, signature))) {
+    return refuse('its signature does not match the certificate of its signer')
+  }
+  const { hash: signedHash = hash } = algorithm
+  return signedHash === hash
+    ? undefined
+    : unsupported(certificate, 'signed it', `${signedHash} over a ${hash} digest`)
 }
 
 function parseCertificates(content: Bytes): readonly Certificate[] {
@@ -138,7 +168,7 @@ function parseSigner(content: Bytes): SignerInfo {
   const reader = new DerReader(content, 'SignerInfo')
   reader.next(TAG.integer)
   const id = parseSignerId(reader)
-  const hash = readHash(reader.next(TAG.sequence).content, 'digest algorithm')
+  const digestAlgorithm = reader.next(TAG.sequence).content
   const signed = reader.next(0xa0)
   const algorithm = reader.next(TAG.sequence).content
   const signature = reader.next(TAG.octetString).content
@@ -146,7 +176,7 @@ function parseSigner(content: Bytes): SignerInfo {
   reader.end()
   return {
     id,
-    hash,
+    digestAlgorithm,
     // The signature covers them with the SET tag, not the implicit tag that they are sent with.
     signedAttributes: concat(Uint8Array.of(TAG.set), signed.whole.subarray(1)),
     attributes: parseAttributes(signed.content),
@@ -191,26 +221,33 @@ function isNamedBy(certificate: Certificate, id: SignerInfo['id']): boolean {
   return equal(certificate.issuer.der, id.issuer.der) && equal(certificate.serial, id.serial)
 }
 
-/** True when the first ESSCertIDv2 is this certificate: its hash, and its issuer and serial number where they are given. */
-async function namesCertificate(
-  attribute: DerElement | undefined,
+/** The first ESSCertIDv2 must be this certificate: its hash, and its issuer and serial number where they are given. */
+async function checkSigningCertificate(
+  attributes: SignerInfo['attributes'],
   certificate: Certificate,
-): Promise<boolean> {
-  if (attribute?.tag !== TAG.sequence) return false
+): Promise<Failure | undefined> {
+  const mismatch = refuse('its signed attributes do not name the certificate of its signer')
+  const attribute = attributes.get(SIGNING_CERTIFICATE_V2)
+  if (attribute === undefined && attributes.has(SIGNING_CERTIFICATE_V1)) {
+    return unsupported(certificate, 'named its certificate', 'SHA-1')
+  }
+  if (attribute?.tag !== TAG.sequence) return mismatch
   const id = new DerReader(attribute.content, 'signing certificate').enter().enter()
   const algorithm = id.optional(TAG.sequence)
   const certHash = id.next(TAG.octetString).content
   const issuerSerial = id.optional(TAG.sequence)
   id.end()
-  const hash = algorithm === undefined ? 'sha256' : readHash(algorithm.content, 'certificate hash')
-  if (hash === undefined || !equal(certHash, await computeDigest(hash, certificate.der)))
-    return false
-  if (issuerSerial === undefined) return true
+  const hash = algorithm && readHash(algorithm.content, 'certificate hash')
+  if (algorithm !== undefined && hash === undefined) {
+    return unsupported(certificate, 'named its certificate', describeAlgorithm(algorithm.content))
+  }
+  if (!equal(certHash, await computeDigest(hash ?? 'sha256', certificate.der))) return mismatch
+  if (issuerSerial === undefined) return undefined
   const reader = new DerReader(issuerSerial.content, 'issuerSerial')
   const names = reader.enter()
   const directory = new DerReader(names.next(0xa4).content, 'issuer').next(TAG.sequence)
-  return (
+  const isSame =
     equal(directory.whole, certificate.issuer.der) &&
     equal(reader.next(TAG.integer).content, certificate.serial)
-  )
+  return isSame ? undefined : mismatch
 }

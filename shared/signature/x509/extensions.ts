@@ -44,10 +44,7 @@ export interface Extensions {
   issuerUrls?: readonly string[]
   /** Exempts an OCSP responder from revocation checks (RFC 6960 section 4.2.2.2.1). */
   ocspNoCheck?: true
-  /**
-   * OIDs that a verifier must honour but this one cannot: unknown critical extensions, and name
-   * constraints even when not critical.
-   */
+  /** The OIDs of unknown critical extensions, which a verifier must honour but this one cannot. */
   unhandled: readonly string[]
   /** Every extension's raw value by dotted OID, for specific ones such as Fulcio's and SCTs. */
   values: ReadonlyMap<string, Bytes>
@@ -56,10 +53,16 @@ export interface Extensions {
 type Mutable = { -readonly [K in keyof Extensions]: Extensions[K] }
 
 /**
- * Safe to ignore even when critical: certificatePolicies restricts nothing that is checked here.
+ * The extensions that `checkConstraints` reads from `values`. They are not parsed with the others,
+ * because a malformed one must not fail a Notary signature.
  */
-const HARMLESS = new Set(['2.5.29.32'])
-const NAME_CONSTRAINTS = '2.5.29.30'
+export const CONSTRAINT_OIDS = {
+  nameConstraints: '2.5.29.30',
+  certificatePolicies: '2.5.29.32',
+  policyMappings: '2.5.29.33',
+  policyConstraints: '2.5.29.36',
+  inhibitAnyPolicy: '2.5.29.54',
+}
 
 const PARSERS: Readonly<Record<string, (value: Bytes, critical: boolean, out: Mutable) => void>> = {
   '2.5.29.19': (value, critical, out) => {
@@ -161,7 +164,7 @@ export function parseExtensions(reader: DerReader): Extensions {
     values.set(oid, value)
     const parse = Object.hasOwn(PARSERS, oid) ? PARSERS[oid] : undefined
     if (parse !== undefined) parse(value, critical, out)
-    else if ((critical && !HARMLESS.has(oid)) || oid === NAME_CONSTRAINTS) unhandled.push(oid)
+    else if (critical && !Object.values(CONSTRAINT_OIDS).includes(oid)) unhandled.push(oid)
   }
   return out
 }

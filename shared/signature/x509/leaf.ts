@@ -38,7 +38,6 @@ export function whyNotTimestamper(certificate: Certificate): string | undefined 
 export function whyNotLeaf({
   basicConstraints,
   keyUsage,
-  unhandled,
   subject,
 }: Certificate): string | undefined {
   const name = printName(subject)
@@ -47,5 +46,5 @@ export function whyNotLeaf({
   if (!keyUsage.usages.has('digitalSignature')) return `${name} is not for signatures`
   const forbidden = FORBIDDEN_USAGES.find((usage) => keyUsage.usages.has(usage))
   if (forbidden !== undefined) return `${name} has key usage ${forbidden}`
-  return unhandled.length > 0 ? `${name} has extension ${unhandled[0]}, not supported` : undefined
+  return undefined
 }

@@ -1,11 +1,13 @@
 import { type Bytes, equal } from '../../bytes.ts'
+import { AdmissionError } from '../../errors.ts'
 import { TAG } from '../der.ts'
 import { computeDigest } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { malformed } from '../untrusted.ts'
-import { readHash } from './algorithm.ts'
-import { type Certificate, underNotaryProfile } from './certificate.ts'
-import { areValidAt, buildChain } from './chain.ts'
+import { describeAlgorithm, readHash } from './algorithm.ts'
+import { buildChain } from './build-chain.ts'
+import { type Certificate, describeCertificate } from './certificate.ts'
+import { areValidAt } from './chain.ts'
 import { checkSignedData, parseSignedData, type SignedData, type SignedDataCheck } from './cms.ts'
 import { readExtensions } from './extensions.ts'
 import { TIME_STAMPING, whyNotTimestamper } from './leaf.ts'
@@ -20,6 +22,10 @@ const QUALIFIED_STATEMENTS = '1.3.6.1.5.5.7.1.3'
 /** The baseline policy of RFC 3628 and its accuracy (section 5.2), for tokens that state none. */
 const BASELINE_POLICY = '0.4.0.2023.1.1'
 const BASELINE_ACCURACY_MS = 1000
+
+/** Reasons for refusing a timestamp that Notary and Sigstore share. */
+export const UNCHAINED_AUTHORITY = 'its authority does not chain to a trusted certificate'
+export const UNTIMELY_AUTHORITY = 'a certificate of its authority was not valid at its time'
 
 /** The time range that a trusted timestamp proves, or why verification failed. */
 export type TimestampCheck =
@@ -36,8 +42,8 @@ export type TimestampCheck =
 /**
  * Whether the RFC 3161 TimeStampToken (the CMS, not the TimeStampResp around it) is about `message`
  * and by an authority that chains to one of the anchors with all certificates valid at its time,
- * under the Notary Project's profile. Throws `SIGNATURE_MALFORMED` for a token that cannot be read
- * and `KEY_INVALID` for a key outside the algorithm table.
+ * under the Notary Project's profile. Throws `SIGNATURE_MALFORMED` for a token that cannot be read,
+ * and `SIGNATURE_UNSUPPORTED` for one that may be by such an authority but cannot be checked.
  */
 export async function checkTimestamp(
   token: Bytes,
@@ -47,17 +53,25 @@ export async function checkTimestamp(
   const no = (reason: string): TimestampCheck => ({ valid: false, reason })
   const opened = openTimestamp(token)
   const { earliest, latest } = opened
-  const intermediates = opened.data.certificates.map(underNotaryProfile)
-  const data = { ...opened.data, certificates: intermediates }
-  const signed = await checkSigner({ ...opened, data }, message)
-  if (!signed.valid) return signed
-  const pool = { intermediates, anchors: anchors.map(underNotaryProfile), purpose: TIME_STAMPING }
-  const chain = await buildChain(signed.signer, pool)
-  if (chain === undefined) return no('its authority does not chain to a trusted certificate')
-  if (!areValidAt(chain, earliest) || !areValidAt(chain, latest)) {
-    return no('a certificate of its authority was not valid at its time')
-  }
-  return { valid: true, earliest, latest, chain }
+  const signed = await checkSigner(opened, message)
+  if (signed.status === 'refused') return no(signed.reason)
+  const whyNotTimely = (certificate: Certificate) =>
+    [earliest, latest].every((at) => areValidAt([certificate], at)) ? undefined : UNTIMELY_AUTHORITY
+  const built = await buildChain(signed.signer, {
+    intermediates: opened.data.certificates,
+    anchors,
+    purpose: TIME_STAMPING,
+    whyNotIssuer: whyNotTimely,
+    profile: 'notary',
+  })
+  if (built.status === 'unchained') return no(UNCHAINED_AUTHORITY)
+  const refusal = built.status === 'refused' ? built.reason : whyNotTimely(signed.signer)
+  if (refusal !== undefined) return no(refusal)
+  const unsupported = (reason: string) =>
+    new AdmissionError('SIGNATURE_UNSUPPORTED', `the timestamp cannot be verified: ${reason}`)
+  if (signed.status === 'unsupported') throw unsupported(signed.reason)
+  if (built.status !== 'found') throw unsupported(built.reason)
+  return { valid: true, earliest, latest, chain: built.chain }
 }
 
 /** A TimeStampToken. Nothing about it is verified. */
@@ -70,6 +84,8 @@ export interface TimestampToken {
   earliest: number
   latest: number
   authority?: Name
+  /** An imprint hash or a critical extension that is not supported, as the object of a sentence. */
+  unsupported: string | undefined
 }
 
 /** The token in the DER. Throws `SIGNATURE_MALFORMED`. */
@@ -79,26 +95,26 @@ export function openTimestamp(token: Bytes): TimestampToken {
 
 /**
  * Verifies that the token covers `message` and is signed by a timestamping certificate: the pinned
- * one, or else the embedded one, whose chain the caller must verify. Throws `KEY_INVALID` for an
- * unsupported key.
+ * one, or else the embedded one, whose chain the caller must verify.
  */
 export async function checkSigner(
-  { data, hash, imprint, authority }: TimestampToken,
+  { data, hash, imprint, authority, unsupported }: TimestampToken,
   message: Bytes,
   pinned?: Certificate,
 ): Promise<SignedDataCheck> {
-  const no = (reason: string): SignedDataCheck => ({ valid: false, reason })
-  if (hash === undefined) return no('its imprint is not SHA-256, SHA-384 or SHA-512')
-  if (!equal(imprint, await computeDigest(hash, message)))
+  const no = (reason: string): SignedDataCheck => ({ status: 'refused', reason })
+  if (hash !== undefined && !equal(imprint, await computeDigest(hash, message)))
     return no('its imprint does not match the signature')
   const signed = await checkSignedData(data, pinned)
-  if (!signed.valid) return signed
+  if (signed.status === 'refused') return signed
   const error = whyNotTimestamper(signed.signer)
   if (error !== undefined) return no(error)
   if (authority && !sameName(authority, signed.signer.subject)) {
     return no('it names another authority than its signer')
   }
-  return signed
+  if (unsupported === undefined) return signed
+  const reason = `${describeCertificate(signed.signer)} made it with ${unsupported}, which is not supported`
+  return { status: 'unsupported', signer: signed.signer, reason }
 }
 
 /** TSTInfo (RFC 3161 section 2.4.2). */
@@ -111,7 +127,8 @@ function parseInfo(data: SignedData): TimestampToken {
   }
   const policy = dottedOid(reader.next(TAG.oid).content)
   const imprint = reader.enter()
-  const hash = readHash(imprint.next(TAG.sequence).content, 'message imprint')
+  const algorithm = imprint.next(TAG.sequence).content
+  const hash = readHash(algorithm, 'message imprint')
   const digest = imprint.next(TAG.octetString).content
   imprint.end()
   reader.next(TAG.integer)
@@ -124,12 +141,13 @@ function parseInfo(data: SignedData): TimestampToken {
   reader.optional(TAG.integer)
   const authority = reader.optional(0xa0)
   const extensions = reader.optional(0xa1)
-  if (extensions !== undefined) refuseCritical(extensions.content)
+  const critical = extensions && describeCritical(extensions.content)
   reader.end()
   return {
     data,
     hash,
     imprint: digest,
+    unsupported: hash === undefined ? `an imprint in ${describeAlgorithm(algorithm)}` : critical,
     time,
     // Rounded outwards, so that rounding never moves a time into a validity period.
     earliest: Math.floor(time - margin),
@@ -138,11 +156,11 @@ function parseInfo(data: SignedData): TimestampToken {
   }
 }
 
-function refuseCritical(extensions: Bytes): void {
+function describeCritical(extensions: Bytes): string | undefined {
   const unknown = readExtensions(new DerReader(extensions, 'TSTInfo extensions'), 'TSTInfo').find(
     ({ oid, critical }) => critical && oid !== QUALIFIED_STATEMENTS,
   )
-  if (unknown !== undefined) throw malformed(`TSTInfo has extension ${unknown.oid}, not supported`)
+  return unknown && `the critical extension ${unknown.oid}`
 }
 
 function authorityName(content: Bytes): Name {

@@ -61,7 +61,7 @@ export async function identifySigner(
 async function isIssuedUnder(roots: readonly Trust[], certificate: Certificate): Promise<boolean> {
   const issued = { signing: { times: [certificate.notBefore] }, untrusted: [] }
   const chains = await Promise.all(roots.map((root) => findChain(certificate, root, issued)))
-  return chains.some((chain) => typeof chain !== 'string')
+  return chains.some(({ status }) => status !== 'refused')
 }
 
 function readFulcioCertificate({ bundle, layer }: SignedContent): Certificate | undefined {

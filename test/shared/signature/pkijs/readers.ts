@@ -6,8 +6,9 @@ import { AdmissionError } from '#shared/errors.ts'
 import { readCrl } from '#shared/signature/revocation/crl.ts'
 import { readOcsp } from '#shared/signature/revocation/ocsp.ts'
 import type { CertificateStatus } from '#shared/signature/revocation/types.ts'
+import { buildChain } from '#shared/signature/x509/build-chain.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
-import { areValidAt, buildChain } from '#shared/signature/x509/chain.ts'
+import { areValidAt } from '#shared/signature/x509/chain.ts'
 import { CODE_SIGNING } from '#test/fakes/pki.ts'
 
 export const NOW = new Date('2026-06-01T00:00:00Z')
@@ -49,7 +50,7 @@ export const ours: Reader = {
       const [leaf, ...intermediates] = chain.map(parseCertificate)
       const pool = { intermediates, anchors: [parseCertificate(root)], purpose: CODE_SIGNING }
       const built = await buildChain(leaf!, pool)
-      return built !== undefined && areValidAt(built, NOW.getTime())
+      return built.status === 'found' && areValidAt(built.chain, NOW.getTime())
     }),
   crl: (list, certificate, issuer) =>
     ifRefused('unknown', async () => {

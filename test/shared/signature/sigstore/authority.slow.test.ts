@@ -1,22 +1,22 @@
 import { describe, expect, test } from 'vitest'
-import * as der from '#cli/crypto/der.ts'
-import { toBase64, utf8 } from '#shared/bytes.ts'
+import { toBase64 } from '#shared/bytes.ts'
+import { names, permit } from '#test/fakes/constraints.ts'
 import { authorityOf, mintSigner, type SignerOptions, SignerWorld } from '#test/fakes/fulcio.ts'
 import {
   type CertificateOptions,
   CODE_SIGNING,
-  extension,
   type Minted,
   mintIntermediate,
   mintRoot,
   NOTARY_NAME,
 } from '#test/fakes/pki.ts'
-import type { Json } from '#test/fakes/sigstore.ts'
+import { type Json, SUBJECT } from '#test/fakes/sigstore.ts'
 import { AT, judgeBundle, refused } from './setup.ts'
 
 const day = (text: string) => new Date(`${text}T00:00:00Z`)
 const secondsOf = (shift: number) => new Date(AT + shift * 1000)
 const NO_SCT = { thresholds: { certificateLogs: 0 } }
+const NAME = 'C=US, ST=WA, O=Example, CN='
 const NOBODY = refused('certificate is not trusted: no trusted authority issued it')
 const UNTIMELY = refused(
   'certificate is not trusted: its authority was not valid when the signature was made',
@@ -44,6 +44,10 @@ const judge = (shape: Shape) => {
 describe('a chain is verified', () => {
   test.each<{ name: string; shape: Shape }>([
     { name: 'through an intermediate', shape: {} },
+    {
+      name: 'within name constraints',
+      shape: { intermediate: { extra: [permit(names.uri('.example.com'))] } },
+    },
     {
       name: 'of P-384 and SHA-384, as Fulcio has it',
       shape: {
@@ -139,42 +143,42 @@ describe('a chain is verified', () => {
 })
 
 describe('a chain is rejected', () => {
-  const constraint = (critical: boolean) =>
-    extension(
-      '2.5.29.30',
-      der.sequence(der.context(0, der.sequence(der.contextPrimitive(2, utf8('example.com'))))),
-      critical,
-    )
-  test.each<{ name: string; shape: Shape; verdict?: Json }>([
-    { name: 'an intermediate that is not a CA', shape: { intermediate: { ca: null } } },
+  const untrusted = (reason: string) => refused(`certificate is not trusted: ${reason}`)
+  const notForCode = (name: string) =>
+    untrusted(`the extended key usage of ${NAME}${name} does not allow code signing`)
+  test.each<{ name: string; shape: Shape; verdict: Json }>([
+    {
+      name: 'an intermediate that is not a CA',
+      shape: { intermediate: { ca: null } },
+      verdict: untrusted(`${NAME}intermediate is not a certificate authority`),
+    },
     {
       name: 'an intermediate that may not sign certificates',
       shape: { intermediate: { usages: [6] } },
+      verdict: untrusted(`${NAME}intermediate may not sign certificates`),
     },
     {
       name: 'an intermediate for web servers',
       shape: { intermediate: { purposes: ['1.3.6.1.5.5.7.3.1'] } },
+      verdict: notForCode('intermediate'),
     },
-    { name: 'a root for web servers', shape: { root: { purposes: ['1.3.6.1.5.5.7.3.1'] } } },
+    {
+      name: 'a root for web servers',
+      shape: { root: { purposes: ['1.3.6.1.5.5.7.3.1'] } },
+      verdict: notForCode('root'),
+    },
     {
       name: 'a root that has a path length limit that the chain exceeds',
       shape: { root: { ca: { pathLength: 0 } } },
+      verdict: untrusted(`${NAME}root has a path length limit that the chain exceeds`),
     },
     {
-      name: 'name constraints, which are not supported',
-      shape: { intermediate: { extra: [constraint(true)] } },
+      name: 'a signer outside the name constraints of the root',
+      shape: { root: { extra: [permit(names.uri('example.org'))] } },
+      verdict: untrusted(
+        `the URI "${SUBJECT}" of the certificate for "${SUBJECT}" violates the name constraints of ${NAME}root, which permit only "example.org"`,
+      ),
     },
-    {
-      name: 'name constraints that are not critical',
-      shape: { root: { extra: [constraint(false)] } },
-    },
-    {
-      name: 'an unknown critical extension on the root',
-      shape: { root: { extra: [extension('1.2.3', utf8('x'), true)] } },
-    },
-    { name: 'an intermediate signed with SHA-1', shape: { intermediate: { hash: 'sha1' } } },
-    { name: 'a signer signed with SHA-1', shape: { signer: { hash: 'sha1' } } },
-    { name: 'a root with a key too short', shape: { root: { spec: 'RSA 1024' } } },
     {
       name: 'an intermediate that began a second later',
       shape: { intermediate: { validity: [secondsOf(1), day('2027-01-01')] } },
@@ -191,13 +195,6 @@ describe('a chain is rejected', () => {
       verdict: UNTIMELY,
     },
     {
-      name: 'a signer with an unknown critical extension',
-      shape: {
-        signer: { more: [extension('1.3.6.1.4.1.11129.2.4.3', Uint8Array.of(5, 0), true)] },
-      },
-      verdict: refused('certificate has extension 1.3.6.1.4.1.11129.2.4.3, not supported'),
-    },
-    {
       name: 'a signer whose only purpose is anyExtendedKeyUsage',
       shape: { signer: { purposes: ['2.5.29.37.0'] } },
       verdict: refused('certificate is not for code signing'),
@@ -209,7 +206,7 @@ describe('a chain is rejected', () => {
         'certificate: public key: found an RSA key of 1024 bits, expected 2048 to 8192',
       ),
     },
-  ])('with $name', async ({ shape, verdict = NOBODY }) => {
+  ])('with $name', async ({ shape, verdict }) => {
     expect(await judge(shape)).toEqual(verdict)
   })
 
@@ -228,7 +225,9 @@ describe('a chain is rejected', () => {
     const signer = mintSigner({ issuer: middle, subject: NOTARY_NAME('signer'), keyName: 'first' })
     const world = new SignerWorld(mintSigner({ issuer: signer, subject: NOTARY_NAME('second') }))
     const bundle = bringing(world.bundle({ mediaType: V02 }), [signer])
-    expect(await judgeBundle(bundle, world.rootWith([middle, anchor]), NO_SCT)).toEqual(NOBODY)
+    expect(await judgeBundle(bundle, world.rootWith([middle, anchor]), NO_SCT)).toEqual(
+      untrusted(`${NAME}signer is not a certificate authority`),
+    )
   })
 
   test('below a break in the trusted chain, and verified above it', async () => {
@@ -240,16 +239,6 @@ describe('a chain is rejected', () => {
     const direct = new SignerWorld(mintSigner({ issuer: anchor }))
     const root = direct.rootWith([mintIntermediate(stranger), anchor])
     expect(await judgeBundle(direct.bundle(), root, NO_SCT)).toMatchObject({ status: 'verified' })
-  })
-
-  test('with an intermediate in the bundle whose key is too short', async () => {
-    const { anchor, world } = threeOf()
-    const weak = mintIntermediate(anchor, { spec: 'RSA 1024', keyName: 'weak' })
-    const forged = new SignerWorld(mintSigner({ issuer: weak }))
-    const root = world.rootWith([anchor])
-    root.tlogs = forged.trustedRoot().tlogs
-    const bundle = bringing(forged.bundle({ mediaType: V02 }), [weak])
-    expect(await judgeBundle(bundle, root, NO_SCT)).toMatchObject({ status: 'rejected' })
   })
 
   test.each([

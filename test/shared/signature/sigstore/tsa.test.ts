@@ -5,14 +5,17 @@ import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
 import { createTrust } from '#shared/signature/sigstore/trust.ts'
 import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { verifyTimestamp } from '#shared/signature/sigstore/tsa.ts'
+import { names, permit } from '#test/fakes/constraints.ts'
 import { authorityOf } from '#test/fakes/fulcio.ts'
 import {
   DIGITAL_SIGNATURE,
+  extension,
   type Minted,
   mint,
   mintIntermediate,
   mintRoot,
   NOTARY_NAME,
+  NULL,
   pemOf,
   TIME_STAMPING,
 } from '#test/fakes/pki.ts'
@@ -103,6 +106,10 @@ describe('a timestamp counts', () => {
       token: { chain: p384.chain, digestHash: 'sha384', imprintHash: 'sha512' },
       trusted: p384.chain,
     },
+    {
+      name: 'by an authority within the name constraints of its root',
+      trusted: [mintTsa({}, { extra: [permit(names.directory([['2.5.4.6', 'US']]))] }).root],
+    },
     { name: 'by an authority under an intermediate', token: { chain }, trusted: chain },
     { name: 'by an authority that is in it alone, under a root', token: {}, trusted: [usual.root] },
     {
@@ -162,7 +169,8 @@ describe('a timestamp does not count', () => {
   const late = mintTsa({ validity: [new Date(AT + 1000), new Date(AT + 9000)] })
   const early = mintTsa({ validity: [new Date(AT - 9000), new Date(AT - 1000)] })
   const agedRoot = mintTsa({}, { validity: [new Date(AT - 9000), new Date(AT - 1000)] })
-  const weak = mintTsa({ spec: 'RSA 1024' })
+  const constrained = mintTsa({}, { extra: [permit(names.directory([['2.5.4.6', 'DE']]))] })
+  const violation = `the directory name of ${name('tsa')} violates the name constraints of ${name('tsa root')}, which permit only "C=DE"`
   test.each<{ name: string; why: string } & Setup>([
     {
       name: 'over another signature',
@@ -208,14 +216,32 @@ describe('a timestamp does not count', () => {
       why: 'its signature does not match the certificate of its signer',
     },
     {
-      name: 'with SHA-1',
-      token: { digestHash: 'sha1' },
-      why: 'its hash is not SHA-256, SHA-384 or SHA-512',
+      name: 'with SHA-1 by a stranger',
+      token: { chain: stranger.chain, digestHash: 'sha1' },
+      trusted: [usual.root],
+      why: 'its authority does not chain to a trusted certificate',
     },
     {
-      name: 'over SHA-1',
-      token: { imprintHash: 'sha1' },
-      why: 'its imprint is not SHA-256, SHA-384 or SHA-512',
+      name: 'with SHA-1 over another signature',
+      token: { digestHash: 'sha1' },
+      message: utf8('another') as Bytes,
+      why: 'its imprint does not match the signature',
+    },
+    {
+      name: 'over SHA-1 whose signature was touched',
+      token: { imprintHash: 'sha1', touchSignature: true },
+      why: 'its signature does not match the certificate of its signer',
+    },
+    {
+      name: 'by a pinned authority outside the name constraints of its root',
+      trusted: constrained.chain,
+      token: { chain: constrained.chain },
+      why: violation,
+    },
+    {
+      name: 'by a brought certificate outside the name constraints of its root',
+      trusted: [constrained.root],
+      why: violation,
     },
     {
       name: 'of other content than it signed',
@@ -254,12 +280,6 @@ describe('a timestamp does not count', () => {
       token: { chain: agedRoot.chain },
       trusted: agedRoot.chain,
       why: 'a certificate of its authority was not valid at its time',
-    },
-    {
-      name: 'by a brought certificate whose key is too short',
-      token: { chain: weak.chain },
-      trusted: [weak.root],
-      why: 'public key: found an RSA key of 1024 bits, expected 2048 to 8192',
     },
     {
       name: 'by an authority for everything',
@@ -311,10 +331,56 @@ describe('a timestamp does not count', () => {
         const read = await verifyTimestamp(changed, SIGNATURE, timestampAuthorities)
         const cut = await verifyTimestamp(whole.subarray(0, at), SIGNATURE, timestampAuthorities)
         // A digest algorithm's NULL, the certificate that is pinned anyway, and unsigned parts may change without harm.
-        return 'refused' in cut && ('refused' in read || read.time === AT)
+        return 'refused' in cut && (!('time' in read) || read.time === AT)
       }),
       { numRuns: scale(300) },
     )
+  })
+})
+
+describe('a timestamp of a trusted authority is unsupported', () => {
+  const unknown = extension('1.2.3', NULL, true)
+  const weak = mintTsa({ spec: 'RSA 1024' })
+  const underWeak = mintTsa({}, { spec: 'RSA 1024' })
+  const essV1 = der.sequence(der.oid('1.2.840.113549.1.9.16.2.12'), der.set(der.sequence()))
+  test.each<{ name: string; why: string } & Setup>([
+    { name: 'with SHA-1', token: { digestHash: 'sha1' }, why: 'CN=tsa hashed it with SHA-1' },
+    { name: 'over SHA-1', token: { imprintHash: 'sha1' }, why: 'with an imprint in SHA-1' },
+    {
+      name: 'with an unknown critical extension',
+      token: { infoTail: [der.context(1, unknown)] },
+      why: 'CN=tsa made it with the critical extension 1.2.3',
+    },
+    {
+      name: 'if it names the certificate that it brings by SHA-1',
+      token: { attributes: (all) => [...all.slice(0, 2), essV1] },
+      trusted: [usual.root],
+      why: 'CN=tsa named its certificate with SHA-1',
+    },
+    {
+      name: 'by a brought certificate whose key is too short',
+      token: { chain: weak.chain },
+      trusted: [weak.root],
+      why: 'CN=tsa has a key that is not supported (public key: found an RSA key of 1024 bits',
+    },
+    {
+      name: 'by a pinned certificate under a root whose key is too short',
+      token: { chain: underWeak.chain },
+      trusted: underWeak.chain,
+      why: 'CN=tsa root has a key that is not supported',
+    },
+    {
+      name: 'by a pinned certificate that is signed with SHA-1',
+      ...byUnfit({ hash: 'sha1' }),
+      why: 'CN=tsa is signed with ECDSA and SHA-1',
+    },
+    {
+      name: 'by a pinned certificate with an unknown critical extension',
+      ...byUnfit({ extra: [unknown] }),
+      why: 'CN=tsa has the critical extension 1.2.3',
+    },
+  ])('$name', async ({ name: _, why, ...setup }) => {
+    expect(await stamp(setup)).toEqual({ unsupported: expect.stringContaining(why) })
   })
 })
 

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { buildChain } from '#shared/signature/x509/build-chain.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
-import { areValidAt, buildChain, getKey, isSelfIssued } from '#shared/signature/x509/chain.ts'
+import { areValidAt, getKey, isSelfIssued } from '#shared/signature/x509/chain.ts'
 import {
   CODE_SIGNING,
   type Minted,
@@ -20,13 +21,14 @@ async function build(
   intermediates: readonly Minted[],
   anchors: readonly Minted[],
   of: Minted = leaf,
-): Promise<number | undefined> {
-  const chain = await buildChain(read(of), {
+): Promise<number | 'unsupported' | undefined> {
+  const built = await buildChain(read(of), {
     intermediates: intermediates.map(read),
     anchors: anchors.map(read),
     purpose: CODE_SIGNING,
   })
-  return chain?.length
+  if (built.status === 'found') return built.chain.length
+  return built.status === 'unsupported' ? built.status : undefined
 }
 
 describe('buildChain', () => {
@@ -94,26 +96,9 @@ describe('buildChain', () => {
     const deep = mint({ issuer: authorities[8]! })
     expect(await build(authorities.slice(1), [root], deep)).toBe(10)
     const deeper = mint({ issuer: authorities[9]! })
-    expect(await build(authorities.slice(1), [root], deeper)).toBeUndefined()
-  })
-
-  test('gives up on certificates that all claim to be each other’s issuer', async () => {
-    const subject = NOTARY_NAME('loop')
-    const tangle = Array.from({ length: 40 }, (_, i) =>
-      mint({
-        ...loop,
-        subject,
-        keyName: `loop ${i}`,
-        issuer: mintRoot({ subject, keyName: 'hub' }),
-      }),
-    )
-    await expect(build(tangle, [root], mint({ issuer: tangle[0]! }))).rejects.toMatchObject({
-      code: 'SIGNATURE_MALFORMED',
-    })
+    expect(await build(authorities.slice(1), [root], deeper)).toBe('unsupported')
   })
 })
-
-const loop = { usages: [5], purposes: null, ca: {} }
 
 describe('areValidAt', () => {
   const chain = [leaf, root].map(read)

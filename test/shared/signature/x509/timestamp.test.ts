@@ -5,6 +5,7 @@ import { type Bytes, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import { checkTimestamp } from '#shared/signature/x509/timestamp.ts'
+import { names, permit, requirePolicy } from '#test/fakes/constraints.ts'
 import {
   algorithm,
   extension,
@@ -23,6 +24,9 @@ import { scale } from '#test/runner/random.ts'
 
 const MESSAGE = utf8('a signature')
 const tsa = mintTsa()
+
+const unsupported = (what: string) =>
+  `SIGNATURE_UNSUPPORTED: the timestamp cannot be verified: C=US, ST=WA, O=Example, CN=tsa ${what}, which is not supported`
 
 async function check(options: Partial<TokenOptions> = {}, anchors: readonly Minted[] = [tsa.root]) {
   return checkBytes(mintToken({ message: MESSAGE, chain: tsa.chain, ...options }), anchors)
@@ -99,12 +103,12 @@ describe('a timestamp token', () => {
     {
       name: 'with a SHA-1 imprint',
       options: { imprintHash: 'sha1' },
-      expected: 'its imprint is not SHA-256, SHA-384 or SHA-512',
+      expected: unsupported('made it with an imprint in SHA-1'),
     },
     {
       name: 'with a SHA-1 digest',
       options: { digestHash: 'sha1' },
-      expected: 'its hash is not SHA-256, SHA-384 or SHA-512',
+      expected: unsupported('hashed it with SHA-1'),
     },
     {
       name: 'whose digest is of other content',
@@ -164,32 +168,32 @@ describe('a timestamp token', () => {
     {
       name: 'with an unknown algorithm',
       options: { writeAlgorithm: algorithm('1.2.3') },
-      expected: 'its signature algorithm is not supported',
+      expected: unsupported('signed it with algorithm 1.2.3'),
     },
     {
       name: 'with the hash of the algorithm unlike the digest’s',
       options: { writeAlgorithm: algorithm('1.2.840.10045.4.3.3') },
-      expected: 'its signature algorithm is not supported',
+      expected: 'its signature does not match the certificate of its signer',
     },
     {
       name: 'with PSS of two hashes',
       options: { writeAlgorithm: pssAlgorithm('sha256', 'sha384') },
-      expected: 'its signature algorithm is not supported',
+      expected: unsupported('signed it with RSA-PSS and unusual parameters'),
     },
     {
       name: 'with PSS of a short salt',
       options: { writeAlgorithm: pssAlgorithm('sha256', 'sha256', 20) },
-      expected: 'its signature algorithm is not supported',
+      expected: unsupported('signed it with RSA-PSS and unusual parameters'),
     },
     {
       name: 'with an ECDSA algorithm that has parameters',
       options: { writeAlgorithm: algorithm('1.2.840.10045.4.3.2', NULL) },
-      expected: 'its signature algorithm is not supported',
+      expected: unsupported('signed it with algorithm 1.2.840.10045.4.3.2'),
     },
     {
       name: 'with an unknown critical extension',
       options: { infoTail: [der.context(1, extension('1.2.3', NULL, true))] },
-      expected: bad('TSTInfo has extension 1.2.3, not supported'),
+      expected: unsupported('made it with the critical extension 1.2.3'),
     },
     {
       name: 'with the name of another authority',
@@ -296,12 +300,13 @@ describe('a timestamp token', () => {
     {
       name: 'signed with SHA-1',
       signer: { hash: 'sha1' },
-      expected: 'its authority does not chain to a trusted certificate',
+      expected: unsupported('is signed with ECDSA and SHA-1'),
     },
     {
       name: 'whose key is too short',
       signer: { spec: 'RSA 1024' },
-      expected: 'KEY_INVALID: public key: found an RSA key of 1024 bits, expected 2048 to 8192',
+      expected:
+        'SIGNATURE_UNSUPPORTED: the timestamp cannot be verified: C=US, ST=WA, O=Example, CN=tsa has a key that is not supported (public key: found an RSA key of 1024 bits, expected 2048 to 8192)',
     },
   ])('by a signer $name: $expected', async ({ signer, expected }) => {
     const { chain, root } = mintTsa(signer)
@@ -313,6 +318,19 @@ describe('a timestamp token', () => {
     const expected = 'its authority does not chain to a trusted certificate'
     expect(await check({}, [])).toBe(expected)
     expect(await check({}, [impostor.root])).toBe(expected)
+    expect(await check({ digestHash: 'sha1' }, [impostor.root])).toBe(expected)
+  })
+
+  test.each([
+    { name: 'a violated name constraint', extra: permit(names.directory([['2.5.4.6', 'DE']])) },
+    { name: 'a malformed name constraint', extra: extension('2.5.29.30', NULL, true) },
+    { name: 'an unmet policy constraint', extra: requirePolicy(0) },
+    { name: 'a malformed policy mapping', extra: extension('2.5.29.33', NULL, true) },
+    { name: 'an unknown critical extension', extra: extension('1.2.3', NULL, true) },
+  ])('is valid under an intermediate with $name, which Notary ignores', async ({ extra }) => {
+    const middle = mintIntermediate(tsa.root, { extra: [extra] })
+    const { signer } = mintTsa({ issuer: middle })
+    expect(await check({ chain: [signer, middle, tsa.root] })).toBe(OK)
   })
 
   test('its authority’s intermediate must allow timestamps when it limits purposes', async () => {
@@ -329,7 +347,7 @@ describe('a timestamp token', () => {
     expect(await through(null)).toBe(OK)
     expect(await through([TIME_STAMPING])).toBe(OK)
     expect(await through(['1.3.6.1.5.5.7.3.3'])).toBe(
-      'its authority does not chain to a trusted certificate',
+      'the extended key usage of C=US, ST=WA, O=Example, CN=intermediate does not allow timestamps',
     )
   })
 

@@ -506,15 +506,6 @@ describe('a bundle is rejected', () => {
       reason: 'certificate is a root certificate, expected a leaf',
     },
     {
-      name: 'a critical extension nobody knows',
-      bundle: {
-        leaf: {
-          extra: [der.sequence(der.oid('1.2.3.4'), der.boolean(true), der.octets(utf8('x')))],
-        },
-      },
-      reason: 'certificate has extension 1.2.3.4, not supported',
-    },
-    {
       name: 'an extension twice',
       bundle: {
         leaf: {
