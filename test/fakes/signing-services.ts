@@ -100,9 +100,8 @@ function firstVersion(sigstore: LocalSigstore, request: string): object {
   const { about, logged } = kind === 'dsse' ? envelopeEntry(spec.proposedContent) : hashEntry(spec)
   const entry = sigstore.entry(about, {
     kind: `${kind} 0.0.1`,
-    note: (text) => text.replace('\n', ' - 1\n'),
     changeBody: (body) => {
-      body.spec = { ...logged, ...(kind === 'dsse' && (body.spec as object)) }
+      body.spec = { ...(kind === 'dsse' && (body.spec as object)), ...logged }
     },
   })
   const { logId, inclusionPromise, inclusionProof: proof } = JSON.parse(JSON.stringify(entry))

@@ -69,6 +69,8 @@ export interface EvidenceInput {
   payload?: Uint8Array
   /** The bytes to timestamp. */
   stamped: Uint8Array
+  /** The layer that holds the DSSE envelope, in the tag layout. */
+  envelope?: Uint8Array
 }
 
 /** The annotations cosign 1 and 2 put on the layer of a signature. */
@@ -116,12 +118,13 @@ export function toPemChain(certificates: readonly Uint8Array[]): string {
 
 function getEntry(
   { evidence = {}, hash, publicKey }: Signer,
-  { signature, message, payload }: EvidenceInput,
+  { signature, message, payload, envelope }: EvidenceInput,
 ): Document | undefined {
   const about = {
     signature,
     message,
     payload: payload ?? message,
+    envelope,
     leaf: evidence.certificates?.[0],
     signer: { publicKey },
     hash,

@@ -51,7 +51,13 @@ export async function createAttestationLayer(
   const { envelope, message, signature } = await createEnvelope(payload, signer)
   const bytes = toBytes(envelope)
   // In this layout cosign timestamps the envelope; in a Sigstore bundle, the signature.
-  const evidence = layerAnnotations(signer, { signature, message, payload, stamped: bytes })
+  const evidence = layerAnnotations(signer, {
+    signature,
+    message,
+    payload,
+    stamped: bytes,
+    envelope: bytes,
+  })
   return envelopeLayer(bytes, attested.predicateType, evidence)
 }
 

@@ -11,13 +11,32 @@ import {
   SHA256,
   stampCertificate,
 } from './certificate.ts'
-import { computeDigest, exportSpki, generatePair, newPair, type Pair, signWith } from './keys.ts'
-import { type Document, type EntryOptions, type LogSubmission, logEntry } from './log.ts'
+import {
+  computeDigest,
+  describeKey,
+  exportSpki,
+  generatePair,
+  newPair,
+  type Pair,
+  signWith,
+} from './keys.ts'
+import {
+  createEnvelope,
+  type Document,
+  type EntryOptions,
+  getLogId,
+  IN_TOTO,
+  type LogSubmission,
+  logEntry,
+} from './log.ts'
 
 export const ISSUER = 'https://issuer.example.com'
 export const SUBJECT = 'https://ci.example.com/shop/api/release.yml@refs/heads/main'
 
 export const ARTIFACT = utf8('an artifact')
+
+export const REKOR_NAME = 'rekor.example.com'
+export const REKOR_2_NAME = 'log2.example.com'
 
 const HOUR = 3600
 const CA_NAME = 'Example CA'
@@ -81,15 +100,15 @@ export class LocalSigstore {
 
   trustedRoot(): Document {
     const validFor = () => ({ start: iso(this.signedAt - 500 * HOUR) })
-    const log = (key: Pair, baseUrl: string) => ({
-      baseUrl,
+    const log = (key: Pair, name: string) => ({
+      baseUrl: `https://${name}`,
       hashAlgorithm: 'SHA2_256',
       publicKey: {
         rawBytes: toBase64(exportSpki(key)),
-        keyDetails: getDetails(key),
+        keyDetails: describeKey(key),
         validFor: validFor(),
       },
-      logId: { keyId: toBase64(computeDigest(exportSpki(key))) },
+      logId: { keyId: toBase64(getLogId({ key, name })) },
     })
     const chain = (...ders: Uint8Array[]) => ({
       certChain: { certificates: ders.map((each) => ({ rawBytes: toBase64(each) })) },
@@ -97,12 +116,9 @@ export class LocalSigstore {
     })
     return {
       mediaType: 'application/vnd.dev.sigstore.trustedroot+json;version=0.1',
-      tlogs: [
-        log(this.rekor, 'https://rekor.example.com'),
-        log(this.rekor2, 'https://log2.example.com'),
-      ],
+      tlogs: [log(this.rekor, REKOR_NAME), log(this.rekor2, REKOR_2_NAME)],
       certificateAuthorities: [chain(this.caCertificate)],
-      ctlogs: [log(this.ctLog, 'https://ct.example.com')],
+      ctlogs: [log(this.ctLog, 'ct.example.com')],
       timestampAuthorities: [chain(this.tsaCertificate(), this.tsaRoot)],
     }
   }
@@ -133,8 +149,7 @@ export class LocalSigstore {
     const { artifact = ARTIFACT, signer = newPair() } = options
     const leaf = options.plainKey ? undefined : this.leaf(signer, options.leaf)
     const payload = utf8(JSON.stringify(options.statement ?? createStatement(artifact, options)))
-    const type = 'application/vnd.in-toto+json'
-    const message = content === 'dsse' ? preAuthenticationEncoding(type, payload) : artifact
+    const message = content === 'dsse' ? preAuthenticationEncoding(IN_TOTO, payload) : artifact
     const signature = signWith(message, signer, hash)
     const about = { signature, leaf, signer, payload, message, hash }
     const times = options.timestamps ?? (rekor === 'v1' ? [] : [this.signedAt])
@@ -153,7 +168,7 @@ export class LocalSigstore {
         },
       },
       ...(content === 'dsse'
-        ? { dsseEnvelope: createEnvelope(type, payload, signature) }
+        ? { dsseEnvelope: createEnvelope(payload, signature) }
         : { messageSignature: getMessage(artifact, hash, signature) }),
     }
   }
@@ -163,8 +178,8 @@ export class LocalSigstore {
     const isV2 = options.rekor === 'v2'
     const v1 = options.rekor === 'unknown' ? this.unknownLog : this.rekor
     const log = isV2
-      ? { key: this.rekor2, name: 'log2.example.com', isV2 }
-      : { key: v1, name: 'rekor.example.com', isV2 }
+      ? { key: this.rekor2, name: REKOR_2_NAME, isV2 }
+      : { key: v1, name: REKOR_NAME, isV2 }
     return logEntry(log, about, {
       ...options,
       integratedTime: options.integratedTime ?? this.signedAt,
@@ -184,11 +199,6 @@ function createStatement(
   }
 }
 
-function createEnvelope(payloadType: string, payload: Uint8Array, signature: Uint8Array): Document {
-  const signatures = [{ sig: toBase64(signature) }]
-  return { payloadType, payload: toBase64(payload), signatures }
-}
-
 function getMessage(artifact: Uint8Array, hash: string, signature: Uint8Array): Document {
   return {
     messageDigest: {
@@ -197,10 +207,6 @@ function getMessage(artifact: Uint8Array, hash: string, signature: Uint8Array): 
     },
     signature: toBase64(signature),
   }
-}
-
-function getDetails({ publicKey }: Pair): string {
-  return publicKey.asymmetricKeyType === 'ed25519' ? 'PKIX_ED25519' : 'PKIX_ECDSA_P256_SHA_256'
 }
 
 const iso = (seconds: number) => new Date(seconds * 1000).toISOString()
@@ -230,7 +236,7 @@ function timestampResponse(bytes: Stamped, at: number, signer: StampSigner): Uin
     der.integer(Uint8Array.of(3)),
     der.set(SHA256),
     der.sequence(infoType, der.context(0, der.octets(info))),
-    der.set(signerInfo(infoType, info, signer)),
+    der.set(signerInfo(infoType, info, at, signer)),
   )
   return der.sequence(
     der.sequence(der.integer(Uint8Array.of(0))),
@@ -238,9 +244,16 @@ function timestampResponse(bytes: Stamped, at: number, signer: StampSigner): Uin
   )
 }
 
-function signerInfo(infoType: Uint8Array, info: Uint8Array, signer: StampSigner): Uint8Array {
+function signerInfo(
+  infoType: Uint8Array,
+  info: Uint8Array,
+  at: number,
+  signer: StampSigner,
+): Uint8Array {
   const attributes = [
     der.sequence(der.oid('1.2.840.113549.1.9.3'), der.set(infoType)),
+    // Without this signing time, cosign checks the authority's certificate at the current time.
+    der.sequence(der.oid('1.2.840.113549.1.9.5'), der.set(der.time(new Date(at * 1000)))),
     der.sequence(der.oid('1.2.840.113549.1.9.4'), der.set(der.octets(computeDigest(info)))),
   ]
   return der.sequence(

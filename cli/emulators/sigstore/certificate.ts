@@ -88,7 +88,7 @@ export interface LeafOptions {
   names?: Names
   /** Fulcio's OIDC issuer extension (V2); null omits it. */
   issuer?: string | null
-  /** Fulcio's original OIDC issuer extension. */
+  /** Fulcio's original OIDC issuer extension, the only one that cosign reads in the tag layout. By default it repeats `issuer`. */
   issuerV1?: string
   usages?: (keyof typeof USAGES)[]
   keyUsage?: number
@@ -103,7 +103,8 @@ export interface LeafOptions {
 
 /** The extensions of a signing certificate, except the SCT list. */
 function leafExtensions(options: LeafOptions): Uint8Array[] {
-  const { names = {}, issuer, issuerV1, usages = ['codeSigning'], keyUsage = 0x80 } = options
+  const { names = {}, issuer, usages = ['codeSigning'], keyUsage = 0x80 } = options
+  const issuerV1 = options.issuerV1 ?? issuer ?? undefined
   return [
     extension('2.5.29.15', der.bits(Uint8Array.of(keyUsage), 7), true),
     ...(usages.length === 0 ? [] : [extension('2.5.29.37', encodeUsage(...usages))]),

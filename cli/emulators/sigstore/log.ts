@@ -1,6 +1,6 @@
 import { toPem } from '#cli/crypto/pem.ts'
 import { concat, toBase64, toHex, utf8 } from '#shared/bytes.ts'
-import { computeDigest, exportSpki, type Pair, signWith } from './keys.ts'
+import { computeDigest, describeKey, exportSpki, type Pair, signWith } from './keys.ts'
 
 /** Rekor v1 and v2 entries of a local Sigstore. */
 
@@ -15,6 +15,8 @@ export interface LogSubmission {
   payload: Uint8Array
   /** What was signed. */
   message: Uint8Array
+  /** The DSSE envelope as it is stored. By default it is the one that `createEnvelope` makes. */
+  envelope?: Uint8Array | undefined
   hash: string
 }
 
@@ -41,6 +43,37 @@ export interface Log {
   isV2: boolean
 }
 
+export const IN_TOTO = 'application/vnd.in-toto+json'
+
+/** Rekor v1 ends the origin of its checkpoints with this, and cosign tells the versions apart by it. */
+const TREE_ID = '1193050959916656506'
+
+/** An entry's place in its tree, and in all trees of Rekor v1. */
+const LEAF_INDEX = 1
+const V1_INDEX = 41
+
+/** The byte that stands for Ed25519 in the key ID of a signed note. */
+const ED25519_NOTE = 1
+
+/** The DSSE envelope of an in-toto statement. */
+export function createEnvelope(payload: Uint8Array, signature: Uint8Array): Document {
+  const signatures = [{ sig: toBase64(signature) }]
+  return { payloadType: IN_TOTO, payload: toBase64(payload), signatures }
+}
+
+/** A log's ID. That of an Ed25519 key also covers the log's name (https://c2sp.org/signed-note). */
+export function getLogId({
+  key,
+  name,
+}: {
+  key: Pick<Pair, 'publicKey'>
+  name: string
+}): Uint8Array {
+  const spki = exportSpki(key)
+  if (key.publicKey.asymmetricKeyType !== 'ed25519') return computeDigest(spki)
+  return computeDigest(concat(utf8(`${name}\n`), Uint8Array.of(ED25519_NOTE), spki.subarray(-32)))
+}
+
 /**
  * A Sigstore bundle's log entry, with inclusion promise and proof. Rekor v2 entries have neither a
  * promise nor an integrated time.
@@ -59,8 +92,9 @@ export function logEntry(
   const body = toBase64(bytes)
   const promised = !log.isV2 && options.promise !== false
   return {
-    logIndex: '41',
-    logId: { keyId: toBase64(getId(log)) },
+    // Rekor v1 counts the entries of its earlier trees too, and Rekor v2 has one tree.
+    logIndex: String(log.isV2 ? LEAF_INDEX : V1_INDEX),
+    logId: { keyId: toBase64(getLogId(log)) },
     kindVersion: { kind: name, version },
     ...(log.isV2 ? {} : { integratedTime: String(options.integratedTime) }),
     ...(promised ? { inclusionPromise: createPromise(log, body, options.integratedTime) } : {}),
@@ -69,10 +103,8 @@ export function logEntry(
   }
 }
 
-const getId = ({ key }: Log) => computeDigest(exportSpki(key))
-
 function createPromise(log: Log, body: string, integratedTime: number): Document {
-  const promised = { body, integratedTime, logID: toHex(getId(log)), logIndex: 41 }
+  const promised = { body, integratedTime, logID: toHex(getLogId(log)), logIndex: V1_INDEX }
   return { signedEntryTimestamp: toBase64(signWith(utf8(JSON.stringify(promised)), log.key)) }
 }
 
@@ -83,12 +115,13 @@ function createProof(log: Log, body: Uint8Array, options: EntryOptions): Documen
     computeDigest(concat(Uint8Array.of(1), left, right))
   const [first, last] = [leaf(utf8('first')), leaf(utf8('last'))]
   const root = node(node(first, leaf(body)), last)
-  const plain = `${log.name}\n3\n${toBase64(root)}\n`
+  const origin = log.isV2 ? log.name : `${log.name} - ${TREE_ID}`
+  const plain = `${origin}\n3\n${toBase64(root)}\n`
   const note = options.note?.(plain) ?? plain
-  const signed = toBase64(concat(getId(log).subarray(0, 4), signWith(utf8(note), log.key)))
+  const signed = toBase64(concat(getLogId(log).subarray(0, 4), signWith(utf8(note), log.key)))
   const lines = `— ${log.name} ${signed}\n`
   return {
-    logIndex: '1',
+    logIndex: String(LEAF_INDEX),
     treeSize: '3',
     rootHash: toBase64(root),
     hashes: [toBase64(first), toBase64(last)],
@@ -101,14 +134,15 @@ function createBody(kind: string, about: LogSubmission): Document {
   return { apiVersion, kind: name, spec: getSpec(kind, about) }
 }
 
-function getSpec(
-  kind: string,
-  { signature, leaf, signer, payload, message, hash }: LogSubmission,
-): Document {
-  const verifier =
-    leaf === undefined
+function getSpec(kind: string, about: LogSubmission): Document {
+  const { signature, leaf, signer, payload, message, hash } = about
+  const { envelope = utf8(JSON.stringify(createEnvelope(payload, signature))) } = about
+  const verifier = {
+    keyDetails: describeKey(signer),
+    ...(leaf === undefined
       ? { publicKey: { rawBytes: toBase64(exportSpki(signer)) } }
-      : { x509Certificate: { rawBytes: toBase64(leaf) } }
+      : { x509Certificate: { rawBytes: toBase64(leaf) } }),
+  }
   const label = leaf === undefined ? 'PUBLIC KEY' : 'CERTIFICATE'
   const pem = toBase64(utf8(toPem(label, leaf ?? exportSpki(signer))))
   const sig = toBase64(signature)
@@ -134,16 +168,26 @@ function getSpec(
         },
       }
     case 'dsse 0.0.1':
-      return { payloadHash: hex(payload), signatures: [{ signature: sig, verifier: pem }] }
+      return {
+        envelopeHash: hex(envelope),
+        payloadHash: hex(payload),
+        signatures: [{ signature: sig, verifier: pem }],
+      }
     case 'dsse 0.0.2':
       return {
         dsseV002: { payloadHash: tagged(payload), signatures: [{ content: sig, verifier }] },
       }
     case 'intoto 0.0.1':
-      return { content: { hash: hex(payload), payloadHash: hex(payload) }, publicKey: pem }
+      return { content: { hash: hex(envelope), payloadHash: hex(payload) }, publicKey: pem }
     case 'intoto 0.0.2': {
       const signatures = [{ sig: toBase64(utf8(sig)), publicKey: pem }]
-      return { content: { envelope: { signatures }, payloadHash: hex(payload) } }
+      return {
+        content: {
+          envelope: { payloadType: IN_TOTO, signatures },
+          hash: hex(envelope),
+          payloadHash: hex(payload),
+        },
+      }
     }
     default:
       return {}

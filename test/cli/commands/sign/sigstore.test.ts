@@ -89,7 +89,7 @@ describe('which services see a signature', () => {
     const mirror = await startTufMirror(repository)
     onTestFinished(() => mirror.close())
     const flags = `${KEY} --mirror ${mirror.url} --root ${write('tuf.json', `${Buffer.from(repository.root)}`)}`
-    expect((await sign(flags)).err).toContain(`entry 41 of ${services.url}`)
+    expect((await sign(flags)).err).toContain(`entry 1 of ${services.url}`)
     const target = [...repository.files.keys()].find((name) => name.includes('signing_config'))!
     repository.files.set(target, repository.files.get(target)!.toReversed())
     expect(await sign(flags)).toEqual(refused('is refused'))
@@ -200,7 +200,7 @@ describe('the identity', () => {
   ])('from %s gets one certificate for all images', async (_, flags, io) => {
     const images = [await newImage(), await newImage()]
     const { out } = await run(`sign ${images.join(' ')} ${CONFIG} ${flags} -o json`, io())
-    const logEntries = [{ url: services.url, logIndex: '41' }]
+    const logEntries = [{ url: services.url, logIndex: '1' }]
     const signed = { status: 'signed', subject: EMAIL, issuer: issuer.url, logEntries }
     expect(JSON.parse(out).images).toMatchObject([signed, signed])
     expect(services.calls.filter((path) => path === FULCIO)).toHaveLength(1)

@@ -9,6 +9,7 @@ import {
   type Pair,
   signWith,
 } from '#cli/emulators/sigstore/keys.ts'
+import { createEnvelope } from '#cli/emulators/sigstore/log.ts'
 import { type Bytes, concat, fromBase64, toBase64, toHex, utf8 } from '#shared/bytes.ts'
 import type { LayerEvidence, SignedContent } from '#shared/signature/content.ts'
 import { IN_TOTO, preAuthenticationEncoding } from '#shared/signature/dsse.ts'
@@ -37,7 +38,9 @@ const P256 = newPair()
 
 /** A `.sig` layer's payload, or an `.att` layer's statement. */
 const PAYLOAD = utf8('{"critical":{},"optional":null}')
-const STATEMENT = utf8('{"_type":"https://in-toto.io/Statement/v0.1","predicate":{}}')
+const STATEMENT = utf8(
+  '{"_type":"https://in-toto.io/Statement/v0.1","predicateType":"https://example.com/a","predicate":{}}',
+)
 
 interface Setup {
   /** Of what kind the layer is. */
@@ -79,9 +82,7 @@ function contentOf(setup: Setup): SignedContent {
   const message = att ? preAuthenticationEncoding(IN_TOTO, STATEMENT) : PAYLOAD
   const signature = setup.pss ? signPss(message, signer) : signWith(message, signer, hash)
   const leaf = setup.plainKey ? undefined : world.leaf(signer, setup.leaf)
-  const stamped = att
-    ? utf8(JSON.stringify({ payload: toBase64(STATEMENT), sig: toBase64(signature) }))
-    : signature
+  const stamped = att ? utf8(JSON.stringify(createEnvelope(STATEMENT, signature))) : signature
   const layer: Mutable = { stamped: stamped as Bytes }
   if (leaf !== undefined) layer.certificate = pemOf({ der: leaf as Bytes })
   if (rekor !== 'none') {

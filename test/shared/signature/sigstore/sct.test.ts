@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import {
   computeDigest,
+  describeKey,
   exportSpki,
   generatePair,
   newPair,
@@ -25,7 +26,8 @@ const sct = (options: Partial<SctOptions> = {}): SctOptions => ({ log, time: AT,
 
 const logOf = (key: Pair, validFor: Json = { start: '2025-01-01T00:00:00Z' }) => ({
   baseUrl: 'https://ct.example.com',
-  publicKey: { rawBytes: toBase64(exportSpki(key)), validFor },
+  hashAlgorithm: 'SHA2_256',
+  publicKey: { rawBytes: toBase64(exportSpki(key)), keyDetails: describeKey(key), validFor },
   logId: { keyId: toBase64(computeDigest(exportSpki(key))) },
 })
 

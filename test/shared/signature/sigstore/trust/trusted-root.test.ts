@@ -49,10 +49,10 @@ describe('a signature is verified', () => {
       bundle: { rekor: 'v2' },
     },
     {
-      name: 'with the key of Rekor v2 alone, if the log id includes the origin',
+      name: 'with the key of Rekor v2 alone, if the log id is the hash of that key',
       trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
       bundle: { rekor: 'v2' },
-      change: nameByOrigin,
+      change: nameByKey,
     },
     {
       name: 'without logs, by a timestamp',
@@ -171,7 +171,6 @@ describe('a signature is inconclusive', () => {
       trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
       bundle: { rekor: 'v2' },
       change: (bundle) => {
-        nameByOrigin(bundle)
         const { checkpoint } = bundle.verificationMaterial.tlogEntries[0].inclusionProof
         checkpoint.envelope = checkpoint.envelope.replaceAll('log2', 'log3')
       },
@@ -211,11 +210,9 @@ describe('a signature by a key, under a root without logs,', () => {
 })
 
 /** As Rekor v2 calls itself: a hash of its origin and its Ed25519 key, of which four bytes stand before a checkpoint's signature. */
-function nameByOrigin(bundle: Json): void {
+function nameByKey(bundle: Json): void {
   const [entry] = bundle.verificationMaterial.tlogEntries
-  const id = computeDigest(
-    concat(utf8('log2.example.com\n'), Uint8Array.of(1), exportSpki(world.rekor2).subarray(-32)),
-  )
+  const id = computeDigest(exportSpki(world.rekor2))
   entry.logId.keyId = toBase64(id)
   const { checkpoint } = entry.inclusionProof
   const [note] = checkpoint.envelope.split('\n\n')

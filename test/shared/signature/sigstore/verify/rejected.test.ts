@@ -243,13 +243,13 @@ describe('a bundle is rejected', () => {
     },
     {
       name: 'a checkpoint signature whose name is an expression',
-      bundle: { signatures: (lines) => lines.replace('rekor.example.com', '.*') },
+      bundle: { rekor: 'v2', signatures: (lines) => lines.replace('log2.example.com', '.*') },
       reason: 'checkpoint is not signed by the log of the entry',
     },
     {
       name: 'a checkpoint of another log',
-      bundle: { note: (note) => note.replace('rekor.example.com', 'rekor.example.org') },
-      reason: 'checkpoint of another log: "rekor.example.org", expected rekor.example.com',
+      bundle: { rekor: 'v2', note: (note) => note.replace('log2.example.com', 'log2.example.org') },
+      reason: 'checkpoint of another log: "log2.example.org", expected log2.example.com',
     },
     {
       name: 'a checkpoint without a root hash',
