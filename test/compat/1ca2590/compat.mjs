@@ -35,7 +35,7 @@ const missing = createComparison({
     /^(version|semanticVersion|token|ms|bytes|size|ageSeconds|time|timestamp|timestamps|startTimeUtc|endTimeUtc|scanDateTime|nanos|seconds|deployment|hash|uid|bundle|caBundle|started|ended|issuedAt|today|now|Timestamp|fileSHA256|cost|varCost|line|startLine|startColumn|endLine|endColumn|column|guid|policySet|policySets|trace|expires|ends|countersign\.dev\/seal)$|(image-policy-set|[bB]ytes|[bB]udget)$/,
   // A patch holds a seal, which differs with each run.
   opaque: /^patch$/,
-  prose: /^(title|sent|what|image-policy-not-loaded|image-policy-warnings)$/,
+  prose: /^(sent|what)$/,
   // The servers of a demo listen on any free port, and each ImageReview gets a UUID.
   drawn: /(?<=127\.0\.0\.1):\d{4,5}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/g,
 })

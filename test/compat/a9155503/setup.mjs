@@ -32,8 +32,6 @@ export const findMissing = createComparison({
   varying:
     /^(ms|timeoutMs|warnings|bytes|nanos|seconds|Timestamp|deployment|ageSeconds|policyBundleAge|reportingInstance|policySet|image-policy-set)$/,
   opaque: /^calls$/,
-  prose:
-    /^(skipped|caution|unforeseen|note|reasons|countersign\.dev\/reasons|image-policy-(findings|exceptions|not-loaded|stale-webhook))$/,
   // The version of Countersign.
   drawn: /^\d+\.\d+\.\d+(-\w+)?$/g,
   remarks: /^(notices|toolExecutionNotifications)$/,

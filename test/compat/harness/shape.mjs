@@ -1,8 +1,19 @@
 // Compares an output with a recorded one. Each function returns a line for each difference.
 import { isDeepStrictEqual } from 'node:util'
+import { identify } from './identity.mjs'
 
 /** Members that hold sentences for people. They may be reworded, but not emptied. */
-const PROSE = /^(message|text|description|error|reason|warnings|notes|assumptions)$/
+const PROSE = new RegExp(
+  `^(${[
+    'message|text|title|description|detail|error|errors|reason|reasons|fix',
+    'warnings|note|notes|assumptions|caution|skipped|unforeseen|justification|exitCodeDescription',
+    'countersign\\.dev/reasons',
+    'image-policy-(findings|warnings|exceptions|not-loaded|stale-webhook|failed-open)',
+  ].join('|')})$`,
+)
+
+/** Numbers in these members count calls to a registry, which depend on caches and are no promise. */
+const REGISTRY_CALLS = /^(registry|registryCalls)$/
 
 const TIME = /\d{4}-\d\d-\d\dT[\d:.]+Z/g
 
@@ -10,7 +21,8 @@ const NONE = /(?!)/
 
 /**
  * Returns a function that lists what a new value lacks of an old one. New members and list items
- * are fine, and so is another order. Every old value has to be equal, except:
+ * are fine, and so is another order. Every old value has to be equal, except sentences, counts of
+ * registry calls, and these:
  *
  * - `varying`: of a text or number in members of these names, only the type counts.
  * - `opaque`: the same for whole objects and lists.
@@ -39,6 +51,10 @@ export function createComparison({
       return findMissing(getCommonMembers(before), getCommonMembers(now), `${path}[]`)
     }
     if (getType(before) === 'an object') return findMissingMembers(before, now, path)
+    if (typeof before === 'number' && REGISTRY_CALLS.test(key)) return []
+    // An annotation holds its JSON as a text, with verdicts beside sentences.
+    const [oldObject, newObject] = [before, now].map(parseObject)
+    if (oldObject && newObject) return findMissingMembers(oldObject, newObject, path)
     const isReworded =
       (PROSE.test(key) || prose.test(key)) && isSentence(before) && now.trim() !== ''
     return isReworded || withoutDrawn(before) === withoutDrawn(now)
@@ -56,7 +72,10 @@ export function createComparison({
     })
   }
 
-  /** Each old item needs a new one of its own. One that has none is compared with the closest that is left. */
+  /**
+   * Each old item needs a new one of its own. One that has none is compared with the closest that is
+   * left, and a finding only with those of its identity.
+   */
   function findMissingItems(before, now, path, key) {
     const left = [...now]
     const unmatched = [...before.entries()].filter(([, item]) => {
@@ -65,11 +84,16 @@ export function createComparison({
       return found < 0
     })
     return unmatched.flatMap(([index, item]) => {
-      const where = `${path}[${index}]`
-      const tries = left.map((other) => findMissing(item, other, where, key))
+      const identity = identify(key, item).map(withoutDrawn)
+      const where = `${path}[${identity.join(' ') || index}]`
+      const candidates = left.filter((other) => {
+        const parts = identify(key, other).map(withoutDrawn)
+        return identity.every((part) => parts.includes(part))
+      })
+      const tries = candidates.map((other) => findMissing(item, other, where, key))
       const [closest] = tries.toSorted((a, b) => a.length - b.length)
       if (closest === undefined) return `${where}: is not there any more`
-      left.splice(tries.indexOf(closest), 1)
+      left.splice(left.indexOf(candidates[tries.indexOf(closest)]), 1)
       return closest
     })
   }
@@ -94,6 +118,15 @@ export function findGone(before, now) {
 
 function isSentence(value) {
   return typeof value === 'string' && /\s/.test(value)
+}
+
+function parseObject(value) {
+  if (typeof value !== 'string' || !value.startsWith('{"')) return undefined
+  try {
+    return JSON.parse(value)
+  } catch {
+    return undefined
+  }
 }
 
 /** The new value is never cut, because an excuse has to name all of it. */
