@@ -1,7 +1,7 @@
 // Today's functions and `status` in a cluster that has the release's webhooks.
 import { check, compareRecorded, expectCode, shorten } from '../harness/checks.mjs'
 import { createReview } from '../harness/cluster.mjs'
-import { readYaml } from '../harness/formats.mjs'
+import { parseWarning, readYaml } from '../harness/formats.mjs'
 import { createComparison } from '../harness/shape.mjs'
 import { countersign, read, words, work } from '../harness/workspace.mjs'
 import { cluster, createPod, decodePatch, readStored, startFunctions } from './setup.mjs'
@@ -9,7 +9,7 @@ import { cluster, createPod, decodePatch, readStored, startFunctions } from './s
 const CONFIG = '--config mutating/countersign.yaml'
 
 // Only the hashes of the settings of one version can be compared.
-const findMissing = createComparison({ varying: /^(version|config)$/, prose: /^fix$/ })
+const findMissing = createComparison({ varying: /^(version|config)$/ })
 const compare = (name, value) => compareRecorded('fleet', name, value, findMissing)
 const stored = readYaml(read(work, 'mutating/webhooks.yaml'))
 
@@ -19,17 +19,6 @@ export async function checkFleet() {
   cluster.objects = [...readStored('workloads'), ...structuredClone(stored)]
   await checkStoredWebhooks()
   await checkStatus()
-}
-
-/** The release's commands read a warning's first words exactly, and its fields in any order. */
-function parseWarning(text) {
-  const parts = words(text)
-  return {
-    start: parts.filter((each) => !each.includes('=')).join(' '),
-    ...Object.fromEntries(
-      parts.filter((each) => each.includes('=')).map((each) => each.split('=')),
-    ),
-  }
 }
 
 async function checkStoredWebhooks() {

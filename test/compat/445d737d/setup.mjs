@@ -1,15 +1,17 @@
 // Adds this release's inputs and stand-ins to the registry, cluster, keys and clock of a9155503.
+// The checks of 6edcde8d start from the same.
 import { cpSync, readdirSync } from 'node:fs'
 import path from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { Registry } from '../harness/registry.mjs'
-import { addPrograms, data, read, routePorts, work } from '../harness/workspace.mjs'
+import { addPrograms, read, routePorts, work } from '../harness/workspace.mjs'
 
 export * from '../a9155503/setup.mjs'
 
 /** The port at which the stored config finds its policy bundle. */
 const BUNDLE_PORT = 25113
 
-cpSync(path.join(data, 'in'), work, { recursive: true })
+cpSync(fileURLToPath(new URL('data/in', import.meta.url)), work, { recursive: true })
 
 const store = new Registry({ '/policies.json': read(work, 'mutating/policies.json') })
 routePorts({ [BUNDLE_PORT]: await store.start() })
@@ -18,7 +20,7 @@ addPrograms({
   // Every kubeconfig has one context, and is printed as `kubectl config view` would print it.
   kubectl: `case "$*" in
     *get-contexts*) echo admin@prod ;;
-    *--context=admin@prod*) all="$*"; cat "\${all##*--kubeconfig=}" ;;
+    *--context=admin@prod*) all="$*"; cat "\${KUBECONFIG:-\${all##*--kubeconfig=}}" ;;
     *) exit 1 ;;
   esac`,
   // Each chart has one template without actions, so this is what `helm template` prints.

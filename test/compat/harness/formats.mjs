@@ -38,3 +38,16 @@ export function readCsv(text) {
     .filter((row) => row.length >= head.length)
     .map((row) => Object.fromEntries(head.map((name, index) => [name, row[index]])))
 }
+
+/** Commands read a warning's first words exactly, and its fields in any order. A `message` is the rest. */
+export function parseWarning(text) {
+  const [head, message] = text.split(/ message=(.*)/s)
+  const parts = head.split(' ')
+  return {
+    start: parts.filter((each) => !each.includes('=')).join(' '),
+    ...Object.fromEntries(
+      parts.filter((each) => each.includes('=')).map((each) => each.split('=')),
+    ),
+    message,
+  }
+}

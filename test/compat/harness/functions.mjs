@@ -13,8 +13,9 @@ for (const {
   query = '',
   body,
   headers = {},
+  bindings,
   afterMs,
-  event: scheduled,
+  event: direct,
 } of JSON.parse(readFileSync(calls, 'utf8'))) {
   if (afterMs) await new Promise((resolve) => setTimeout(resolve, afterMs))
   const text = body === undefined ? undefined : JSON.stringify(body)
@@ -29,8 +30,13 @@ for (const {
         headers: { ...sent, 'cf-connecting-ip': '203.0.113.1' },
         body: text,
       })
-      const answer = await worker.fetch(request, process.env, { waitUntil: () => undefined })
-      all.push({ status: answer.status, body: await answer.text() })
+      const env = bindings ? { ...process.env, ...bindings } : process.env
+      const answer = await worker.fetch(request, env, { waitUntil: () => undefined })
+      all.push({
+        status: answer.status,
+        headers: Object.fromEntries(answer.headers),
+        body: await answer.text(),
+      })
     } else {
       const { handler } = await load(`lambda/${to}/index.mjs`)
       const requestContext = { stage: '$default', http: { method, sourceIp: '203.0.113.1' } }
@@ -43,9 +49,9 @@ for (const {
         body: text,
       }
       // The templates' default timeouts of the controller and of mutate.
-      const leftMs = scheduled ? 600_000 : 15_000
-      const answer = await handler(scheduled ?? event, { getRemainingTimeInMillis: () => leftMs })
-      all.push({ status: answer.statusCode, body: answer.body })
+      const leftMs = to === 'controller' ? 600_000 : 15_000
+      const answer = await handler(direct ?? event, { getRemainingTimeInMillis: () => leftMs })
+      all.push({ status: answer.statusCode, body: answer.body, result: answer })
     }
   } catch (thrown) {
     all.push({ error: String(thrown?.stack ?? thrown) })

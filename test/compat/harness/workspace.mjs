@@ -83,7 +83,10 @@ export function routePorts(ports) {
   env.COMPAT_PORTS = [env.COMPAT_PORTS ?? [], pairs].flat().join(',')
 }
 
-/** Starts Node on a file. `out` and `err` grow while it runs, and `ended` adds the exit `code`. */
+/**
+ * Starts Node on a file. `out` and `err` grow while it runs, and `ended` adds the exit `code`. With
+ * `input: null`, its standard input stays open.
+ */
 export function start(file, parameters = [], { input = '', env: added } = {}) {
   // Most commands end before optimized code has paid for its compilation.
   const preload = ['--no-opt', '--import', path.join(harness, 'preload.mjs')]
@@ -98,7 +101,8 @@ export function start(file, parameters = [], { input = '', env: added } = {}) {
   child.stdout.setEncoding('utf8').on('data', (text) => (running.out += text))
   child.stderr.setEncoding('utf8').on('data', (text) => (running.err += text))
   // A command may end without reading its input.
-  child.stdin.on('error', () => undefined).end(input)
+  child.stdin.on('error', () => undefined)
+  if (input !== null) child.stdin.end(input)
   running.ended = new Promise((resolve) =>
     child.once('close', (code, signal) => {
       children.delete(child)

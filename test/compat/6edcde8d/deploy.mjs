@@ -1,0 +1,137 @@
+// What `deployCheck` does to a deployment on Lambda whose new version rejects running images.
+import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import http from 'node:http'
+import path from 'node:path'
+import { createInterface } from 'node:readline'
+import { check, compareRecorded } from '../harness/checks.mjs'
+import { listen, readBody } from '../harness/http.mjs'
+import { findChanged } from '../harness/shape.mjs'
+import {
+  countersign,
+  program,
+  read,
+  routePorts,
+  start,
+  words,
+  work,
+} from '../harness/workspace.mjs'
+import { cluster, listWorkloads } from './setup.mjs'
+
+const PROJECT = path.join(work, 'deployed')
+const ARN = 'arn:aws:lambda:eu-central-1:111122223333:function:countersign-prod-validate'
+
+/** By name: the config's `deployCheck`, and the flags of deploy. */
+const DEPLOYMENTS = {
+  'stop keeps the serving version': ['deployCheck: stop', []],
+  '--force accepts the denials': ['deployCheck: stop', ['--force']],
+  'warn deploys': ['deployCheck: warn', []],
+  'a config without the key deploys': ['', []],
+}
+
+const createResource = (type, name, attributes) => ({
+  type,
+  name,
+  instances: [{ index_key: 'validate', attributes }],
+})
+
+/** Terraform's state after it has published version 2 of one function. */
+const STATE = {
+  resources: [
+    createResource('aws_lambda_function', 'this', {
+      arn: ARN,
+      version: '2',
+      filename: 'dist/terraform/validate.zip',
+      environment: [{ variables: { COUNTERSIGN_STAGE: 'prod' } }],
+    }),
+    createResource('aws_lambda_alias', 'live', { name: 'live' }),
+  ],
+}
+
+/** The stand-in for tofu keeps a copy of the file that tells the module to leave the aliases. */
+const TOOLS = {
+  npm: '',
+  tofu: `case "$1" in
+    state) echo '${JSON.stringify(STATE)}' ;;
+    output) echo '{}' ;;
+    apply) cp dist/terraform/serving.json kept.json || true ;;
+  esac`,
+}
+
+/** Starts a server for a config, and returns a function that asks it as a direct invocation does. */
+function startVersion(config) {
+  const running = start(program, words(`serve --config ${config} --answer-checks`), { input: null })
+  const waiting = []
+  createInterface(running.child.stdout).on('line', (line) => {
+    const { id, ...answer } = JSON.parse(line)
+    waiting[id]?.(answer)
+  })
+  return (question) =>
+    new Promise((resolve) => {
+      const id = waiting.push(resolve) - 1
+      running.child.stdin.write(`${JSON.stringify({ ...question, id })}\n`)
+      running.ended.then(({ err }) => resolve({ errorMessage: err }))
+    })
+}
+
+/** Starts Lambda's API for one function. The result has its `port`, and the version of its `alias`. */
+async function startLambda(versions) {
+  const lambda = {}
+  const server = http.createServer(async (request, response) => {
+    const body = JSON.parse(String(await readBody(request)) || '{}')
+    const [, version] = /:(\d)\/invocations$/.exec(decodeURIComponent(request.url)) ?? []
+    if (request.method === 'PUT') lambda.alias = body.FunctionVersion
+    const answer = version ? await versions[version](body) : { FunctionVersion: lambda.alias }
+    response.end(JSON.stringify(answer))
+  })
+  lambda.port = await listen(server)
+  routePorts({ [lambda.port]: lambda.port })
+  return lambda
+}
+
+/** Copies the stored project. The copy requires two signatures, and the running images have one. */
+function createProject() {
+  cpSync(path.join(work, 'listed/policies'), path.join(PROJECT, 'policies'), { recursive: true })
+  const policy = read(PROJECT, 'policies/signed.yaml').replace('> 0', '> 1')
+  writeFileSync(path.join(PROJECT, 'policies/signed.yaml'), policy)
+  const bin = path.join(PROJECT, 'node_modules/.bin')
+  mkdirSync(bin, { recursive: true })
+  for (const [name, script] of Object.entries(TOOLS))
+    writeFileSync(path.join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
+  const config = read(work, 'listed/countersign.yaml')
+  writeFileSync(path.join(PROJECT, 'served.yaml'), config)
+  return config
+}
+
+export async function checkDeploy() {
+  cluster.objects = listWorkloads()
+  const config = createProject()
+  const lambda = await startLambda({
+    1: startVersion('listed/countersign.yaml'),
+    2: startVersion('deployed/served.yaml'),
+  })
+  const env = {
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${lambda.port}`,
+    KUBECONFIG: path.join(work, 'prod.kubeconfig'),
+  }
+  const kept = path.join(PROJECT, 'kept.json')
+  for (const [name, [key, flags]] of Object.entries(DEPLOYMENTS)) {
+    await check(`deployCheck: ${name}`, async () => {
+      lambda.alias = '1'
+      rmSync(kept, { force: true })
+      writeFileSync(
+        path.join(PROJECT, 'countersign.yaml'),
+        config.replace('deployCheck: stop', key),
+      )
+      const line = 'deploy --config deployed/countersign.yaml --target terraform'
+      const { code, err } = await countersign([...words(line), ...flags], { env })
+      const result = {
+        code,
+        namesWorkload: err.includes('shop/web'),
+        // Without this file, Terraform moves the alias, and else deploy has to.
+        kept: existsSync(kept) && JSON.parse(read(kept)),
+        isMovedByDeploy: lambda.alias === '2',
+      }
+      return compareRecorded('deploy', name, result, findChanged)
+    })
+  }
+}
