@@ -5,25 +5,28 @@ import type { SignedContent } from './content.ts'
 import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from './keys/key.ts'
 import type { KmsKeys } from './keys/kms.ts'
 import type { ChosenKey, Signed } from './keys/kms-service.ts'
-import { whyNotVerified } from './keys/mismatch.ts'
+import { findMismatch } from './keys/mismatch.ts'
 import { publicKeyFromPem } from './keys/pem.ts'
 import type { SignatureVerdict } from './layouts/examine.ts'
 import type { SignerAndTrust } from './sigstore/attestor.ts'
 import type { SigstoreSigner } from './sigstore/types.ts'
 import type { CheckStep, CosignAttestor, CosignKeyAttestor } from './types.ts'
-import { isUnknownLog, quote } from './untrusted.ts'
+import { type Claim, toUnsupportedError } from './unsupported.ts'
+import { isUnverifiable, quote } from './untrusted.ts'
 
 export interface SignatureCheck {
   /** Verifies one signature against an attestor. Never rejects. */
   (content: SignedContent): Promise<SignatureVerdict>
   /** Starts to fetch the key. */
   prepare(): void
+  /** True if a signature in an unsupported form could be the attestor's. Throws if its key cannot be had. */
+  fitsAttestor(claim: Claim): Promise<boolean>
 }
 
 /** A verdict under a public key. On success it has the algorithm, which KMS needs to confirm it. */
 type KeyVerdict =
   | (SignatureVerdict & { kind: 'verified'; algorithm: SignatureAlgorithm })
-  | (SignatureVerdict & { kind: 'rejected' })
+  | (SignatureVerdict & { kind: 'rejected' | 'inconclusive' })
 
 /** Where keys and trust come from. */
 export interface KeySources {
@@ -52,8 +55,8 @@ export function createSignatureCheck(
         ? checkByKey(content, attestor, getKey(attestor), sources)
         : checkBySigstore(content, attestor, undefined, sources))
       if (result.kind === 'verified') return checkAnnotations(result, content, attestor)
-      if (result.kind === 'rejected' || !isUnknownLog(result.error)) return result
-      // No log makes up for an annotation that differs.
+      if (result.kind === 'rejected' || !isUnverifiable(result.error)) return result
+      // With an annotation that differs, the signature would not count even if it could be verified.
       const steps = result.steps?.filter(({ passed }) => passed) ?? []
       const annotated = checkAnnotations({ ...result, steps }, content, attestor)
       return annotated.kind === 'rejected' ? annotated : { ...result, isPartial: true }
@@ -66,8 +69,22 @@ export function createSignatureCheck(
   const prepare = () => {
     if (attestor.kind === 'cosign-key') getKey(attestor)
   }
-  return Object.assign(check, { prepare })
+  const fitsAttestor = async (claim: Claim) => {
+    const { couldBeByKey, couldBeSignedBy } = await import('./sigstore/claimed-signer.ts')
+    if (attestor.kind !== 'cosign-key') {
+      const { signer, trust } = await cachedSignerAndTrust(attestor, sources.trusts)
+      return signer !== undefined && couldBeSignedBy(claim, signer, trust)
+    }
+    const { key, untried, outage } = await getKey(attestor)(claim.signed ?? NOTHING_SIGNED)
+    if (await couldBeByKey(claim, key)) return true
+    if (untried ?? outage) throw untried ?? outage
+    return false
+  }
+  return Object.assign(check, { prepare, fitsAttestor })
 }
+
+/** No version of a key has signed this, so the newest one is chosen for it. */
+const NOTHING_SIGNED = { message: new Uint8Array(), signature: new Uint8Array() }
 
 /**
  * Cheapest first: the signature, then transparency log and timestamps, then confirmation by KMS.
@@ -214,12 +231,13 @@ async function checkWith({ key, explain }: ChosenKey, signed: Signed): Promise<K
   const algorithm = await key.verify(message, signature, hashAlgorithm)
   const step = (passed: boolean, detail: string) => [{ check: 'signature', passed, detail }]
   if (algorithm === undefined) {
-    const general = await whyNotVerified(key, signed, hashAlgorithm)
-    // What is said about Ed25519 is a guess; the rest proves that this version has signed.
-    const isProof = general !== undefined && key.name !== 'Ed25519'
-    const why = isProof ? general : ((await explain?.(signed)) ?? general)
+    const mismatch = await findMismatch(key, signed, hashAlgorithm)
+    const why = mismatch?.reason ?? (await explain?.(signed))
     const detail = why ?? `signature does not match this ${key.name} key`
-    return { kind: 'rejected', detail, steps: step(false, detail) }
+    const steps = step(false, detail)
+    return mismatch?.isUnsupported
+      ? { kind: 'inconclusive', error: toUnsupportedError(detail), steps }
+      : { kind: 'rejected', detail, steps }
   }
   const detail = `signature verifies (${describeAlgorithm(algorithm)})`
   const signer = `${key.name} key sha256:${key.fingerprint}`

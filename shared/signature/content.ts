@@ -53,6 +53,8 @@ export interface LayerEvidence {
   bundle?: string
   /** `dev.sigstore.cosign/rfc3161timestamp`: JSON. */
   timestamp?: string
+  /** The name of an annotation that was left out because of its size. */
+  oversized?: string
   /** The bytes that a timestamp must cover: a payload's signature, or an envelope's JSON. */
   stamped: Bytes
 }

@@ -3,6 +3,7 @@ import { fieldAt } from '../json/fields.ts'
 import type { JsonValue } from '../json.ts'
 import { MAX_ATTESTATION_BYTES } from '../limits/registry.ts'
 import { plainString, readJsonWithout, valueAt } from './json-span.ts'
+import { UnsupportedForm } from './unsupported.ts'
 import { malformed, quote, readSignature } from './untrusted.ts'
 
 /** Payload type of an in-toto statement. */
@@ -57,17 +58,18 @@ export function openEnvelope(
 ): Envelope {
   const payloadType = fieldAt(envelope, 'payloadType')
   if (payloadType !== expected) {
-    throw malformed(`DSSE payload type is ${quote(payloadType)}, expected ${expected}`)
+    throw new UnsupportedForm(`DSSE payload type is ${quote(payloadType)}, expected ${expected}`)
   }
   const signatures = fieldAt(envelope, 'signatures')
   const count = Array.isArray(signatures) ? signatures.length : 0
   if (!Array.isArray(signatures) || count !== 1) {
-    throw malformed(`DSSE envelope has ${count} signatures, expected one`)
+    const reason = `DSSE envelope has ${count} signatures, expected one`
+    throw count === 0 ? malformed(reason) : new UnsupportedForm(reason)
   }
   const signature = readSignature(fieldAt(signatures[0], 'sig'), 'DSSE signature')
   if (encoded === undefined) throw malformed('DSSE payload is missing')
   if (encoded.length > 4 * Math.ceil(maxBytes / 3)) {
-    throw malformed(`DSSE payload is larger than ${maxBytes} bytes`)
+    throw new UnsupportedForm(`DSSE payload is larger than ${maxBytes} bytes`)
   }
   return { ...decode(encoded, expected), signature }
 }
@@ -88,7 +90,8 @@ function encodedIn(envelope: JsonValue): Bytes | undefined {
 
 /** Decodes straight into the message, whose end is the payload, so that it is in memory once. */
 function decode(encoded: Bytes, payloadType: string): Omit<Envelope, 'signature'> {
-  const invalid = () => malformed('DSSE payload is not strict base64')
+  // A payload that is in no spelling of base64 has no claims, and so is rejected.
+  const invalid = () => new UnsupportedForm('DSSE payload is not strict base64')
   if (encoded.length % 4 !== 0) throw invalid()
   const padding = encoded.subarray(-2).filter((byte) => byte === 0x3d).length
   const length = (encoded.length / 4) * 3 - padding

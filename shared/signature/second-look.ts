@@ -1,4 +1,4 @@
-import { toAdmissionError } from '../errors.ts'
+import { type AdmissionError, toAdmissionError } from '../errors.ts'
 import { startEarly } from '../lazy.ts'
 import { UnconfirmedManifest } from '../registry/intact.ts'
 import { addTagged, fallbackTag } from '../registry/referrers.ts'
@@ -12,7 +12,7 @@ import {
 import { getStore, toSubject } from './content.ts'
 import { sourceSession, withSource } from './layouts/source.ts'
 import type { Attestor, VerificationContext } from './types.ts'
-import { isContentError } from './untrusted.ts'
+import { isContentError, isUnverifiable } from './untrusted.ts'
 
 /** One search for an attestor's signatures or attestations. */
 export interface Search<Verdict> {
@@ -34,13 +34,13 @@ export interface Search<Verdict> {
  *
  * Throws if the image's manifest cannot be read.
  */
-export async function searchWithSecondLook<Verdict extends { status: string }>(
-  search: Search<Verdict>,
-  { registry, beforeSecondLook }: VerificationContext,
-): Promise<Verdict> {
+export async function searchWithSecondLook<
+  Verdict extends { status: string; error?: AdmissionError },
+>(search: Search<Verdict>, { registry, beforeSecondLook }: VerificationContext): Promise<Verdict> {
   const first = await search.run(registry)
   await search.image.resolving
-  if (first.status !== 'rejected') return first
+  // A valid signature also wins over one that cannot be verified.
+  if (first.status !== 'rejected' && !(first.error && isUnverifiable(first.error))) return first
   await beforeSecondLook?.()
   const complete = lookEverywhere(registry, search.image.repository)
   // No signature is checked twice for nothing. After an error, the search itself reports it.

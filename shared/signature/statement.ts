@@ -4,6 +4,7 @@ import { fieldAt } from '../json/fields.ts'
 import { isJsonObject, type JsonValue } from '../json.ts'
 import type { StatedType } from './content.ts'
 import { readJsonWithout, valueAt } from './json-span.ts'
+import { UnsupportedForm } from './unsupported.ts'
 import { digestHex, malformed, quote } from './untrusted.ts'
 
 /** Predicate type of the statement that signs an image; every other type is an attestation, not a signature. */
@@ -36,7 +37,8 @@ export function readStatement(
   const statement = readWithoutPredicate(payload)
   const type = fieldAt(statement, '_type')
   if (typeof type !== 'string' || !STATEMENT_TYPES.has(type)) {
-    throw malformed(`statement type is ${quote(type)}, expected an in-toto Statement v0.1 or v1`)
+    const reason = `statement type is ${quote(type)}, expected an in-toto Statement v0.1 or v1`
+    throw new UnsupportedForm(reason)
   }
   const predicateType = fieldAt(statement, 'predicateType')
   if (typeof predicateType !== 'string' || !required.includes(predicateType)) {

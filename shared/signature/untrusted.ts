@@ -6,6 +6,8 @@ import { MAX_SIGNATURE_BYTES } from '../limits/signature.ts'
 import { getMaxValues } from '../registry/json-object.ts'
 import type { Descriptor } from '../registry/types.ts'
 import { quote as quoteText } from '../truncate.ts'
+import { fromAnyBase64 } from './spelling.ts'
+import { UnsupportedForm } from './unsupported.ts'
 
 /**
  * Codes that mean the published content is not a valid signature, now or later. Anyone with push
@@ -23,19 +25,51 @@ export function isContentError(error: AdmissionError): boolean {
   return CONTENT_ERRORS.has(error.code)
 }
 
+/** The result of a strict reader, or undefined if it refuses its input. */
+export function unlessMalformed<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError && isContentError(thrown)) return undefined
+    throw thrown
+  }
+}
+
 /** True for a signature that names the attestor, but is in a log that no trusted root lists. */
 export function isUnknownLog({ code }: Pick<AdmissionError, 'code'>): boolean {
   return code === 'SIGNATURE_LOG_UNKNOWN'
 }
 
+/** True for one signature that could be the attestor's, and cannot be verified. Others may verify. */
+export function isUnverifiable(error: AdmissionError): boolean {
+  return error.code === 'SIGNATURE_UNSUPPORTED' || isUnknownLog(error)
+}
+
 /** True for an error that follows from what is published, and so is cached like a rejection. */
 export function willRecur(error: AdmissionError): boolean {
-  return error.code === 'REGISTRY_TOO_LARGE' || isUnknownLog(error)
+  return error.code === 'REGISTRY_TOO_LARGE' || isUnverifiable(error)
+}
+
+/**
+ * The error that stands for several. A failed call comes before a signature that cannot be verified,
+ * because the call may have hidden a valid signature, which the next try finds.
+ */
+export function chooseError(
+  ...errors: readonly (AdmissionError | undefined)[]
+): AdmissionError | undefined {
+  return errors.find((each) => each !== undefined && !isUnverifiable(each)) ?? errors.find(Boolean)
 }
 
 /** The error for published content that is malformed or does not sign this image. */
 export function malformed(reason: string, cause?: unknown): AdmissionError {
   return new AdmissionError('SIGNATURE_MALFORMED', reason, { cause })
+}
+
+/** The error for a value that is not strict base64. Another spelling of base64 may still be valid. */
+export function notBase64(value: JsonValue | undefined, reason: string): AdmissionError {
+  const isOtherSpelling =
+    typeof value === 'string' && fromBase64(value) === undefined && fromAnyBase64(value)
+  return isOtherSpelling ? new UnsupportedForm(reason) : malformed(reason)
 }
 
 /** Parses untrusted JSON. Throws `JSON_INVALID`, also for too many values for its size. */
@@ -70,10 +104,10 @@ export function readDescriptor(value: JsonValue | undefined): Descriptor {
 export function readSignature(value: JsonValue | undefined, what: string): Bytes {
   if (typeof value !== 'string' || value === '') throw malformed(`${what} is missing`)
   const bytes = value.length > 2 * MAX_SIGNATURE_BYTES ? undefined : fromBase64(value)
-  if (bytes === undefined || bytes.length > MAX_SIGNATURE_BYTES) {
-    throw malformed(`${what} is not base64 of at most ${MAX_SIGNATURE_BYTES} bytes`)
-  }
-  return bytes
+  if (bytes !== undefined && bytes.length <= MAX_SIGNATURE_BYTES) return bytes
+  const reason = `${what} is not base64 of at most ${MAX_SIGNATURE_BYTES} bytes`
+  // Post-quantum signatures are longer.
+  throw fromAnyBase64(value) === undefined ? malformed(reason) : new UnsupportedForm(reason)
 }
 
 /** True when the text is exactly this digest (lower case), compared as bytes. */

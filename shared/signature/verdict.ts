@@ -2,7 +2,7 @@ import { AdmissionError } from '../errors.ts'
 import type { Omission, StatedType, Subject } from './content.ts'
 import { byVersion, type LayoutResult } from './layouts/examine.ts'
 import type { Candidate, Verification } from './types.ts'
-import { quote } from './untrusted.ts'
+import { chooseError, quote } from './untrusted.ts'
 
 /** How many other types, and how many candidates, a message lists. */
 const MAX_NAMED = 10
@@ -23,7 +23,7 @@ export function conclude(
   if (signer !== undefined) {
     return { status: 'verified', signer, ...(keyVersion && { keyVersion }), candidates }
   }
-  const error = results.find((result) => result.error !== undefined)?.error
+  const error = chooseError(...results.map((result) => result.error))
   if (error !== undefined) return { status: 'inconclusive', error, candidates }
   const omitted = results.flatMap((result) => result.omitted)
   if (omitted.length > 0) {

@@ -16,6 +16,7 @@ import {
 } from '../layouts/examine.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { KeyVersion } from '../types.ts'
+import { chooseError } from '../untrusted.ts'
 
 /**
  * How much later than its manifest was created an attestation may be dated, milliseconds: the
@@ -76,7 +77,7 @@ export async function findNewest<Content>(
 ): Promise<Examined<Content>> {
   const search = new Search(place)
   const result = await examineLayout(search.layout(), thorough)
-  const error = result.error ?? search.error
+  const error = chooseError(result.error, search.error)
   return { result: { ...result, ...(error && { error }) }, newest: search.newest }
 }
 

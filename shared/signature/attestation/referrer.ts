@@ -15,7 +15,8 @@ import {
 } from '../layouts/referrer.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { AttestationVerification } from '../types.ts'
-import { malformed, parseInstant, readDescriptor } from '../untrusted.ts'
+import { toUnsupportedError } from '../unsupported.ts'
+import { chooseError, malformed, parseInstant, readDescriptor } from '../untrusted.ts'
 import { describeOmitted } from '../verdict.ts'
 import { findNewest } from './newest.ts'
 import { conclude } from './verdict.ts'
@@ -25,6 +26,9 @@ const MAX_ATTESTED_REFERRERS = 128
 
 /** Docker gives all its statements one artifact type, and tells them apart by this annotation. */
 const PREDICATE_ANNOTATION = 'in-toto.io/predicate-type'
+
+/** The payload is a referrer's only layer. The message is Kyverno's. */
+const ONE_LAYER = 'invalid referrer descriptor, must have only one layer'
 
 /** How the referrers of an image are read, and their signatures verified. */
 export interface ReferrerSearch {
@@ -42,10 +46,11 @@ const TOOLS = {
   cosign: { source: 'referrer', unsigned: 'it has no cosign signature' },
 } as const
 
-/** A referrer of the image: its manifest, which must be signed, and its only layer. */
+/** A referrer of the image: its manifest, which must be signed, and its first layer. */
 interface Referrer {
   artifact: Descriptor
   layer: Descriptor
+  layerCount: number
   /** From the manifest, and so covered by its signature. */
   createdAt: number | undefined
 }
@@ -68,9 +73,12 @@ export async function examineReferrers(
       where: `referrers of ${subject.digest}`,
       maxAttempts: MAX_ATTESTED_REFERRERS,
       find: () => findReferrers(subject, type, registry),
-      async check({ artifact }) {
+      async check({ artifact, layerCount }) {
         const about = { ...subject, repository: store, digest: artifact.digest }
-        return toVerdict(await examine(artifact, about), about, unsigned)
+        const verdict = toVerdict(await examine(artifact, about), about, unsigned)
+        if (layerCount === 1) return verdict
+        if (verdict.kind !== 'verified') throw malformed(ONE_LAYER)
+        throw toUnsupportedError(`${ONE_LAYER}, but has ${layerCount}`)
       },
       statedIn: ({ createdAt: at }) =>
         at === undefined ? undefined : { at, field: CREATED_ANNOTATION },
@@ -135,11 +143,14 @@ function readReferrer({ json, descriptor }: Manifest, subject: Subject, type: st
     isPredicateType(type) && artifactType === IN_TOTO ? (predicateType ?? IN_TOTO) : artifactType
   if (stated !== type) throw new UnwantedPredicate(stated, 'of another type')
   assertSubject(json, subject.digest)
-  if (!Array.isArray(layers) || layers.length !== 1) {
-    throw malformed('invalid referrer descriptor, must have only one layer')
-  }
+  if (!Array.isArray(layers) || layers.length === 0) throw malformed(ONE_LAYER)
   const createdAt = parseInstant(fieldAt(json, 'annotations', CREATED_ANNOTATION))
-  return { artifact: descriptor, layer: readDescriptor(layer), createdAt }
+  return {
+    artifact: descriptor,
+    layer: readDescriptor(layer),
+    layerCount: layers.length,
+    createdAt,
+  }
 }
 
 /** The verdict on one referrer from its signatures. Throws when they could not be read. */
@@ -159,7 +170,7 @@ function toVerdict(
     return { kind: 'verified', signer, keyVersion, witnessedAt, detail, identity, ...steps }
   }
   // Thrown instead of returned, so that the other referrers are still examined.
-  const error = results.find((each) => each.error !== undefined)?.error
+  const error = chooseError(...results.map((each) => each.error))
   if (error !== undefined) throw error
   const omitted = results.flatMap((each) => each.omitted)
   if (omitted.length > 0)

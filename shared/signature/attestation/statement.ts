@@ -63,6 +63,7 @@ export async function examineStatements(
         find: async () => statementsOf(await find()),
         check,
         prepare: check.prepare,
+        fitsAttestor: check.fitsAttestor,
         statedIn: ({ statement }) => statementTime(statement, predicateType),
         maxBytes,
       },

@@ -2,6 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import type { Subject } from '../content.ts'
 import type { LayoutResult } from '../layouts/examine.ts'
 import type { AttestationVerification, Candidate, VerifiedPayload } from '../types.ts'
+import { chooseError } from '../untrusted.ts'
 import { describeCandidates, describeOmitted, describeSubject, describeTypes } from '../verdict.ts'
 import { byAge, type Examined } from './newest.ts'
 
@@ -23,11 +24,12 @@ export async function conclude<Content>(
 ): Promise<AttestationVerification> {
   const results = examined.map(({ result }) => result)
   const candidates = results.flatMap((result) => result.candidates)
-  const [unread] = examined.flatMap(({ result, newest }) => {
+  const errors = examined.flatMap(({ result, newest }) => {
     // The layers that a bound leaves out of a tag are the oldest.
     const isComplete = newest !== undefined && result.source === 'tag'
     return result.error ?? (isComplete ? [] : beyond(result, expected))
   })
+  const unread = chooseError(...errors)
   const [newest] = examined.flatMap((each) => each.newest ?? []).sort(byAge)
   if (newest !== undefined) {
     const { signer, keyVersion, location, content } = newest

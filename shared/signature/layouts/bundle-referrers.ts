@@ -1,6 +1,6 @@
 import { type Bytes, fromBase64 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { fieldAt } from '../../json/fields.ts'
+import { fieldAt, listAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { once } from '../../lazy.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
@@ -14,9 +14,18 @@ import {
   type StatedType,
   type Subject,
 } from '../content.ts'
+import { readEnveloping } from '../dsse.ts'
 import { plainString, valueAt } from '../json-span.ts'
 import { SIGN_PREDICATE, unwantedPredicate } from '../statement.ts'
-import { equalsDigest, malformed, parseInstant, quote, readDescriptor } from '../untrusted.ts'
+import { addClaims, type Claim, UnsupportedForm } from '../unsupported.ts'
+import {
+  equalsDigest,
+  malformed,
+  parseInstant,
+  quote,
+  readDescriptor,
+  unlessMalformed,
+} from '../untrusted.ts'
 import { BUNDLE_PREFIX, isSignatureOnly, readBundleContent } from './bundle.ts'
 import { OCI11_SIGNATURE, payloadsIn } from './cosign.ts'
 import {
@@ -118,13 +127,37 @@ async function screenedLayer(
   expected: readonly string[],
 ): Promise<Descriptor | undefined> {
   if (manifest === undefined) return undefined
-  const layer = readBundleLayer(manifest, subject.digest)
+  let layer: Descriptor
+  try {
+    layer = readBundleLayer(manifest, subject.digest)
+  } catch (thrown) {
+    throw addClaims(thrown, () => readManifestClaims(manifest, subject, registry, expected))
+  }
   const stated = fieldAt(manifest, 'annotations', PREDICATE_ANNOTATION) ?? SIGN_PREDICATE
   if (stated !== SIGN_PREDICATE || layer.size <= BUNDLE_START_BYTES) return layer
   const start = await registry.blobStart(getStore(subject), layer.digest, BUNDLE_START_BYTES)
   const type = start && predicateTypeIn(start)
   if (type !== undefined && !expected.includes(type)) throw unwantedPredicate(type, expected)
   return layer
+}
+
+/** The claims of the bundles in a manifest whose layers are not those that cosign writes. */
+async function readManifestClaims(
+  manifest: JsonValue,
+  subject: Subject,
+  registry: RegistrySession,
+  predicateTypes: readonly string[],
+): Promise<Claim[]> {
+  const { downloadLayers, readBundleClaims } = await import('./claims.ts')
+  const wanted = { digest: subject.digest, predicateTypes }
+  const readClaims = (blob: Bytes | undefined) => {
+    const bundle = blob && unlessMalformed(() => readEnveloping(blob, 'bundle'))
+    return bundle
+      ? readBundleClaims(bundle, () => imageManifestBytes(subject, registry), wanted)
+      : []
+  }
+  const blobs = await downloadLayers(listAt(manifest, 'layers'), subject, registry)
+  return (await Promise.all(blobs.map(readClaims))).flat()
 }
 
 function download(
@@ -169,11 +202,12 @@ function readBundleLayer(manifest: JsonValue, digest: string): Descriptor {
   assertSubject(manifest, digest)
   const layers = fieldAt(manifest, 'layers')
   if (!Array.isArray(layers) || layers.length !== 1) {
-    throw malformed('bundle manifest does not have exactly one layer')
+    throw new UnsupportedForm('bundle manifest does not have exactly one layer')
   }
   const layer = readDescriptor(layers[0])
   if (!isBundleType(layer.mediaType)) {
-    throw malformed(`layer media type is ${quote(layer.mediaType)}, expected a Sigstore bundle`)
+    const reason = `layer media type is ${quote(layer.mediaType)}, expected a Sigstore bundle`
+    throw new UnsupportedForm(reason)
   }
   return layer
 }

@@ -1,12 +1,22 @@
 import { type Bytes, equal, fromBase64, fromHex } from '../../bytes.ts'
+import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_ATTESTATION_BYTES, MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
 import type { SignedContent } from '../content.ts'
-import { type Envelope, IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
+import { type Envelope, type Enveloping, IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { computeDigest, SIGSTORE_HASHES } from '../keys/key.ts'
-import { readStatement, SIGN_PREDICATE } from '../statement.ts'
-import { digestHex, malformed, quote, readSignature } from '../untrusted.ts'
+import { describeFieldNames } from '../spelling.ts'
+import { readStatement, SIGN_PREDICATE, UnwantedPredicate } from '../statement.ts'
+import { addClaims, UnsupportedForm } from '../unsupported.ts'
+import {
+  digestHex,
+  isContentError,
+  malformed,
+  notBase64,
+  quote,
+  readSignature,
+} from '../untrusted.ts'
 
 /** Media type of a Sigstore bundle as cosign 3 writes it. */
 export const BUNDLE_V03 = 'application/vnd.dev.sigstore.bundle.v0.3+json'
@@ -33,10 +43,34 @@ export async function readBundleContent(
   manifest: () => Promise<Bytes>,
   expected: readonly string[] = [SIGN_PREDICATE],
 ): Promise<SignedContent> {
-  const { json: bundle, encoded } = readEnveloping(bytes, 'bundle')
+  const bundle = readEnveloping(bytes, 'bundle')
+  try {
+    return await readContent(bundle, digest, manifest, expected)
+  } catch (thrown) {
+    throw addClaims(blameFieldNames(thrown, bundle.json), async () => {
+      const { readBundleClaims } = await import('./claims.ts')
+      return readBundleClaims(bundle, manifest, { digest, predicateTypes: expected })
+    })
+  }
+}
+
+/** A field with a name in snake_case reads as missing, so that name explains the error. */
+function blameFieldNames(thrown: unknown, bundle: JsonValue): unknown {
+  const isMalformed = thrown instanceof AdmissionError && isContentError(thrown)
+  const reason = isMalformed && !(thrown instanceof UnwantedPredicate) && describeFieldNames(bundle)
+  return reason ? new UnsupportedForm(reason) : thrown
+}
+
+async function readContent(
+  { json: bundle, encoded }: Enveloping,
+  digest: string,
+  manifest: () => Promise<Bytes>,
+  expected: readonly string[],
+): Promise<SignedContent> {
   const mediaType = fieldAt(bundle, 'mediaType')
   if (typeof mediaType !== 'string' || !BUNDLE_TYPES.has(mediaType)) {
-    throw malformed(`bundle media type is ${quote(mediaType)}, expected versions 0.1 to 0.3`)
+    const reason = `bundle media type is ${quote(mediaType)}, expected versions 0.1 to 0.3`
+    throw new UnsupportedForm(reason)
   }
   const envelope = fieldAt(bundle, 'dsseEnvelope') ?? undefined
   const messageSignature = fieldAt(bundle, 'messageSignature') ?? undefined
@@ -80,13 +114,16 @@ async function readMessageSignature(value: JsonValue, manifest: Bytes): Promise<
   const algorithm = fieldAt(value, 'messageDigest', 'algorithm')
   const known = typeof algorithm === 'string' && Object.hasOwn(SIGSTORE_HASHES, algorithm)
   const hash = known ? SIGSTORE_HASHES[algorithm] : undefined
-  if (hash === undefined) throw malformed(`message digest algorithm is ${quote(algorithm)}`)
+  if (hash === undefined) {
+    const reason = `message digest algorithm is ${quote(algorithm)}, expected SHA2_256, _384 or _512`
+    throw new UnsupportedForm(reason)
+  }
   const claimed = fieldAt(value, 'messageDigest', 'digest')
   const short = typeof claimed === 'string' && claimed.length <= MAX_DIGEST_CHARS
   const claimedBytes = short ? fromBase64(claimed) : undefined
   const actual = await computeDigest(hash, manifest)
   if (claimedBytes === undefined || !equal(claimedBytes, actual)) {
-    throw malformed('message digest is not the digest of the image manifest')
+    throw notBase64(claimed, 'message digest is not the digest of the image manifest')
   }
   const signature = readSignature(fieldAt(value, 'signature'), 'message signature')
   return { message: manifest, signature }

@@ -25,7 +25,7 @@ export function createCosignLayouts(
 ): CosignLayouts {
   const { digest, tagPrefix } = subject
   const expected = [SIGN_PREDICATE, ...predicateTypes]
-  const common = { check, prepare: check.prepare }
+  const common = { check, prepare: check.prepare, fitsAttestor: check.fitsAttestor }
   return {
     tag: () =>
       examineLayout(

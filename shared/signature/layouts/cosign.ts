@@ -13,8 +13,9 @@ import {
   type Subject,
 } from '../content.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
-import { readStatement, stringMembers } from '../statement.ts'
+import { readStatement, SIGN_PREDICATE, stringMembers } from '../statement.ts'
 import type { Candidate } from '../types.ts'
+import { addClaims, UnsupportedForm } from '../unsupported.ts'
 import {
   equalsDigest,
   malformed,
@@ -91,9 +92,11 @@ export async function findTagAttestations(
     const stated = fieldAt(layer, 'annotations', 'predicateType')
     if (typeof stated !== 'string' || expected.includes(stated)) {
       const screen = async () => readDescriptor(layer).size
-      return [
-        { location, screen, read: () => readEnvelopeLayer(layer, subject, registry, expected) },
-      ]
+      const read = () =>
+        readEnvelopeLayer(layer, subject, registry, expected).catch(
+          throwWithClaims(layer, subject, registry, expected),
+        )
+      return [{ location, screen, read }]
     }
     others.push(stated)
     return []
@@ -135,7 +138,10 @@ export function payloadsIn(
   const signatures = all.slice(0, MAX_SIGNATURE_LAYERS).map(({ layer, location }) => ({
     location,
     source,
-    read: () => readPayloadLayer(layer, subject, registry),
+    read: () =>
+      readPayloadLayer(layer, subject, registry).catch(
+        throwWithClaims(layer, subject, registry, [SIGN_PREDICATE]),
+      ),
   }))
   return { signatures, omitted: surplus(all, 'signatures') }
 }
@@ -151,6 +157,26 @@ function surplus(layers: readonly unknown[], what: string): Omission[] {
   return count > 0 ? [{ what, count, bound: `${MAX_SIGNATURE_LAYERS}` }] : []
 }
 
+/** Throws the error of a layer again, with the layer's claims if its form is not supported. */
+function throwWithClaims(
+  layer: JsonValue,
+  subject: Subject,
+  registry: RegistrySession,
+  predicateTypes: readonly string[],
+): (thrown: unknown) => never {
+  const readClaims = async () => {
+    const { downloadLayers, readLayerClaims } = await import('./claims.ts')
+    const [blob] = await downloadLayers([layer], subject, registry)
+    const annotations = fieldAt(layer, 'annotations')
+    const signature = fieldAt(annotations, SIGNATURE_ANNOTATION)
+    const found = { blob, signature, evidence: readAnnotations(annotations) }
+    return readLayerClaims(found, { digest: subject.digest, predicateTypes })
+  }
+  return (thrown) => {
+    throw addClaims(thrown, readClaims)
+  }
+}
+
 async function readPayloadLayer(
   layer: JsonValue,
   subject: Subject,
@@ -158,7 +184,8 @@ async function readPayloadLayer(
 ): Promise<SignedContent> {
   const descriptor = descriptorOf(layer, SIMPLE_SIGNING)
   if (descriptor.size > MAX_PAYLOAD_BYTES) {
-    throw malformed(`payload of ${descriptor.size} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}`)
+    const reason = `payload of ${descriptor.size} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}`
+    throw new UnsupportedForm(reason)
   }
   const message = await registry.blob(getStore(subject), descriptor, MAX_PAYLOAD_BYTES)
   const annotations = fieldAt(layer, 'annotations')
@@ -168,7 +195,7 @@ async function readPayloadLayer(
     message,
     signature,
     annotations: stringMembers(optional),
-    layer: readEvidence(annotations, signature),
+    layer: { ...readAnnotations(annotations), stamped: signature },
   }
 }
 
@@ -190,29 +217,30 @@ async function readEnvelopeLayer(
     statement: payload,
     blob,
     annotations: statement.annotations,
-    layer: readEvidence(fieldAt(layer, 'annotations'), bytes),
+    layer: { ...readAnnotations(fieldAt(layer, 'annotations')), stamped: bytes },
   }
 }
 
 function descriptorOf(layer: JsonValue, mediaType: string): Descriptor {
   const descriptor = readDescriptor(layer)
   if (descriptor.mediaType !== mediaType) {
-    throw malformed(`layer media type is ${quote(descriptor.mediaType)}, expected ${mediaType}`)
+    const reason = `layer media type is ${quote(descriptor.mediaType)}, expected ${mediaType}`
+    throw new UnsupportedForm(reason)
   }
   return descriptor
 }
 
 /**
- * The layer's Sigstore annotations, unparsed. An oversized one is dropped without an error, since a
- * plain key needs none of them.
+ * The layer's Sigstore annotations, unparsed. An oversized one is only noted, since a plain key needs
+ * none of them.
  */
-function readEvidence(annotations: JsonValue | undefined, stamped: Bytes): LayerEvidence {
-  const evidence: LayerEvidence = { stamped }
+function readAnnotations(annotations: JsonValue | undefined): Omit<LayerEvidence, 'stamped'> {
+  const evidence: Omit<LayerEvidence, 'stamped'> = {}
   for (const [member, name] of EVIDENCE) {
     const text = fieldAt(annotations, `dev.sigstore.cosign/${name}`)
-    if (typeof text !== 'string' || text === '' || text.length > MAX_LAYER_ANNOTATION_BYTES)
-      continue
-    evidence[member] = text
+    if (typeof text !== 'string' || text === '') continue
+    if (text.length <= MAX_LAYER_ANNOTATION_BYTES) evidence[member] = text
+    else evidence.oversized = `dev.sigstore.cosign/${name}`
   }
   return evidence
 }
@@ -233,10 +261,11 @@ function readPayload(payload: Bytes, digest: string): JsonValue | undefined {
   const json = readJson(payload)
   const critical = fieldAt(json, 'critical')
   const type = fieldAt(critical, 'type')
-  if (type !== PAYLOAD_TYPE) {
-    throw malformed(`payload type is ${quote(type)}, expected ${JSON.stringify(PAYLOAD_TYPE)}`)
-  }
   const claimed = fieldAt(critical, 'image', 'docker-manifest-digest')
+  if (type !== PAYLOAD_TYPE) {
+    const reason = `payload type is ${quote(type)}, expected ${JSON.stringify(PAYLOAD_TYPE)}`
+    throw equalsDigest(claimed, digest) ? new UnsupportedForm(reason) : malformed(reason)
+  }
   if (!equalsDigest(claimed, digest)) {
     throw malformed(`payload is for ${quote(claimed)}, expected ${digest}`)
   }

@@ -4,7 +4,8 @@ import { truncate } from '../../truncate.ts'
 import type { FoundSignature, FoundSignatures, Omission, StatedType } from '../content.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { Candidate, CheckStep, KeyVersion, SignerIdentity } from '../types.ts'
-import { isContentError } from '../untrusted.ts'
+import { type Claim, toUnsupportedError, UnsupportedForm } from '../unsupported.ts'
+import { chooseError, isContentError } from '../untrusted.ts'
 
 /** Signatures or attestations that are verified for one image and attestor before giving up. */
 export const MAX_SIGNATURE_ATTEMPTS = 250
@@ -24,8 +25,8 @@ export interface LayoutResult {
   /** When a trusted log or timestamp authority saw the signature of `signer`, epoch milliseconds. */
   witnessedAt?: number | undefined
   candidates: Candidate[]
-  /** The first error that may have hidden a valid signature. */
-  error?: AdmissionError
+  /** An error that may have hidden a valid signature. */
+  error?: AdmissionError | undefined
   omitted: Omission[]
   /** The types of attestations that were not asked for. */
   others: StatedType[]
@@ -45,7 +46,7 @@ export type SignatureVerdict =
     | { kind: 'rejected'; detail: string }
     /**
      * The key or trust is unavailable. Ends the search, since other signatures would fail alike,
-     * unless only some versions of the key, or this signature's log, are lacking (`isPartial`).
+     * unless only some versions of the key are lacking, or the cause is in this signature (`isPartial`).
      */
     | { kind: 'inconclusive'; error: AdmissionError; isPartial?: true }
   ) & {
@@ -62,6 +63,8 @@ export interface Layout<Content> {
   where: string
   find(): Promise<FoundSignatures<Content>>
   check(content: Content): Promise<SignatureVerdict>
+  /** True if a signature in an unsupported form could be the attestor's. Without it, none is. */
+  fitsAttestor?(claim: Claim): Promise<boolean>
   /** Called once signatures are listed, so that what `check` needs is fetched beside them. */
   prepare?(): void
   /** Signatures checked at most; `MAX_SIGNATURE_ATTEMPTS` by default. */
@@ -92,7 +95,8 @@ export async function examineLayout<Content>(
     const error = toAdmissionError(thrown, `looking for signatures at ${where}`)
     recordError({ source, location: where }, error, recording)
   }
-  if (result.signer === undefined && recording.lost) result.error ??= recording.lost
+  if (result.signer === undefined && recording.lost)
+    result.error = chooseError(result.error, recording.lost)
   return result
 }
 
@@ -106,7 +110,7 @@ interface Recording {
 
 async function examineAll<Content>(
   signatures: readonly FoundSignature<Content>[],
-  { check, maxAttempts = MAX_SIGNATURE_ATTEMPTS, batchAt }: Layout<Content>,
+  { check, fitsAttestor, maxAttempts = MAX_SIGNATURE_ATTEMPTS, batchAt }: Layout<Content>,
   recording: Recording,
 ): Promise<void> {
   const { result, thorough } = recording
@@ -114,19 +118,33 @@ async function examineAll<Content>(
     result.omitted.push({ what: 'signatures', count, bound: `${bound}` })
   }
   let attempts = 0
-  const examineOne = async (found: FoundSignature<Content>): Promise<Outcome<Content>> => {
-    try {
-      const nested = await found.nested?.()
-      if (nested !== undefined) return nested
-      const content = await found.read()
-      if (content === undefined) return undefined
-      if (++attempts <= maxAttempts) return await check(content)
-      omit(1, maxAttempts)
-      return undefined
-    } catch (thrown) {
-      return toAdmissionError(thrown, found.location)
-    }
+  let claimCount = 0
+  const examineSupported = async (found: FoundSignature<Content>) => {
+    const nested = await found.nested?.()
+    if (nested !== undefined) return nested
+    const content = await found.read()
+    if (content === undefined) return undefined
+    if (++attempts <= maxAttempts) return check(content)
+    omit(1, maxAttempts)
+    return undefined
   }
+  /** An unsupported form only rejects its signature, unless that could be the attestor's. */
+  const examineUnsupported = async (thrown: unknown) => {
+    if (!(thrown instanceof UnsupportedForm) || fitsAttestor === undefined) throw thrown
+    const claims = await thrown.readClaims()
+    claimCount += claims.length
+    if (claims.length > 0 && claimCount > MAX_SIGNATURE_ATTEMPTS) {
+      omit(1, MAX_SIGNATURE_ATTEMPTS)
+      return undefined
+    }
+    for (const claim of claims)
+      if (await fitsAttestor(claim)) return toUnsupportedError(thrown.message)
+    return thrown
+  }
+  const examineOne = (found: FoundSignature<Content>): Promise<Outcome<Content>> =>
+    examineSupported(found)
+      .catch(examineUnsupported)
+      .catch((thrown: unknown) => toAdmissionError(thrown, found.location))
   const queue = signatures.slice()
   for (let at = 0; at < queue.length; ) {
     const size = batchAt?.(at) ?? (result.signer === undefined || thorough ? SIGNATURE_BATCH : 0)
@@ -182,7 +200,7 @@ function record<Content>(
       if (outcome.witnessedAt !== undefined) result.witnessedAt = outcome.witnessedAt
       if (outcome.keyVersion) result.keyVersion = outcome.keyVersion
     }
-    if (outcome.kind === 'inconclusive') result.error ??= outcome.error
+    if (outcome.kind === 'inconclusive') result.error = chooseError(result.error, outcome.error)
   } else {
     result.omitted.push(...outcome.omitted)
     return outcome.signatures
@@ -218,7 +236,7 @@ function recordError(
   if (error.code === 'REGISTRY_NOT_FOUND') {
     const message = `${error.message}, although the registry lists it as part of a signature or attestation; push that again, or delete it`
     recording.lost ??= new AdmissionError('REGISTRY_INCOMPLETE', message, { cause: error })
-  } else if (!isContent) result.error ??= error
+  } else if (!isContent) result.error = chooseError(result.error, error)
 }
 
 /** Details are cached with the verdict, and may quote certificate names of any length. */

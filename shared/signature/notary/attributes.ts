@@ -1,3 +1,5 @@
+import type { AdmissionError } from '../../errors.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { malformed } from '../untrusted.ts'
 import {
   AWS_SIGNER_PLUGIN,
@@ -51,11 +53,11 @@ export function readAttributes(
   attributes: SignedAttributes,
 ): Pick<NotaryEnvelope, 'scheme' | 'signingTime' | 'expiry' | 'signingJob'> {
   const { contentType, get } = attributes
-  if (contentType !== PAYLOAD_TYPE) throw malformed(`the payload type is not ${PAYLOAD_TYPE}`)
+  if (contentType !== PAYLOAD_TYPE) throw unsupportedValue('payload type', contentType)
   const plugin = [PLUGIN, PLUGIN_MIN_VERSION].filter((name) => get(name) !== undefined)
   const isAwsSigner = get(PLUGIN) === AWS_SIGNER_PLUGIN
   if (plugin.length > 0 && !isAwsSigner) {
-    throw malformed('it requires a verification plugin, which is not supported')
+    throw unsupportedValue('verification plugin', get(PLUGIN))
   }
   const critical = readCritical(attributes, isAwsSigner ? UNDERSTOOD_WITH_AWS_SIGNER : UNDERSTOOD)
   const demandCritical = (name: string) => {
@@ -65,7 +67,7 @@ export function readAttributes(
   if (plugin.includes(PLUGIN_MIN_VERSION)) checkPluginVersion(get(PLUGIN_MIN_VERSION))
   const scheme = get(SIGNING_SCHEME)
   if (scheme !== 'notary.x509' && scheme !== 'notary.x509.signingAuthority') {
-    throw malformed('the signing scheme is not supported')
+    throw unsupportedValue('signing scheme', scheme)
   }
   if (isAwsSigner && scheme === 'notary.x509') {
     throw malformed(`AWS Signer does not sign with scheme ${scheme}`)
@@ -92,7 +94,7 @@ function readCritical(
   const names = new Set<string>()
   for (const name of critical) {
     if (typeof name !== 'string' || !understood.has(name)) {
-      throw malformed(`critical attribute ${show(name)} is not supported`)
+      throw unsupportedValue('critical attribute', name)
     }
     if (names.has(name)) throw malformed(`attribute ${name} is marked critical twice`)
     if (get(name) === undefined) throw malformed(`critical attribute ${name} is missing`)
@@ -101,8 +103,9 @@ function readCritical(
   return names
 }
 
-function show(name: unknown): string {
-  return typeof name === 'string' || typeof name === 'number'
-    ? JSON.stringify(name).slice(0, 80)
-    : 'of another type'
+/** The error for a header's value that is not among the known ones. Only a name or a number may be valid. */
+export function unsupportedValue(what: string, value: unknown): AdmissionError {
+  return typeof value === 'string' || typeof value === 'number'
+    ? new UnsupportedForm(`${what} ${JSON.stringify(value).slice(0, 80)} is not supported`)
+    : malformed(`${what} is missing, or is neither a name nor a number`)
 }

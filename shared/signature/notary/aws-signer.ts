@@ -1,5 +1,6 @@
 import { toHex } from '../../bytes.ts'
 import type { AwsSignerQuery } from '../../ports.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import type { Name } from '../x509/name.ts'
@@ -55,20 +56,20 @@ export function readSigningJob(get: (name: string) => unknown): SigningJob {
   return { profileVersionArn, jobArn }
 }
 
-/** Throws `SIGNATURE_MALFORMED` if an envelope asks for a later plugin, which may check more. */
+/** Throws `UnsupportedForm` if an envelope asks for a later plugin, which may check more. */
 export function checkPluginVersion(least: unknown): void {
   const found =
     typeof least === 'string' ? /^(\d+)\.(\d+)\.(\d+)(?:[-+][\w.+-]+)?$/.exec(least) : null
   const gaps = PLUGIN_VERSION.map((part, index) => part - Number(found?.[index + 1]))
   if (found !== null && (gaps.find((gap) => gap !== 0) ?? 0) >= 0) return
-  throw malformed(
+  throw new UnsupportedForm(
     `it requires a version of AWS Signer's plugin other than ${PLUGIN_VERSION.join('.')}`,
   )
 }
 
 /** The trusted profile that a job ran under, if any. AWS's plugin ignores case too. */
 export function findSigningProfile(
-  { profileVersionArn }: SigningJob,
+  { profileVersionArn }: Pick<SigningJob, 'profileVersionArn'>,
   profiles: readonly SigningProfile[],
 ): SigningProfile | undefined {
   const version = profileVersionArn.toLowerCase()

@@ -7,11 +7,13 @@ import { ecdsaSignatureToDer } from '../der.ts'
 import { importVerifyingKey, type Scheme } from '../keys/key.ts'
 import type { RevocationStatus } from '../revocation/types.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { areValidAt, isIssuedBy, whyNotAuthority } from '../x509/chain.ts'
 import { whyNotLeaf } from '../x509/leaf.ts'
 import { printName } from '../x509/name.ts'
+import { whyUnsupportedSignature } from '../x509/support.ts'
 import { checkTimestamp } from '../x509/timestamp.ts'
 import { findSigningProfile, toRevocationQuery } from './aws-signer.ts'
 import { isTrustedIdentity, listSigningProfiles } from './identity.ts'
@@ -264,7 +266,8 @@ function show(value: JsonValue | undefined): string {
  * Why this is not a signing chain of the Notary Project, or undefined when it is: leaf first and
  * self-signed root last, every one signed by the next with a hash that is not broken, authorities
  * marked as such, the leaf for signatures only. One self-signed certificate is a chain. Throws
- * `KEY_INVALID` for an authority's key outside the algorithm table.
+ * `KEY_INVALID` for an authority's key outside the algorithm table, and `UnsupportedForm` for such a
+ * signature.
  */
 async function whyNotSigningChain(chain: readonly Certificate[]): Promise<string | undefined> {
   const [leaf] = chain
@@ -287,6 +290,9 @@ async function whyNotIssued(chain: readonly Certificate[]): Promise<string | und
       return `${name} is self-signed but not the end of the chain`
     }
     if (await isIssuedBy(certificate, issuer)) continue
+    const isNamed = equal(certificate.issuer.der, issuer.subject.der)
+    const unsupported = isNamed && whyUnsupportedSignature(certificate)
+    if (unsupported) throw new UnsupportedForm(unsupported)
     return issuer === certificate
       ? `the chain ends with ${name}, which is not self-signed`
       : `${name} is not issued by ${printName(issuer.subject)}`

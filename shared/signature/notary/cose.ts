@@ -4,9 +4,10 @@ import {
   MAX_SIGNATURE_BYTES,
   MAX_TIMESTAMP_BYTES,
 } from '../../limits/signature.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { malformed } from '../untrusted.ts'
-import { parseCertificate } from '../x509/certificate.ts'
-import { readAttributes, TIMESTAMP_SIGNATURE } from './attributes.ts'
+import { parsePublishedCertificate } from '../x509/published.ts'
+import { readAttributes, TIMESTAMP_SIGNATURE, unsupportedValue } from './attributes.ts'
 import { CborTag, type CborValue, decodeCbor, encodeHead, encodeString } from './cbor.ts'
 import type { NotaryAlgorithm, NotaryEnvelope } from './types.ts'
 
@@ -16,7 +17,7 @@ const COSE_SIGN1 = 18
 const EPOCH_TIME = 1
 
 /** Header labels (RFC 9052 section 3.1, RFC 9360). */
-const LABEL = { algorithm: 1, critical: 2, contentType: 3, certificates: 33 } as const
+export const LABEL = { algorithm: 1, critical: 2, contentType: 3, certificates: 33 } as const
 
 const ALGORITHMS: ReadonlyMap<CborValue | undefined, NotaryAlgorithm> = new Map([
   [-37, 'PS256'],
@@ -44,9 +45,10 @@ export function openCose(bytes: Bytes): NotaryEnvelope {
       throw malformed('COSE has an unprotected header that must be protected')
     }
   }
+  const label = signed.get(LABEL.algorithm)
+  const algorithm = ALGORITHMS.get(label)
+  if (algorithm === undefined) throw unsupportedValue('COSE algorithm', label)
   if (signature.length > MAX_SIGNATURE_BYTES) throw malformed('COSE signature is too long')
-  const algorithm = ALGORITHMS.get(signed.get(LABEL.algorithm))
-  if (algorithm === undefined) throw malformed('COSE algorithm is not supported')
   const token = header.get(TIMESTAMP_SIGNATURE)
   return {
     format: 'COSE',
@@ -100,11 +102,11 @@ function attributesOf(signed: Labels) {
 function certificatesOf(value: CborValue | undefined) {
   const chain: readonly (CborValue | undefined)[] = Array.isArray(value) ? value : [value]
   if (chain.length === 0 || chain.length > MAX_CERTIFICATES) {
-    throw malformed(`x5chain is not 1 to ${MAX_CERTIFICATES} certificates`)
+    throw new UnsupportedForm(`x5chain is not 1 to ${MAX_CERTIFICATES} certificates`)
   }
   return chain.map((each) => {
     if (!isBytes(each)) throw malformed('x5chain is not made of byte strings')
-    return parseCertificate(each)
+    return parsePublishedCertificate(each)
   })
 }
 

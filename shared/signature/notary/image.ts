@@ -13,11 +13,13 @@ import {
 } from '../layouts/referrer.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { NotaryAttestor, Verification } from '../types.ts'
-import { malformed, readDescriptor } from '../untrusted.ts'
+import { UnsupportedForm } from '../unsupported.ts'
+import { readDescriptor } from '../untrusted.ts'
 import { conclude } from '../verdict.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import { hasSigningProfiles } from './attestor.ts'
 import { isOfAwsSigner } from './aws-signer.ts'
+import { couldBeTrusted, readEnvelopeClaim, readThumbprints } from './claim.ts'
 import { parseIdentities } from './parse-identities.ts'
 import type { NotaryPolicy, RevocationPolicy } from './types.ts'
 import { type NotarySignature, verifyNotary } from './verify.ts'
@@ -62,6 +64,8 @@ export function notaryLayout(
       const asked = await revocationOf(attestor, registry, revocation)
       return check(signature, policyOf(attestor, asked), now)
     },
+    fitsAttestor: (claim) =>
+      couldBeTrusted(claim, policyOf(attestor, { mode: 'skip' }), artifact.digest),
   }
 }
 
@@ -144,18 +148,27 @@ async function check(
     case 'rejected':
       return { kind: 'rejected', detail: found.reason, steps }
     case 'inconclusive':
-      // The envelope and its keys are published content: bad ones are a rejection, not an outage.
-      if (['SIGNATURE_MALFORMED', 'KEY_INVALID'].includes(found.error.code)) {
-        return { kind: 'rejected', detail: found.error.message }
-      }
-      // Thrown so that the search goes on: another signer's revocation status may be known.
-      if (found.error.code === 'REVOCATION_UNKNOWN') throw found.error
-      return { kind: 'inconclusive', error: found.error }
+      return toVerdict(found.error, signature)
     case 'skipped':
       return { kind: 'rejected', detail: 'nothing was verified' }
     default:
       return unreachable(found)
   }
+}
+
+/** The verdict on a signature whose verification has ended in an error. It throws to let the search go on. */
+function toVerdict(error: AdmissionError, signature: NotarySignature): SignatureVerdict {
+  // The envelope and its keys are published content, so a fault in them is no outage.
+  if (error instanceof UnsupportedForm || error.code === 'KEY_INVALID') {
+    const { envelope, thumbprints = [] } = signature
+    throw new UnsupportedForm(error.message, async () => [
+      { ...readEnvelopeClaim(envelope), thumbprints },
+    ])
+  }
+  if (error.code === 'SIGNATURE_MALFORMED') return { kind: 'rejected', detail: error.message }
+  // Another signer's revocation status may be known.
+  if (error.code === 'REVOCATION_UNKNOWN') throw error
+  return { kind: 'inconclusive', error }
 }
 
 function detailOf(outcomes: readonly { detail: string }[]): string {
@@ -191,16 +204,19 @@ async function readReferrer(
   const stated = statedType(json)
   if (stated !== NOTARY_TYPE) return undefined
   assertSubject(json, subject.digest)
+  const thumbprints = readThumbprints(json)
+  const unsupported = (reason: string) =>
+    new UnsupportedForm(reason, async () => [{ certificates: [], thumbprints }])
   const layers = fieldAt(json, 'layers')
   if (!Array.isArray(layers) || layers.length !== 1) {
-    throw malformed('signature manifest does not have exactly one layer')
+    throw unsupported('signature manifest does not have exactly one layer')
   }
   const layer = readDescriptor(layers[0])
   if (layer.size > MAX_NOTARY_ENVELOPE_BYTES) {
-    throw malformed(
+    throw unsupported(
       `envelope of ${layer.size} bytes exceeds the limit of ${MAX_NOTARY_ENVELOPE_BYTES}`,
     )
   }
   const envelope = await registry.blob(subject.repository, layer, MAX_NOTARY_ENVELOPE_BYTES)
-  return { mediaType: layer.mediaType, envelope, artifact }
+  return { mediaType: layer.mediaType, envelope, artifact, thumbprints }
 }

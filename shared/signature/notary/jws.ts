@@ -5,9 +5,10 @@ import {
   MAX_SIGNATURE_BYTES,
   MAX_TIMESTAMP_BYTES,
 } from '../../limits/signature.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { malformed } from '../untrusted.ts'
-import { parseCertificate } from '../x509/certificate.ts'
-import { readAttributes, TIMESTAMP_SIGNATURE } from './attributes.ts'
+import { parsePublishedCertificate } from '../x509/published.ts'
+import { readAttributes, TIMESTAMP_SIGNATURE, unsupportedValue } from './attributes.ts'
 import { parseObject } from './json.ts'
 import type { NotaryAlgorithm, NotaryEnvelope } from './types.ts'
 
@@ -31,7 +32,7 @@ export function openJws(bytes: Bytes): NotaryEnvelope {
   const envelope = parseObject(bytes, 'JWS')
   for (const key of Object.keys(envelope)) {
     if (!['payload', 'protected', 'header', 'signature'].includes(key)) {
-      throw malformed('JWS has a member that is not of the flattened form')
+      throw new UnsupportedForm('JWS has a member that is not of the flattened form')
     }
   }
   const [payloadText, protectedText] = [text(envelope, 'payload'), text(envelope, 'protected')]
@@ -44,9 +45,9 @@ export function openJws(bytes: Bytes): NotaryEnvelope {
     }
   }
   const signature = base64Url(text(envelope, 'signature'), 'signature')
-  if (signature.length > MAX_SIGNATURE_BYTES) throw malformed('JWS signature is too long')
   const algorithm = ALGORITHMS.find((name) => name === getOwn(signed, 'alg'))
-  if (algorithm === undefined) throw malformed('JWS algorithm is not supported')
+  if (algorithm === undefined) throw unsupportedValue('JWS algorithm', getOwn(signed, 'alg'))
+  if (signature.length > MAX_SIGNATURE_BYTES) throw malformed('JWS signature is too long')
   const token = getOwn(header, TIMESTAMP_SIGNATURE)
   return {
     format: 'JWS',
@@ -78,9 +79,9 @@ function attributesOf(signed: JsonObject) {
 
 function certificatesOf(chain: JsonValue | undefined) {
   if (!Array.isArray(chain) || chain.length === 0 || chain.length > MAX_CERTIFICATES) {
-    throw malformed(`x5c is not a list of 1 to ${MAX_CERTIFICATES} certificates`)
+    throw new UnsupportedForm(`x5c is not a list of 1 to ${MAX_CERTIFICATES} certificates`)
   }
-  return chain.map((each) => parseCertificate(base64(each)))
+  return chain.map((each) => parsePublishedCertificate(base64(each)))
 }
 
 function text(object: JsonObject, key: string): string {

@@ -3,7 +3,6 @@ import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
 import {
-  MAX_CERTIFICATE_BYTES,
   MAX_CHAIN_CERTIFICATES,
   MAX_CHECKPOINT_CHARS,
   MAX_TIMESTAMP_BYTES,
@@ -11,9 +10,11 @@ import {
 import { type Envelope, openEnvelope } from '../dsse.ts'
 import { SIGSTORE_HASHES } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
-import { malformed, quote, readJson, readSignature } from '../untrusted.ts'
-import { type Certificate, parseCertificate } from '../x509/certificate.ts'
+import { UnsupportedForm } from '../unsupported.ts'
+import { malformed, notBase64, quote, readJson, readSignature } from '../untrusted.ts'
+import type { Certificate } from '../x509/certificate.ts'
 import { isSelfIssued } from '../x509/chain.ts'
+import { parsePublishedCertificate } from '../x509/published.ts'
 import type { OpenedBundle } from './types.ts'
 
 /** Entries of transparency logs, and timestamps, of one Sigstore bundle: what sigstore-go reads at most. */
@@ -85,7 +86,10 @@ export function parseSigstoreBundle(
   const mediaType = fieldAt(json, 'mediaType')
   const [, named, plain] = MEDIA_TYPE.exec(typeof mediaType === 'string' ? mediaType : '') ?? []
   const version = named ?? plain
-  if (version === undefined) throw malformed(`bundle has the media type ${quote(mediaType)}`)
+  if (version === undefined) {
+    const reason = `bundle media type is ${quote(mediaType)}, expected versions 0.1 to 0.3`
+    throw new UnsupportedForm(reason)
+  }
   const verificationMaterial = fieldAt(json, 'verificationMaterial')
   const logged = readsEntries ? fieldAt(verificationMaterial, 'tlogEntries') : undefined
   const entries = list(logged, 'log entries').map((entry) => readEntry(entry, version))
@@ -125,7 +129,8 @@ export function readDigest(
 ): { algorithm: HashAlgorithm; value: Bytes } {
   const name = fieldAt(value, 'algorithm')
   if (typeof name !== 'string' || !Object.hasOwn(SIGSTORE_HASHES, name)) {
-    throw malformed(`${what} has the algorithm ${quote(name)}, expected SHA2_256, _384 or _512`)
+    const reason = `${what} has the algorithm ${quote(name)}, expected SHA2_256, _384 or _512`
+    throw new UnsupportedForm(reason)
   }
   return {
     algorithm: SIGSTORE_HASHES[name] ?? 'sha256',
@@ -149,13 +154,13 @@ function readSigner(verificationMaterial: JsonValue | undefined): readonly Certi
   const certificates = fieldAt(chain, 'certificates')
   const all = Array.isArray(certificates) ? certificates : []
   if (all.length === 0 || all.length > MAX_CHAIN_CERTIFICATES) {
-    throw malformed(
+    throw new UnsupportedForm(
       `bundle has ${all.length} certificates, expected 1 to ${MAX_CHAIN_CERTIFICATES}`,
     )
   }
   const read = all.map(readCertificate)
   // A Sigstore bundle must not supply its own trust anchor.
-  if (read.slice(1).some(isRoot)) throw malformed('bundle includes a root certificate')
+  if (read.slice(1).some(isRoot)) throw new UnsupportedForm('bundle includes a root certificate')
   return read
 }
 
@@ -165,8 +170,11 @@ export function isRoot(certificate: Certificate): boolean {
   return isSelfIssued(certificate) && !(issuerKey && ownKey && !equal(issuerKey, ownKey))
 }
 
-const readCertificate = (value: JsonValue | undefined) =>
-  parseCertificate(base64(fieldAt(value, 'rawBytes'), 'certificate', MAX_CERTIFICATE_BYTES))
+function readCertificate(value: JsonValue | undefined): Certificate {
+  // The parser has its own limit, and names it.
+  const der = base64(fieldAt(value, 'rawBytes'), 'certificate', MAX_PAYLOAD_BYTES)
+  return parsePublishedCertificate(der)
+}
 
 function readEntry(entry: JsonValue, version: string): LogEntry {
   const promise = fieldAt(entry, 'inclusionPromise', 'signedEntryTimestamp') ?? undefined
@@ -224,7 +232,7 @@ export function base64(value: JsonValue | undefined, what: string, maxBytes: num
   const isText = typeof value === 'string' && value !== '' && value.length <= 2 * maxBytes + 4
   const bytes = isText ? fromBase64(value) : undefined
   if (bytes === undefined || bytes.length > maxBytes) {
-    throw malformed(`${what} is not strict base64 of 1 to ${maxBytes} bytes`)
+    throw notBase64(value, `${what} is not strict base64 of 1 to ${maxBytes} bytes`)
   }
   return bytes
 }
@@ -242,7 +250,8 @@ export function natural(value: JsonValue, what: string): number {
 function list(value: JsonValue | undefined, what: string): readonly JsonValue[] {
   if (value === undefined || value === null) return []
   if (!Array.isArray(value) || value.length > MAX_LOG_ENTRIES) {
-    throw malformed(`${what} are not a list of at most ${MAX_LOG_ENTRIES}`)
+    const reason = `${what} are not a list of at most ${MAX_LOG_ENTRIES}`
+    throw Array.isArray(value) ? new UnsupportedForm(reason) : malformed(reason)
   }
   return value
 }

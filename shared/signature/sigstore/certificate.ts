@@ -1,5 +1,6 @@
 import { equal } from '../../bytes.ts'
 import type { SignerIdentity } from '../types.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { allows, isSelfIssued } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
@@ -7,7 +8,7 @@ import { printName } from '../x509/name.ts'
 import { findChain, findPolicyChain } from './authority.ts'
 import { readIdentity } from './fulcio.ts'
 import type { IdentityMatch } from './identity.ts'
-import { Refusal, UnknownLog, Unsupported } from './refusal.ts'
+import { Refusal, UnknownLog } from './refusal.ts'
 import { listSctLogs, sctError } from './sct.ts'
 import { notValid, type SigningTimes } from './signing-times.ts'
 import type { RootExpectation, SigstoreSigner } from './types.ts'
@@ -15,7 +16,7 @@ import type { RootExpectation, SigstoreSigner } from './types.ts'
 /**
  * Verifies the certificate's profile, then that it and its chain to a trust anchor were valid at
  * all signing times. `untrusted` are the intermediates that came
- * with the signature. Returns the chain, leaf first. Throws `Refusal`, which is `Unsupported` for a
+ * with the signature. Returns the chain, leaf first. Throws `Refusal`, or `UnsupportedForm` for a
  * chain that leads to a trust anchor but cannot be evaluated.
  */
 export async function verifyCertificateChain(
@@ -39,7 +40,7 @@ export async function verifyCertificateChain(
     : findChain(certificate, trust, { signing, untrusted }))
   if (found.status === 'found') return found.chain
   throw found.status === 'unsupported'
-    ? new Unsupported(`certificate cannot be verified: ${found.reason}`)
+    ? new UnsupportedForm(`certificate cannot be verified: ${found.reason}`)
     : new Refusal(`certificate is not trusted: ${found.reason}`)
 }
 

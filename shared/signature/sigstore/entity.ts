@@ -3,9 +3,10 @@ import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import type { LayerEvidence, SignedContent } from '../content.ts'
 import { computeDigest } from '../keys/key.ts'
-import { whyNotVerified } from '../keys/mismatch.ts'
+import { findMismatch } from '../keys/mismatch.ts'
 import { readWithoutPredicate, STATEMENT_TYPES } from '../statement.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { quote } from '../untrusted.ts'
 import { type Evidence, parseSigstoreBundle, type SigstoreBundle } from './bundle.ts'
 import { readLayerEvidence } from './layer.ts'
@@ -112,8 +113,9 @@ async function verifySignature(
   const isUnconstrained = hashAlgorithm === undefined || algorithm === undefined
   const isWanted = isUnconstrained || hashAlgorithm === algorithm
   if (!isWanted || !(await key.verify(message, signature, hashAlgorithm ?? algorithm))) {
-    const why = await whyNotVerified(key, { message, signature }, hashAlgorithm ?? algorithm)
-    throw new Refusal(why ?? 'signature does not verify under the key of the signer')
+    const mismatch = await findMismatch(key, { message, signature }, hashAlgorithm ?? algorithm)
+    if (mismatch?.isUnsupported) throw new UnsupportedForm(mismatch.reason)
+    throw new Refusal(mismatch?.reason ?? 'signature does not verify under the key of the signer')
   }
 }
 
@@ -151,7 +153,7 @@ function hasher(bytes: Bytes): (algorithm: HashAlgorithm) => Promise<Bytes> {
 /**
  * Why the in-toto statement is not about the artifact, or undefined when one of its subjects is:
  * every digest of that subject which can be compared has to be the artifact's, and at least one has
- * to be there. Throws `JSON_INVALID`.
+ * to be there. Throws `JSON_INVALID` and `UnsupportedForm`.
  */
 async function subjectError(
   payload: Bytes,
@@ -160,7 +162,9 @@ async function subjectError(
   const json = readWithoutPredicate(payload)
   const type = fieldAt(json, '_type')
   if (typeof type !== 'string' || !STATEMENT_TYPES.has(type)) {
-    return `payload is of the type ${quote(type)}, expected an in-toto statement`
+    throw new UnsupportedForm(
+      `payload is of the type ${quote(type)}, expected an in-toto statement`,
+    )
   }
   const subjects = fieldAt(json, 'subject')
   if (!Array.isArray(subjects)) return 'statement has no subjects'

@@ -4,9 +4,11 @@ import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_CHAIN_CERTIFICATES, MAX_TIMESTAMP_BYTES } from '../../limits/signature.ts'
 import type { LayerEvidence } from '../content.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { malformed, readJson, readSignature } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
+import { parsePublishedCertificate } from '../x509/published.ts'
 import { base64, decodeEntryBody, type Evidence, isRoot, type LogEntry, natural } from './bundle.ts'
 
 /**
@@ -19,10 +21,12 @@ export function readLayerEvidence(
   reads: { certificate: boolean; entries: boolean },
 ): Evidence {
   const [signer, ...more] = reads.certificate && certificate ? readPem(certificate) : []
-  if (more.length > 0) throw malformed('certificate annotation holds several certificates')
+  if (more.length > 0)
+    throw new UnsupportedForm('certificate annotation holds several certificates')
   const untrusted = reads.certificate && chain ? readPem(chain) : []
   if (untrusted.length > MAX_CHAIN_CERTIFICATES) {
-    throw malformed(`chain of ${untrusted.length} certificates, at most ${MAX_CHAIN_CERTIFICATES}`)
+    const reason = `chain of ${untrusted.length} certificates, at most ${MAX_CHAIN_CERTIFICATES}`
+    throw new UnsupportedForm(reason)
   }
   return {
     certificate: signer,
@@ -44,11 +48,12 @@ export function readLayerEvidence(
 /** A bare public key is refused like everything else that is no certificate. */
 function readPem(text: string): readonly Certificate[] {
   try {
-    const certificates = certificatesFromPem(text)
+    const certificates = certificatesFromPem(text, parsePublishedCertificate)
     if (certificates.length > 0) return certificates
   } catch (thrown) {
-    if (thrown instanceof AdmissionError) throw malformed(thrown.message)
-    throw thrown
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    const { cause, message } = thrown
+    throw cause instanceof UnsupportedForm ? new UnsupportedForm(message) : malformed(message)
   }
   throw malformed('certificate annotation holds no certificate')
 }

@@ -27,9 +27,3 @@ export class UnknownLog extends Refusal {
     )
   }
 }
-
-/**
- * Thrown for a form or algorithm that Countersign cannot verify. The signature may be valid, so this
- * rejects only a signature that is by somebody else anyway.
- */
-export class Unsupported extends Refusal {}

@@ -2,6 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { type Bytes, concat, equal, toHex } from '../../bytes.ts'
 import { encodeDer, TAG } from '../der.ts'
 import type { VerifyingKey } from '../keys/key.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { DerReader, dottedOid } from '../x509/reader.ts'
@@ -44,7 +45,8 @@ export async function sctError(
   let error = ''
   const list = certificate.values.get(SCT_LIST)
   const entry = list && precertificateEntry(certificate, issuer)
-  for (const each of list === undefined ? [] : readScts(list)) {
+  const all = list === undefined ? [] : readScts(list)
+  for (const each of all.filter((sct) => sct !== undefined)) {
     for (const log of logs.filter(({ id }) => equal(id, each.logId))) {
       if (entry === undefined || !isWithin(log, milliseconds(each.time))) {
         error = ': a log key was not valid when the certificate was logged'
@@ -55,15 +57,18 @@ export async function sctError(
       } else seen.add(toHex(log.id))
     }
   }
-  return seen.size >= expected
-    ? undefined
-    : `seen by ${seen.size} known certificate logs, expected ${expected}${error}`
+  if (seen.size >= expected) return undefined
+  if (all.includes(undefined)) {
+    const supported = 'version 1, signed with SHA-256 and ECDSA or RSA'
+    throw new UnsupportedForm(`a signed certificate timestamp is not of ${supported}`)
+  }
+  return `seen by ${seen.size} known certificate logs, expected ${expected}${error}`
 }
 
 /** The IDs of the logs that the certificate has SCTs from, unverified. Throws `SIGNATURE_MALFORMED`. */
 export function listSctLogs({ values }: Certificate): Bytes[] {
   const list = values.get(SCT_LIST)
-  return list === undefined ? [] : readScts(list).map(({ logId }) => logId)
+  return list === undefined ? [] : readScts(list).flatMap((each) => each?.logId ?? [])
 }
 
 /** The entry that CT logs sign: the issuer's key hash and the TBSCertificate without its SCTs. */
@@ -96,18 +101,20 @@ const uint24 = (value: number) => Uint8Array.of(value >> 16, (value >> 8) & 0xff
 /** Inexact beyond 2^53, which is far past any real time. */
 const milliseconds = (time: Bytes) => time.reduce((value, byte) => value * 256 + byte, 0)
 
-/** The timestamps of version 1 in the list. Throws `SIGNATURE_MALFORMED` unless every length fits. */
-function readScts(value: Bytes): readonly Sct[] {
+/**
+ * The timestamps in the list, with undefined for each that is not supported. Throws
+ * `SIGNATURE_MALFORMED` unless every length fits.
+ */
+function readScts(value: Bytes): readonly (Sct | undefined)[] {
   const octets = new DerReader(value, 'certificate timestamps')
   const outer = new Vector(octets.next(TAG.octetString).content)
   octets.end()
   const list = new Vector(outer.sized())
   outer.end()
-  const found: Sct[] = []
+  const found: (Sct | undefined)[] = []
   for (let count = 0; !list.done; count++) {
     if (count === MAX_CERTIFICATE_TIMESTAMPS) throw malformed('too many certificate timestamps')
-    const timestamp = readSct(new Vector(list.sized()))
-    if (timestamp !== undefined) found.push(timestamp)
+    found.push(readSct(new Vector(list.sized())))
   }
   return found
 }

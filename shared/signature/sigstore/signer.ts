@@ -2,6 +2,7 @@ import type { Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { VerifyingKey } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { getKey } from '../x509/chain.ts'
 import type { Evidence } from './bundle.ts'
@@ -39,8 +40,8 @@ export async function getSignerKey(signer: SigstoreSigner, evidence: Evidence): 
   return { key, spki, verifiers, certificate: isKeyAlone ? undefined : certificate }
 }
 
-/** An unsupported key in a published certificate is a rejection, not a configuration error. */
-export function refuseUnsupportedKey(thrown: unknown): never {
+/** An unsupported key in a published certificate is no configuration error. */
+function refuseUnsupportedKey(thrown: unknown): never {
   if (!(thrown instanceof AdmissionError) || thrown.code !== 'KEY_INVALID') throw thrown
-  throw new Refusal(`certificate: ${thrown.message}`)
+  throw new UnsupportedForm(`certificate: ${thrown.message}`)
 }

@@ -1,9 +1,10 @@
 import { toHex } from '../../bytes.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { isWithin } from './authority.ts'
 import type { Evidence } from './bundle.ts'
 import type { SignedEntity } from './entity.ts'
 import type { LogInclusion } from './log.ts'
-import { Refusal, Unsupported } from './refusal.ts'
+import { Refusal } from './refusal.ts'
 import type { SignerKey } from './signer.ts'
 import { notValid, type SigningTimes } from './signing-times.ts'
 import { verifyTimestamp } from './tsa.ts'
@@ -42,7 +43,7 @@ export async function verifyTimestamps(
   const isTimeNeeded = times.size === 0 && certificate !== undefined && now > certificate.notAfter
   const [cause] = unsupported
   if (cause !== undefined && (missing > 0 || isTimeNeeded) && unsupported.length >= missing) {
-    throw new Unsupported(cause)
+    throw new UnsupportedForm(cause)
   }
   if (missing > 0) {
     const why = refused === undefined ? '' : ` (${refused})`

@@ -14,7 +14,10 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64}
  * and more than `MAX_TRUSTED_CERTIFICATES`; the text is never repeated, since it may hold a private
  * key.
  */
-export function certificatesFromPem(text: string): readonly Certificate[] {
+export function certificatesFromPem(
+  text: string,
+  parse = parseCertificate,
+): readonly Certificate[] {
   if (text.length > MAX_TRUST_STORE_CHARS) {
     throw invalid(`${text.length} characters; the limit is ${MAX_TRUST_STORE_CHARS}`)
   }
@@ -28,7 +31,7 @@ export function certificatesFromPem(text: string): readonly Certificate[] {
     const der = fromBase64(body.replace(/\s/g, ''))
     if (der === undefined) throw invalid(`certificate ${index + 1} is not base64`)
     try {
-      return parseCertificate(der)
+      return parse(der)
     } catch (thrown) {
       const cause = toAdmissionError(thrown, 'reading a certificate')
       throw invalid(`certificate ${index + 1}: ${cause.message}`, cause)

@@ -1,8 +1,8 @@
 import { type Bytes, equal } from '../../bytes.ts'
-import { AdmissionError } from '../../errors.ts'
 import { TAG } from '../der.ts'
 import { computeDigest } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { UnsupportedForm } from '../unsupported.ts'
 import { malformed } from '../untrusted.ts'
 import { describeAlgorithm, readHash } from './algorithm.ts'
 import { buildChain } from './build-chain.ts'
@@ -43,7 +43,7 @@ export type TimestampCheck =
  * Whether the RFC 3161 TimeStampToken (the CMS, not the TimeStampResp around it) is about `message`
  * and by an authority that chains to one of the anchors with all certificates valid at its time,
  * under the Notary Project's profile. Throws `SIGNATURE_MALFORMED` for a token that cannot be read,
- * and `SIGNATURE_UNSUPPORTED` for one that may be by such an authority but cannot be checked.
+ * and `UnsupportedForm` for one that may be by such an authority but cannot be checked.
  */
 export async function checkTimestamp(
   token: Bytes,
@@ -68,7 +68,7 @@ export async function checkTimestamp(
   const refusal = built.status === 'refused' ? built.reason : whyNotTimely(signed.signer)
   if (refusal !== undefined) return no(refusal)
   const unsupported = (reason: string) =>
-    new AdmissionError('SIGNATURE_UNSUPPORTED', `the timestamp cannot be verified: ${reason}`)
+    new UnsupportedForm(`the timestamp cannot be verified: ${reason}`)
   if (signed.status === 'unsupported') throw unsupported(signed.reason)
   if (built.status !== 'found') throw unsupported(built.reason)
   return { valid: true, earliest, latest, chain: built.chain }

@@ -1,14 +1,16 @@
 import { describe, expect, test } from 'vitest'
-import { pushReferrer } from '#cli/emulators/publish/push.ts'
+import { OCI_INDEX, pushReferrer } from '#cli/emulators/publish/push.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { signatureTag } from '#shared/signature/layouts/cosign.ts'
+import { NOTARY_TYPE } from '#shared/signature/notary/image.ts'
 import { lookEverywhere } from '#shared/signature/second-look.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { FrontEnd, type Habits, refuse } from '#test/fakes/front-end.ts'
+import { mintEnvelope } from '#test/fakes/notary.ts'
 import { mint } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import { admit, podWith, said } from '#test/fakes/world.ts'
@@ -59,6 +61,32 @@ test("a referrer's signature is found under the referrer's own fallback tag", as
     attestations: [{ name: 'slsa', referrer: { type } }],
     ...only(VERIFIED),
   })
+  const engine = await world.engine([text], { live: async () => live })
+  expect(said((await admit(engine, podWith([one.tagged]))).validated)).toBe('admitted')
+})
+
+test('a valid signature under the fallback tag wins over an unsupported one that the API lists', async () => {
+  const one = await image()
+  const chain = [mint({ issuer: root, validity }), root]
+  const payload = { targetArtifact: one.descriptor }
+  const { envelope, mediaType } = mintEnvelope({
+    format: 'JWS',
+    chain,
+    payload,
+    signed: { alg: 'EdDSA' },
+  })
+  const referrer = { artifactType: NOTARY_TYPE, layers: [{ mediaType, bytes: envelope }] }
+  const unsupported = await pushReferrer(one.target, one.descriptor, referrer)
+  await signNotary(one.target, one.descriptor, chain)
+  const cache = behind({ referrers: "a cache's own empty list" })
+  const listed = { schemaVersion: 2, mediaType: OCI_INDEX, manifests: [unsupported] }
+  const live = createLive(async (url, init) =>
+    url.includes('/referrers/')
+      ? Response.json(listed, { headers: { 'content-type': OCI_INDEX } })
+      : cache(url, init),
+  )
+  const expression = 'images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)'
+  const text = policy({ attestors: [{ ...byNotary(root), name: 'release' }], ...only(expression) })
   const engine = await world.engine([text], { live: async () => live })
   expect(said((await admit(engine, podWith([one.tagged]))).validated)).toBe('admitted')
 })

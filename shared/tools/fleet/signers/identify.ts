@@ -5,7 +5,7 @@ import { parseSigstoreBundle } from '../../../signature/sigstore/bundle.ts'
 import { type CertificateIdentity, readIdentity } from '../../../signature/sigstore/fulcio.ts'
 import { readLayerEvidence } from '../../../signature/sigstore/layer.ts'
 import type { Trust } from '../../../signature/sigstore/types.ts'
-import { isUnknownLog } from '../../../signature/untrusted.ts'
+import { isUnverifiable } from '../../../signature/untrusted.ts'
 import type { Certificate } from '../../../signature/x509/certificate.ts'
 import { type KeylessSigner, toKeylessSigner } from './attestor.ts'
 import type { KeylessTrust } from './trust.ts'
@@ -29,7 +29,7 @@ export async function identifySigner(
   const certificate = readFulcioCertificate(content)
   if (certificate === undefined) return { kind: 'key' }
   let furthest = { steps: -1, reason: 'no trusted root is known' }
-  let isLogMissing = false
+  let isInconclusive = false
   for (const { trust, fields } of trusts) {
     let signer: KeylessSigner | undefined
     let steps = 0
@@ -38,14 +38,14 @@ export async function identifySigner(
       return { isMatch: signer !== undefined }
     }
     const verdict = await checkSigstore(content, { identity }, trust, now, () => steps++)
-    if (verdict.status === 'inconclusive' && !isUnknownLog(verdict.error)) throw verdict.error
-    isLogMissing ||= verdict.status === 'inconclusive'
+    if (verdict.status === 'inconclusive' && !isUnverifiable(verdict.error)) throw verdict.error
+    isInconclusive ||= verdict.status === 'inconclusive'
     if (verdict.status === 'verified' && signer !== undefined) return { kind: 'keyless', signer }
     // The root under which most checks passed is the one that the signature was made for.
     if (verdict.status === 'rejected' && steps > furthest.steps)
       furthest = { steps, reason: verdict.reason }
   }
-  if (isLogMissing) {
+  if (isInconclusive) {
     // A log is unknown only if none of the roots has it.
     const all = trusts.flatMap(({ trust }) => trust)
     const verdict = await checkSigstore(content, { identity: () => ({ isMatch: true }) }, all, now)
@@ -57,7 +57,7 @@ export async function identifySigner(
   return { kind: 'unverified', reason: furthest.reason }
 }
 
-/** Tells a new log of a trusted Sigstore, which hides a signer, from a Sigstore that nobody trusts. */
+/** Tells a new log or form of a trusted Sigstore, which hides a signer, from a Sigstore that nobody trusts. */
 async function isIssuedUnder(roots: readonly Trust[], certificate: Certificate): Promise<boolean> {
   const issued = { signing: { times: [certificate.notBefore] }, untrusted: [] }
   const chains = await Promise.all(roots.map((root) => findChain(certificate, root, issued)))

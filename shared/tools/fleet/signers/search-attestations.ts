@@ -93,7 +93,12 @@ function createCheck(
       ? { kind: 'verified' as const, signer: signature.signer.subject, detail: '' }
       : { kind: 'rejected' as const, detail: '' }
   }
-  return Object.assign(check, { prepare: () => undefined })
+  // No attestor is asked about here, so an unsupported signature is only listed.
+  const fitsAttestor = async () => {
+    seen.push({ kind: 'unverified', reason: 'it is in a form that is not supported' })
+    return false
+  }
+  return Object.assign(check, { prepare: () => undefined, fitsAttestor })
 }
 
 function record(seen: readonly Signature[], attestation: AttestationType, { found }: Searching) {
@@ -109,12 +114,14 @@ async function searchStatements(type: string, searching: Searching): Promise<unk
   const subject = toSubject(image)
   const examine = async (source: 'tag' | 'bundle', find: () => Promise<FoundSignatures>) => {
     const seen: Signature[] = []
+    const check = createCheck(identify, seen)
     const result = await examineLayout(
       {
         source,
         where: `attestations of ${subject.digest}`,
         find: () => find().then((all) => ({ ...all, signatures: all.signatures.toReversed() })),
-        check: createCheck(identify, seen),
+        check,
+        fitsAttestor: check.fitsAttestor,
         batchAt: () => ENOUGH_ATTESTATIONS - Math.min(seen.length, ENOUGH_ATTESTATIONS),
       },
       true,

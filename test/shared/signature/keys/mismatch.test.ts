@@ -1,50 +1,70 @@
-import { constants, sign } from 'node:crypto'
+import { constants, type KeyObject, sign } from 'node:crypto'
+import { ed25519ph } from '@noble/curves/ed25519.js'
 import { expect, test } from 'vitest'
 import { utf8 } from '#shared/bytes.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
-import { whyNotVerified } from '#shared/signature/keys/mismatch.ts'
+import { findMismatch } from '#shared/signature/keys/mismatch.ts'
+import type { HashAlgorithm } from '#shared/signature/types.ts'
 import { derOf, type KeyKind, keyPair } from '../setup.ts'
 
+const message = utf8('a payload')
 const PSS = { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: 32 }
+const seedOf = (key: KeyObject) => key.export({ type: 'pkcs8', format: 'der' }).subarray(-32)
 
 test.each<{
   name: string
   kind: KeyKind
-  hash: string | null
-  by?: string
-  with?: object
-  says?: RegExp
+  signWith: (key: KeyObject) => Uint8Array
+  demanded?: HashAlgorithm
+  says: RegExp
+  isUnsupported: boolean
 }>([
-  { name: 'another key', kind: 'P-256', hash: 'sha256', by: 'theirs' },
-  { name: 'another RSA key', kind: 'RSA 2048', hash: 'sha512', by: 'theirs' },
   {
     name: 'an unusual hash',
     kind: 'RSA 2048',
-    hash: 'sha512',
-    says: /matches this RSA 2048 key, but was made with sha512: set hashAlgorithm/,
+    signWith: (key) => sign('sha512', message, key),
+    says: /this RSA 2048 key, but was made with sha512, which needs hashAlgorithm: sha512/,
+    isUnsupported: true,
   },
   {
-    name: 'another padding',
+    name: 'another hash than the policy demands',
+    kind: 'P-256',
+    signWith: (key) => sign('sha256', message, key),
+    demanded: 'sha512',
+    says: /was made with sha256, expected sha512/,
+    isUnsupported: false,
+  },
+  {
+    name: 'PSS padding',
     kind: 'RSA 2048',
-    hash: 'sha256',
-    with: PSS,
-    says: /matches this RSA 2048 key, but was made with RSASSA-PSS/,
+    signWith: (key) => sign('sha256', message, { key, ...PSS }),
+    says: /was made with RSASSA-PSS/,
+    isUnsupported: true,
   },
   {
-    name: 'another Ed25519 key, which looks like Ed25519ph',
-    kind: 'Ed25519',
-    hash: null,
-    by: 'theirs',
-    says: /not a plain Ed25519 signature by this key; .* Ed25519ph/,
+    name: 'the encoding of WebCrypto',
+    kind: 'P-256',
+    signWith: (key) => sign('sha256', message, { key, dsaEncoding: 'ieee-p1363' }),
+    says: /was made with the encoding of IEEE P1363/,
+    isUnsupported: true,
   },
-])('a signature with $name is told apart', async ({ kind, hash, by, with: options, says }) => {
-  const message = utf8('a payload')
-  const signature = new Uint8Array(
-    sign(hash, message, { key: keyPair(kind, by).privateKey, ...options }),
-  )
+  {
+    name: 'Ed25519ph',
+    kind: 'Ed25519',
+    signWith: (key) => ed25519ph.sign(message, seedOf(key)),
+    says: /was made with Ed25519ph/,
+    isUnsupported: true,
+  },
+])('a signature with $name is told from one by another key', async (row) => {
+  const { kind, signWith, demanded, says, isUnsupported } = row
   const key = await importVerifyingKey(derOf(keyPair(kind).publicKey))
-  expect(await key.verify(message, signature)).toBeUndefined()
-  expect(await whyNotVerified(key, { message, signature }, undefined)).toEqual(
-    says && expect.stringMatching(says),
-  )
+  const signedBy = (name: string) => {
+    return { message, signature: new Uint8Array(signWith(keyPair(kind, name).privateKey)) }
+  }
+  expect(await key.verify(message, signedBy('ours').signature, demanded)).toBeUndefined()
+  expect(await findMismatch(key, signedBy('ours'), demanded)).toEqual({
+    reason: expect.stringMatching(says),
+    isUnsupported,
+  })
+  expect(await findMismatch(key, signedBy('theirs'), demanded)).toBeUndefined()
 })

@@ -75,23 +75,6 @@ describe('a signature under the .sig tag does not count when', () => {
       detail: (image) => `payload is for nothing, expected ${image.descriptor.digest}`,
     },
     {
-      name: 'its payload is of another type',
-      layer: (image) => layerOf(payloadWith(image, { type: 'atomic container signature' })),
-      detail:
-        'payload type is "atomic container signature", expected "cosign container image signature"',
-    },
-    {
-      name: 'its payload type has a capital letter',
-      layer: (image) => layerOf(payloadWith(image, { type: 'Cosign container image signature' })),
-      detail:
-        'payload type is "Cosign container image signature", expected "cosign container image signature"',
-    },
-    {
-      name: 'its payload has no type',
-      layer: (image) => layerOf(payloadWith(image, { type: undefined })),
-      detail: 'payload type is nothing, expected "cosign container image signature"',
-    },
-    {
       name: 'the claims are in the prototype of the payload',
       layer: (image) =>
         layerOf(Buffer.from(`{"__proto__":${JSON.stringify(payloadWith(image, {}))}}`)),
@@ -149,22 +132,6 @@ describe('a signature under the .sig tag does not count when', () => {
       detail: 'JSON is not valid UTF-8',
     },
     {
-      name: 'the payload is larger than any real one',
-      layer: (image) =>
-        layerOf({ ...payloadWith(image, {}), optional: { a: 'a'.repeat(1024 * 1024) } }),
-      detail: expect.stringMatching(
-        /^payload of \d+ bytes exceeds the limit of 1048576$/,
-      ) as unknown as string,
-    },
-    {
-      name: 'the layer is of another media type',
-      layer: (image) =>
-        layerOf(payloadWith(image, {}), ours, {
-          mediaType: 'application/vnd.dsse.envelope.v1+json',
-        }),
-      detail: `layer media type is "application/vnd.dsse.envelope.v1+json", expected ${SIMPLE_SIGNING}`,
-    },
-    {
       name: 'an annotation brings the key along',
       layer: (image) =>
         layerOf(payloadWith(image, {}), theirs, {
@@ -204,19 +171,6 @@ describe('a signature under the .sig tag does not count when', () => {
     const verification = await stage.verify(image, attestor)
     expect(verification.status).toBe('rejected')
     expect(detailsOf(verification)).toEqual([typeof detail === 'function' ? detail(image) : detail])
-  })
-
-  test('base64 of the signature has a line break in it', async () => {
-    const image = await stage.image()
-    const layer = await tagLayer(image, ours)
-    const signature = layer.annotations?.[SIGNATURE_ANNOTATION] ?? ''
-    const broken = `${signature.slice(0, 40)}\n${signature.slice(40)}`
-    await pushSignatureTag(stage.target, image.descriptor.digest, [
-      { ...layer, annotations: { [SIGNATURE_ANNOTATION]: broken } },
-    ])
-    expect(detailsOf(await stage.verify(image, attestor))).toEqual([
-      'signature annotation is not base64 of at most 2048 bytes',
-    ])
   })
 
   test.each<{ name: string; change: (layer: object) => object; detail: RegExp }>([

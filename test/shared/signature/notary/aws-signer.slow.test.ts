@@ -47,9 +47,19 @@ test.each(SIGNER_CASES)('$name: $says', async (row) => {
   const engine = await createSignerEngine(world, signer, toPolicy(row))
   const answer = await validate(engine, await push(row.envelope ?? bySigner()))
   expect(answer).toContain(row.says)
-  expect(answer).toMatch(row.failure ? /^Policy signed error/ : /^(admitted$|Policy signed failed)/)
+  const isInconclusive = row.failure || row.isUnsupported
+  expect(answer).toMatch(
+    isInconclusive ? /^Policy signed error/ : /^(admitted$|Policy signed failed)/,
+  )
   expect(answer).not.toContain('Credential=')
   expect(signer.requests.length > 0).toBe(row.asks ?? false)
+})
+
+test('an unsupported signature under another signing profile is rejected', async () => {
+  const row = SIGNER_CASES.find(({ isUnsupported }) => isUnsupported)!
+  const policy = toPolicy({ ...row, identities: [`${PROFILE}_other`] })
+  const engine = await createSignerEngine(world, signer, policy)
+  expect(await validate(engine, await push(row.envelope!))).toMatch(/^Policy signed failed/)
 })
 
 describe('revocation', () => {

@@ -133,14 +133,6 @@ describe.each([
       detail: ['COSE is not a tagged COSE_Sign1'],
     },
     {
-      name: 'a key that is too short',
-      referrer: (image) => {
-        const weak = mint({ issuer: middle, validity, spec: 'RSA 1024' })
-        return referrerOf(image, { chain: [weak, middle, root] })
-      },
-      detail: ['public key: found an RSA key of 1024 bits, expected 2048 to 8192'],
-    },
-    {
       name: 'two layers',
       referrer: (image) => {
         const { artifactType, layers } = referrerOf(image)

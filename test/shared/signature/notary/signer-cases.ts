@@ -40,6 +40,8 @@ export interface SignerCase {
   failure?: SignerFailure | 'reset'
   /** `admitted`, or a part of the denial. */
   says: string
+  /** Set for a form that is not supported, on which the verdict is inconclusive. */
+  isUnsupported?: true
   /** Whether AWS Signer is called. */
   asks?: true
   /** Set where Countersign refuses what notation-go accepts. */
@@ -186,7 +188,8 @@ export const SIGNER_CASES: readonly SignerCase[] = [
   {
     name: 'another plugin',
     envelope: bySigner({ [PLUGIN]: 'com.example.plugin' }),
-    says: 'it requires a verification plugin',
+    says: 'verification plugin "com.example.plugin" is not supported',
+    isUnsupported: true,
   },
   {
     name: 'a plugin that is not marked critical',
@@ -196,16 +199,19 @@ export const SIGNER_CASES: readonly SignerCase[] = [
   {
     name: 'a later version of the plugin',
     envelope: bySigner({ [MIN_VERSION]: '1.1.0' }),
+    isUnsupported: true,
     says: "a version of AWS Signer's plugin",
   },
   {
     name: 'an invalid minimum version of the plugin',
     envelope: bySigner({ [MIN_VERSION]: 'x' }),
+    isUnsupported: true,
     says: "a version of AWS Signer's plugin",
   },
   {
     name: 'an unknown critical attribute',
     envelope: bySigner({ 'com.example.more': 'x' }),
+    isUnsupported: true,
     says: 'is not supported',
   },
   {

@@ -199,13 +199,6 @@ describe('a chain is rejected', () => {
       shape: { signer: { purposes: ['2.5.29.37.0'] } },
       verdict: refused('certificate is not for code signing'),
     },
-    {
-      name: 'a signer whose key is too short',
-      shape: { signer: { spec: 'RSA 1024' } },
-      verdict: refused(
-        'certificate: public key: found an RSA key of 1024 bits, expected 2048 to 8192',
-      ),
-    },
   ])('with $name', async ({ shape, verdict }) => {
     expect(await judge(shape)).toEqual(verdict)
   })

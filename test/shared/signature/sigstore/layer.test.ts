@@ -29,7 +29,7 @@ import {
   SUBJECT,
 } from '#test/fakes/sigstore.ts'
 import { scale } from '#test/runner/random.ts'
-import { AT, IDENTITY, inUnknownLog, refused, UNWITNESSED } from './setup.ts'
+import { AT, IDENTITY, inUnknownLog, notSupported, refused, UNWITNESSED } from './setup.ts'
 
 const world = new SigstoreWorld()
 const ROOT: SigstoreTrust = { root: JSON.stringify(world.trustedRoot()) }
@@ -245,6 +245,56 @@ describe('a layer is verified', () => {
   })
 })
 
+describe('a layer is not supported', () => {
+  test.each<{ name: string; reason: string } & Setup>([
+    {
+      name: 'with two certificates',
+      change: (layer) => {
+        layer.certificate = `${layer.certificate}${layer.certificate}`
+      },
+      reason: 'certificate annotation holds several certificates',
+    },
+    {
+      name: 'with a chain of too many certificates',
+      change: (layer) => {
+        layer.chain = pemOf(mintRoot()).repeat(11)
+      },
+      reason: 'chain of 11 certificates, at most 10',
+    },
+    {
+      name: 'with a PSS signature under an RSA certificate',
+      signer: RSA,
+      pss: true,
+      reason:
+        'signature matches this RSA 2048 key, but was made with RSASSA-PSS, expected PKCS #1 v1.5',
+    },
+    {
+      name: 'with an entry of an unknown kind',
+      kind: 'rekord 0.0.1',
+      reason: 'log entry is of the unknown kind "rekord 0.0.1"',
+    },
+    {
+      name: 'by a key, with an entry that holds a certificate',
+      plainKey: true,
+      signer: P256,
+      changeBody: (body: Json) => {
+        body.spec.signature.publicKey.content = btoa(pemOf({ der: world.leaf(P256) as Bytes }))
+      },
+      reason: 'log entry has a certificate for the key, which the attestor lacks',
+    },
+    {
+      name: 'with a log entry that was too long to be read',
+      change: (layer) => {
+        delete layer.bundle
+        layer.oversized = 'dev.sigstore.cosign/bundle'
+      },
+      reason: 'annotation dev.sigstore.cosign/bundle is longer than 65536 bytes',
+    },
+  ])('$name', async ({ name: _, reason, ...setup }) => {
+    expect(await judge(setup)).toMatchObject(notSupported(reason))
+  })
+})
+
 describe('a layer is rejected', () => {
   const bare = `-----BEGIN PUBLIC KEY-----\n${toBase64(exportSpki(P256))}\n-----END PUBLIC KEY-----\n`
   test.each<{ name: string; reason: string } & Setup>([
@@ -262,13 +312,6 @@ describe('a layer is rejected', () => {
       reason: 'certificates: found a PEM block that is not a certificate',
     },
     {
-      name: 'with two certificates',
-      change: (layer) => {
-        layer.certificate = `${layer.certificate}${layer.certificate}`
-      },
-      reason: 'certificate annotation holds several certificates',
-    },
-    {
       name: 'with a certificate annotation that is not PEM',
       change: (layer) => {
         layer.certificate = 'x'
@@ -283,13 +326,6 @@ describe('a layer is rejected', () => {
       reason: 'certificates: found a PEM block that is not a certificate',
     },
     {
-      name: 'with a chain of too many certificates',
-      change: (layer) => {
-        layer.chain = pemOf(mintRoot()).repeat(11)
-      },
-      reason: 'chain of 11 certificates, at most 10',
-    },
-    {
       name: 'with another identity',
       leaf: { names: { uri: ['https://evil.test'] } },
       reason: `signed by ["https://evil.test"] of "${IDENTITY.issuer}", expected another identity`,
@@ -300,13 +336,6 @@ describe('a layer is rejected', () => {
         layer.certificate = pemOf({ der: world.leaf(newPair()) as Bytes })
       },
       reason: 'signature does not verify under the key of the signer',
-    },
-    {
-      name: 'with a PSS signature under an RSA certificate',
-      signer: RSA,
-      pss: true,
-      reason:
-        'signature matches this RSA 2048 key, but was made with RSASSA-PSS, expected PKCS #1 v1.5',
     },
     {
       name: 'without a log entry',
@@ -377,11 +406,6 @@ describe('a layer is rejected', () => {
       reason: 'log entry without a kind',
     },
     {
-      name: 'with an entry of an unknown kind',
-      kind: 'rekord 0.0.1',
-      reason: 'log entry is of the unknown kind "rekord 0.0.1"',
-    },
-    {
       name: 'with an entry for another signature',
       changeBody: (body: Json) => {
         body.spec.signature.content = toBase64(signWith(PAYLOAD, P256))
@@ -400,15 +424,6 @@ describe('a layer is rejected', () => {
       plainKey: true,
       changeBody: (body: Json) => {
         body.spec.signature.publicKey.content = btoa(bare)
-      },
-      reason: 'log entry is for a different key',
-    },
-    {
-      name: 'by a key, with an entry that holds a certificate',
-      plainKey: true,
-      signer: P256,
-      changeBody: (body: Json) => {
-        body.spec.signature.publicKey.content = btoa(pemOf({ der: world.leaf(P256) as Bytes }))
       },
       reason: 'log entry is for a different key',
     },
@@ -488,7 +503,7 @@ describe('a layer is rejected', () => {
     expect(verdict).toMatchObject({ status: 'inconclusive', error: { code: 'INTERNAL' } })
   })
 
-  test('or verified, whatever its annotations hold, unless they name another log', async () => {
+  test('or verified, whatever its annotations hold, unless they name another log or form', async () => {
     const trust = await createTrust(ROOT)
     const signer = await byIdentity()
     const { layer, ...content } = contentOf({ timestamp: SIGNED_AT })
@@ -511,6 +526,7 @@ describe('a layer is rejected', () => {
           }
           const verdict = await checkSigstore({ ...content, layer: changed }, signer, trust, AT)
           if (verdict.status !== 'inconclusive') return
+          if (verdict.error.code === 'SIGNATURE_UNSUPPORTED') return
           expect(readLogId(changed.bundle)).not.toBe(readLogId(layer?.bundle))
           expect(verdict).toMatchObject(inUnknownLog('signature'))
         },

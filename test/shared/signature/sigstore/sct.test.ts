@@ -14,7 +14,7 @@ import { mintSigner, type SctOptions, SignerWorld } from '#test/fakes/fulcio.ts'
 import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
 import type { Json } from '#test/fakes/sigstore.ts'
 import { scale } from '#test/runner/random.ts'
-import { AT, inUnknownLog, judgeBundle, refused } from './setup.ts'
+import { AT, inUnknownLog, judgeBundle, notSupported, refused } from './setup.ts'
 
 const anchor = mintRoot()
 const issuer = mintIntermediate(anchor)
@@ -130,12 +130,6 @@ describe('a certificate is rejected with these certificate timestamps', () => {
       verdict: few(0, 1, INVALID),
     },
     {
-      name: 'one with an unknown algorithm',
-      scts: [sct({ algorithm: [2, 3] })],
-      verdict: few(0, 1),
-    },
-    { name: 'one of an unknown version', scts: [sct({ version: 1 })], verdict: few(0, 1) },
-    {
       name: 'one a millisecond before its log begins',
       scts: [sct()],
       logs: [logOf(log, { start: new Date(AT + 1).toISOString() })],
@@ -175,6 +169,13 @@ describe('a certificate is rejected with these certificate timestamps', () => {
   ])('$name', async ({ verdict, ...setup }) => {
     expect(await judge(setup)).toEqual(verdict)
   })
+})
+
+test.each([
+  { name: 'algorithm', scts: [sct({ algorithm: [8, 7] })] },
+  { name: 'version', scts: [sct({ version: 1 })] },
+])('a certificate timestamp of an unknown $name is not supported', async ({ scts }) => {
+  expect(await judge({ scts })).toMatchObject(notSupported('a signed certificate timestamp is not'))
 })
 
 test('a list of arbitrary bytes', async () => {

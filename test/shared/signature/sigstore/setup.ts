@@ -48,3 +48,9 @@ export const inUnknownLog = (signed: 'signature' | 'certificate') => ({
     message: expect.stringMatching(`^the ${signed} is in an unknown .*log, with ID [0-9a-f]{16}: `),
   },
 })
+
+/** The verdict on a signature that could be the signer's, in a form that is not supported. */
+export const notSupported = (reason: string) => ({
+  status: 'inconclusive',
+  error: { code: 'SIGNATURE_UNSUPPORTED', message: expect.stringContaining(reason) },
+})

@@ -2,9 +2,10 @@ import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { verifyCertificateChain } from '#shared/signature/sigstore/certificate.ts'
-import { Refusal, Unsupported } from '#shared/signature/sigstore/refusal.ts'
+import { Refusal } from '#shared/signature/sigstore/refusal.ts'
 import { createCertificateSigner } from '#shared/signature/sigstore/trust.ts'
 import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
+import { UnsupportedForm } from '#shared/signature/unsupported.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import {
   altNames,
@@ -38,8 +39,9 @@ async function verify(where: string, { root, intermediates, leaf }: Chain): Prom
     await verifyCertificateChain(read(leaf), intermediates.map(read), { times: [AT] }, expected)
     return 'verified'
   } catch (thrown) {
+    if (thrown instanceof UnsupportedForm) return `unsupported: ${thrown.message}`
     if (!(thrown instanceof Refusal)) throw thrown
-    return `${thrown instanceof Unsupported ? 'unsupported' : 'refused'}: ${thrown.message}`
+    return `refused: ${thrown.message}`
   }
 }
 

@@ -26,7 +26,7 @@ const MESSAGE = utf8('a signature')
 const tsa = mintTsa()
 
 const unsupported = (what: string) =>
-  `SIGNATURE_UNSUPPORTED: the timestamp cannot be verified: C=US, ST=WA, O=Example, CN=tsa ${what}, which is not supported`
+  `SIGNATURE_MALFORMED: the timestamp cannot be verified: C=US, ST=WA, O=Example, CN=tsa ${what}, which is not supported`
 
 async function check(options: Partial<TokenOptions> = {}, anchors: readonly Minted[] = [tsa.root]) {
   return checkBytes(mintToken({ message: MESSAGE, chain: tsa.chain, ...options }), anchors)
@@ -306,7 +306,7 @@ describe('a timestamp token', () => {
       name: 'whose key is too short',
       signer: { spec: 'RSA 1024' },
       expected:
-        'SIGNATURE_UNSUPPORTED: the timestamp cannot be verified: C=US, ST=WA, O=Example, CN=tsa has a key that is not supported (public key: found an RSA key of 1024 bits, expected 2048 to 8192)',
+        'SIGNATURE_MALFORMED: the timestamp cannot be verified: C=US, ST=WA, O=Example, CN=tsa has a key that is not supported (public key: found an RSA key of 1024 bits, expected 2048 to 8192)',
     },
   ])('by a signer $name: $expected', async ({ signer, expected }) => {
     const { chain, root } = mintTsa(signer)

@@ -88,21 +88,9 @@ describe('a Sigstore bundle does not count when', () => {
       detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
     },
     {
-      name: 'its statement is of an unknown version',
-      bundle: statement({ _type: 'https://in-toto.io/Statement/v2' }),
-      detail:
-        'statement type is "https://in-toto.io/Statement/v2", expected an in-toto Statement v0.1 or v1',
-    },
-    {
       name: 'its payload is not JSON',
       bundle: () => envelopeBundle(Buffer.from('signed'), ours),
       detail: expect.any(String) as unknown as string,
-    },
-    {
-      name: 'its payload type is another, signed as such',
-      bundle: (image) =>
-        envelopeBundle(bytesOf(signStatement(image.descriptor.digest)), ours, 'application/json'),
-      detail: 'DSSE payload type is "application/json", expected application/vnd.in-toto+json',
     },
     {
       name: 'its payload type was changed after signing',
@@ -143,16 +131,6 @@ describe('a Sigstore bundle does not count when', () => {
       detail: NOT_OURS,
     },
     {
-      name: 'its envelope has two signatures, ours first',
-      bundle: (image) =>
-        dsse(image, (bundle) => {
-          const [signature] = bundle.dsseEnvelope.signatures
-          const signatures = [signature, signature]
-          return { ...bundle, dsseEnvelope: { ...bundle.dsseEnvelope, signatures } }
-        }),
-      detail: 'DSSE envelope has 2 signatures, expected one',
-    },
-    {
       name: 'its envelope has no signature',
       bundle: (image) =>
         dsse(image, (bundle) => ({
@@ -162,10 +140,6 @@ describe('a Sigstore bundle does not count when', () => {
       detail: 'DSSE envelope has 0 signatures, expected one',
     },
     ...[
-      {
-        name: 'has a line break',
-        change: (payload: string) => `${payload.slice(0, 8)}\n${payload.slice(8)}`,
-      },
       {
         name: 'has junk in it',
         change: (payload: string) => `${payload.slice(0, 8)}*${payload.slice(8)}`,
@@ -221,18 +195,6 @@ describe('a Sigstore bundle does not count when', () => {
       detail: 'message digest is not the digest of the image manifest',
     },
     {
-      name: 'its message digest is of an unknown algorithm',
-      bundle: (image) =>
-        message(image, (bundle) => ({
-          ...bundle,
-          messageSignature: {
-            ...bundle.messageSignature,
-            messageDigest: { algorithm: 'SHA1', digest: '' },
-          },
-        })),
-      detail: 'message digest algorithm is "SHA1"',
-    },
-    {
       name: 'its message signature is of another image',
       bundle: async (image) => {
         const other = (await messageBundle(await stage.image(), ours)) as Bundle
@@ -253,16 +215,6 @@ describe('a Sigstore bundle does not count when', () => {
       name: 'it holds neither an envelope nor a message signature',
       bundle: (image) => dsse(image, (bundle) => ({ ...bundle, dsseEnvelope: null })),
       detail: 'bundle holds neither of dsseEnvelope and messageSignature, expected one',
-    },
-    {
-      name: 'it is of an unknown version',
-      bundle: (image) =>
-        dsse(image, (bundle) => ({
-          ...bundle,
-          mediaType: 'application/vnd.dev.sigstore.bundle.v0.4+json',
-        })),
-      detail:
-        'bundle media type is "application/vnd.dev.sigstore.bundle.v0.4+json", expected versions 0.1 to 0.3',
     },
     {
       name: 'its hint names the key that made it',
@@ -308,20 +260,6 @@ describe('a Sigstore bundle does not count when', () => {
     ]
     await push(stage, image, {}, { layers })
     expect((await stage.verify(image, attestor)).status).toBe('rejected')
-  })
-
-  test('its manifest has two layers, or one of another type', async () => {
-    const image = await stage.image()
-    const bytes = bytesOf(await dsseBundle(image, ours))
-    const layer = { mediaType: BUNDLE_V03, bytes }
-    await push(stage, image, {}, { layers: [layer, layer] })
-    await push(stage, image, {}, { layers: [{ ...layer, mediaType: 'application/json' }] })
-    const verification = await stage.verify(image, attestor)
-    expect(verification.status).toBe('rejected')
-    expect(detailsOf(verification).sort()).toEqual([
-      'bundle manifest does not have exactly one layer',
-      'layer media type is "application/json", expected a Sigstore bundle',
-    ])
   })
 
   test('the registry gives other bytes for its manifest or for its content', async () => {

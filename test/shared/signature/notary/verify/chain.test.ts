@@ -45,9 +45,9 @@ describe('the chain', () => {
       expected: `rejected: the chain ends with ${middle}, which is not self-signed`,
     },
     {
-      name: 'with a leaf signed with SHA-1 is rejected',
+      name: 'with a leaf signed with SHA-1 is not supported',
       chain: () => issued({ hash: 'sha1' }),
-      expected: `rejected: ${signer} is not issued by ${middle}`,
+      expected: `inconclusive: SIGNATURE_MALFORMED: ${signer} is signed with ECDSA and SHA-1, which is not supported`,
     },
     {
       name: 'with a leaf that is an authority is rejected',

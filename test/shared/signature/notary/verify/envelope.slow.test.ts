@@ -65,12 +65,12 @@ describe.each(FORMATS)('in %s', (format) => {
         crit: [SCHEME, 'io.cncf.notary.verificationPlugin'],
         'io.cncf.notary.verificationPlugin': 'com.example.plugin',
       },
-      expected: malformed('it requires a verification plugin, which is not supported'),
+      expected: malformed('verification plugin "com.example.plugin" is not supported'),
     },
     {
       name: 'a verification plugin that is not critical is inconclusive as well',
       signed: { 'io.cncf.notary.verificationPlugin': 'com.example.plugin' },
-      expected: malformed('it requires a verification plugin, which is not supported'),
+      expected: malformed('verification plugin "com.example.plugin" is not supported'),
     },
     {
       name: 'a signing scheme that is not critical is inconclusive',
@@ -80,7 +80,7 @@ describe.each(FORMATS)('in %s', (format) => {
     {
       name: 'an unknown signing scheme is inconclusive',
       signed: { [SCHEME]: 'notary.other' },
-      expected: malformed('the signing scheme is not supported'),
+      expected: malformed('signing scheme "notary.other" is not supported'),
     },
     {
       name: 'an empty list of critical attributes is inconclusive',
@@ -90,12 +90,12 @@ describe.each(FORMATS)('in %s', (format) => {
     {
       name: 'another payload type is inconclusive',
       signed: { cty: 'text/plain' },
-      expected: malformed('the payload type is not application/vnd.cncf.notary.payload.v1+json'),
+      expected: malformed('payload type "text/plain" is not supported'),
     },
     {
       name: 'an algorithm outside the six is inconclusive',
       signed: { alg: 'RS256' },
-      expected: malformed(`${format} algorithm is not supported`),
+      expected: malformed(`${format} algorithm "RS256" is not supported`),
     },
     {
       name: 'an algorithm that is not the key’s is rejected',
@@ -308,7 +308,7 @@ describe('envelopes', () => {
       name: 'of an unknown type',
       envelope: good,
       mediaType: 'text/plain',
-      message: 'the envelope is neither application/jose+json nor application/cose',
+      message: 'the envelope is "text/plain", expected application/jose+json or application/cose',
     },
     {
       name: 'of the other type',
@@ -374,7 +374,7 @@ describe('envelopes', () => {
       name: 'with an empty header',
       envelope: Uint8Array.of(0xd2, 0x84, 0x41, 0xa0, 0xa0, 0x40, 0x40),
       mediaType: COSE,
-      message: 'COSE algorithm is not supported',
+      message: 'COSE algorithm is missing, or is neither a name nor a number',
     },
   ])('$name is inconclusive', async ({ envelope, mediaType, message }) => {
     expect(verdict(await notary(envelope, mediaType))).toBe(

@@ -15,20 +15,8 @@ import {
   SUBJECT,
 } from '#test/fakes/sigstore.ts'
 import { scale } from '#test/runner/random.ts'
-import { UNWITNESSED } from '../setup.ts'
-import {
-  asChain,
-  DAY,
-  DSSE,
-  entryOf,
-  judge,
-  P256,
-  type Setup,
-  spkiOf,
-  V1,
-  V2,
-  world,
-} from './setup.ts'
+import { notSupported, UNWITNESSED } from '../setup.ts'
+import { DAY, DSSE, entryOf, judge, P256, type Setup, spkiOf, V1, world } from './setup.ts'
 
 const ARTIFACT_SHA256 = toHex(await sha256(ARTIFACT))
 
@@ -78,26 +66,6 @@ describe('a bundle is rejected', () => {
       reason: 'signature does not verify under the key of the signer',
     },
     {
-      name: 'two DSSE signatures',
-      bundle: DSSE,
-      change: (bundle) => bundle.dsseEnvelope.signatures.push(bundle.dsseEnvelope.signatures[0]),
-      reason: 'DSSE envelope has 2 signatures, expected one',
-    },
-    {
-      name: 'base64 with something in it that decoders skip',
-      change: (bundle) => {
-        bundle.messageSignature.signature = `\n${bundle.messageSignature.signature}`
-      },
-      reason: 'message signature is not base64 of at most 2048 bytes',
-    },
-    {
-      name: 'an unsupported hash algorithm',
-      change: (bundle) => {
-        bundle.messageSignature.messageDigest.algorithm = 'SHA3_256'
-      },
-      reason: 'message digest has the algorithm "SHA3_256", expected SHA2_256, _384 or _512',
-    },
-    {
       name: 'both kinds of content',
       change: (bundle) => {
         bundle.dsseEnvelope = world.bundle(DSSE).dsseEnvelope
@@ -105,17 +73,6 @@ describe('a bundle is rejected', () => {
       reason: 'bundle holds neither or both of a message signature and a DSSE envelope',
     },
     // the form
-    {
-      name: 'another media type',
-      bundle: { mediaType: 'application/vnd.dev.sigstore.bundle.v0.9+json' },
-      reason: 'bundle has the media type "application/vnd.dev.sigstore.bundle.v0.9+json"',
-    },
-    {
-      name: 'a root of its own',
-      bundle: { mediaType: V2 },
-      change: (bundle) => asChain(bundle, world.caCertificate),
-      reason: 'bundle includes a root certificate',
-    },
     {
       name: 'one entry twice',
       change: (bundle) => bundle.verificationMaterial.tlogEntries.push(entryOf(bundle)),
@@ -129,13 +86,6 @@ describe('a bundle is rejected', () => {
         stamps.push(stamps[0])
       },
       reason: 'bundle holds one timestamp twice',
-    },
-    {
-      name: 'more entries than the limit',
-      change: (bundle) => {
-        bundle.verificationMaterial.tlogEntries = Array(33).fill(entryOf(bundle))
-      },
-      reason: 'log entries are not a list of at most 32',
     },
     {
       name: 'a negative log index',
@@ -330,14 +280,6 @@ describe('a bundle is rejected', () => {
       reason: 'log entry is for different content',
     },
     {
-      name: 'a dsse entry with two signatures',
-      bundle: {
-        ...DSSE,
-        changeBody: (body) => body.spec.signatures.push(body.spec.signatures[0]),
-      },
-      reason: 'log entry does not hold exactly one signature',
-    },
-    {
       name: 'an envelope entry about a message',
       bundle: {
         changeBody: (body) => {
@@ -345,11 +287,6 @@ describe('a bundle is rejected', () => {
         },
       },
       reason: 'log entry kind does not match its body',
-    },
-    {
-      name: 'an entry of an unknown kind',
-      bundle: { kind: 'rekord 0.0.1' },
-      reason: 'log entry is of the unknown kind "rekord 0.0.1"',
     },
     {
       name: 'a dsse entry for a message signature',
@@ -506,15 +443,6 @@ describe('a bundle is rejected', () => {
       reason: 'certificate is a root certificate, expected a leaf',
     },
     {
-      name: 'an extension twice',
-      bundle: {
-        leaf: {
-          extra: [der.sequence(der.oid('1.3.6.1.4.1.57264.1.8'), der.octets(der.utf8String('x')))],
-        },
-      },
-      reason: 'extension 1.3.6.1.4.1.57264.1.8 occurs twice',
-    },
-    {
       name: 'two issuers that differ',
       bundle: { leaf: { issuerV1: 'https://elsewhere.example.com' } },
       reason: 'certificate names two issuers that differ',
@@ -602,13 +530,7 @@ describe('a bundle is rejected', () => {
   })
 })
 
-test('if its log entry holds a certificate in place of the configured key', async () => {
-  const verdict = await judge({ bundle: { signer: P256 }, key: spkiOf(P256) })
-  // The entry holds the certificate, which is not the key.
-  expect(verdict).toEqual({ status: 'rejected', reason: 'log entry is for a different key' })
-})
-
-test('with deeply nested ASN.1', async () => {
+test('deeply nested ASN.1 ends at the limit of a certificate', async () => {
   let nested: Uint8Array = new Uint8Array()
   while (nested.length < 30_000) nested = der.octets(nested)
   const extra = [der.sequence(der.oid('1.2.3.4'), der.octets(nested))]
@@ -623,10 +545,10 @@ test('with deeply nested ASN.1', async () => {
       )
     },
   })
-  expect(verdict).toMatchObject({ status: 'rejected' })
+  expect(verdict).toMatchObject(notSupported('a certificate has more than 16384 bytes'))
 })
 
-test('if it is cut off, and a changed byte is inconclusive only in the ID of a log', async () => {
+test('if it is cut off, and a changed byte is no error of another kind than an unknown log or form', async () => {
   const trust = await loadTrustedRoots(utf8(JSON.stringify(world.trustedRoot())))
   const identity = await createIdentityMatcher([{ issuer: ISSUER, subject: SUBJECT }])
   const whole = utf8(JSON.stringify(world.bundle()))
@@ -639,7 +561,10 @@ test('if it is cut off, and a changed byte is inconclusive only in the ID of a l
       const verdict = await verifyBundle(changed, wanted)
       const code = verdict.status === 'inconclusive' ? verdict.error.code : undefined
       // White space and names of members that nobody reads may change without harm.
-      return cut.status === 'rejected' && [undefined, 'SIGNATURE_LOG_UNKNOWN'].includes(code)
+      return (
+        cut.status === 'rejected' &&
+        [undefined, 'SIGNATURE_LOG_UNKNOWN', 'SIGNATURE_UNSUPPORTED'].includes(code)
+      )
     }),
     { numRuns: scale(60) },
   )
