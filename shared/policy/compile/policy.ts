@@ -23,6 +23,7 @@ import { assemble } from './assemble.ts'
 import { addAttestorNotes, addExpiryNotes, addRevocationNotes } from './attestor-notes.ts'
 import { type AttestorContext, compileAttestors, policyHash } from './attestors.ts'
 import { type AutogenVariant, autogenVariants } from './autogen.ts'
+import { addCertificateNotes } from './certificate-notes.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions } from './expressions.ts'
 import { addFieldNotes, listWritten } from './field-notes.ts'
@@ -118,6 +119,7 @@ export async function compilePolicy(
     addFieldNotes(written, policy.matchConstraints.resourceRules, policy, notes)
   addAttestorNotes(spec, specPath, compiled, notes)
   if (options.now !== undefined) addExpiryNotes(policy, options.now, specPath, notes)
+  await addCertificateNotes(spec, policy, specPath, notes)
   addAttestationNotes(spec, specPath, notes)
   addCloudLoginNotes(spec, options.cloudsWithoutLogin ?? [], specPath, notes)
   addRevocationNotes(policy, shared.revocation, specPath, notes)

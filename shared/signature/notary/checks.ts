@@ -32,6 +32,11 @@ const ALGORITHMS: Readonly<
   ES512: { key: 'ECDSA P-521', hash: 'sha512', scalarBytes: 66 },
 }
 
+/** True when the Notary Project has an algorithm for the key with this name, such as `RSA 3072`. */
+export function canSignEnvelopes(keyName: string): boolean {
+  return Object.values(ALGORITHMS).some(({ key }) => key === keyName)
+}
+
 /** Why a check failed, or the detail of its success. */
 export type NotaryCheckResult = { failure: string } | { passed: string }
 

@@ -1,5 +1,5 @@
 import type { Certificate } from './certificate.ts'
-import { checkNameConstraints } from './name-constraints.ts'
+import { checkNameConstraints, readNameConstraints } from './name-constraints.ts'
 import { checkPolicies } from './policies.ts'
 import { type Failure, UnreadableExtension } from './support.ts'
 
@@ -17,4 +17,15 @@ export function checkConstraints(chain: readonly Certificate[]): Failure | undef
     }
   })
   return failures.find((each) => each?.status === 'refused') ?? failures.find(Boolean)
+}
+
+/** Why no chain through this CA can be evaluated, if its name constraints are malformed. */
+export function whyUnreadableConstraints(authority: Certificate): string | undefined {
+  try {
+    if (authority.basicConstraints?.ca === true) readNameConstraints(authority)
+    return undefined
+  } catch (thrown) {
+    if (!(thrown instanceof UnreadableExtension)) throw thrown
+    return thrown.message
+  }
 }
