@@ -16,6 +16,7 @@ import type { ListResult } from '#shared/tools/fleet/replacements/result.ts'
 import { writeReports } from '#shared/tools/fleet/reports/write.ts'
 import { refreshCluster, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import manifest from '../package.json' with { type: 'json' }
+import { BUILD } from './adapters/build.ts'
 import { connectLogin } from './adapters/cluster-login/connect.ts'
 import { findTokenEnd } from './adapters/cluster-login/end.ts'
 import { openLogin } from './adapters/cluster-login/open.ts'
@@ -29,6 +30,8 @@ import { createVaultRenewal, type Renewal } from './vault-renewal.ts'
 
 /** One run, milliseconds: below the 15 minutes that a cron trigger lasts. */
 const MAX_RUN_MS = 14 * 60_000
+
+const CODE_VERSION = { version: manifest.version, build: BUILD }
 
 /** Runs the tasks of one cluster and logs the result. It never rejects. `timeMs` is how long the signal leaves it. */
 export type RunController = (
@@ -109,7 +112,7 @@ export function createController(
     ).catch(noteError(run, 'controller'))
     early.release()
     await renewal
-    log(toRunRecord(run, { ms: now() - started, now: now(), metrics }))
+    log({ ...toRunRecord(run, { ms: now() - started, now: now(), metrics }), ...CODE_VERSION })
     return run
   }
   return Object.assign(runController, { renew })
@@ -167,7 +170,7 @@ async function refresh(job: Job, mode: 'apply' | 'check'): Promise<void> {
 
 function createRefresher(job: Job): RefreshPorts {
   return {
-    version: manifest.version,
+    ...CODE_VERSION,
     now: job.platform.now ?? Date.now,
     judge(...call) {
       job.opened = open(job)

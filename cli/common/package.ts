@@ -1,7 +1,11 @@
-import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { BUILD } from '#functions/adapters/build.ts'
+import { hashCliSources, hashPackageCode } from './code-hash.ts'
+
+/** esbuild replaces this name, because the package lacks the sources of the command line. */
+declare const COUNTERSIGN_CLI_HASH: string | undefined
 
 /** The folder of this package, which is a different number of levels up from the sources and from the built executable. */
 export function packageRoot(): string {
@@ -20,8 +24,19 @@ export function packageVersion(): string {
   return (JSON.parse(text) as { version: string }).version
 }
 
-/** Tells builds of one version apart. The entry names its chunks by their content, so it covers them all. */
-export function hashPackageCode(): string {
-  const entry = path.join(packageRoot(), 'dist/cli/countersign.mjs')
-  return existsSync(entry) ? createHash('sha256').update(readFileSync(entry)).digest('hex') : ''
+/** The build of the command that is running. */
+export function packageBuild(): string {
+  return BUILD ?? hashInstalledCode()
+}
+
+let installedHash: string | undefined
+
+/** The build of functions that are compiled now. It is the command's, unless the sources were changed since. */
+export function hashInstalledCode(): string {
+  const root = packageRoot()
+  installedHash ??= hashPackageCode(
+    root,
+    typeof COUNTERSIGN_CLI_HASH === 'string' ? COUNTERSIGN_CLI_HASH : hashCliSources(root),
+  )
+  return installedHash
 }

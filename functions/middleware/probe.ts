@@ -14,6 +14,7 @@ import type { EngineCall } from '#shared/engine/types.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { HashPort } from '#shared/ports.ts'
 import manifest from '../../package.json' with { type: 'json' }
+import { BUILD } from '../adapters/build.ts'
 import type { DeadlineVariables } from './deadline.ts'
 import type { Bindings } from './http.ts'
 import { hasTrialEnded } from './trial.ts'
@@ -49,6 +50,7 @@ export async function prepareProbeAnswer(
   const report = formatProbeReport(path, hash, {
     phase,
     version: manifest.version,
+    build: BUILD,
     policySet,
     source: getSource(bindings),
     sequence: bindings.sequence,

@@ -3,6 +3,7 @@
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { build } from 'esbuild'
 
 const root = path.resolve(fileURLToPath(new URL('../..', import.meta.url)))
 
@@ -64,12 +65,30 @@ const licences = {
 
 const { dependencies } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'))
 
+/** The command carries the hash of its sources, made by the same code as that of the functions. */
+async function defineBuild() {
+  const { outputFiles } = await build({
+    absWorkingDir: root,
+    entryPoints: ['cli/common/code-hash.ts'],
+    format: 'esm',
+    write: false,
+  })
+  const module = `data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString('base64')}`
+  const { hashCliSources, hashPackageCode } = await import(module)
+  const cliHash = hashCliSources(root)
+  return {
+    COUNTERSIGN_CLI_HASH: JSON.stringify(cliHash),
+    COUNTERSIGN_BUILD: JSON.stringify(hashPackageCode(root, cliHash)),
+  }
+}
+
 /** Where esbuild's options for the command line differ from those for the other programs. */
 export const CLI_OPTIONS = {
   packages: 'bundle',
   external: Object.keys(dependencies).filter((name) => !BUNDLED.includes(name)),
   plugins: [undividedCore, licences],
   banner: { js: BANNER },
+  define: await defineBuild(),
   minifyWhitespace: true,
   lineLimit: 200,
 }

@@ -10,6 +10,8 @@ export interface ProbeReport {
   phase: string
   /** The version of Countersign. */
   version: string
+  /** The hash of its sources. Functions of 0.5.0 and earlier do not send it. */
+  build?: string | undefined
   /** The hash of the cluster's policies and exceptions. */
   policySet: string
   /** `build`, `bundle`, `fallback` or `none`. Later versions may add others. */
@@ -65,7 +67,7 @@ export function listProbeReports(
 }
 
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
-const LATER_FIELDS = ['cluster', 'mode', 'config', 'settings', 'expires', 'trial', 'keys']
+const LATER_FIELDS = ['build', 'cluster', 'mode', 'config', 'settings', 'expires', 'trial', 'keys']
 
 /** Reads the `KEY=VALUE` words of a warning. */
 export function readFields(text: string): Map<string, string> {

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { loadDeployment } from '#cli/common/deployment.ts'
-import { packageVersion } from '#cli/common/package.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { listCommands } from '#cli/common/status/commands.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
@@ -288,8 +288,14 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     const varying = /^(one|two|prod-\w+)|\d+\.\d+\.\S+|[0-9a-f]{12}|\d{4}-\d\d-\d\d| +/gm
     expect(stdout.replace(varying, '_')).toBe(shown.replace(varying, '_'))
     expect([code, await stored()]).toEqual([0, before])
+    expect(stdout).toContain(` ${packageVersion()}+${packageBuild()} `)
     const { functions, files, certificates } = await status()
-    const running = { version: packageVersion(), policySet: files.policySet, mode: 'enforce' }
+    const running = {
+      version: packageVersion(),
+      build: packageBuild(),
+      policySet: files.policySet,
+      mode: 'enforce',
+    }
     expect({ functions, files, certificates }).toMatchObject({
       functions: [
         { phase: 'mutate', ...running },

@@ -1,5 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
+import { PROBE_POD } from '#shared/admission/probe.ts'
+import { listProbeReports } from '#shared/admission/probe-report.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
@@ -36,6 +39,15 @@ export function contract(
           })
         }
       })
+    })
+
+    test.each(PHASES)('%s tells the dry-run Pod its version and build', async (phase) => {
+      const object = { ...pod('pause:1'), metadata: { name: PROBE_POD } }
+      const { text } = await postReview(phase, { object, name: PROBE_POD, dryRun: true })
+      const [report] = listProbeReports(JSON.parse(text).response.warnings.join('\n'), () => true)
+      // This suite runs the Node server from the sources. The cluster suite asks the built one.
+      const build = name.startsWith('Node server') ? undefined : packageBuild()
+      expect([report?.version, report?.build]).toEqual([packageVersion(), build])
     })
 
     test('pins a tag without pulling its manifest', async () => {

@@ -1,5 +1,6 @@
 import { createServer } from 'node:https'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { Config } from '#shared/deployment/config.ts'
@@ -127,6 +128,8 @@ describe.each(Object.entries(RUNTIMES))('the controller on %s', (runtime, open) 
     expect(await run('token')).toMatchObject({
       isOk: true,
       cluster: 'token',
+      version: packageVersion(),
+      build: packageBuild(),
       sequence: 1,
       audit,
       logins: ['Bearer kube-secret'],

@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
-import { packageVersion } from '#cli/common/package.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { blocksOf, readPage } from '#test/docs/pages.ts'
 import { copySources, Scratch } from './scratch.ts'
@@ -25,7 +25,13 @@ export function installsIn(home: Scratch) {
     expect(project.output(program, '--version')).toBe(packageVersion())
     project.output(program, 'init', '--key', '--endpoint', 'https://localhost:8443')
     project.output(program, 'build')
-    expect(existsSync(project.path('dist/lambda/validate/index.mjs'))).toBe(true)
+    // However the package was installed, its functions are the build that this checkout makes.
+    const built = project.path('dist/lambda/validate')
+    const holding = readdirSync(built).filter((name) =>
+      readFileSync(path.join(built, name), 'utf8').includes(`"${packageBuild()}"`),
+    )
+    expect(readdirSync(built)).toContain('index.mjs')
+    expect(holding).toHaveLength(1)
     expectQuickStart(program)
   }
 

@@ -2,7 +2,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { readLines } from '#cli/common/lines.ts'
-import { hashPackageCode, packageVersion } from '#cli/common/package.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
@@ -53,7 +53,7 @@ async function load(io: Io, options: ServeOptions) {
         const { tlsFiles } = parseSettings(options)
         await runPreflightChecks(deployment.config, io, tlsFiles)
         if (tlsFiles !== undefined) await readTls(tlsFiles)
-        return { version: packageVersion(), code: hashPackageCode() }
+        return { version: packageVersion(), code: packageBuild() }
       }
       case 'trusted':
         return { trusted: listTrusted(deployment, nodeHash) }

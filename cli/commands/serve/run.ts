@@ -4,7 +4,7 @@ import type { ExitCode, Io } from '#cli/common/io.ts'
 import { Metrics } from '#cli/common/metrics/samples.ts'
 import { serveMetrics } from '#cli/common/metrics/server.ts'
 import { joinField } from '#cli/common/output/print.ts'
-import { packageVersion } from '#cli/common/package.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { listAdmissionVariables } from '#functions/adapters/ports.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Diagnostic } from '#shared/errors.ts'
@@ -41,11 +41,15 @@ async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
   const tls = tlsFiles && (await readTls(tlsFiles))
   const output = new ServerLog(io)
   const { log } = output
-  const about = { version: packageVersion(), deployment: deployment.hash.slice(0, 12) }
+  const about = {
+    version: packageVersion(),
+    build: packageBuild(),
+    deployment: deployment.hash.slice(0, 12),
+  }
   const own = new Metrics()
   const labelNames = Object.keys(about)
   own
-    .gauge('info', 'The version, and the hash of config and policies.', { labelNames })
+    .gauge('info', 'The version, the build, and the hash of config and policies.', { labelNames })
     .set(about, 1)
   let answering: RunningServer | undefined
   const metrics = await serveMetrics(settings.metrics, async () => [

@@ -4,7 +4,7 @@ import { createAuditPorts } from '#cli/common/local/audit-ports.ts'
 import { openCloudKeys } from '#cli/common/logins/cloud-keys.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { warnOnStderr } from '#cli/common/output/print.ts'
-import { packageVersion } from '#cli/common/package.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { fetchKeys } from '#cli/common/pin-keys.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createKms } from '#functions/adapters/ports.ts'
@@ -38,6 +38,7 @@ export function createRefresher(
   const { deployment, cluster, client } = job
   return {
     version: packageVersion(),
+    build: packageBuild(),
     now: Date.now,
     isOptional,
     async fetchKeys() {

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import path from 'node:path'
 import { type BuildOptions, build, type Metafile } from 'esbuild'
-import { packageRoot } from '#cli/common/package.ts'
+import { hashInstalledCode, packageRoot } from '#cli/common/package.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { hasVerifyingController } from '#shared/deployment/logins.ts'
@@ -159,6 +159,7 @@ async function bundle(
     chunkNames: '[name]-[hash]',
     legalComments: 'external',
     logLevel: 'silent',
+    define: { COUNTERSIGN_BUILD: JSON.stringify(hashInstalledCode()) },
     plugins: [PLACEHOLDER_PLUGIN],
   })
   // A Worker opens no files.

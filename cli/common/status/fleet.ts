@@ -1,7 +1,7 @@
 import pLimit from 'p-limit'
 import type { Io } from '#cli/common/io.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
-import { packageVersion } from '#cli/common/package.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { getCaFile, readCaBundle } from '#cli/common/webhooks/ca.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
@@ -59,6 +59,7 @@ export async function readFleetStatus(
         readCaBundle: async () => caBundle,
         commands: listCommands(cluster, options),
         version: packageVersion(),
+        build: packageBuild(),
         fetch: nodeFetch,
         trustingFetch,
         hash: nodeHash,

@@ -8,13 +8,13 @@ import type { Job } from '#cli/commands/deploy/job.ts'
 import { VersionDown } from '#cli/commands/deploy/rollout.ts'
 import { Tools } from '#cli/commands/deploy/tools.ts'
 import { CommandError } from '#cli/common/errors.ts'
-import { hashPackageCode, packageVersion } from '#cli/common/package.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { recorder } from '../harness.ts'
 
 // kubectl is a script here. The suite `node` asks real Pods.
 
 const PLACE = { context: 'a', namespace: 'b', kubectl: [], helm: [] }
-const PINNED = { version: packageVersion(), code: hashPackageCode(), trusted: [] }
+const PINNED = { version: packageVersion(), code: packageBuild(), trusted: [] }
 
 /** Gives each question this answer, after a line that is none. */
 const answering = (answer: object) =>
@@ -24,10 +24,10 @@ async function connect(script: string) {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   await writeFile(`${folder}/kubectl`, `#!/bin/sh\necho $1 >> calls\n${script}\n`, { mode: 0o700 })
-  const { io, ran } = recorder({ env: { PATH: folder } })
+  const { io } = recorder({ env: { PATH: folder } })
   const job = { io, tools: new Tools(io, folder) } as Job
   const ask = connectToPod(job, PLACE, async () => ({ metadata: { name: 'web' } }))
-  return { ask, job, ran, readCalls: () => readFile(`${folder}/calls`, 'utf8') }
+  return { ask, readCalls: () => readFile(`${folder}/calls`, 'utf8') }
 }
 
 describe('the image of a new version', () => {
@@ -39,11 +39,17 @@ describe('the image of a new version', () => {
       VersionDown,
       'has version 9.0.0',
     ],
+    [
+      'is another build of the same version',
+      answering({ ...PINNED, code: 'a' }),
+      VersionDown,
+      `+a of Countersign, and the project pins ${PINNED.version}+${PINNED.code}: build an image`,
+    ],
     ['cannot start', answering({ error: 'SEAL is not set' }), VersionDown, 'SEAL is not set'],
     ['cannot be asked', 'echo forbidden >&2; exit 1', CommandError, 'in Pod web failed: forbidden'],
   ])('fails if it %s', async (_, script, type, message) => {
-    const { ask, job } = await connect(script)
-    const thrown = await toNewCalls(job, ask)
+    const { ask } = await connect(script)
+    const thrown = await toNewCalls(ask)
       .listTrusted()
       .catch((error) => error)
     expect(thrown).toBeInstanceOf(type)
@@ -51,12 +57,11 @@ describe('the image of a new version', () => {
   })
 
   test.each([
-    ['the pinned code', PINNED, /^$/],
-    ['other code of the same version', { ...PINNED, code: 'a' }, /^warning: .* other code/],
-  ])('passes with %s', async (_, answer, said) => {
-    const { ask, job, ran } = await connect(answering(answer))
-    expect(await toNewCalls(job, ask).listTrusted()).toEqual([])
-    expect(ran.err).toMatch(said)
+    ['the pinned code', PINNED],
+    ['the pinned version and no build', { ...PINNED, code: '' }],
+  ])('passes with %s', async (_, answer) => {
+    const { ask } = await connect(answering(answer))
+    expect(await toNewCalls(ask).listTrusted()).toEqual([])
   })
 })
 

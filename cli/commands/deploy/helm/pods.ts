@@ -1,13 +1,14 @@
 import * as z from 'zod'
-import { hashPackageCode, packageVersion } from '#cli/common/package.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { getName, objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { formatVersion, isOtherBuild } from '#shared/tools/fleet/inspect/version.ts'
 import type { Job } from '../job.ts'
 import { CHECKED, TRUSTED, type Version, VersionDown } from '../rollout.ts'
 import { type Place, RELEASE, readObjects } from './place.ts'
 import type { AskPod } from './session.ts'
 
-const STARTED = z.object({ version: z.string(), code: z.string() })
+const STARTED = z.object({ version: z.string(), code: z.string().optional() })
 
 const NEW_IMAGE =
   'build an image of the pinned package, and name it in values.yaml (docs/guides/server.md#upgrade-the-server)'
@@ -61,23 +62,20 @@ export function toCalls(ask: AskPod): Required<Omit<Version, 'name'>> {
 }
 
 /** Like `toCalls`, for a version that must first show that it starts, and has the pinned code. */
-export function toNewCalls({ io }: Job, ask: AskPod): ReturnType<typeof toCalls> {
+export function toNewCalls(ask: AskPod): ReturnType<typeof toCalls> {
   const calls = toCalls(ask)
-  let hasWarned = false
   return {
     ...calls,
     async listTrusted() {
       const started = STARTED.safeParse(await ask({ countersign: 'start' })).data
-      if (started?.version !== packageVersion()) {
-        const found = started ? `version ${started.version}` : 'an earlier release'
-        throw new VersionDown(
-          `the image has ${found} of Countersign, and the project pins ${packageVersion()}: ${NEW_IMAGE}`,
-        )
-      }
-      if (started.code !== hashPackageCode() && !hasWarned)
-        io.err(`warning: the image has other code than the pinned package: ${NEW_IMAGE}\n`)
-      hasWarned = true
-      return calls.listTrusted()
+      const found = started && { version: started.version, build: started.code || undefined }
+      const pinned = { version: packageVersion(), build: packageBuild() }
+      if (found?.version === pinned.version && !isOtherBuild(found, pinned))
+        return calls.listTrusted()
+      const name = found ? `version ${formatVersion(found)}` : 'an earlier release'
+      throw new VersionDown(
+        `the image has ${name} of Countersign, and the project pins ${formatVersion(pinned)}: ${NEW_IMAGE}`,
+      )
     },
   }
 }

@@ -89,7 +89,7 @@ export async function deployRelease(job: Job, release: Release): Promise<void> {
       const ask = connectToPod(job, place, () =>
         checkPod === undefined ? findPod('newest') : waitForCheckPod(job, place, checkPod),
       )
-      const version: NewVersion = { name: `Pod ${checkPod}`, ...undo, ...toNewCalls(job, ask) }
+      const version: NewVersion = { name: `Pod ${checkPod}`, ...undo, ...toNewCalls(ask) }
       if (checkPod === undefined) {
         const pods = await findReadyPods(job, place)
         return pods?.newest && { ...version, name: pods.name }

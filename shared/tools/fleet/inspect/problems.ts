@@ -12,6 +12,7 @@ export type ProblemType =
   | 'other-policies'
   | 'other-mode'
   | 'other-config'
+  | 'other-build'
   | 'bundle-not-loaded'
   | 'bundle-ends'
   | 'later-webhook'

@@ -19,14 +19,14 @@ import type { ProbeOutcome } from '../inspect/probe.ts'
 import { groupStaticWebhooks } from '../inspect/probe-groups.ts'
 import { listNamespaces } from '../inspect/probe-pods.ts'
 import { DEPLOY, formatProblem, PUBLISH } from '../inspect/problems.ts'
+import { type CodeVersion, formatVersion, isOtherBuild } from '../inspect/version.ts'
 import { generateObjects, type Subject } from '../inspect/wanted.ts'
 
 // Whether the functions run the policies and settings that a refresh has verified with.
 
-export interface Asker extends Caller {
+/** The version and the build are those of this code. Other code may verify in another way. */
+export interface Asker extends Caller, CodeVersion {
   client: KubeClient
-  /** That of this code. Another version may verify in another way. */
-  version: string
   /** For a direct call, which is made if no dry-run Pod reaches the functions. */
   token?: string | undefined
   caBundle?: string | undefined
@@ -126,7 +126,7 @@ function hasValidate(reports: readonly Deployed[]): boolean {
 
 export function judgeFit(
   { state, reports: all, problems, obstacle }: Fit,
-  subject: Subject & Pick<Asker, 'version'>,
+  subject: Subject & CodeVersion,
 ): Confirmation {
   const files = describeFiles(subject)
   // Another deployment may answer the same Pod.
@@ -147,9 +147,8 @@ export function judgeFit(
     const refusal = `the functions have no policy bundle: read their log, or ${PUBLISH}`
     return { state: state ?? 'unknown', running, refusal }
   }
-  const difference = findDifference(reports, subject)
-  if (difference !== undefined) {
-    const refusal = `${difference}: update these files if they are outdated, or else ${reports.some(({ source }) => source === 'bundle') ? 'deploy and publish them' : DEPLOY}`
+  const refusal = explainDifference(reports, subject)
+  if (refusal !== undefined) {
     const other = getFunctionsState(judgeReports(reports, files))
     return { state: other, running, refusal, hasOtherFiles: true }
   }
@@ -158,19 +157,27 @@ export function judgeFit(
     : { state: 'unknown', running, refusal: explain('the functions did not say what they run') }
 }
 
-function findDifference(
+const SAME_CODE =
+  'refresh with the Countersign that the functions run, or deploy this one (on a server, from a new image)'
+
+/** Names the first difference between the functions and this refresh, and what to do about it. */
+function explainDifference(
   reports: readonly Deployed[],
-  subject: Subject & Pick<Asker, 'version'>,
+  subject: Subject & CodeVersion,
 ): string | undefined {
   const { policySet, mode } = describeFiles(subject)
   const running = describeRunning(subject)
+  const hasBundle = reports.some(({ source }) => source === 'bundle')
+  const sameFiles = `update these files if they are outdated, or else ${hasBundle ? 'deploy and publish them' : DEPLOY}`
   const differences = reports.map((report) => {
     if (report.policySet !== policySet)
-      return `the functions run policy set ${report.policySet}, and the files have ${policySet}`
+      return `the functions run policy set ${report.policySet}, and the files have ${policySet}: ${sameFiles}`
     if (report.version !== subject.version)
-      return `the functions are not of version ${subject.version} of Countersign`
+      return `the functions are not of version ${subject.version} of Countersign: ${SAME_CODE}`
+    if (isOtherBuild(report, subject))
+      return `the functions are build ${formatVersion({ ...report, version: subject.version })} of Countersign, and this refresh is ${formatVersion(subject)}: ${SAME_CODE}`
     if (report.mode !== mode || formatRunning(report) !== running)
-      return 'the functions have other settings than the files'
+      return `the functions have other settings than the files: ${sameFiles}`
     return undefined
   })
   return differences.find(Boolean)

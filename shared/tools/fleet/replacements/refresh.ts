@@ -21,7 +21,7 @@ import type { EntryJudge, JudgedEntries, JudgedEntry } from './verdicts.ts'
 const MAX_ROUNDS = 2
 
 /** What a refresh needs besides the files and the cluster. */
-export interface RefreshPorts extends Pick<Asker, 'version' | 'fetchKeys'> {
+export interface RefreshPorts extends Pick<Asker, 'version' | 'build' | 'fetchKeys'> {
   /** Each call must verify anew, with no verdict from before that call. */
   judge: EntryJudge
   /** Epoch milliseconds. */

@@ -28,10 +28,11 @@ import { groupStaticWebhooks, groupWebhooks, type WebhookGroup } from '../inspec
 import { listNamespaces, type Namespace } from '../inspect/probe-pods.ts'
 import { type Commands, fail, type Problem, unknown } from '../inspect/problems.ts'
 import { sampleRunningPods } from '../inspect/sample.ts'
+import type { CodeVersion } from '../inspect/version.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import { noteCoverage } from './coverage.ts'
-import { judgeSettings } from './files.ts'
+import { compareBuilds, judgeSettings } from './files.ts'
 import { judgeList, STATIC_SKIP_NOTHING } from './replacements.ts'
 import type { ClusterStatus } from './report.ts'
 import { askForVerdicts } from './verdicts.ts'
@@ -43,13 +44,12 @@ const EXPLAIN_MS = 5000
 /** The first version of Kubernetes with manifest-based admission. */
 const FIRST_STATIC_MINOR = 36
 
-export interface StatusOptions extends Caller {
+/** The version and the build are those of this command. */
+export interface StatusOptions extends Caller, CodeVersion {
   connect: (signal: AbortSignal) => Promise<KubeClient>
   /** Reads `webhooks.caFile` as base64 of PEM, if the cluster has one. */
   readCaBundle: () => Promise<string | undefined>
   commands: Commands
-  /** That of this command. Only functions of the same version have comparable settings. */
-  version: string
   /** Epoch milliseconds. */
   now: number
   /** For everything that is asked about this cluster. */
@@ -219,7 +219,7 @@ function askWhy(run: Run, credentials: Credentials): Promise<Fit | undefined> {
 function recordFit(run: Run, { state, reports, problems, outcomes }: ProbedFit): void {
   const { deployment, cluster, now, result } = run
   result.functions = reports
-  result.problems.push(...problems, ...judgeSettings(reports, run))
+  result.problems.push(...problems, ...compareBuilds(reports, run), ...judgeSettings(reports, run))
   // Where no function has answered, that is the problem.
   if (result.functions.length > 0) {
     const tried = outcomes.flatMap(({ logins = [] }) => logins)

@@ -4,6 +4,7 @@ import { hashAccess, hashSettings } from '../../../deployment/settings-hash.ts'
 import { isOnTrial } from '../../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
 import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
+import { type CodeVersion, formatVersion, isOtherBuild } from '../inspect/version.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import { findUnverifiedRewrites } from '../rewrites.ts'
 import type { ClusterStatus } from './report.ts'
@@ -101,6 +102,17 @@ export async function noteRewrites(
   )
 }
 
+const SAME_CODE =
+  'deploy with this command (on a server, from a new image), or run the Countersign that was deployed'
+
+/** Another build protects the cluster all the same, but may lack a fix that this one has. */
+export function compareBuilds(reports: readonly ProbeReport[], own: CodeVersion): Problem[] {
+  const others = new Set(reports.filter((each) => isOtherBuild(each, own)).map(formatVersion))
+  if (others.size === 0) return []
+  const message = `the functions are build ${[...others].join(' and ')} of Countersign, and this command is ${formatVersion(own)}`
+  return [note('other-build', message, SAME_CODE)]
+}
+
 /** Compares the settings that the functions report with the files', and notes a bundle that ends soon. */
 export function judgeSettings(
   reports: readonly ProbeReport[],
@@ -123,6 +135,7 @@ export function judgeSettings(
       note(
         'other-config',
         `the functions are not of version ${version}, so only their policies and mode were compared with the files`,
+        SAME_CODE,
       ),
     comparable.some((each) => each.settings === undefined && !isOther(each)) &&
       note(

@@ -1,3 +1,4 @@
+import { formatVersion } from '../inspect/version.ts'
 import type { ClusterStatus } from './report.ts'
 
 const COLUMNS = [
@@ -35,7 +36,7 @@ export function listStatusCells(cluster: ClusterStatus): string[] {
     status,
     webhooks,
     dryRun,
-    distinct(functions.map(({ version }) => version)),
+    distinct(functions.map(formatVersion)),
     distinct(sets),
     ...counts,
     ends,

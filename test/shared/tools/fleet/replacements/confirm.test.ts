@@ -19,6 +19,10 @@ test.each<[string, Partial<Deployed>[], RegExp | undefined, number]>([
   ['settings that are not reported do not', [{ settings: undefined }], /other settings/, 1],
   ['another mode does not', [{ mode: 'audit' }], /other settings/, 1],
   ['another version does not', [{ version: '0.0.1' }], /not of version 1.0.0/, 1],
+  ['the same build does', [{ build: 'aa' }], undefined, 1],
+  ['another build does not', [{ build: 'bb' }], /build 1.0.0\+bb .* is 1.0.0\+aa: refresh with/, 1],
+  ['nor does one instance of another build', [{ build: 'aa' }, { build: 'bb' }], /\+bb/, 2],
+  ['functions that report no build do', [{ build: undefined }], undefined, 1],
   ['mutate alone does not', [MUTATE], /did not say/, 1],
   ['another cluster alone does not', [{ cluster: 'lab' }], /did not say/, 0],
   ['a fallback neither confirms nor replaces', [{ source: 'fallback' }], /no policy bundle/, 0],
@@ -26,7 +30,7 @@ test.each<[string, Partial<Deployed>[], RegExp | undefined, number]>([
 ])('%s', async (_, changes, refusal, told) => {
   const deployment = await deploymentOf([policyDocument()])
   const cluster = deployment.config.clusters[0]!
-  const subject = { deployment, cluster, hash: nodeHash, version: '1.0.0' }
+  const subject = { deployment, cluster, hash: nodeHash, version: '1.0.0', build: 'aa' }
   const settings = hashSettings(deployment.config, cluster, nodeHash)
   const same = { ...describeFiles(subject), phase: 'validate', source: 'build', version: '1.0.0' }
   const reports = changes.map((change) => ({ ...same, settings, ...change }))

@@ -3,7 +3,7 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
 import { describeBreakGlass, listBreakGlass } from '#shared/tools/fleet/inspect/namespaces.ts'
-import { judgeSettings } from '#shared/tools/fleet/status/files.ts'
+import { compareBuilds, judgeSettings } from '#shared/tools/fleet/status/files.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
 
@@ -14,6 +14,7 @@ const FILES = {
   cluster,
   hash: nodeHash,
   version: '1.0.0',
+  build: 'aa',
   now: Date.parse('2027-01-01'),
 }
 const REPORT = {
@@ -39,10 +40,20 @@ test.each([
     { version: '1.1.0', config: 'd', settings: 'd' },
     ['note other-config'],
   ],
+  ['the same build', { build: 'aa' }, []],
+  ['no build', { build: undefined }, []],
+  ['another build', { build: 'bb' }, ['note other-build']],
+  [
+    'another build and other settings',
+    { build: 'bb', settings: 'd' },
+    ['note other-build', 'fail other-config'],
+  ],
+  ['a build of another version', { version: '1.1.0', build: 'bb' }, ['note other-config']],
   ['a bundle that ends within 14 days', { expires: '2027-01-15T00:00:00Z' }, ['note bundle-ends']],
   ['a bundle that ends later', { expires: '2027-01-15T00:00:01Z' }, []],
 ])('status judges functions with %s', (_, change, expected) => {
-  const problems = judgeSettings([{ ...REPORT, ...change }], FILES)
+  const reports = [{ ...REPORT, ...change }]
+  const problems = [...compareBuilds(reports, FILES), ...judgeSettings(reports, FILES)]
   expect(problems.map(({ level, type }) => `${level} ${type}`)).toEqual(expected)
 })
 

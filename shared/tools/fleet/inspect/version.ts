@@ -1,0 +1,17 @@
+/** Which code of Countersign a command or a function runs. */
+export interface CodeVersion {
+  version: string
+  /** The hash of the sources. Functions of 0.5.0 and earlier report none. */
+  build?: string | undefined
+}
+
+/** Writes the build as semantic versioning does: `0.6.0+0123456789ab`. */
+export function formatVersion({ version, build }: CodeVersion): string {
+  return build === undefined ? version : `${version}+${build}`
+}
+
+/** True if both have the same version and other code. A build that is not known is no difference. */
+export function isOtherBuild(found: Partial<CodeVersion>, own: CodeVersion): boolean {
+  if (found.version !== own.version) return false
+  return found.build !== undefined && own.build !== undefined && found.build !== own.build
+}
