@@ -37,6 +37,7 @@ import {
   selectKeepingTags,
   writePins,
 } from './pinning.ts'
+import { selectMatching } from './policies-to-judge.ts'
 import { requireEvidence, selectExempting } from './required.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
@@ -103,7 +104,7 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
 
 /** Undefined if every policy that matches leaves the object to the judgement of its Pods. */
 async function matchPolicies(view: RequestView, run: EngineRun): Promise<Applied | undefined> {
-  const matching = await run.instance.select(view.request, run.call)
+  const matching = await selectMatching(view, run)
   const selected = await policiesToPin(matching, view, run)
   if (selected.length === 0 && matching.length > 0) return undefined
   return applyPolicies(selected, view, run)

@@ -7,6 +7,7 @@ import { bringsImages } from '../policy/update/new-images.ts'
 import type { EngineRun } from './instance.ts'
 
 const loadControlled = lazy(() => import('./existing/controlled.ts'))
+const loadDebug = lazy(() => import('../policy/update/debug.ts'))
 const loadAffected = lazy(() => import('../policy/update/affected.ts'))
 
 /** The policies whose constraints match a request, and how they judge it. */
@@ -20,6 +21,16 @@ export interface Selection {
   keepsTags: boolean
 }
 
+/** The image policies whose constraints match. They see only what `kubectl debug` adds to a Pod. */
+export async function selectMatching(
+  view: RequestView,
+  { instance, call }: EngineRun,
+): Promise<readonly PreparedPolicy[]> {
+  const matching = await instance.select(view.request, call)
+  if (view.request.subResource !== 'ephemeralcontainers') return matching
+  return (await loadDebug()).limitToAddedContainers(matching, view)
+}
+
 /**
  * Selects the image policies of a call. A workload that a controller owns and a ReplicaSet without
  * replicas are left to the judgement of their Pods, and an update without a new image to the
@@ -27,7 +38,7 @@ export interface Selection {
  */
 export async function selectImagePolicies(view: RequestView, run: EngineRun): Promise<Selection> {
   const { request } = view
-  const selected = await run.instance.select(request, run.call)
+  const selected = await selectMatching(view, run)
   const isNew = await bringsImages(selected, view)
   let concerned: readonly PreparedPolicy[] = selected
   if (isControllerOwned(request) || isEmptyReplicaSet(request)) {

@@ -1,12 +1,14 @@
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
+import { isNewImage } from '../policy/update/new-images.ts'
 import type { Finding } from './evaluation.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 
 /**
  * Enforces `validationConfigurations.required`: every matched image of a passing policy must have
  * been verified, by signature or attestation, by some policy of its scope. The first that was
- * not turns the pass into a failure. Exempt images and DELETE requests need no evidence.
+ * not turns the pass into a failure. Exempt images and DELETE requests need no evidence, nor do
+ * the images that run already when `kubectl debug` adds a container.
  */
 export function requireEvidence(
   findings: readonly Finding[],
@@ -17,7 +19,9 @@ export function requireEvidence(
   return findings.map((finding) => {
     const { status, images, prepared } = finding
     if (status !== 'pass' || finding.failedOpen || !prepared.policy.required) return finding
-    const image = images.find((each) => callCache.evidence(prepared.policy, each) !== 'verified')
+    const image = images
+      .filter((each) => !prepared.debug || isNewImage(prepared, view, each))
+      .find((each) => callCache.evidence(prepared.policy, each) !== 'verified')
     if (image === undefined) return finding
     const isAttempted = callCache.evidence(prepared.policy, image) === 'attempted'
     return { ...finding, status: 'fail', image, message: missingEvidence(image, isAttempted) }

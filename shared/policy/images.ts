@@ -6,7 +6,7 @@ import { plainSpellings, spellings } from '../image/spelling.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
 import { MAX_IMAGES, MAX_REFERENCE_CHARS } from '../limits/review.ts'
 import type { Glob } from './glob.ts'
-import type { PreparedPolicy } from './prepare.ts'
+import type { ImageLists, PreparedPolicy } from './prepare.ts'
 import type { RequestView } from './request-view.ts'
 import type { ImagesResult } from './types.ts'
 
@@ -75,14 +75,10 @@ function collect(prepared: PreparedPolicy, view: RequestView): ImagesResult {
   const count = Object.values(found).reduce((sum, images) => sum + images.length, 0)
   return count > MAX_IMAGES
     ? { status: 'error', message: `${count} images; the limit is ${MAX_IMAGES}` }
-    : filter(prepared, view, found)
+    : filter(prepared, view, prepared.debug?.selectImages(found, view) ?? found)
 }
 
-function filter(
-  prepared: PreparedPolicy,
-  view: RequestView,
-  found: Record<string, readonly string[]>,
-): ImagesResult {
+function filter(prepared: PreparedPolicy, view: RequestView, found: ImageLists): ImagesResult {
   const map: Record<string, string[]> = Object.create(null)
   const all = new Set<string>()
   for (const [name, images] of Object.entries(found)) {

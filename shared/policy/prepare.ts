@@ -17,6 +17,7 @@ import type { PreparedCondition } from './exception-conditions.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
 import { compileGlob, type Glob } from './glob.ts'
 import { AttestorValue, IMAGE_LIBRARY } from './image-library.ts'
+import type { RequestView } from './request-view.ts'
 import type { WithholdSecrets } from './secrets.ts'
 import {
   type CompiledCondition,
@@ -57,7 +58,15 @@ export interface PreparedPolicy {
   readonly readsNamespace?: 'match' | 'evaluation'
   /** Absent where no exception refers to the policy. */
   readonly exceptions?: Exceptions
+  /** Present in the copy for one request that only adds ephemeral containers. */
+  readonly debug?: {
+    /** Leaves out the images that run already, if the policy checks each image by itself. */
+    selectImages(lists: ImageLists, view: RequestView): ImageLists
+  }
 }
+
+/** The images of a request by the name of their list, as in the CEL variable `images`. */
+export type ImageLists = Readonly<Record<string, readonly string[]>>
 
 /** The entry in an expression's `needs` that says it reads `namespaceObject`. */
 export const NAMESPACE_NEED = 'namespaceObject'

@@ -61,6 +61,19 @@ describeCluster('updates', () => {
       expect(await ns.images('Pod')).toContain(images.alsoSigned.pinned)
     })
 
+    test('only the added container is verified', async () => {
+      const debug = 'debug web --profile=general --image='
+      await old(pod(images.unsigned.tag))
+      await stage.beforeWebhooks(() => ns.kubectl(`${debug}${images.alsoUnsigned.tag}`))
+      await ns.kubectl(`${debug}${images.signed.tag}`)
+      expect(await ns.refusal(`${debug}${images.alsoUnsigned.tag}`)).toContain(DENIED)
+      expect(await ns.images('Pod')).toEqual([
+        images.unsigned.tag,
+        images.alsoUnsigned.tag,
+        images.signed.pinned,
+      ])
+    })
+
     test('the unsigned image of an old Pod does not run a second time', async () => {
       await old(pod(images.unsigned.pinned))
       expect(

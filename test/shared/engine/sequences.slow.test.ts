@@ -143,7 +143,10 @@ test.each([
           }
           const brought = placesOf(next).filter((place) => !before.includes(place))
           const isInBreach = placesOf(next).some((place) => place.includes('unsigned'))
-          expect(isInBreach ? brought : brought.filter((place) => !place.includes('@'))).toEqual([])
+          const isVerified = (place: string) => place.includes('@') && !place.includes('unsigned')
+          // Only a debug container may join a Pod that is in breach.
+          const mayJoin = (place: string) => !isInBreach || place.startsWith('ephemeralContainers')
+          expect(brought.filter((place) => !isVerified(place) || !mayJoin(place))).toEqual([])
           expect(await write(engine, structuredClone(next), next)).toEqual(next)
           seen.brought += brought.length
           seen.inBreach += Number(isInBreach)
