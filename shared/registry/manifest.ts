@@ -84,6 +84,11 @@ export function getMediaType(contentType: string | null): string {
   return (contentType ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? ''
 }
 
+/** True for the media type of an OCI index or a Docker manifest list. */
+export function isIndexType(mediaType: string): boolean {
+  return INDEXES.includes(mediaType)
+}
+
 /** True for the media type of an index or manifest of OCI or Docker v2. */
 function isManifestType(mediaType: string): boolean {
   return INDEXES.includes(mediaType) || MANIFESTS.includes(mediaType)

@@ -188,6 +188,24 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     await expectVerdict(image, `v${version}.pub`, 'bundle')
   })
 
+  test.each([2, 3] as const)(
+    "verify's advice for an index works with cosign %s",
+    async (version) => {
+      const target = newTarget('docker-registry')
+      const { platforms } = await pushMultiArchImage(target, { text: target.name, tag: '1' })
+      await passes(cosign(version, `generate-key-pair --output-key-prefix index${version}`))
+      const key = `index${version}.key`
+      for (const { digest } of Object.values(platforms))
+        await passes(cosign(version, `sign ${OFFLINE} --key ${key} ${target.name}@${digest}`))
+      const verify = () => countersign(`verify ${target.name}:1 --key index${version}.pub`)
+      const { code, stdout } = await verify()
+      expect([code, stdout]).toEqual([1, expect.stringContaining('has signed all images in it')])
+      const [, advice = ''] = /^ +cosign (sign .*)$/m.exec(stdout) ?? []
+      await passes(cosign(version, advice.replace('KEY', key).replaceAll("'", '')))
+      await passes(verify())
+    },
+  )
+
   test('a terminal is asked for the password, and does not show it', async () => {
     const image = await newImage()
     const env = { COSIGN_PASSWORD: 'open-sesame' }

@@ -6,6 +6,7 @@ import { markIfCounted } from '#shared/policy/prepare.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { LocatedImage, RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
 import type { Check, Demands } from './demands.ts'
+import { explainUnsignedIndex } from './index-images.ts'
 import { judgeByAny, judgeByPolicies } from './judge.ts'
 import { type ImageReport, toAttestorReport, toVerdict } from './report.ts'
 import { evaluateOnImage } from './validations.ts'
@@ -78,12 +79,20 @@ export async function examineImage(
   const { reports, validations } = options.any
     ? await judgeByAny(found, policies, evaluate, options.warn)
     : judgeByPolicies(checks, found, await evaluate(policies))
+  const verdict = toVerdict(reports, validations, options.any)
+  const explained =
+    verdict.verdict === 'rejected'
+      ? await explainUnsignedIndex(image, checks, reports, {
+          ...options,
+          cluster: `${CLUSTER} index`,
+        })
+      : reports
   const attestations = reports.filter(({ attestation }) => attestation !== undefined)
   return {
     image: reference.text,
     digest,
-    ...toVerdict(reports, validations, options.any),
-    attestors: reports.filter(({ attestation }) => attestation === undefined),
+    ...verdict,
+    attestors: explained.filter(({ attestation }) => attestation === undefined),
     ...(attestations.length > 0 && { attestations }),
     ...(validations.length > 0 && { validations }),
   }

@@ -27,6 +27,24 @@ export interface AttestorReport extends Partial<SignerIdentity> {
   /** The location of the attestation whose payload policies read. */
   newest?: string
   signatures: readonly Candidate[]
+  /** Present if it rejects an index, although it has signed images in that index. */
+  index?: IndexReport
+}
+
+/** What an attestor has signed inside an index. It has no part in the verdict. */
+export interface IndexReport {
+  images: readonly IndexImageReport[]
+  /** The number of further images, which were not verified. */
+  omitted?: number
+  /** The command that signs the index. */
+  command: string
+}
+
+export interface IndexImageReport {
+  digest: string
+  /** Such as `linux/arm64`. */
+  platform?: string
+  status: Status
 }
 
 /** The result of a policy's validations for the image. */

@@ -1,7 +1,8 @@
 import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { AdmissionError } from '#shared/errors.ts'
-import type { AttestorReport, ImageReport, Status } from './report.ts'
+import { counted } from '#shared/numbers.ts'
+import type { AttestorReport, ImageReport, IndexReport, Status } from './report.ts'
 
 /** The report for people. Its first and its last line have the verdict. */
 export function formatReport(io: Io, report: ImageReport, error?: AdmissionError): string {
@@ -43,8 +44,8 @@ function attestorLines(io: Io, report: AttestorReport): string[] {
   const what =
     attestation === undefined ? '' : `  attestation ${bold(attestation)} ${dim(`(${type})`)}`
   // The reason for each signature is listed below, so the summary omits it.
-  const counted = `no valid ${attestation === undefined ? 'signature' : 'attestation'} (${signatures.length} checked)`
-  const summary = status === 'rejected' && signatures.length > 0 ? counted : detail
+  const checked = `no valid ${attestation === undefined ? 'signature' : 'attestation'} (${signatures.length} checked)`
+  const summary = status === 'rejected' && signatures.length > 0 ? checked : detail
   const aside = report.decides === false ? dim('  (does not affect the result)') : ''
   const lines = [`${word(io, status)}  ${bold(name)}  ${dim(key)}${what}${aside}`, `  ${summary}`]
   const mark = (isRight: boolean) => (isRight ? green('✓') : red('✗'))
@@ -57,5 +58,33 @@ function attestorLines(io: Io, report: AttestorReport): string[] {
     }
     if (checks.length === 0) lines.push(`      ${said}`)
   }
-  return lines
+  return report.index === undefined ? lines : [...lines, '', ...indexLines(io, report.index)]
+}
+
+const SIGNED: Record<Status, string> = {
+  verified: 'signed',
+  rejected: 'not signed',
+  inconclusive: 'could not tell',
+}
+
+function indexLines({ colors }: Io, { images, omitted = 0, command }: IndexReport): string[] {
+  const total = images.length + omitted
+  const signed = images.filter(({ status }) => status === 'verified').length
+  const which =
+    signed < total ? `${signed} of the ${total} images` : total > 1 ? 'all images' : 'the image'
+  const width = Math.max(...images.map(({ status }) => SIGNED[status].length))
+  return [
+    `  This is an image index. The attestor has signed ${which} in it, but not the index itself:`,
+    ...images.map(({ status, digest, platform }) =>
+      `    ${SIGNED[status].padEnd(width)}  ${colors.dim(digest)}  ${platform ?? ''}`.trimEnd(),
+    ),
+    ...(omitted > 0 ? [`    ${counted(omitted, 'further image')} not checked`] : []),
+    ...(signed < total
+      ? [
+          '  A signature of the index admits every image in it, so first make sure that you trust the others.',
+        ]
+      : []),
+    '  Only the signature of the index counts. Sign the index in the same way as those images, for example:',
+    `    ${command}`,
+  ]
 }
