@@ -123,7 +123,12 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
 
       test('what is signed with Ed25519 verifies nowhere, being Ed25519ph', async () => {
         const image = await signed('ed25519', '--key=ed25519.key')
-        await agree(writer, image, { good: false, says: /Ed25519ph/ }, 'ed25519')
+        await agree(
+          writer,
+          image,
+          { good: false, isUnsupported: true, says: /Ed25519ph/ },
+          'ed25519',
+        )
       })
 
       test.each([

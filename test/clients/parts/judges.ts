@@ -108,6 +108,8 @@ export async function admit(
 /** What the judges have to say of an image. */
 export interface Expected {
   good: boolean
+  /** Set for a signature by the attestor in a form that is not supported. */
+  isUnsupported?: true
   /** In the report of `verify` and in the denial alike. */
   says?: RegExp | undefined
   /** Why cosign comes to the opposite verdict, where it does. */
@@ -154,7 +156,7 @@ export async function startJudges(
   return async (
     image: string,
     byCosign: Promise<Result>,
-    { good, says, cosignDiffers }: Expected,
+    { good, isUnsupported, says, cosignDiffers }: Expected,
   ) => {
     const [cosign, verify, dev] = await Promise.all([
       byCosign,
@@ -167,8 +169,8 @@ export async function startJudges(
       cosign: cosign.code === 0,
     }
     expect(verdicts, [verify.out, verify.err, dev.said, cosign.stderr].join('\n')).toEqual({
-      verify: good ? 'verified' : 'rejected',
-      dev: good || 'failed',
+      verify: good ? 'verified' : isUnsupported ? 'could not tell' : 'rejected',
+      dev: good || (isUnsupported ? 'error' : 'failed'),
       cosign: cosignDiffers === undefined ? good : !good,
     })
     if (says !== undefined)
