@@ -17,7 +17,7 @@ import type { RootExpectation, SigstoreSigner } from './types.ts'
  * Verifies the certificate's profile, then that it and its chain to a trust anchor were valid at
  * all signing times. `untrusted` are the intermediates that came
  * with the signature. Returns the chain, leaf first. Throws `Refusal`, or `UnsupportedForm` for a
- * chain that leads to a trust anchor but cannot be evaluated.
+ * chain that leads to a trust anchor but is not supported.
  */
 export async function verifyCertificateChain(
   certificate: Certificate,
@@ -25,7 +25,7 @@ export async function verifyCertificateChain(
   signing: SigningTimes,
   expected: RootExpectation,
 ): Promise<readonly Certificate[]> {
-  const error = profileError(certificate, 'identity' in expected.signer)
+  const error = whyNotForSigning(certificate)
   if (error !== undefined) throw new Refusal(`certificate ${error}`)
   const lapse = signing.times.map((at) => describeLapse(certificate, at)).find(Boolean)
   if (lapse !== undefined) {
@@ -38,10 +38,12 @@ export async function verifyCertificateChain(
   const found = await ('certificate' in signer
     ? findPolicyChain(certificate, signer.certificate, { signing, untrusted })
     : findChain(certificate, trust, { signing, untrusted }))
-  if (found.status === 'found') return found.chain
-  throw found.status === 'unsupported'
-    ? new UnsupportedForm(`certificate cannot be verified: ${found.reason}`)
-    : new Refusal(`certificate is not trusted: ${found.reason}`)
+  if (found.status === 'refused') throw new Refusal(`certificate is not trusted: ${found.reason}`)
+  if (found.status !== 'found')
+    throw new UnsupportedForm(`certificate cannot be verified: ${found.reason}`)
+  const unusual = whyUnusualSigner(certificate, 'identity' in signer)
+  if (unusual !== undefined) throw new UnsupportedForm(`certificate ${unusual}`)
+  return found.chain
 }
 
 /** Why the certificate is not valid at this instant, as the rest of a sentence; undefined if it is. */
@@ -101,14 +103,19 @@ function describeExtensions(differing: NonNullable<IdentityMatch['differing']>):
   return `the subject and issuer match, but certificate extension ${parts.join(', and ')}`
 }
 
-function profileError(certificate: Certificate, isIdentity: boolean): string | undefined {
-  const { basicConstraints, keyUsage, extendedKeyUsage } = certificate
+/** Why the certificate's own extensions forbid signing code, or undefined if they allow it. */
+function whyNotForSigning(certificate: Certificate): string | undefined {
+  if (certificate.keyUsage?.usages.has('digitalSignature') === false)
+    return 'is not for digital signatures'
+  return allows(certificate, CODE_SIGNING) ? undefined : 'is not for code signing'
+}
+
+/** Why Countersign does not take a signer that cosign takes, or undefined if it does. */
+function whyUnusualSigner(certificate: Certificate, isIdentity: boolean): string | undefined {
+  const { basicConstraints, extendedKeyUsage } = certificate
   if (isSelfIssued(certificate)) return 'is a root certificate, expected a leaf'
   if (basicConstraints?.ca === true) return 'is a CA certificate, expected a leaf'
-  if (keyUsage?.usages.has('digitalSignature') === false) return 'is not for digital signatures'
   // Fulcio always sets the extended key usage; a private CA may omit it.
-  const isForCode = isIdentity
-    ? extendedKeyUsage?.purposes.includes(CODE_SIGNING) === true
-    : allows(certificate, CODE_SIGNING)
-  return isForCode ? undefined : 'is not for code signing'
+  const lacksPurpose = isIdentity && extendedKeyUsage?.purposes.includes(CODE_SIGNING) !== true
+  return lacksPurpose ? 'lacks the extended key usage for code signing' : undefined
 }

@@ -11,7 +11,7 @@ import {
   NOTARY_NAME,
 } from '#test/fakes/pki.ts'
 import { type Json, SUBJECT } from '#test/fakes/sigstore.ts'
-import { AT, judgeBundle, refused } from './setup.ts'
+import { AT, judgeBundle, notSupported, refused } from './setup.ts'
 
 const day = (text: string) => new Date(`${text}T00:00:00Z`)
 const secondsOf = (shift: number) => new Date(AT + shift * 1000)
@@ -194,11 +194,6 @@ describe('a chain is rejected', () => {
       shape: { root: { validity: [day('2025-01-01'), secondsOf(-1)] } },
       verdict: UNTIMELY,
     },
-    {
-      name: 'a signer whose only purpose is anyExtendedKeyUsage',
-      shape: { signer: { purposes: ['2.5.29.37.0'] } },
-      verdict: refused('certificate is not for code signing'),
-    },
   ])('with $name', async ({ shape, verdict }) => {
     expect(await judge(shape)).toEqual(verdict)
   })
@@ -262,6 +257,17 @@ describe('a chain is rejected', () => {
     const bundle = world.bundle({ timestamps: [AT / 1000 + 1] })
     expect(await judgeBundle(bundle, world.rootWith([middle, anchor]), NO_SCT)).toEqual(UNTIMELY)
   })
+})
+
+test.each<{ name: string; signer: Shape['signer']; says: string }>([
+  { name: 'key is too short', signer: { spec: 'RSA 1024' }, says: 'an RSA key of 1024 bits' },
+  {
+    name: 'only purpose is anyExtendedKeyUsage',
+    signer: { purposes: ['2.5.29.37.0'] },
+    says: 'lacks the extended key usage for code signing',
+  },
+])('a signer whose $name is not supported', async ({ signer, says }) => {
+  expect(await judge({ signer })).toMatchObject(notSupported(says))
 })
 
 const V02 = 'application/vnd.dev.sigstore.bundle+json;version=0.2'

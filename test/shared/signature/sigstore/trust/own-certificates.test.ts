@@ -15,7 +15,7 @@ import {
   pemOf,
 } from '#test/fakes/pki.ts'
 import { ARTIFACT, type BundleOptions, SigstoreWorld } from '#test/fakes/sigstore.ts'
-import { AT, UNWITNESSED as NO_TIME, refused } from '../setup.ts'
+import { AT, UNWITNESSED as NO_TIME, notSupported, refused } from '../setup.ts'
 import { keyPem, pems } from './setup.ts'
 
 const pki = mintRoot()
@@ -132,6 +132,17 @@ describe('own certificates are verified', () => {
   })
 })
 
+test('a CA that signs images itself is not supported, unless it is a stranger', async () => {
+  const own = signerOf({ ca: {} })
+  const stranger = mintRoot({ keyName: 'other', subject: NOTARY_NAME('other') })
+  expect(await judgeOwn({ policy: { chain: CHAIN }, own })).toMatchObject(
+    notSupported('certificate is a CA certificate, expected a leaf'),
+  )
+  expect(await judgeOwn({ policy: { chain: pemOf(stranger) }, own })).toMatchObject({
+    status: 'rejected',
+  })
+})
+
 describe('own certificates are rejected', () => {
   const other = mintRoot({ keyName: 'other', subject: NOTARY_NAME('other') })
   test.each<{ name: string; reason: string } & OwnSetup>([
@@ -168,12 +179,6 @@ describe('own certificates are rejected', () => {
       policy: { chain: CHAIN },
       own: signerOf({ purposes: ['1.3.6.1.5.5.7.3.1'] }),
       reason: 'certificate is not for code signing',
-    },
-    {
-      name: 'if the signer is a CA',
-      policy: { chain: CHAIN },
-      own: signerOf({ ca: {} }),
-      reason: 'certificate is a CA certificate, expected a leaf',
     },
     {
       name: 'where the signature brings none',

@@ -72,6 +72,16 @@ const rows: ({ name: string; reason: string } & Setup)[] = [
     reason: 'log entry has a certificate for the key, which the attestor lacks',
   },
   {
+    name: 'a certificate without a purpose',
+    bundle: { leaf: { usages: [] } },
+    reason: 'certificate lacks the extended key usage for code signing',
+  },
+  {
+    name: 'a certificate of an authority',
+    bundle: { leaf: { isCa: true } },
+    reason: 'certificate is a CA certificate, expected a leaf',
+  },
+  {
     name: 'log entries under their name in snake_case',
     change: ({ verificationMaterial: material }) => {
       material.tlog_entries = material.tlogEntries
