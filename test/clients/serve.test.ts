@@ -4,8 +4,10 @@ import { createServer } from 'node:http'
 import { connect } from 'node:net'
 import path from 'node:path'
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { PROBE_POD } from '#shared/admission/probe.ts'
 import { writeProject } from '#test/cli/commands/bundle-project.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { BUILT, SOON, serverFile, startServe } from '#test/cluster/parts/serve.ts'
@@ -57,6 +59,16 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     server.child.kill('SIGTERM')
     expect(await server.ended).toMatchObject({ code: 0, stderr: '' })
     expect(server.logged('decision')).toHaveLength(40)
+  })
+
+  test('it reports the build that the functions of this checkout have', async () => {
+    const server = await start('--workers=2')
+    const object = { ...pod('pause:1'), metadata: { name: PROBE_POD } }
+    const body = review({ object, name: PROBE_POD, dryRun: true })
+    const url = `${server.origin}/v1/prod/${TOKEN}/ivpol/validate`
+    const { text } = await call(url, { ca: TLS.ca }, body)
+    expect(text).toContain(` version=${packageVersion()} build=${packageBuild()} `)
+    expect(await server.metrics()).toContain(`build="${packageBuild()}"`)
   })
 
   test('promtool takes the alerts of the manual, and the server has their metrics', async () => {

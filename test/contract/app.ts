@@ -45,7 +45,7 @@ export function contract(
       const object = { ...pod('pause:1'), metadata: { name: PROBE_POD } }
       const { text } = await postReview(phase, { object, name: PROBE_POD, dryRun: true })
       const [report] = listProbeReports(JSON.parse(text).response.warnings.join('\n'), () => true)
-      // This suite runs the Node server from the sources. The cluster suite asks the built one.
+      // This suite runs the Node server from the sources. The clients suite asks the built one.
       const build = name.startsWith('Node server') ? undefined : packageBuild()
       expect([report?.version, report?.build]).toEqual([packageVersion(), build])
     })
