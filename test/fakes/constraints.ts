@@ -76,6 +76,9 @@ export const commonName = (name: string): Attributes => [['2.5.4.3', name]]
 /** A certificate's options, or only its further extensions. */
 export type Level = CertificateOptions | Uint8Array[]
 
+/** Drops the version and the extensions from a certificate. */
+export const VERSION_1: Level = { change: (members) => members.slice(1, -1) }
+
 /** A chain from its levels, root first. The names are `root`, `ca 1`, `ca 2` and so on, and `leaf`. */
 export function mintChain(...levels: readonly Level[]) {
   const all: Minted[] = []

@@ -5,6 +5,7 @@ import { isIssuedBy, isSelfIssued, whyNotAuthority, whyNotFor } from './chain.ts
 import { checkConstraints } from './constraints.ts'
 import {
   type Failure,
+  whyUnsupportedAnchor,
   whyUnsupportedExtension,
   whyUnsupportedKey,
   whyUnsupportedSignature,
@@ -122,8 +123,9 @@ async function extend(
   const isAnchor = anchors.includes(issuer)
   // A self-issued certificate does not count towards a path length (RFC 5280 section 6.1.4).
   const depth = authorities.filter((each) => isNotary || !isSelfIssued(each)).length
+  const unmarked = isAnchor && !isNotary ? whyUnsupportedAnchor(issuer) : undefined
   const refusal =
-    whyNotAuthority(issuer, depth) ??
+    (unmarked === undefined ? whyNotAuthority(issuer, depth) : undefined) ??
     (isAnchor ? undefined : whyNotFor(issuer, purpose)) ??
     whyNotIssuer?.(issuer)
   if (refusal !== undefined) return { status: 'refused', reason: refusal }
@@ -135,7 +137,7 @@ async function extend(
     (await whyUnsupportedKey(issuer)) ?? whyUnsupportedSignature(authorities.at(-1) ?? leaf)
   const own =
     (isNotary ? undefined : whyUnsupportedExtension(issuer)) ??
-    (isAnchor ? undefined : whyUnsupportedSignature(issuer))
+    (isAnchor ? unmarked : whyUnsupportedSignature(issuer))
   return {
     chain: [...chain, issuer],
     unsupported: unsupported ?? uncheckable ?? own,

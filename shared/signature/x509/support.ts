@@ -44,6 +44,12 @@ export function whyUnsupportedExtension(certificate: Certificate): string | unde
   return `${describeCertificate(certificate)} has the critical extension ${oid}, which is not supported`
 }
 
+/** cosign accepts a version 1 certificate as a trust anchor, although nothing marks it as a CA. */
+export function whyUnsupportedAnchor(anchor: Certificate): string | undefined {
+  if (anchor.values.size > 0) return undefined
+  return `${describeCertificate(anchor)} has no extensions that mark it as a CA, which is not supported`
+}
+
 /**
  * Reads an extension that `parseCertificate` leaves alone, because Notary must ignore it. Returns
  * undefined if the certificate has none, and throws `UnreadableExtension` if it is malformed.

@@ -15,6 +15,7 @@ import {
   names,
   permit,
   requirePolicy,
+  VERSION_1,
 } from '#test/fakes/constraints.ts'
 import { authorityOf } from '#test/fakes/fulcio.ts'
 import { algorithm, extension, type Minted, NULL, pemOf, pssAlgorithm } from '#test/fakes/pki.ts'
@@ -100,6 +101,7 @@ describe.each(['certChain', 'trusted root'])('a chain to a %s', (where) => {
       [[permit(names.other('1.2.3'))], [altNames(names.other('1.2.3'))]],
       'the otherName 1.2.3 of CN=leaf cannot be compared with the name constraints of CN=root',
     ],
+    ['a root of version 1', [VERSION_1, []], 'CN=root has no extensions that mark it as a CA'],
     ['eleven certificates', plain(11), 'the chain of CN=leaf has more than 10 certificates'],
   ])('is unsupported with %s', async (_, levels, cause) => {
     expect(await verify(where, mintChain(...levels))).toContain(
@@ -143,6 +145,11 @@ describe.each(['certChain', 'trusted root'])('a chain to a %s', (where) => {
       'the policy constraints of CN=ca 1',
     ],
     ['SHA-1 under an expired CA', mintChain([], EXPIRED, SHA1), 'its authority was not valid'],
+    [
+      'an intermediate of version 1',
+      mintChain([], VERSION_1, []),
+      'is not a certificate authority',
+    ],
     ['SHA-1 under no CA', mintChain([], { ca: null }, SHA1), 'is not a certificate authority'],
   ])('is refused with %s', async (_, chain, cause) => {
     expect(await verify(where, chain)).toMatch(
