@@ -8,6 +8,7 @@ import { whyUnreadableConstraints } from '../../signature/x509/constraints.ts'
 import { CODE_SIGNING, TIME_STAMPING } from '../../signature/x509/leaf.ts'
 import { certificatesFromPem } from '../../signature/x509/pem.ts'
 import {
+  whyUnsupportedAnchor,
   whyUnsupportedExtension,
   whyUnsupportedKey,
   whyUnsupportedSignature,
@@ -15,14 +16,21 @@ import {
 import { type CosignSpec, isGiven } from '../document/attestors.ts'
 import type { PolicySpec } from '../document/schema.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
-import { type CompiledPolicy, getDraft } from '../types.ts'
+import { type CompiledPolicy, getDraft, policyKey } from '../types.ts'
 import type { CosignDraft } from './cosign.ts'
 
-/** The warnings about one field of an attestor. */
-type FieldNotes = readonly [field: Path, messages: readonly string[]]
+/** Why a certificate cannot be used, and what to do. */
+interface Problem {
+  cause: string
+  advice: string
+}
+
+/** The problems in one field of an attestor. */
+type FieldNotes = readonly [field: Path, problems: readonly Problem[]]
 
 const NEW_KEY = 'replace it with one that has an ECDSA P-256 or RSA 3072 key'
 const NEW_SIGNATURE = 'have it reissued with ECDSA or RSA, and SHA-256'
+const NEW_VERSION = 'have it reissued with basic constraints'
 const NEW_EXTENSIONS = 'have it reissued without that extension'
 
 /**
@@ -31,12 +39,12 @@ const NEW_EXTENSIONS = 'have it reissued without that extension'
  */
 export async function addCertificateNotes(
   spec: PolicySpec,
-  { attestors }: CompiledPolicy,
+  policy: CompiledPolicy,
   path: Path,
   notes: Diagnostics,
 ): Promise<void> {
   for (const [index, fields] of spec.attestors.entries()) {
-    const draft = attestors.map(getDraft).find(({ name }) => name === fields.name)
+    const draft = policy.attestors.map(getDraft).find(({ name }) => name === fields.name)
     if (draft === undefined) continue
     const found =
       draft.kind === 'notary'
@@ -44,7 +52,11 @@ export async function addCertificateNotes(
         : 'cosign' in fields
           ? await checkCosign(draft, fields.cosign)
           : []
-    for (const [field, messages] of found) {
+    for (const [field, problems] of found) {
+      const messages = problems.map(
+        ({ cause, advice }) =>
+          `${cause}, so policy ${policyKey(policy)} can verify no signature that depends on it: ${advice}`,
+      )
       for (const message of new Set(messages)) {
         addNote(notes, [...path, 'attestors', index, ...field], message)
       }
@@ -65,10 +77,10 @@ async function checkNotary({
   ]
 }
 
-async function checkEnvelopeKey(certificate: Certificate): Promise<string | undefined> {
+async function checkEnvelopeKey(certificate: Certificate): Promise<Problem | undefined> {
   const { name } = await getKey(certificate.spki)
   if (certificate.basicConstraints?.ca === true || canSignEnvelopes(name)) return undefined
-  return warn(
+  return toProblem(
     `${describeCertificate(certificate)} has an ${name} key, which Notary does not allow`,
     NEW_KEY,
   )
@@ -119,33 +131,37 @@ interface OwnChain {
   anchors: readonly Certificate[]
 }
 
-async function checkChain(chain: OwnChain, purpose: string): Promise<string[]> {
+async function checkChain(chain: OwnChain, purpose: string): Promise<Problem[]> {
   const { leaf, intermediates, anchors } = chain
   const check = async (each: Certificate) =>
     (await checkKey(each)) ??
     // Nothing checks the signature on a trust anchor.
     (anchors.includes(each) ? undefined : checkSignature(each)) ??
-    warn(whyUnsupportedExtension(each) ?? whyUnreadableConstraints(each), NEW_EXTENSIONS)
+    toProblem(whyUnsupportedExtension(each) ?? whyUnreadableConstraints(each), NEW_EXTENSIONS)
   if (leaf === undefined) {
     const authorities = [...intermediates, ...anchors].filter((each) => each.basicConstraints?.ca)
-    return collect(authorities.map(check))
+    const unmarked = anchors.map((each) => toProblem(whyUnsupportedAnchor(each), NEW_VERSION))
+    return collect([...authorities.map(check), ...unmarked])
   }
   const own = await check(leaf)
   if (own !== undefined) return [own]
   const built = await buildChain(leaf, { intermediates, anchors, purpose })
-  return collect(['reason' in built ? warn(built.reason, 'have the chain reissued') : undefined])
+  return collect([
+    'reason' in built ? toProblem(built.reason, 'have the chain reissued') : undefined,
+  ])
 }
 
-const checkKey = async (each: Certificate) => warn(await whyUnsupportedKey(each), NEW_KEY)
+const checkKey = async (each: Certificate) => toProblem(await whyUnsupportedKey(each), NEW_KEY)
 
-const checkSignature = (each: Certificate) => warn(whyUnsupportedSignature(each), NEW_SIGNATURE)
+const checkSignature = (each: Certificate) =>
+  toProblem(whyUnsupportedSignature(each), NEW_SIGNATURE)
 
-function warn(cause: string | undefined, advice: string): string | undefined {
-  return cause && `${cause}, so no signature that depends on it can be verified: ${advice}`
+function toProblem(cause: string | undefined, advice: string): Problem | undefined {
+  return cause === undefined ? undefined : { cause, advice }
 }
 
-type Found = string | readonly string[] | undefined
+type Found = Problem | readonly Problem[] | undefined
 
-async function collect(results: readonly (Found | Promise<Found>)[]): Promise<string[]> {
+async function collect(results: readonly (Found | Promise<Found>)[]): Promise<Problem[]> {
   return (await Promise.all(results)).flatMap((each) => each ?? [])
 }

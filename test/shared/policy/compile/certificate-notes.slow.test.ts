@@ -6,6 +6,7 @@ import {
   names,
   permit,
   policyConstraints,
+  VERSION_1,
 } from '#test/fakes/constraints.ts'
 import { authorityOf } from '#test/fakes/fulcio.ts'
 import { extension, mint, NULL, pemOf } from '#test/fakes/pki.ts'
@@ -54,7 +55,7 @@ async function lint(attestor: object) {
     `${path.replace(/^spec\.attestors\[0\]\.(cosign|notary)\./, '')}: ${message}`
   return {
     errors: errors.map(show),
-    warnings: warnings.map(show).filter((each) => each.includes('can be verified')),
+    warnings: warnings.map(show).filter((each) => each.includes('can verify no')),
   }
 }
 
@@ -63,18 +64,19 @@ describe('a policy loads with a warning', () => {
     [
       'for a short key in certChain',
       byChain(WEAK, []),
-      'certificate.certChain.value: CN=root has a key that is not supported (public key: found an RSA key of 1024 bits, expected 2048 to 8192), so no signature that depends on it can be verified: replace it with one that has an ECDSA P-256 or RSA 3072 key',
+      'certificate.certChain.value: CN=root has a key that is not supported (public key: found an RSA key of 1024 bits, expected 2048 to 8192), so policy must-sign can verify no signature that depends on it: replace it with one that has an ECDSA P-256 or RSA 3072 key',
     ],
     [
       'for SHA-1 on an intermediate',
       byChain([], SHA1),
-      'certificate.certChain.value: CN=ca 1 is signed with ECDSA and SHA-1, which is not supported, so no signature that depends on it can be verified: have it reissued with ECDSA or RSA, and SHA-256',
+      'certificate.certChain.value: CN=ca 1 is signed with ECDSA and SHA-1, which is not supported, so policy must-sign can verify no signature that depends on it: have it reissued with ECDSA or RSA, and SHA-256',
     ],
     [
       'for a critical extension in certChain',
       byChain(UNKNOWN),
       'certificate.certChain.value: CN=root has the critical extension 1.2.3',
     ],
+    ['for a root of version 1', byChain(VERSION_1), 'certChain.value: CN=root has no extensions'],
     [
       'for malformed name constraints',
       byChain([extension('2.5.29.30', NULL)]),
