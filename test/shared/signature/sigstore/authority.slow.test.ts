@@ -270,6 +270,23 @@ test.each<{ name: string; signer: Shape['signer']; says: string }>([
   expect(await judge({ signer })).toMatchObject(notSupported(says))
 })
 
+describe('a chain that cannot be evaluated', () => {
+  test.each([
+    {
+      name: "is inconclusive for the attestor's identity",
+      signer: {},
+      verdict: { status: 'inconclusive', error: { code: 'SIGNATURE_UNSUPPORTED' } },
+    },
+    {
+      name: 'is rejected for another identity',
+      signer: { names: names.uri('https://other.test') },
+      verdict: { status: 'rejected' },
+    },
+  ])('$name', async ({ signer, verdict }) => {
+    expect(await judge({ intermediate: { hash: 'sha1' }, signer })).toMatchObject(verdict)
+  })
+})
+
 const V02 = 'application/vnd.dev.sigstore.bundle+json;version=0.2'
 
 /** The bundle with these certificates behind the signer's. */

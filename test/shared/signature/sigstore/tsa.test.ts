@@ -398,11 +398,12 @@ describe('the required number of trusted times', () => {
   const stamps = (bundle: Json): Json[] =>
     bundle.verificationMaterial.timestampVerificationData.rfc3161Timestamps
   const signatureOf = (bundle: Json) => Buffer.from(bundle.messageSignature.signature, 'base64')
-  const byOther = (bundle: Json) => {
+  const byOther = (bundle: Json, options: Partial<TokenOptions> = {}) => {
     const token = mintToken({
       message: signatureOf(bundle),
       chain: other.chain,
       genTime: digits(AT),
+      ...options,
     })
     stamps(bundle).push({ signedTimestamp: toBase64(response(token)) })
     return bundle
@@ -439,6 +440,27 @@ describe('the required number of trusted times', () => {
     expect(
       await judgeBundle(bundle, world.trustedRoot(), { thresholds: { times: 2 } }),
     ).toMatchObject({ status: 'verified' })
+  })
+
+  describe('with an unsupported timestamp of a trusted authority', () => {
+    const UNSUPPORTED = {
+      status: 'inconclusive',
+      error: { code: 'SIGNATURE_UNSUPPORTED', message: expect.stringContaining('in SHA-1') },
+    }
+    const VERIFIED = { status: 'verified' }
+    const REJECTED = { status: 'rejected' }
+    const somebodyElse = [{ issuer: 'https://other.test', subject: 'other' }]
+    test.each<[string, trusted: number[], Parameters<typeof judgeBundle>[2], object]>([
+      ['is not known to be met', [], {}, UNSUPPORTED],
+      ['is met by another timestamp', [AT / 1000], {}, VERIFIED],
+      ['is not met if it would not suffice', [], { thresholds: { times: 2 } }, REJECTED],
+      ['does not matter for another identity', [], { identities: somebodyElse }, REJECTED],
+      ['may be zero while the certificate is valid', [], { thresholds: { times: 0 } }, VERIFIED],
+      ['is unknown after that', [], { thresholds: { times: 0 }, now: AT + 1e12 }, UNSUPPORTED],
+    ])('%s', async (_, timestamps, options, verdict) => {
+      const bundle = byOther(world.bundle({ ...GITHUB, timestamps }), { imprintHash: 'sha1' })
+      expect(await judgeBundle(bundle, github(), options)).toMatchObject(verdict)
+    })
   })
 
   test('ignores an untrusted timestamp beside a trusted one', async () => {
