@@ -259,7 +259,7 @@ describe('a chain is rejected', () => {
   })
 })
 
-test.each<{ name: string; signer: Shape['signer']; says: string }>([
+test.each<{ name: string; signer: Partial<SignerOptions>; says: string }>([
   { name: 'key is too short', signer: { spec: 'RSA 1024' }, says: 'an RSA key of 1024 bits' },
   {
     name: 'only purpose is anyExtendedKeyUsage',
