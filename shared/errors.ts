@@ -26,6 +26,7 @@ export type ErrorCode =
   | 'REGISTRY_FORBIDDEN_ADDRESS'
   | 'REGISTRY_NOT_FOUND'
   | 'REGISTRY_UNAUTHORIZED'
+  | 'REGISTRY_REFUSED'
   | 'REGISTRY_UNREACHABLE'
   | 'REGISTRY_THROTTLED'
   | 'REGISTRY_RESPONSE_INVALID'
@@ -180,6 +181,44 @@ export function toAdmissionError(thrown: unknown, doing: string): AdmissionError
 /** True if the error, or that of another source that it reports, passes the test. */
 export function hasFailedCall(error: FailedCall, test: (call: FailedCall) => boolean): boolean {
   return [error, ...(error.others ?? [])].some(test)
+}
+
+export const ERROR_CAUSES = [
+  /** A service did not answer, so the same request may succeed later. */
+  'outage',
+  'tag-not-found',
+  'digest-not-found',
+  /** The registry is up, and withholds this image on purpose. */
+  'image-refused',
+  'signature-unsupported',
+  /** Anything that an operator has to look into, such as a refused login or an unknown log. */
+  'other',
+] as const
+
+export type ErrorCause = (typeof ERROR_CAUSES)[number]
+
+/**
+ * Tells why an error has prevented a verdict. A denial's status code and advice, the log's `cause`
+ * and so the alarms, and the verified list all follow from this.
+ */
+export function classifyError({
+  code,
+  reason,
+  transient,
+  others = [],
+}: AdmissionError): ErrorCause {
+  if (code === 'REGISTRY_NOT_FOUND')
+    return reason === 'tag-not-found' || reason === 'digest-not-found' ? reason : 'other'
+  if (code === 'REGISTRY_REFUSED') return 'image-refused'
+  if (code === 'SIGNATURE_UNSUPPORTED') return 'signature-unsupported'
+  // Where the config rules the origin out, its mirrors are all that could have answered.
+  if (code === 'REGISTRY_FORBIDDEN_ADDRESS') return others.some(isOutage) ? 'outage' : 'other'
+  return transient && reason !== 'forbidden-address' ? 'outage' : 'other'
+}
+
+/** True if a service did not answer. A refusal, such as that of a disabled key, is an answer. */
+export function isOutage(error: AdmissionError): boolean {
+  return classifyError(error) === 'outage'
 }
 
 /** Ends a `switch` over a union: a member without a case does not compile. */

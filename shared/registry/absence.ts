@@ -1,10 +1,10 @@
 import { AdmissionError } from '../errors.ts'
 import type { GuardedResponse } from '../http/fetch.ts'
-import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
+import { getOwn, type JsonObject } from '../json.ts'
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
 import type { Connection } from './connection.ts'
-import { describeErrorCode } from './errors.ts'
-import { brokenResponse, describeBody, tryParseObject } from './intact.ts'
+import { describeErrorCode, readError } from './errors.ts'
+import { brokenResponse, describeBody } from './intact.ts'
 import { isRefusal } from './login.ts'
 import { getMediaType } from './manifest.ts'
 import { formatRepository, type Repository } from './types.ts'
@@ -177,14 +177,6 @@ export class AbsenceCheck {
 function ignoreRefusal(thrown: unknown): undefined {
   if (isRefusal(thrown)) return undefined
   throw thrown
-}
-
-/** The first error of the specification's error document. */
-function readError(response: GuardedResponse): JsonObject | undefined {
-  const errors = getOwn(tryParseObject(response) ?? {}, 'errors')
-  const [first] = Array.isArray(errors) ? errors : []
-  if (!isJsonObject(first)) return undefined
-  return (getOwn(first, 'code') ?? getOwn(first, 'status')) === undefined ? undefined : first
 }
 
 function getDetail(error: JsonObject): string {

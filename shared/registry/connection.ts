@@ -10,6 +10,7 @@ import { describeErrorCode } from './errors.ts'
 import { isWebPage } from './intact.ts'
 import { isRefusal } from './login.ts'
 import { ACCEPT_MANIFESTS } from './manifest.ts'
+import { isDeliberate, toRefusal } from './refusal.ts'
 import { formatRepository, type Repository } from './types.ts'
 
 export interface ConnectionOptions {
@@ -22,6 +23,13 @@ export interface ConnectionOptions {
 /** A response, and whether it came without an `Authorization` header, which a redirect drops. */
 export interface RegistryResponse extends GuardedResponse {
   isAnonymous: boolean
+}
+
+interface GetOptions {
+  /** It ends the message if a page refuses the login. */
+  pageAdvice?: string
+  /** The statuses that mean something else to the caller than a refusal. */
+  expected?: readonly number[]
 }
 
 /** What `/v2/` says: the challenge to answer, that no login is needed, or neither. */
@@ -68,13 +76,21 @@ export class Connection {
     return this.#options.fetch({ ...request, target, registry: repository.host }, this.context)
   }
 
-  /** Throws `REGISTRY_UNAUTHORIZED` for a final 401 or 403, with the advice if that is a page. */
+  /**
+   * Throws `REGISTRY_REFUSED` if the registry withholds the content on purpose, and otherwise
+   * `REGISTRY_UNAUTHORIZED` for a final 401 or 403.
+   */
   async get(
     repository: Repository,
     request: GuardedRequest,
-    pageAdvice = '',
+    { pageAdvice = '', expected = [] }: GetOptions = {},
   ): Promise<RegistryResponse> {
     const response = await this.send(repository, request)
+    if (!expected.includes(response.status) && isDeliberate(response, repository)) {
+      const credential = await this.auth.credential(repository)
+      const authorization = await this.auth.authorization(repository)
+      throw toRefusal(repository, request, response, { credential, authorization })
+    }
     if (!isRefused(response)) return response
     const message = `${formatRepository(repository)}: answered ${response.status}${describeErrorCode(response)}`
     throw new AdmissionError(

@@ -1,6 +1,8 @@
 import { fromUtf8 } from '../bytes.ts'
 import type { CallCodes } from '../http/errors.ts'
 import type { GuardedResponse } from '../http/fetch.ts'
+import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
+import { tryParseObject } from './intact.ts'
 
 export const REGISTRY_CODES: CallCodes = {
   unreachable: 'REGISTRY_UNREACHABLE',
@@ -25,4 +27,12 @@ export function readErrorCode(response: GuardedResponse): string | undefined {
 export function describeErrorCode(response: GuardedResponse): string {
   const code = readErrorCode(response)
   return code === undefined ? '' : ` ${code}`
+}
+
+/** The first error of the specification's error document. */
+export function readError(response: GuardedResponse): JsonObject | undefined {
+  const errors = getOwn(tryParseObject(response) ?? {}, 'errors')
+  const [first] = Array.isArray(errors) ? errors : []
+  if (!isJsonObject(first)) return undefined
+  return (getOwn(first, 'code') ?? getOwn(first, 'status')) === undefined ? undefined : first
 }

@@ -74,7 +74,8 @@ export async function askReferrersApi(
   // A value replaces the default, so the advice has the whole list.
   const advice = `; if ${host} has no referrers API, set registries.noReferrersApi: ${JSON.stringify([...named, host])}`
   const url = connection.urlOf(repository, `referrers/${digest}`)
-  const get = (request: GuardedRequest) => connection.get(repository, request, advice)
+  const get = (request: GuardedRequest) =>
+    connection.get(repository, request, { pageAdvice: advice, expected: UNSUPPORTED_STATUSES })
   const read = (page: GuardedResponse | undefined) => readPages(page, url, get, advice)
   const first = await unlessTooLarge(get({ ...toRequest(url), staysOnOrigin: true }))
   const fetch: Get = (request) => connection.fetch(repository, request)

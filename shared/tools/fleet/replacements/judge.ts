@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
 import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
-import { AdmissionError, toAdmissionError } from '../../../errors.ts'
+import { AdmissionError, isOutage, toAdmissionError } from '../../../errors.ts'
 import { isPinned } from '../../../image/pin.ts'
 import { isReference } from '../../../image/reference.ts'
 import { getImages } from '../../../policy/images.ts'
@@ -16,7 +16,7 @@ import type { AuditPlan } from '../audit/policies.ts'
 import { createPodKey } from '../audit/reads.ts'
 import { Replay } from '../audit/replay.ts'
 import { type EntryPod, readEntryPod } from './entry-pod.ts'
-import { assumeVerified, isOutage, isRefused, lacksAccess, lacksLogin } from './outage.ts'
+import { assumeVerified, isRefused, lacksAccess, lacksLogin } from './outage.ts'
 import type { EntryVerdict } from './verdicts.ts'
 
 type EntryPorts = Omit<ListingPorts, 'context'>

@@ -1,17 +1,12 @@
 import type { Live } from '../../../engine/host-calls/types.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
-import type { AdmissionError, ErrorCode } from '../../../errors.ts'
+import { type AdmissionError, type ErrorCode, isOutage } from '../../../errors.ts'
 import { parseReference } from '../../../image/reference.ts'
 import type { ImageReference } from '../../../image/types.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 
 // An error hides what a policy would have said after it. These functions tell an outage from a
 // revocation that happens during one.
-
-/** True if a service did not answer. A refusal, such as that of a disabled key, is an answer. */
-export function isOutage({ transient, reason }: AdmissionError): boolean {
-  return transient && reason !== 'forbidden-address'
-}
 
 /** A registry has refused the caller, or a login is not set up. A key service's refusal may be about the key. */
 const NO_LOGIN: readonly ErrorCode[] = ['REGISTRY_UNAUTHORIZED', 'CONFIG_INVALID']
