@@ -35,6 +35,11 @@ export interface Faulted {
   fault?: CelFault | undefined
 }
 
+/** Returns the fault of an error that a failed outside call has caused. */
+export function toHostFault(error: AdmissionError): CelFault {
+  return { kind: 'host', answer: { kind: 'error', message: error.message, causes: [error] } }
+}
+
 /** Returns the fault of an error that reports these errors. */
 export function nestFaults(errors: readonly Faulted[]): CelFault | undefined {
   const causes = errors.flatMap(({ fault }) => fault ?? [])

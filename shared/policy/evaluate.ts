@@ -85,6 +85,7 @@ export function selectsNamespace(
     status: 'error',
     message: `failed to execute matching: ${reason}`,
     stage: 'namespaceSelector',
+    ...(state.status === 'unknown' && { fault: state.fault }),
   }
 }
 

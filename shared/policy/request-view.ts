@@ -1,4 +1,5 @@
 import type { AdmissionRequest } from '../admission/types.ts'
+import type { Faulted } from '../cel/fault.ts'
 import { KYVERNO_CONTEXT_VALUES } from '../cel/library/kyverno-context.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import { CelError } from '../cel/values.ts'
@@ -38,7 +39,7 @@ export interface Update {
 export type NamespaceState =
   | { status: 'unasked' }
   | { status: 'known'; object: JsonObject | null }
-  | { status: 'unknown'; message: string }
+  | ({ status: 'unknown'; message: string } & Faulted)
 
 /**
  * The view of a request. An absent object is null, as in the API server's match conditions; Kyverno
@@ -96,9 +97,9 @@ function initialState(request: AdmissionRequest): NamespaceState {
 
 function namespaceValue(state: NamespaceState): JsonValue | CelError {
   if (state.status === 'known') return state.object
-  return new CelError(
-    state.status === 'unknown' ? state.message : 'namespaceObject was not looked up',
-  )
+  return state.status === 'unknown'
+    ? new CelError(state.message, state.fault)
+    : new CelError('namespaceObject was not looked up')
 }
 
 /** On DELETE Go clients may send `{}` for no object. */

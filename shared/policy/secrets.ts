@@ -1,8 +1,9 @@
 import type { Node } from '../cel/ast.ts'
 import { type Chain, findAllChains } from '../cel/chains.ts'
-import { type HostError, listHostErrors } from '../cel/fault.ts'
+import { type CelFault, type HostError, listHostErrors, toHostFault } from '../cel/fault.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import type { CheckedExpression, Host, HostCall } from '../cel/types.ts'
+import { AdmissionError, isOutage } from '../errors.ts'
 import { truncate } from '../truncate.ts'
 import { Dependencies } from './dependencies.ts'
 import { type CompiledPolicy, type PlannedExpression, SECRET_RESOURCES } from './types.ts'
@@ -49,15 +50,25 @@ export function createSecretFilter(policy: CompiledPolicy): WithholdSecrets {
           return value !== undefined && mayQuote(sources.ofValue) ? { ...result, value } : result
         if (result.code === 'cost' || !mayQuote(sources.ofError)) return result
         const answer = listHostErrors(result.fault).find((each) => calls?.safeErrors.has(each))
+        const message = answer?.message ?? describeWithheld(checked)
         return {
           ...result,
-          message: answer?.message ?? describeWithheld(checked),
-          fault: answer && { kind: 'host', answer },
+          message,
+          fault: answer ? { kind: 'host', answer } : keepOutage(result.fault, message),
           operands: undefined,
         }
       },
     }
   }
+}
+
+/** Keeps only the code of a withheld outage, by which the denial tells its client to try again. */
+function keepOutage(fault: CelFault | undefined, message: string): CelFault | undefined {
+  const causes = listHostErrors(fault).flatMap((each) => each.causes ?? [])
+  const [first] = causes
+  return first && causes.every(isOutage)
+    ? toHostFault(new AdmissionError(first.code, message))
+    : undefined
 }
 
 function describeWithheld({ source }: CheckedExpression): string {

@@ -1,3 +1,4 @@
+import { toHostFault } from '../../cel/fault.ts'
 import type { ContextSession } from '../../cluster/session.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { pinnedDigest } from '../../image/pin.ts'
@@ -180,11 +181,12 @@ export class Resolver {
       const object = await (await this.#contextSession()).namespace(name)
       return { status: 'known', object }
     } catch (thrown) {
-      const { message } = toAdmissionError(thrown, 'reading the namespace')
+      const error = toAdmissionError(thrown, 'reading the namespace')
       this.#isInconclusive = true
       return {
         status: 'unknown',
-        message: `namespace ${JSON.stringify(name)} is not known: ${message}`,
+        message: `namespace ${JSON.stringify(name)} is not known: ${error.message}`,
+        fault: toHostFault(error),
       }
     }
   }

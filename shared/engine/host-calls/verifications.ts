@@ -112,8 +112,8 @@ export class Verifications {
         onCacheHit: () => this.cacheHits++,
       })
     } catch (thrown) {
-      const { code, message } = toAdmissionError(thrown, 'reading a payload')
-      return new AdmissionError(code, `failed to get payload: ${message}`)
+      const cause = toAdmissionError(thrown, 'reading a payload')
+      return new AdmissionError(cause.code, `failed to get payload: ${cause.message}`, { cause })
     }
   }
 

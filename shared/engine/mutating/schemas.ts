@@ -47,10 +47,8 @@ export async function fetchSchema(
       ? { schema: convert(objectAt(served, 'schema', 'openAPIV3Schema')) }
       : describeUnknown(request, 'the cluster has no such CRD')
   } catch (thrown) {
-    return describeUnknown(
-      request,
-      toPublicError(toAdmissionError(thrown, 'reading the CRD')).message,
-    )
+    const error = toPublicError(toAdmissionError(thrown, 'reading the CRD'))
+    return { ...describeUnknown(request, error.message), error }
   }
 }
 

@@ -18,6 +18,8 @@ export interface KindSchema {
   schema: TypeSchema
   /** Set if the schema describes only `metadata`. It says why, and what to do. */
   whyPartial?: string
+  /** The error that has kept the whole schema from being read. */
+  error?: AdmissionError | undefined
 }
 
 /** A list whose merge depends on a CRD that is not at hand. */

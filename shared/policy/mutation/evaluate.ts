@@ -1,3 +1,4 @@
+import { toHostFault } from '../../cel/fault.ts'
 import type { Budget, Host } from '../../cel/types.ts'
 import type { CelValue } from '../../cel/values.ts'
 import { AdmissionError } from '../../errors.ts'
@@ -68,10 +69,11 @@ export function evaluateMutations(
       },
     })
     const result = mutation.evaluate(activation, { host, budget })
-    if (result.kind === 'error')
-      return result.code === 'pending'
-        ? { status: 'pending' }
-        : { ...failure(result), needsDefinition }
+    if (result.kind === 'error') {
+      if (result.code === 'pending') return { status: 'pending' }
+      const fault = needsDefinition && kind?.error ? toHostFault(kind.error) : result.fault
+      return { ...failure({ ...result, fault }), needsDefinition }
+    }
     activation = { ...activation, object: toVariable(object) }
   }
   const annotations = evaluateAnnotations(prepared, activation, host)
