@@ -109,7 +109,11 @@ function withProbeAnswer(c: ReviewContext, decision: EngineDecision, error?: Adm
   if (answer === undefined) return decision
   const unknown = c.get('call').stale ? undefined : c.get('unknownPolicies')[0]
   const problem = error?.code ?? (unknown && `policy ${unknown} is not deployed`)
-  return { ...decision, warnings: [...answer(problem), ...decision.warnings] }
+  const warnings = [...answer(problem), ...decision.warnings]
+  const { status } = decision
+  if (error !== undefined || status?.code !== 503) return { ...decision, warnings }
+  // The Pod's registry does not exist, and a 503 would count against the API server's availability.
+  return { ...decision, warnings, status: { ...status, code: 403, reason: 'Forbidden' } }
 }
 
 export function respondToUid(

@@ -5,7 +5,11 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
+import {
+  type ImageFault,
+  isImageFault,
+  type PolicyRecord,
+} from '#shared/engine/messages/policy-record.ts'
 import type { EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { HashPort, LogPort } from '#shared/ports.ts'
@@ -128,29 +132,31 @@ export function toDecisionRecord(
 const ERROR_CAUSES = ['ImageVerificationError', 'ValidationError']
 
 /**
- * Why a request is denied, or would be outside audit mode: a policy rejected it, a registry
- * lacks its image, or a policy could not decide. Alarms watch the last.
+ * Why a request is denied, or would be outside audit mode: a policy rejected it, its image is
+ * missing, refused or signed in an unsupported form, or a policy could not decide. Alarms watch the last.
  */
 function getCause(
   { status, audited, record }: EngineDecision,
   { error, request }: Outcome,
-): 'rejected' | 'image-not-found' | 'inconclusive' | undefined {
+): 'rejected' | ImageFault | 'inconclusive' | undefined {
   const denial = status ?? audited
   if (denial === undefined) return undefined
   if (error !== undefined) return 'inconclusive'
   // Its image is in no registry, so each `status` or `sync` would raise the alarm.
   if (request !== undefined && isProbe(request)) return 'rejected'
+  if (denial.code === 503) return 'inconclusive'
   const errors = denial.details?.causes.filter(({ reason }) => ERROR_CAUSES.includes(reason)) ?? []
   if (errors.length === 0) return 'rejected'
   // The engine writes this member of a decision's record.
   const policies = (record?.policies ?? []) as readonly PolicyRecord[]
   // A cause's field is `policy` or `policy[image]`.
-  const isNotFound = errors.every(({ field = '' }) =>
-    policies.some(
-      ({ policy, cause }) => cause === 'image-not-found' && policy === field.split('[')[0],
-    ),
+  const faults = errors.map(({ field = '' }) =>
+    policies
+      .filter(({ policy }) => policy === field.split('[')[0])
+      .map(({ cause }) => cause)
+      .find(isImageFault),
   )
-  return isNotFound ? 'image-not-found' : 'inconclusive'
+  return (!faults.includes(undefined) && faults[0]) || 'inconclusive'
 }
 
 function formatKind(group: string, version: string, kind: string): string {

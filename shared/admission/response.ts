@@ -1,5 +1,5 @@
 import { wellFormed } from '../bytes.ts'
-import type { AdmissionError, Diagnostic, ErrorCode } from '../errors.ts'
+import { type AdmissionError, type Diagnostic, type ErrorCode, isOutage } from '../errors.ts'
 import {
   MAX_AUDIT_VALUE_CHARS,
   MAX_CAUSE_CHARS,
@@ -103,13 +103,12 @@ const STATUS: Partial<Record<ErrorCode, readonly [number, string]>> = {
   CONTENT_TYPE_UNSUPPORTED: [415, 'UnsupportedMediaType'],
   IMAGE_LIST_INVALID: [422, 'Invalid'],
   IMAGE_REFERENCE_INVALID: [422, 'Invalid'],
-  DEADLINE_EXCEEDED: [504, 'Timeout'],
   TOO_MANY_REVIEWS: [429, 'TooManyRequests'],
   INTERNAL: [500, 'InternalError'],
 }
 
 function statusOf(error: AdmissionError): readonly [number, string] {
-  return STATUS[error.code] ?? (error.transient ? [503, 'ServiceUnavailable'] : [403, 'Forbidden'])
+  return STATUS[error.code] ?? (isOutage(error) ? [503, 'ServiceUnavailable'] : [403, 'Forbidden'])
 }
 
 function toStatus(status: AdmissionStatus | undefined): AdmissionStatus {

@@ -7,6 +7,7 @@ import { policyId } from '../policy/types.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { type Finding, finding } from './evaluation.ts'
 import type { EngineRun } from './instance.ts'
+import { isOnlyOutage } from './messages/causes.ts'
 import type { EngineCall } from './types.ts'
 
 /** Pod templates of one workload. Each costs as much as a Pod, and real workloads have a handful. */
@@ -84,15 +85,20 @@ async function judgeInScope(
   const judged = await Promise.all(
     [...pods].map(async ([path, pod]) => {
       const findings = await judgePod(createView(pod, view), { ...run, call })
-      return findings.map((each) =>
-        isBad(each) ? { ...each, message: atTemplate(each.message, path) } : each,
-      )
+      return findings.map((each) => (isBad(each) ? placeFinding(each, path) : each))
     }),
   )
   const all = [...refused, ...judged.flat()]
   return [...new Set(all.map(({ prepared }) => policyId(prepared.policy)))].flatMap((id) =>
     combine(all.filter(({ prepared }) => policyId(prepared.policy) === id)),
   )
+}
+
+function placeFinding(found: Finding, path: string): Finding {
+  const { status, message, summary } = found
+  // The summary of an error replaces its message.
+  const placed = status === 'error' && summary ? atTemplate(summary, path) : summary
+  return { ...found, message: atTemplate(message, path), summary: placed }
 }
 
 function describeCount(count: number, { kind }: AdmissionRequest): string {
@@ -115,9 +121,10 @@ async function refuse(
   return [...applied.findings, ...errors]
 }
 
-/** One finding for all templates. A template that is excused or exempt never hides another. */
+/** One finding for all templates. A template that is excused, exempt or in an outage never hides another. */
 function combine(findings: readonly Finding[]): Finding[] {
   const deciding =
+    findings.find((each) => isBad(each) && !each.excuse && !isOnlyOutage(each)) ??
     findings.find((each) => isBad(each) && !each.excuse) ??
     findings.find(isBad) ??
     findings.find(({ failedOpen }) => failedOpen) ??

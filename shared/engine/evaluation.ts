@@ -19,10 +19,10 @@ import { describeUncovered } from './host-calls/call-parts.ts'
 import { toHostError } from './host-calls/inconclusive.ts'
 import type { Lookups } from './host-calls/lookups.ts'
 import type { Resolver } from './host-calls/resolver.ts'
-import type { Learned, Settled } from './host-calls/settled.ts'
+import { type Learned, type Settled, unreadOf } from './host-calls/settled.ts'
 import type { Pass } from './host-calls/types.ts'
-import { describeNotFound } from './messages/not-found.ts'
-import { outage } from './messages/outage.ts'
+import type { FailureCause, ImageFailure } from './messages/failure.ts'
+import { describeCause, describeNotFound } from './messages/outage.ts'
 
 /** Why a signature or attestation did not verify, for the reader of a denial. */
 export interface Reason {
@@ -65,6 +65,12 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   endedExceptions?: readonly string[]
   /** The errors of outside calls that the message of an error reports. */
   causes?: readonly AdmissionError[]
+  /** What is wrong with each image that has a part in a failure or an error. */
+  failures?: readonly ImageFailure[] | undefined
+  /** Those failures in a few words. They follow the message of a failure, and replace that of an error. */
+  summary?: string | undefined
+  /** Set where the status and `causes` do not tell all. Read it through `listFailureCauses`. */
+  failureCauses?: readonly FailureCause[] | undefined
   /** The verifications made for the images. */
   learned?: readonly Learned[]
   /** Also set on a pass, which `required` may still turn into a failure. */
@@ -241,15 +247,11 @@ function failed(
   const found = errorFinding(prepared, result)
   const outages = learned.map(({ query, settled }) => {
     const error = unreadOf(settled)
-    return error && found.causes?.includes(error) ? outage(error, query.image) : ''
+    // The message already starts with an image that is not found.
+    const isNew = error && found.causes?.includes(error) && error.code !== 'REGISTRY_NOT_FOUND'
+    return isNew ? describeCause(error, query.image) : ''
   })
   return { ...found, message: `${[...new Set(outages)].join('')}${found.message}`, learned }
-}
-
-/** The error that prevented a verification, or the reading of a verified attestation's payload. */
-function unreadOf(settled: Settled): AdmissionError | undefined {
-  if (settled.status === 'inconclusive') return settled.error
-  return 'unread' in settled ? settled.unread : undefined
 }
 
 function hostOf({ policy }: PreparedPolicy, callCache: CallCache, pass: Pass): Host {

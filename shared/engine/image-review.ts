@@ -10,7 +10,7 @@ import { evaluateAll, type Finding } from './evaluation.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { InstanceState } from './instance.ts'
-import { withDecidingReasons } from './messages/deciding-reasons.ts'
+import { withFailingImages } from './messages/failing-images.ts'
 import { requireEvidence } from './required.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
 import { toDecision, unvalidated } from './verdict.ts'
@@ -99,7 +99,7 @@ async function findingsOf(
   const callCache = new CallCache(new FactSet(), { isSealed: () => false })
   const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
   const found = requireEvidence([...findings, ...evaluated], view, callCache)
-  return withDecidingReasons(found, { view, callCache, exemptions })
+  return withFailingImages(found, { view, callCache, exemptions })
 }
 
 /** Why the review cannot be decided; undefined when it can. */

@@ -23,9 +23,10 @@ import { addsNoImage, keepDigests, restoreDigests, warnOfMovedTags } from './exi
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
-import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
-import { toRecord, toResults, toWarnings, unpinnedWarnings } from './messages/reporting.ts'
+import { withFailingImages } from './messages/failing-images.ts'
+import { withOtherImages } from './messages/other-images.ts'
+import { toRecord, toResults, unjudgedWarnings, unpinnedWarnings } from './messages/reporting.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
 import {
   type Pin,
@@ -172,10 +173,9 @@ async function evaluatePolicies(
     exemptions: new Map(),
   })
   const found = requireEvidence(all, view, callCache)
-  const explained = withPinningFailures(
-    withDecidingReasons(found, { view, callCache, exemptions }),
-    failures,
-  )
+  const known = { view, callCache, exemptions, resolver }
+  const named = withFailingImages(withPinningFailures(found, failures), known)
+  const explained = await Promise.all(named.map((each) => withOtherImages(each, known)))
   const findings = withFirstOutageMessage(incoming, explained, instance.options)
   return { findings, ofExempt, callCache }
 }
@@ -217,8 +217,8 @@ function respond(
       // Deny policies are reported by validate, their warnings included.
       ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
         .warnings,
-      // Under `deny` validate verifies nothing itself, so only this phase knows the reasons.
-      ...(instance.options.outcomes.onMissing === 'deny' ? toWarnings(findings) : []),
+      // Under `deny` validate asks no registry, so only this phase knows why a tag is not exempt.
+      ...(instance.options.outcomes.onMissing === 'deny' ? unjudgedWarnings(findings) : []),
     ],
     record: Object.assign(toRecord(findings, { resolver, seal: incoming.use }), {
       pinned: written.length,

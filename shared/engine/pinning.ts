@@ -43,7 +43,7 @@ export interface PinningFailure {
   policy: CompiledPolicy
   /** The outage prefix and Kyverno's `mutateDigest` message, listing each image and its error. */
   message: string
-  causes: readonly AdmissionError[]
+  images: readonly Failure[]
 }
 
 /** Drops the policies that leave a ReplicaSet without replicas to the judgement of its Pods. */
@@ -158,7 +158,7 @@ function byPolicy(
   return [...all].map(([policy, each]) => ({
     policy,
     message: describeUnpinned(each),
-    causes: each.map(({ error }) => error),
+    images: each,
   }))
 }
 

@@ -11,11 +11,11 @@ import type { IncomingSeal } from '../seal/incoming.ts'
 import { formatOutcomes, recordHash } from '../seal/record.ts'
 import { sealOutcomes } from '../seal/seal.ts'
 import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../seal/types.ts'
-import type { Finding } from './evaluation.ts'
+import { type Finding, finding } from './evaluation.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 import type { Settled, VerificationQuery } from './host-calls/settled.ts'
 import type { EngineOptions } from './instance.ts'
-import { toProperties } from './messages/not-found.ts'
+import { toProperties } from './messages/causes.ts'
 import { NO_SEALING_KEY } from './messages/outage.ts'
 import { getRuleName, recordKey } from './messages/reporting.ts'
 import type { EngineCall } from './types.ts'
@@ -68,7 +68,7 @@ export async function sealFindings(
   for (const { prepared } of findings) records.delete(recordKey(prepared.policy, options.policies))
   if (reported.length === 0 && records.size === 0 && isEmpty(others)) return { annotations: {} }
   for (const finding of reported)
-    records.set(recordKey(finding.prepared.policy, options.policies), record(finding))
+    records.set(recordKey(finding.prepared.policy, options.policies), record(finding, options))
   const outcomes = formatOutcomes(records)
   const evaluated = reported.filter((finding) => !finding.exempt)
   // A webhook that names its policies may be followed by others, which keep its records only if a
@@ -99,7 +99,13 @@ export async function sealFindings(
       for (const each of evaluated)
         records.set(
           recordKey(each.prepared.policy, options.policies),
-          record({ ...each, status: 'error', message: NO_SEALING_KEY, stage: undefined }),
+          record(
+            {
+              ...finding(each.prepared, 'error', NO_SEALING_KEY),
+              auditAnnotations: each.auditAnnotations,
+            },
+            options,
+          ),
         )
     }
     return { annotations: { outcomes: formatOutcomes(records) }, error }
@@ -234,16 +240,18 @@ function isSame(a: FactSet, b: FactSet): boolean {
 }
 
 /** One policy's entry in the outcomes annotation, with Kyverno's fields; `name` is the rule's. */
-function record(finding: Finding): OutcomeRecord {
+function record(finding: Finding, { outcomes }: SealingOptions): OutcomeRecord {
   const { prepared, status, message, auditAnnotations } = finding
   const isBad = status === 'fail' || status === 'error'
   const warns = isBad && prepared.policy.validationActions.includes('Warn')
+  // Validate finds the same failure by itself, unless it may verify nothing.
+  const needsSummary = status === 'error' || outcomes.onMissing === 'deny'
   return {
     name: getRuleName(finding),
     ruleType: finding.exempt ? 'Validation' : 'ImageVerify',
     message,
     status,
     ...(warns ? { emitWarning: true } : {}),
-    properties: { ...auditAnnotations, ...toProperties(finding.causes) },
+    properties: { ...auditAnnotations, ...toProperties(finding, needsSummary) },
   }
 }

@@ -1,8 +1,14 @@
 import type { AdmissionStatus, Decision } from '../admission/types.ts'
 import { MAX_RECORDED_CHARS } from '../limits/events.ts'
-import { MAX_AUDIT_VALUE_CHARS } from '../limits/review.ts'
+import { MAX_AUDIT_VALUE_CHARS, MAX_MESSAGE_CHARS } from '../limits/review.ts'
 import { truncate } from '../truncate.ts'
-import { denialStatus, type PolicyResult, resultKey, sentence } from './denial-message.ts'
+import {
+  denialStatus,
+  joinSentences,
+  type PolicyResult,
+  resultKey,
+  sentence,
+} from './denial-message.ts'
 import { type CompiledPolicy, compareTexts, type ValidationAction } from './types.ts'
 
 /** The parts of a Decision that follow from what the policies found. */
@@ -52,9 +58,9 @@ export function decide(results: readonly PolicyResult[]): Ruling {
   return {
     allowed: denials.length === 0,
     ...(denials.length === 0 ? {} : { status: denialStatus(denials) }),
-    warnings: warned.map(sentence),
+    warnings: warned.map((result) => joinSentences([result], MAX_MESSAGE_CHARS)),
     auditAnnotations: {
-      ...auditEntry(AUDIT_FINDINGS, findings.map(sentence).join('; ')),
+      ...auditEntry(AUDIT_FINDINGS, joinSentences(findings, MAX_AUDIT_VALUE_CHARS)),
       ...auditEntry(
         AUDIT_FAILED_OPEN,
         ordered

@@ -1,8 +1,19 @@
 import type { AdmissionStatus } from '../admission/types.ts'
-import { MAX_CAUSE_CHARS, MAX_LISTED_ERRORS, MAX_MESSAGE_CHARS } from '../limits/review.ts'
+import {
+  MAX_CAUSE_CHARS,
+  MAX_LISTED_ERRORS,
+  MAX_MESSAGE_CHARS,
+  MAX_WARNING_CHARS,
+} from '../limits/review.ts'
 import type { OutcomeStatus } from '../seal/types.ts'
 import { truncate } from '../truncate.ts'
 import type { ValidationAction } from './types.ts'
+
+/**
+ * The part of a denial that a controller's event shows, characters. Events are cut at about a
+ * kilobyte, and start with the name of the webhook.
+ */
+const MAX_EVENT_CHARS = 850
 
 /** An image that failed a policy. */
 export interface FailedImage {
@@ -34,6 +45,10 @@ export interface PolicyResult {
   status: OutcomeStatus
   /** `success`, or why not. */
   message: string
+  /** Which images failed, why, and what to do. It follows the message of a failure, and replaces that of an error. */
+  summary?: string | undefined
+  /** Nothing but an outage has kept the policy from passing. */
+  isOutage?: true
   /** The policy's own audit annotations. */
   auditAnnotations?: Readonly<Record<string, string>>
   /** The policy was not applied because its match conditions failed and its failurePolicy is Ignore. */
@@ -48,11 +63,43 @@ export interface PolicyResult {
   images?: readonly FailedImage[]
 }
 
-/** `Policy <name> failed: <message>`, `Policy <name> error: <message>`. */
+/** `Policy <name> failed: <message> (<summary>)`, or `Policy <name> error: <summary or message>`. */
 export function sentence(result: PolicyResult): string {
   if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
-  const verb = result.status === 'error' ? 'error' : 'failed'
-  return `Policy ${result.policy} ${verb}: ${withRemarks(result.message, listRemarks(result))}`
+  const { policy, status, message, summary } = result
+  const remarks = listRemarks(result)
+  return status === 'error'
+    ? `Policy ${policy} error: ${withRemarks(summary ?? message, remarks)}`
+    : `Policy ${policy} failed: ${withRemarks(message, summary ? [summary, ...remarks] : remarks)}`
+}
+
+/** Leaves out the digest of an image that has a tag, and shortens that of any other. */
+export function shortenImages(text: string): string {
+  return text
+    .replace(/(:[\w.-]{1,128})@sha256:[0-9a-f]{64}/g, '$1')
+    .replace(/(@sha256:[0-9a-f]{12})[0-9a-f]{52}/g, '$1…')
+}
+
+/**
+ * Joins the sentences of several policies, and gives a summary that they share only once. Digests
+ * are left out if the text would not fit into an event, and no policy crowds out the others.
+ */
+export function joinSentences(results: readonly PolicyResult[], maxChars: number): string {
+  const distinct = results.map((result, at) => {
+    const { summary } = result
+    const first = summary && results.slice(0, at).find((each) => each.summary === summary)
+    return first ? { ...result, summary: `as for policy ${first.policy}` } : result
+  })
+  const whole = distinct.map(sentence).join('; ')
+  if (whole.length <= MAX_EVENT_CHARS) return whole
+  const short = distinct.map((each) =>
+    sentence({ ...each, summary: each.summary && shortenImages(each.summary) }),
+  )
+  const text = short.join('; ')
+  if (text.length <= maxChars) return text
+  const room = maxChars - '; '.length * (short.length - 1)
+  const share = Math.max(MAX_WARNING_CHARS, Math.floor(room / short.length))
+  return truncate(short.map((each) => truncate(each, share)).join('; '), maxChars)
 }
 
 /** The exceptions that have ended, and why the failure does not deny. */
@@ -67,13 +114,18 @@ export function withRemarks(message: string, remarks: readonly string[] = []): s
   return remarks.length === 0 ? message : `${message} (${remarks.join('; ')})`
 }
 
-/** The status that `kubectl` shows: one sentence per denying policy, and a cause per image. */
+/**
+ * The status that `kubectl` shows: one sentence per denying policy, and a cause per image. Its code
+ * tells a program whether to try again. It has no `retryAfterSeconds`, on which clients would repeat
+ * the request ten times before they report anything.
+ */
 export function denialStatus(denials: readonly PolicyResult[]): AdmissionStatus {
+  const isOutage = denials.every((denial) => denial.isOutage)
   return {
     status: 'Failure',
-    code: 403,
-    reason: 'Forbidden',
-    message: truncate(denials.map(sentence).join('; '), MAX_MESSAGE_CHARS),
+    code: isOutage ? 503 : 403,
+    reason: isOutage ? 'ServiceUnavailable' : 'Forbidden',
+    message: joinSentences(denials, MAX_MESSAGE_CHARS),
     details: {
       causes: denials.slice(0, MAX_LISTED_ERRORS).flatMap(causesOf).slice(0, MAX_LISTED_ERRORS),
     },
@@ -83,7 +135,7 @@ export function denialStatus(denials: readonly PolicyResult[]): AdmissionStatus 
 /** One for each image that the policy is known to have failed for, else one for the policy. */
 function causesOf(denial: PolicyResult): Causes {
   const reason = `${denial.isValidating ? 'Validation' : 'ImageVerification'}${denial.status === 'error' ? 'Error' : 'Failed'}`
-  const text = sentence(denial)
+  const text = sentence({ ...denial, summary: undefined })
   const field = resultKey(denial)
   const images = (denial.images ?? []).map(({ image, reason: why }) => ({
     reason,

@@ -152,6 +152,14 @@ export interface CheckStep {
   detail: string
 }
 
+interface Rejection {
+  status: 'rejected'
+  reason: string
+  /** The reason without the image and the places that were searched, for a denial. */
+  summary?: string | undefined
+  candidates: readonly Candidate[]
+}
+
 /** The verdict on an image. `rejected` is definite; `inconclusive` means an error prevented one. */
 export type Verification =
   | {
@@ -161,7 +169,7 @@ export type Verification =
       keyVersion?: KeyVersion
       candidates: readonly Candidate[]
     }
-  | { status: 'rejected'; reason: string; candidates: readonly Candidate[] }
+  | Rejection
   | { status: 'inconclusive'; error: AdmissionError; candidates: readonly Candidate[] }
 
 /** `attestations[]` of a policy: in-toto statements by their predicate type, or referrers by their artifact type. */
@@ -203,7 +211,7 @@ export type AttestationVerification =
       unread?: AdmissionError
       candidates: readonly Candidate[]
     }
-  | { status: 'rejected'; reason: string; candidates: readonly Candidate[] }
+  | Rejection
   | { status: 'inconclusive'; error: AdmissionError; candidates: readonly Candidate[] }
 
 /** The per-request inputs of a verification. */

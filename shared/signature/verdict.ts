@@ -43,7 +43,17 @@ export function conclude(
     candidates.length === 0
       ? `no signature found for ${image}: ${absent}`
       : `no valid signature for ${image} (${candidates.length} checked): ${describeCandidates(candidates)}`
-  return { status: 'rejected', reason, candidates }
+  const store = subject.store ? ` in ${subject.store.host}/${subject.store.repository}` : ''
+  const summary =
+    candidates.length === 0
+      ? `no signature found${others.length === 0 ? store : `: ${absent}`}`
+      : `no valid signature: ${summarizeCandidates(candidates)}`
+  return { status: 'rejected', reason, summary, candidates }
+}
+
+/** What is wrong with the first few candidates, each thing once. */
+export function summarizeCandidates(candidates: readonly Candidate[]): string {
+  return [...new Set(candidates.map(({ detail }) => detail))].slice(0, MAX_SHOWN).join('; ')
 }
 
 /** Says which digest was looked up: a signature of an index does not cover its platform manifests. */

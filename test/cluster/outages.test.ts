@@ -287,6 +287,30 @@ describeCluster('outages', () => {
       })
       await expect.poll(() => ns.images('Pod')).toContain(unseen.pinned)
     })
+
+    test("a ReplicaSet's event names the one image that is unsigned, and what to do", async () => {
+      const object = workload('ReplicaSet', images.signed.tag)
+      object.spec.template!.spec.containers!.push({ name: 'shipper', image: images.unsigned.tag })
+      await ns.create(object)
+      await expect
+        .poll(() => ns.events())
+        .toContain(
+          `${DENIED} (image ${images.unsigned.pinned}: no signature found; sign the image as the policy requires)`,
+        )
+      expect(await ns.events()).not.toContain(images.signed.tag)
+    })
+
+    test('a client gets 503 without Retry-After, and 403 for an unsigned image', async () => {
+      const unseen = await stage.registry.push(ns.name, { key: 'team' })
+      const create = (image: string) => ns.refusal('create --v=8 -f -', pod(image))
+      const during = await stage.registry.while('down', () => create(unseen.tag))
+      expect(during).toContain('Error from server (ServiceUnavailable)')
+      expect(during.match(/503 Service Unavailable/g)).toHaveLength(1)
+      expect(during).not.toMatch(/retry-?after/i)
+      const unsigned = await create(images.unsigned.tag)
+      expect(unsigned).toContain('403 Forbidden')
+      expect(unsigned).not.toContain('Warning:')
+    })
   })
 
   describe('of a registry that several webhooks need', FULL_ONLY, () => {

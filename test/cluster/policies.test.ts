@@ -283,12 +283,10 @@ describeCluster('policies', () => {
       policies: [stage.policy('signed', { validationActions: ['Deny', 'Warn'] })],
     }))
 
-    test('the reason stands before digests, and nothing is said three times', async () => {
+    test('the denial and one warning say the same, and nothing more is said', async () => {
       const { stderr } = await ns.attempt('create -f -', pod(images.unsigned.tag))
-      for (const reason of [UNSIGNED, 'no signature']) {
-        expect(stderr.split(reason).length - 1, stderr).toBeOneOf([1, 2])
-        expect(stderr).not.toMatch(new RegExp(`sha256:.*${reason}`))
-      }
+      for (const part of [UNSIGNED, 'no signature', 'sha256:'])
+        expect(stderr.split(part).length - 1, stderr).toBe(2)
     })
   })
 

@@ -10,6 +10,7 @@ import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
 import { parseYaml } from '#shared/yaml.ts'
 import { difference } from '#test/conformance/kyverno-subset.ts'
 import { type Cluster, createCluster } from '#test/fakes/cluster.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import { mint, mintRoot, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
 import { publish, workflow } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
@@ -41,6 +42,7 @@ interface Expectation {
     subResource?: string
     verdict: 'allow' | 'deny'
     /** What the webhook says, all of it or a part. */
+    /** The denial, without the failing images and their causes. */
     message?: string
     contains?: string
     /** All warnings, or one of them. */
@@ -201,13 +203,14 @@ function describeFixture(name: string, runtime: Runtime): void {
       ...(subResource !== undefined && { subResource }),
     })
     const denial = 'admission webhook "validate.countersign.dev" denied the request: '
-    const said = blank(admission.message.replace(denial, ''))
+    const said = blank(withoutSummaries(admission.message.replace(denial, '')))
     expect({ said, allowed: admission.allowed }).toEqual({
       said: request.message ?? (request.contains ? expect.stringContaining(request.contains) : ''),
       allowed: request.verdict === 'allow',
     })
     if (request.warnings) expect(admission.warnings.map(blank)).toEqual(request.warnings)
-    if (request.warns) expect(admission.warnings.map(blank)).toContain(request.warns)
+    if (request.warns)
+      expect(admission.warnings.map(withoutSummaries).map(blank)).toContain(request.warns)
     if (request.images) expect(imagesIn(admission.object).map(blank)).toEqual(request.images)
   })
 

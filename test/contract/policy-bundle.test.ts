@@ -4,6 +4,7 @@ import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import {
@@ -17,13 +18,15 @@ import {
 import { ENV, type Served, serve, TOKEN } from './deploy.ts'
 import { startLambda } from './runtimes/lambda.ts'
 import { startWorker } from './runtimes/workerd.ts'
-import { saidIn, TARGETS, type Target } from './targets.ts'
+import { saidIn as readAnswer, TARGETS, type Target } from './targets.ts'
 
 const PLACE = '/policies/prod.json'
 const KEY = newKey()
 const PATH = `/v1/prod/${TOKEN}/ivpol/validate?timeout=30s`
 const bodyFor = (tag: string) =>
   JSON.stringify(review({ object: pod(`registry.example/web:${tag}`) }))
+
+const saidIn = (text: string) => withoutSummaries(readAnswer(text))
 
 /** A config that looks for bundles with nearly every review: no test waits a minute. */
 function eager(config: Config): Config {

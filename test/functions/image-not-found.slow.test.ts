@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { pushWithFutureBundle } from '#test/fakes/future-bundle.ts'
 import { review } from '#test/fakes/review.ts'
 import { podWith } from '#test/fakes/world.ts'
 import { byKey, only, policy, useWorld, world } from '#test/shared/engine/attestations/setup.ts'
@@ -82,8 +83,19 @@ describe.each<[string, Scene]>([
   ])('a %s that does not exist is said first, and is no outage', async (kind, name) => {
     await world.push('shop/api', ['release'])
     const { message, line } = await deny(scene, [name])
-    expect(message).toMatch(new RegExp(`Policy \\w+( error)?: ${kind} not found: failed to `))
+    expect(message).toMatch(
+      new RegExp(`Policy \\w+( error)?: ${kind} not found: (could not verify image|failed to) `),
+    )
     expect(line).toMatchObject({ cause: 'image-not-found' })
+  })
+
+  test('an image that its registry withholds is no outage', async () => {
+    const body = JSON.stringify({ errors: [{ code: 'DENIED', message: 'it is vulnerable' }] })
+    world.registry.failures.add({ kind: 'status', status: 412, body })
+    const { message, line } = await deny(scene, ['shop/api:2'])
+    expect(message).toContain('answered 412 DENIED: "it is vulnerable"')
+    expect(message).not.toContain('unavailable')
+    expect(line).toMatchObject({ cause: 'image-refused' })
   })
 
   test('a registry that fails is an outage', async () => {
@@ -100,10 +112,19 @@ describe.each<[string, Scene]>([
   })
 })
 
-// A validation ends with the error of its first image, while pinning reports all of them.
+test.each<[string, Scene]>([
+  ['denies', { policy: signed }],
+  ['is in audit mode', { policy: signed, cluster: { mode: 'audit' } }],
+])('an unsupported signature is no outage in a cluster that %s', async (_, scene) => {
+  await pushWithFutureBundle(world, 'shop/future')
+  const { message, line } = await deny(scene, ['shop/future:1.0'])
+  expect(message).toContain(' error: a signature is not supported: ')
+  expect(line).toMatchObject({ cause: 'signature-unsupported' })
+})
+
 test.each<[string, Scene, string[]]>([
   ['pins', { policy: signed }, ['shop/api:2', 'shop/down:1']],
-  ['does not pin', { policy: () => signed(UNPINNED) }, ['shop/down:1', 'shop/api:2']],
+  ['does not pin', { policy: () => signed(UNPINNED) }, ['shop/api:2', 'shop/down:1']],
 ])('a denial that names an outage is one, from a policy that %s', async (_, scene, names) => {
   world.registry.failures.add({ kind: 'status', status: 503 }, { on: /down/ })
   const { line } = await deny(scene, names)

@@ -208,7 +208,7 @@ describe('what lets something in', () => {
     expect(await ask([unsigned.pinned])).toMatchObject({
       allowed: true,
       annotations: {
-        'image-policy-findings': UNSIGNED,
+        'image-policy-findings': expect.stringContaining(`${UNSIGNED} (image ${unsigned.pinned}: `),
         'image-policy-warnings': expect.stringContaining(UNSIGNED),
       },
     })

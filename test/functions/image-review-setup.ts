@@ -9,6 +9,7 @@ import { createDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, NO_KMS, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
@@ -25,6 +26,7 @@ export let audited: PushedImage
 interface Answer {
   status: number
   allowed: boolean
+  /** It lacks the failing images of a policy that has rejected them. */
   reason: string | undefined
   annotations: Record<string, string>
 }
@@ -137,7 +139,7 @@ export async function read(response: Response): Promise<Answer> {
   return {
     status: response.status,
     allowed: status.allowed,
-    reason: status.reason,
+    reason: status.reason && withoutSummaries(status.reason),
     annotations: status.auditAnnotations ?? {},
   }
 }

@@ -184,6 +184,16 @@ const PLACES: [string, (secret: string) => object][] = [
   ],
 ]
 
+test('a denial does not name an image that the policy has extracted from a Secret', async () => {
+  const images = [{ name: 'own', expression: '[string(object.data.image)]' }]
+  const validations = [{ expression: 'images.own.size() == 0', message: 'it has an image' }]
+  const document = policyDocument({ ...OFF, ...about('secrets'), images, validations }, 'rule')
+  const object = { ...SECRET, data: { image: 'private' } }
+  expect(await listOutputs([document], ofSecret({ object }))).toContain(
+    '"code":403,"reason":"Forbidden","message":"Policy rule failed: it has an image"',
+  )
+})
+
 describe.each([
   ['a ValidatingPolicy', (spec: object) => validatingDocument(spec)],
   ['an image policy', (spec: object) => policyDocument({ ...OFF, ...spec }, 'rule')],

@@ -7,6 +7,7 @@ import { acceptPayload } from '#functions/policy-bundle/accept.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { deploymentOf, TOKEN } from '#test/contract/deploy.ts'
 import { ask } from '#test/fakes/ask.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
@@ -43,7 +44,7 @@ async function post(
   const answer = await ask(app, `https://admission.example.com/v1/prod/${TOKEN}/${route}`, init, {})
   if (answer.status !== 200) return answer.status
   const { response } = JSON.parse(await answer.text())
-  return response.allowed ? 'admitted' : response.status.message
+  return response.allowed ? 'admitted' : withoutSummaries(response.status.message)
 }
 
 test.each([

@@ -23,7 +23,7 @@ describe('time', () => {
   }
 
   test.each([
-    ['validate', { uid: UID, allowed: false, status: { code: 504, reason: 'Timeout' } }],
+    ['validate', { uid: UID, allowed: false, status: { code: 503, reason: 'ServiceUnavailable' } }],
     [
       'mutate',
       {
@@ -59,7 +59,10 @@ describe('time', () => {
     const { engine } = fakeEngine({
       validate: async () => {
         timers[0]?.work()
-        return denied('registry.example did not answer', { code: 504, reason: 'Timeout' })
+        return denied('registry.example did not answer', {
+          code: 503,
+          reason: 'ServiceUnavailable',
+        })
       },
     })
     const answer = await setUp({ engine, schedule }).post(at('prod'))
@@ -79,7 +82,7 @@ describe('time', () => {
     })
     const answer = await setUp({ engine, schedule }).post(at('prod'))
     fail(new Error('too late'))
-    expect(answer.review().status.code).toBe(504)
+    expect(answer.review().status.code).toBe(503)
   })
 
   test('the platform may give less', async () => {

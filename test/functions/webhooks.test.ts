@@ -273,7 +273,7 @@ describe('bodies', () => {
     expect(answer.review()).toMatchObject({
       uid: UID,
       allowed: false,
-      status: { code: 504, reason: 'Timeout' },
+      status: { code: 503, reason: 'ServiceUnavailable' },
     })
   })
 

@@ -54,7 +54,9 @@ describe.skipIf(withoutTools)(suite('the bundle of the Worker'), () => {
       expect(await validate(world.images.signed)).toMatchObject({ allowed: true })
       expect(await validate(world.images.unsigned)).toMatchObject({
         allowed: false,
-        status: { message: 'Policy signed failed: not signed by the release key' },
+        status: {
+          message: expect.stringContaining('Policy signed failed: not signed by the release key ('),
+        },
       })
       expect(await validate(world.images.signed.replace(/:\d+\//, ':1/'))).toMatchObject({
         allowed: false,

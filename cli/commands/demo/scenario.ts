@@ -64,14 +64,14 @@ export function pinned(image: DemoImage): Check {
   return check('pinned to the digest', ({ object }) => listImages(object)[0] === image.pinned)
 }
 
-/** Checks for a denial with this reason after `prefix`, by default from the validating webhook. */
+/** Checks for a denial that starts with this reason after `prefix`, by default from the validating webhook. */
 export function denied(
   reason: string | RegExp,
   prefix = `admission webhook "${VALIDATING}" denied the request: `,
 ): Check {
   return ({ allowed, message }) => {
     const actual = message.slice(prefix.length)
-    const matches = typeof reason === 'string' ? actual === reason : reason.test(actual)
+    const matches = typeof reason === 'string' ? actual.startsWith(reason) : reason.test(actual)
     const holds = !allowed && message.startsWith(prefix) && matches
     return { what: holds ? 'denied as expected' : `expected a denial with ${reason}`, holds }
   }

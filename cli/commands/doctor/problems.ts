@@ -1,12 +1,16 @@
 import type { Explanation } from '#functions/middleware/explanation.ts'
-import type { PolicyRecord, RecordedError } from '#shared/engine/messages/policy-record.ts'
+import type {
+  ImageFault,
+  PolicyRecord,
+  RecordedError,
+} from '#shared/engine/messages/policy-record.ts'
 import { sentence } from '#shared/policy/denial-message.ts'
 
 export type ProblemKind =
   | 'not-sealed'
   | 'rejected'
   | 'failed-open'
-  | 'image-not-found'
+  | ImageFault
   /** A registry answers so both to a wrong login and about a repository that it lacks. */
   | 'repository-refused'
   | 'missing-field'
@@ -44,6 +48,7 @@ function classifyResult({ status, cause, errors = [] }: PolicyRecord): ProblemKi
 function classifyError({ code, status, reason }: RecordedError): ProblemKind {
   if (reason === 'forbidden-address') return reason
   if (code === 'REGISTRY_NOT_FOUND') return 'image-not-found'
+  if (code === 'REGISTRY_REFUSED') return 'image-refused'
   if (status !== 401 && status !== 403)
     return code === 'REGISTRY_UNAUTHORIZED' ? 'login-refused' : 'other'
   return code === 'REGISTRY_UNAUTHORIZED' ? 'repository-refused' : 'login-refused'

@@ -2,7 +2,7 @@ import { findAllChains } from '#shared/cel/chains.ts'
 import { evaluateAll, type Finding } from '#shared/engine/evaluation.ts'
 import { CallCache } from '#shared/engine/host-calls/call-cache.ts'
 import type { Resolver } from '#shared/engine/host-calls/resolver.ts'
-import { withDecidingReasons } from '#shared/engine/messages/deciding-reasons.ts'
+import { withFailingImages } from '#shared/engine/messages/failing-images.ts'
 import { type EvidenceCall, findCalls } from '#shared/policy/analysis/evidence.ts'
 import { findVolumeCoverage, readsOnlyVolumes } from '#shared/policy/analysis/image-volumes.ts'
 import { Dependencies } from '#shared/policy/dependencies.ts'
@@ -76,7 +76,7 @@ export async function evaluateOnImage(
   const callCache = new CallCache(new FactSet(), { isSealed: () => false })
   const [view, exemptions] = [createPodView(image), new Map()]
   const findings = await evaluateAll(prepared, view, { callCache, resolver, exemptions })
-  return withDecidingReasons(findings, { view, callCache, exemptions })
+  return withFailingImages(findings, { view, callCache, exemptions })
 }
 
 /** The creation of a Pod that has nothing but this image. */

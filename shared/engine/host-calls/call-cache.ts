@@ -59,6 +59,7 @@ export class CallCache {
   /** By the JSON of their texts. */
   readonly #inputs = new Map<string, AttestorInputs>()
   readonly #values = new Map<string, JsonValue | AdmissionError>()
+  readonly #payloadErrors: [VerificationQuery, AdmissionError][] = []
   readonly #pending = new Map<string, Question>()
   /** Tenants write namespaced policies, whose evidence must not satisfy a cluster-wide one. */
   readonly #clusterEvidence = new Map<string, Evidence>()
@@ -93,6 +94,8 @@ export class CallCache {
 
   settleValue(question: ValueQuestion, result: JsonValue | AdmissionError): void {
     this.#values.set(valueKey(question), result)
+    if (question.kind === 'payload' && result instanceof Error)
+      this.#payloadErrors.push([question, result])
   }
 
   /** How it is known that an image's tag resolves to its digest; undefined if unknown or false. */
@@ -110,6 +113,23 @@ export class CallCache {
   /** Whether any policy of this one's scope tried to verify this exact image string, and whether one succeeded. */
   evidence(policy: CompiledPolicy, image: string): Evidence | 'none' {
     return this.#evidenceOf(policy).get(image) ?? 'none'
+  }
+
+  /** The errors that have kept any policy of this one's scope from verifying the image. */
+  failedAttempts({ namespace }: CompiledPolicy, image: string): AdmissionError[] {
+    return this.#settled.aboutImage(image).flatMap(({ query, settled }) => {
+      const isSameScope = (query.policy.namespace === undefined) === (namespace === undefined)
+      return isSameScope && settled.status === 'inconclusive' ? settled.error : []
+    })
+  }
+
+  /** The errors that have kept a policy from reading an image's data, or a verified payload. */
+  failedReads(policy: CompiledPolicy, image: string): AdmissionError[] {
+    const payloads = this.#payloadErrors.filter(
+      ([question]) => question.policy.hash === policy.hash && question.image === image,
+    )
+    const data = this.#values.get(valueKey({ kind: 'data', policy, image }))
+    return [...(data instanceof Error ? [data] : []), ...payloads.map(([, error]) => error)]
   }
 
   #evidenceOf({ namespace }: CompiledPolicy): Map<string, Evidence> {

@@ -14,6 +14,12 @@ export type Settled =
   /** The attestor's expressions gave an invalid key or certificate. */
   | { status: 'unusable'; error: AdmissionError }
 
+/** The error that prevented a verification, or the reading of a verified attestation's payload. */
+export function unreadOf(settled: Settled): AdmissionError | undefined {
+  if (settled.status === 'inconclusive') return settled.error
+  return 'unread' in settled ? settled.unread : undefined
+}
+
 /** The strings that an attestor's expressions gave in this request, such as a PEM key. */
 export interface AttestorInputs {
   texts: readonly string[]
@@ -58,6 +64,11 @@ export class SettledCalls {
     const known = images.get(image) ?? new Map<string, Learned>()
     images.set(image, known)
     known.set(keyOf(query), { query, settled })
+  }
+
+  /** The answers for one image, whichever policy has asked. */
+  aboutImage(image: string): Learned[] {
+    return [...this.#all.values()].flatMap((images) => [...(images.get(image)?.values() ?? [])])
   }
 
   /**

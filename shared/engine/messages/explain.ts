@@ -11,11 +11,14 @@ import { withRecords } from '../../seal/record.ts'
 import type { Finding } from '../evaluation.ts'
 import type { EngineOptions, EngineRun } from '../instance.ts'
 import type { PinningFailure } from '../pinning.ts'
-import { type Evaluated, withDecidingReasons } from './deciding-reasons.ts'
+import { withRecordedFailure } from './causes.ts'
 import { withEndedExceptions } from './ended-exceptions.ts'
-import { readCauses } from './not-found.ts'
+import { withFailingImages } from './failing-images.ts'
+import { withOtherImages } from './other-images.ts'
 import { describeUnpinned, NO_SEALING_KEY } from './outage.ts'
 import { recordKey } from './reporting.ts'
+import type { Evaluated } from './retrial.ts'
+import { withFailures } from './summary.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
 export function withPinningFailures(
@@ -25,8 +28,14 @@ export function withPinningFailures(
   return findings.map((finding) => {
     const failure = failures.find(({ policy }) => policy === finding.prepared.policy)
     if (failure === undefined || finding.isUnpinned === undefined) return finding
-    return { ...finding, status: 'error', message: failure.message, causes: failure.causes }
+    return withUnresolved(finding, failure)
   })
+}
+
+function withUnresolved(finding: Finding, failure: Omit<PinningFailure, 'policy'>): Finding {
+  const { message, images } = failure
+  const causes = images.map(({ error }) => error)
+  return withFailures({ ...finding, status: 'error', message, causes }, images)
 }
 
 /**
@@ -48,7 +57,7 @@ export function withFirstOutageMessage(
       // The outcomes annotation has Kyverno's format, which keeps nothing of an error but its text.
       return finding.causes?.some(isCause) && record.message.includes(service)
     })
-    return isSame ? { ...finding, message: record.message, reasons: [] } : finding
+    return isSame ? withRecordedFailure(finding, record) : finding
   })
 }
 
@@ -72,22 +81,22 @@ export async function explain(
   const unsealed = findings.some(({ isMissing }) => isMissing)
     ? await whyUnsealed(known)
     : undefined
-  const decided = withEndedExceptions(withDecidingReasons(findings, known), known.view, known)
+  const decided = withEndedExceptions(withFailingImages(findings, known), known.view, known)
   return Promise.all(
     withFirstOutageMessage(seal, decided, options).map((finding): Finding | Promise<Finding> => {
       if (!needsMutateResult(finding)) return finding
       const record = seal.records.get(recordKey(finding.prepared.policy, options.policies))
-      if ((record?.status === 'fail' || record?.status === 'error') && record.message) {
-        const { status, message } = record
-        const causes = [...(finding.causes ?? []), ...readCauses(record)]
-        return { ...finding, status, message, causes, reasons: [] }
-      }
-      if (finding.isUnpinned) return whyUnpinned(finding, known)
+      if ((record?.status === 'fail' || record?.status === 'error') && record.message)
+        return withRecordedFailure(finding, record)
+      if (finding.isUnpinned)
+        return whyUnpinned(finding, known).then((each) => withOtherImages(each, known))
       if (unsealed === undefined) return finding
       return {
         ...finding,
         status: 'error',
         message: unsealed,
+        summary: undefined,
+        failureCauses: ['outage'],
       }
     }),
   )
@@ -141,11 +150,7 @@ async function whyUnpinned(
   } catch (thrown) {
     const error = toAdmissionError(thrown, 'resolving')
     if (error.code === 'INTERNAL') return finding
-    return {
-      ...finding,
-      status: 'error',
-      message: describeUnpinned([{ image, error }]),
-      causes: [error],
-    }
+    const images = [{ image, error }]
+    return withUnresolved(finding, { message: describeUnpinned(images), images })
   }
 }

@@ -1,6 +1,6 @@
-import type { AdmissionError } from '../../errors.ts'
+import { type AdmissionError, classifyError } from '../../errors.ts'
 import { apiHost, parseReference } from '../../image/reference.ts'
-import { describeNotFound } from './not-found.ts'
+import { isNotFound } from './failure.ts'
 
 /**
  * Every policy's recorded message when `onMissing: deny` needs a seal and there is no key for it.
@@ -9,16 +9,20 @@ import { describeNotFound } from './not-found.ts'
 export const NO_SEALING_KEY = 'the key service is unavailable: the mutate phase could not seal'
 
 /**
- * The message prefix that names the service which is down; empty for any other error. It comes
- * first because controller events and narrow terminals cut messages short.
+ * The message prefix that names the cause, such as the service which is down; empty for a cause
+ * without one. It comes first because controller events and narrow terminals cut messages short.
  */
-export function outage({ code, host, reason, mirror }: AdmissionError, image: string): string {
+export function describeCause(error: AdmissionError, image: string): string {
+  const { code, host, reason, mirror } = error
+  if (code === 'REGISTRY_NOT_FOUND') return describeNotFound([error])
+  if (code === 'SIGNATURE_UNSUPPORTED') return 'a signature is not supported: '
   if (code === 'KMS_UNAVAILABLE') return 'the key service is unavailable: '
   if (code === 'SECRET_UNAVAILABLE') return 'a secret of Countersign is unavailable: '
   if (code === 'SIGNATURE_LOG_UNKNOWN') return 'a transparency log is not in the trusted root: '
   // The host may be a token service, or hold only signatures. The reference has been parsed before.
   const registry = () => mirror ?? host ?? apiHost(parseReference(image))
   if (code === 'REGISTRY_UNREACHABLE') return `registry ${registry()} is unavailable: `
+  if (code === 'REGISTRY_REFUSED') return `registry ${registry()} refuses the image: `
   if (code === 'REGISTRY_THROTTLED') return `registry ${registry()} is rate limiting requests: `
   if (code === 'REGISTRY_DIGEST_MISMATCH') return `registry ${registry()} sent a corrupt response: `
   const isLate =
@@ -28,14 +32,19 @@ export function outage({ code, host, reason, mirror }: AdmissionError, image: st
   return isLate ? `registry ${registry()} did not answer in time: ` : ''
 }
 
+/** The start of a message about these errors; empty unless an image is not found. */
+export function describeNotFound(errors: readonly AdmissionError[]): string {
+  const causes = new Set(errors.map(classifyError).filter(isNotFound))
+  return [...causes].map((cause) => `${cause.replaceAll('-', ' ')}: `).join('')
+}
+
 /** Why these images could not be pinned: what is down or not found, then Kyverno's message. */
 export function describeUnpinned(
   failures: readonly { image: string; error: AdmissionError }[],
 ): string {
-  const outages = new Set(failures.map(({ image, error }) => outage(error, image)))
+  const causes = new Set(failures.map(({ image, error }) => describeCause(error, image)))
   const texts = failures.map(
     ({ image, error }) => `failed to resolve digest for image ${image}: ${error.message}`,
   )
-  const absent = describeNotFound(failures.map(({ error }) => error))
-  return `${[...outages].join('')}${absent}failed to update digest: ${texts.join('; ')}`
+  return `${[...causes].join('')}failed to update digest: ${texts.join('; ')}`
 }

@@ -4,7 +4,8 @@ import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
 import { truncate } from '../../truncate.ts'
 import type { Finding } from '../evaluation.ts'
-import { isOnlyNotFound } from './not-found.ts'
+import { listFailureCauses } from './causes.ts'
+import { type FailureCause, isNotFound } from './failure.ts'
 
 /** Errors that one policy's record lists, which is as many as its message reports. */
 const MAX_RECORDED_ERRORS = 3
@@ -28,9 +29,21 @@ export interface PolicyRecord
   errors?: RecordedError[]
   /**
    * The seal does not list the policy, an expression read a field that the object lacks, or the
-   * only errors are images that their registries lack.
+   * only errors are faults of the images.
    */
-  cause?: 'not-sealed' | 'missing-field' | 'image-not-found'
+  cause?: 'not-sealed' | 'missing-field' | ImageFault
+}
+
+/**
+ * What keeps a policy from a verdict as an outage does, but lies in the image. Only its author or
+ * its publisher can mend it, so it raises no alarm.
+ */
+export const IMAGE_FAULTS = ['image-not-found', 'image-refused', 'signature-unsupported'] as const
+
+export type ImageFault = (typeof IMAGE_FAULTS)[number]
+
+export function isImageFault(cause: string | undefined): cause is ImageFault {
+  return IMAGE_FAULTS.some((each) => each === cause)
 }
 
 export function toPolicyRecord(finding: Finding): PolicyRecord {
@@ -53,10 +66,19 @@ export function toPolicyRecord(finding: Finding): PolicyRecord {
   }
 }
 
-function getCause({ status, isMissing, fault, causes }: Finding): PolicyRecord['cause'] {
+function getCause(finding: Finding): PolicyRecord['cause'] {
+  const { status, isMissing, fault } = finding
   if (isMissing && status === 'fail') return 'not-sealed'
   if (hasFault(fault, 'missing-key')) return 'missing-field'
-  return isOnlyNotFound(causes) ? 'image-not-found' : undefined
+  const faults = listFailureCauses(finding)
+    .filter((cause) => cause !== 'rejected')
+    .map(toImageFault)
+  return faults.includes(undefined) ? undefined : faults[0]
+}
+
+function toImageFault(cause: FailureCause): ImageFault | undefined {
+  if (isNotFound(cause)) return 'image-not-found'
+  return isImageFault(cause) ? cause : undefined
 }
 
 function toRecordedError({ code, host, status, reason, networkCode }: AdmissionError) {

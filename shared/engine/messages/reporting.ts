@@ -6,10 +6,11 @@ import type { SealUse } from '../../seal/incoming.ts'
 import type { Finding } from '../evaluation.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import type { PinningFailure } from '../pinning.ts'
+import { isOnlyOutage } from './causes.ts'
 import { toPolicyRecord, truncateRecorded } from './policy-record.ts'
 
-/** Reasons given as warnings on one denial: enough to act on, few enough to read. */
-const MAX_REASON_WARNINGS = 5
+/** Warnings about exceptions on one denial: enough to act on, few enough to read. */
+const MAX_UNJUDGED_WARNINGS = 5
 
 /** The findings as `policy/decide.ts` takes them. */
 export function toResults(findings: readonly Finding[]): PolicyResult[] {
@@ -23,6 +24,8 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
       status,
       message,
       auditAnnotations,
+      ...(finding.summary && { summary: finding.summary }),
+      ...(isOnlyOutage(finding) && { isOutage: true as const }),
       ...(failedOpen && { failedOpen }),
       ...(finding.excuse && { excuse: finding.excuse }),
       ...(finding.ended && { ended: finding.ended }),
@@ -74,40 +77,27 @@ export function unpinnedWarnings(
   failures: readonly PinningFailure[],
   findings: readonly Finding[],
 ): string[] {
-  const speaking = findings.filter(({ isUnpinned }) => isUnpinned)
+  const speaking = findings.filter(
+    ({ status, isUnpinned, summary }) => isUnpinned || (status === 'error' && summary),
+  )
   return failures
     .filter(({ policy }) => !speaking.some(({ prepared }) => prepared.policy === policy))
     .filter(({ policy }) => policy.validationActions.some((action) => action !== 'Audit'))
     .map(({ policy, message }) => `Policy ${policy.name} error: ${message}`)
 }
 
-/**
- * One warning per failed verification, unless the message already includes it: a policy's message
- * says what it requires, not what was found. The reason comes first because long warnings are
- * truncated. Exceptions that could not be judged come before them. Audit-only policies give none.
- */
-export function toWarnings(findings: readonly Finding[]): string[] {
-  const failures = findings.filter(({ status, prepared }) => {
-    return (
-      (status === 'fail' || status === 'error') &&
-      prepared.policy.validationActions.some((name) => name !== 'Audit')
-    )
-  })
-  const texts = failures.flatMap(({ message, reasons, unjudged = [] }) => [
-    ...unjudged,
-    ...reasons
-      .filter(({ reason }) => !message.includes(reason))
-      .map(
-        ({ image, attestor, attestation, reason }) =>
-          `${withoutDigests(reason)} (${attestation === undefined ? '' : `attestation ${attestation}, `}attestor ${attestor}, image ${image})`,
-      ),
-  ])
-  return [...new Set(texts)].slice(0, MAX_REASON_WARNINGS)
+/** Warns of the exceptions that could not be evaluated for a failure. Audit-only policies give none. */
+export function unjudgedWarnings(findings: readonly Finding[]): string[] {
+  const texts = findings
+    .filter(({ status }) => status === 'fail' || status === 'error')
+    .filter(({ prepared }) => prepared.policy.validationActions.some((name) => name !== 'Audit'))
+    .flatMap(({ unjudged = [] }) => unjudged)
+  return [...new Set(texts)].slice(0, MAX_UNJUDGED_WARNINGS)
 }
 
 /**
- * Shortens digests in a reason, where they would push the rest off the line. The image follows in
- * full, and the log has them all.
+ * Shortens digests in a reason, where they would push the rest off the line. The log has them in
+ * full.
  */
 export function withoutDigests(reason: string): string {
   return reason

@@ -37,7 +37,14 @@ export async function examineCosignReferrers(
   if (own.status !== 'rejected') return own
   const index = await readPlatforms(image, search.registry).catch(keepMalformed)
   if (index === undefined) return own
-  if (index instanceof AdmissionError) return { ...own, reason: `${own.reason}; ${index.message}` }
+  if (index instanceof AdmissionError) {
+    const { reason, summary = reason } = own
+    return {
+      ...own,
+      reason: `${reason}; ${index.message}`,
+      summary: `${summary}; ${index.message}`,
+    }
+  }
 
   const isAnyEnough = index.platforms.length > 1
   const examinePlatform = async ({ name, digest }: Platform) => {
@@ -54,7 +61,11 @@ export async function examineCosignReferrers(
   const shown = all.filter(({ status }) => status === decisive.status)
   const verdict = { ...decisive, candidates: [own, ...shown].flatMap((each) => each.candidates) }
   if (verdict.status === 'rejected')
-    return { ...verdict, reason: `${own.reason}; and ${verdict.reason}` }
+    return {
+      ...verdict,
+      reason: `${own.reason}; and ${verdict.reason}`,
+      summary: `${own.summary ?? own.reason}; and ${verdict.summary ?? verdict.reason}`,
+    }
   if (verdict.status === 'inconclusive' || !isAnyEnough) return verdict
   const { unread: _, ...verified } = verdict
   return { ...verified, payload: { blob: index.blob } }
@@ -67,7 +78,9 @@ function nameVerdict(verdict: AttestationVerification, platform: string): Attest
   if (verdict.status === 'verified')
     return { ...verdict, candidates, location: place(verdict.location) }
   if (verdict.status === 'inconclusive') return { ...verdict, candidates }
-  return { ...verdict, candidates, reason: `for its platform ${platform}: ${verdict.reason}` }
+  const { reason, summary = reason } = verdict
+  const name = (text: string) => `for its platform ${platform}: ${text}`
+  return { ...verdict, candidates, reason: name(reason), summary: name(summary) }
 }
 
 function getRank(verdict: AttestationVerification): number {

@@ -3,7 +3,13 @@ import type { Subject } from '../content.ts'
 import type { LayoutResult } from '../layouts/examine.ts'
 import type { AttestationVerification, Candidate, VerifiedPayload } from '../types.ts'
 import { chooseError } from '../untrusted.ts'
-import { describeCandidates, describeOmitted, describeSubject, describeTypes } from '../verdict.ts'
+import {
+  describeCandidates,
+  describeOmitted,
+  describeSubject,
+  describeTypes,
+  summarizeCandidates,
+} from '../verdict.ts'
 import { byAge, type Examined } from './newest.ts'
 
 /** The requested attestation, for the rejection message. */
@@ -45,7 +51,7 @@ export async function conclude<Content>(
     }
   }
   return unread === undefined
-    ? { status: 'rejected', reason: explain(candidates, results, expected), candidates }
+    ? { status: 'rejected', ...explain(candidates, results, expected), candidates }
     : { status: 'inconclusive', error: unread, candidates }
 }
 
@@ -62,10 +68,17 @@ function explain(
   candidates: readonly Candidate[],
   results: readonly LayoutResult[],
   { subject, type }: Wanted,
-): string {
+): { reason: string; summary: string } {
   if (candidates.length === 0) {
     const found = describeTypes(results.flatMap(({ others }) => others))
-    return `required ${type} not found, found [${found}] for ${describeSubject(subject)}`
+    const summary = `required ${type} not found${found && `, found [${found}]`}`
+    return {
+      reason: `required ${type} not found, found [${found}] for ${describeSubject(subject)}`,
+      summary,
+    }
   }
-  return `no valid attestation of ${type} for ${describeSubject(subject)} (${candidates.length} checked): ${describeCandidates(candidates)}`
+  return {
+    reason: `no valid attestation of ${type} for ${describeSubject(subject)} (${candidates.length} checked): ${describeCandidates(candidates)}`,
+    summary: `no valid attestation: ${summarizeCandidates(candidates)}`,
+  }
 }

@@ -87,7 +87,11 @@ export async function verifyNotaryImage(
   const found = conclude(image.subject, [result], 'no Notary Project signature among its referrers')
   if (found.status !== 'rejected' || isSignerFound || !hasSigningProfiles(attestor)) return found
   // The hint comes first, because long warnings are cut.
-  return { ...found, reason: `${NOT_YET_SIGNED}: ${found.reason}` }
+  return {
+    ...found,
+    reason: `${NOT_YET_SIGNED}: ${found.reason}`,
+    summary: `${NOT_YET_SIGNED}: ${found.summary}`,
+  }
 }
 
 async function revocationOf(

@@ -27,6 +27,8 @@ interface Outcome {
   seal?: RegExp
   /** Requests of the validate call. */
   validate?: { registry: number; KMS: number }
+  /** The code of a denial, if it is not 403. */
+  code?: number
   warnings?: RegExp
   /** Nothing wanted the digest. */
   unpinned?: true
@@ -35,11 +37,11 @@ interface Outcome {
 const both = ['mutate', 'validate']
 const unsigned = (name: string) =>
   new RegExp(
-    `^${DENIED}Policy signed-images failed: not signed by the release key: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}$`,
+    `^${DENIED}Policy signed-images failed: not signed by the release key: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64} \\(no (signature found|valid signature: .*); sign the image as the policy requires\\)$`,
   )
 const unverifiable = (name: string, why: string) =>
   new RegExp(
-    `^${DENIED}Policy signed-images error: .*could not verify image 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}, attestor release: .*${why}`,
+    `^${DENIED}Policy signed-images error: .*could not verify image 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}: .*${why}`,
   )
 
 const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
@@ -53,7 +55,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
     allowed: false,
     phases: both,
     message: new RegExp(
-      `^${DENIED}Policy signed-images-keyless failed: not signed by the release workflow: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}$`,
+      `^${DENIED}Policy signed-images-keyless failed: not signed by the release workflow: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64} \\(no valid signature: `,
     ),
   })),
   sealed: [{ allowed: true, phases: both, seal: /^open$/, validate: { registry: 0, KMS: 0 } }],
@@ -78,7 +80,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
       allowed: false,
       phases: both,
       message: new RegExp(
-        `^${DENIED}Policy built-images failed: ${reason}: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}$`,
+        `^${DENIED}Policy built-images failed: ${reason}: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}($| \\(attestation )`,
       ),
     })),
   ],
@@ -88,7 +90,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
       allowed: false,
       phases: both,
       message: new RegExp(
-        `^${DENIED}Policy signed-images-exempt failed: not signed by the release key: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}$`,
+        `^${DENIED}Policy signed-images-exempt failed: not signed by the release key: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64} \\(no signature found; `,
       ),
     })),
     { allowed: true, phases: both, seal: /^unused$/, unpinned: true },
@@ -99,7 +101,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
       allowed: false,
       phases: ['mutate'],
       message:
-        /^pods "reviewed" is forbidden: image policy webhook backend denied one or more images: Policy reviewed-images failed: not signed by the release key: 127\.0\.0\.1:\d+\/shop\/unreviewed:1\.0@sha256:[0-9a-f]{64}$/,
+        /^pods "reviewed" is forbidden: image policy webhook backend denied one or more images: Policy reviewed-images failed: not signed by the release key: 127\.0\.0\.1:\d+\/shop\/unreviewed:1\.0@sha256:[0-9a-f]{64} \(no signature found; /,
     },
   ],
   'forged-outcome': [
@@ -149,7 +151,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
       phases: both,
       message: unverifiable(
         'tampered',
-        'content hashes to sha256:[0-9a-f]{64}, expected sha256:[0-9a-f]{64}$',
+        'content hashes to sha256:[0-9a-f]{7}…, expected sha256:[0-9a-f]{7}…$',
       ),
     },
   ],
@@ -157,13 +159,15 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
     {
       allowed: false,
       phases: both,
-      message: unverifiable('registry-down', 'connection failed \\([A-Z_]+\\)$'),
+      code: 503,
+      message: unverifiable('registry-down', 'connection failed \\([A-Z_]+\\); try again later$'),
     },
   ],
   'kms-down': [
     {
       allowed: false,
       phases: both,
+      code: 503,
       message: unverifiable('kms-down', 'KMS GetPublicKey of alias/countersign-release'),
     },
   ],
@@ -171,7 +175,8 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
     {
       allowed: false,
       phases: both,
-      message: unverifiable('deadline', 'not answered before the deadline$'),
+      code: 503,
+      message: unverifiable('deadline', 'not answered before the deadline; try again later$'),
     },
   ],
 }
@@ -201,7 +206,7 @@ function expectOutcome(
 ): void {
   expect(admission.message).toMatch(outcome.message ?? /^$/)
   expect({ allowed: admission.allowed, code: admission.code }).toEqual(
-    outcome.allowed ? { allowed: true, code: 0 } : { allowed: false, code: 403 },
+    outcome.allowed ? { allowed: true, code: 0 } : { allowed: false, code: outcome.code ?? 403 },
   )
   expect(admission.calls.map(({ phase }) => phase)).toEqual(outcome.phases)
   // Nobody was asked in vain: every answer passed the API server's checks, and mutate always allows.

@@ -266,7 +266,7 @@ describe('dev', () => {
     }
     expect(await submitImage('registry.example.com/a:1')).toBe('')
     expect(await submitImage('registry.example.com/a:latest')).toBe(
-      'pods "web" is forbidden: image policy webhook backend denied one or more images: Policy latest failed: no latest',
+      'pods "web" is forbidden: image policy webhook backend denied one or more images: Policy latest failed: no latest (image registry.example.com/a:latest)',
     )
     server.close()
     await said(/^\d\d:\d\d:\d\d image-review deny prod\/shop\/v1\/Pod {2}\d+ ms/m)

@@ -221,7 +221,7 @@ describe('errorDecision', () => {
     { code: 'IMAGE_LIST_INVALID', http: 422, reason: 'Invalid' },
     { code: 'REGISTRY_UNREACHABLE', http: 503, reason: 'ServiceUnavailable' },
     { code: 'KMS_UNAVAILABLE', http: 503, reason: 'ServiceUnavailable' },
-    { code: 'DEADLINE_EXCEEDED', http: 504, reason: 'Timeout' },
+    { code: 'DEADLINE_EXCEEDED', http: 503, reason: 'ServiceUnavailable' },
     { code: 'INTERNAL', http: 500, reason: 'InternalError' },
     { code: 'KMS_REFUSED', http: 403, reason: 'Forbidden' },
   ])('$code denies with $http', ({ code, http, reason }) => {

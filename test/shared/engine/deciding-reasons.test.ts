@@ -93,11 +93,11 @@ test.each<{
         ({ image, attestor }) => `${nameOf(image)} ${attestor}`,
       ),
     )
-    const warned = validated.warnings.map((text) => {
-      const [, attestor, image] = /\(attestor (\w+), image (\S+)\)$/.exec(text) ?? []
-      return `${nameOf(image)} ${attestor}`
+    const told = (validated.status?.message ?? '').split('; ').flatMap((text) => {
+      const [, image, attestors] = /image (\S+): attestor ([\w ]+): no /.exec(text) ?? []
+      return attestors?.split(' and ').map((attestor) => `${nameOf(image)} ${attestor}`) ?? []
     })
     expect(validated.allowed).toBe(false)
-    expect([warned, ...logged]).toEqual([row.blamed, row.blamed, row.blamed])
+    expect([told, ...logged]).toEqual([row.blamed, row.blamed, row.blamed])
   }
 })

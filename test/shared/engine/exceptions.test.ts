@@ -2,6 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import {
   admit,
   callFor,
@@ -107,7 +108,9 @@ describe('a total exception', () => {
     ])
     const { mutated, validated } = await admit(engine, podWith([unsigned.tagged]))
     expect(pinsOf(mutated)).toBe(1)
-    expect(validated.status?.message).toBe('Policy strict failed: every image must be signed')
+    expect(withoutSummaries(validated.status?.message)).toBe(
+      'Policy strict failed: every image must be signed',
+    )
   })
 
   test.each([
@@ -168,7 +171,7 @@ describe('a total exception', () => {
 
     test('exempts nothing, and the denial says so', async () => {
       const { allowed, status, warnings } = await admitted(unsigned.tagged)
-      expect([allowed, status?.message]).toEqual([
+      expect([allowed, withoutSummaries(status?.message)]).toEqual([
         false,
         'Policy signed failed: every image must be signed',
       ])
@@ -244,7 +247,7 @@ describe('an exception for images', () => {
     })
     const both = await admit(engine, podWith([excused.tagged, unsigned.tagged]))
     expect(pinsOf(both.mutated)).toBe(2)
-    expect(both.validated.status?.message).toBe(DENIED)
+    expect(withoutSummaries(both.validated.status?.message)).toBe(DENIED)
     expect(both.validated.status?.details?.causes).toMatchObject([
       { field: `signed[${unsigned.pinned}]` },
     ])
@@ -353,7 +356,7 @@ describe('an exception for images', () => {
     const mutated = phases === 2 ? await engine.mutate(requestFor(object), callFor()) : undefined
     const final = mutated === undefined ? object : patched(object, mutated)
     const validated = await engine.validate(requestFor(final), callFor())
-    expect(validated.status?.message).toBe(DENIED)
+    expect(withoutSummaries(validated.status?.message)).toBe(DENIED)
   })
 
   test('admits the digest that its tag points to now, whoever wrote it', async () => {
@@ -391,7 +394,9 @@ describe('an exception for images', () => {
     expect(sealed.allowed).toBe(true)
     const bare = podWith([before.pinned])
     const unsealed = await (await world.engine(files)).validate(requestFor(bare), callFor())
-    expect(unsealed.status?.message).toBe('Policy signed failed: every image must be signed')
+    expect(withoutSummaries(unsealed.status?.message)).toBe(
+      'Policy signed failed: every image must be signed',
+    )
     expect(unsealed.warnings[0]).toMatch(
       /^exception shop\/let could not be evaluated .*: could not check whether the tag of image .* points to its digest: /,
     )
@@ -433,7 +438,9 @@ describe('an exception for images', () => {
       policyText(world.keys, { name: 'strict' }),
     ])
     const { validated } = await admit(engine, podWith([excused.tagged]))
-    expect(validated.status?.message).toBe('Policy strict failed: every image must be signed')
+    expect(withoutSummaries(validated.status?.message)).toBe(
+      'Policy strict failed: every image must be signed',
+    )
   })
 
   test.each([
@@ -470,7 +477,9 @@ describe('an exception that has ended', () => {
       requestFor(podWith([signed.pinned, unsigned.pinned])),
       callFor(enabled && { exceptions: new Set(enabled) }),
     )
-    expect(status?.message).toBe(`Policy signed failed: every image must be signed${remark}`)
+    expect(withoutSummaries(status?.message)).toBe(
+      `Policy signed failed: every image must be signed${remark}`,
+    )
   })
 
   test.each([

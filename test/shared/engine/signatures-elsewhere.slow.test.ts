@@ -57,7 +57,7 @@ describe('an image whose signatures are in another repository', () => {
 
   test('still needs its own repository to resolve a tag', async () => {
     const one = await signed('tag')
-    expect(await decide(one, one.tagged)).toContain('failed to resolve digest')
+    expect(await decide(one, one.tagged)).toContain(`could not verify image ${one.tagged}: `)
   })
 
   test.each([503, 404])(

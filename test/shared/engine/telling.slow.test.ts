@@ -49,11 +49,13 @@ test('twelve policies that differ only in name admit a signed image', async () =
 })
 
 describe('under onMissing: deny', () => {
-  test("validate denies with the policy's message, and mutate warns with the reason", async () => {
+  test("validate denies with the policy's message and the reason that mutate found", async () => {
     const engine = await world.engine([policyText(world.keys)], STRICT)
     const { mutated, validated } = await admit(engine, podWith([unsigned.tagged]))
-    expect(said(validated)).toBe('Policy signed failed: every image must be signed')
-    expect(mutated.warnings).toEqual([expect.stringMatching(/^no signature.*attestor release/)])
+    expect(said(validated)).toContain(
+      `must be signed (image ${unsigned.pinned}: no signature found;`,
+    )
+    expect(mutated.warnings).toEqual([])
   })
 
   test('an Audit policy admits an object without a seal', async () => {
@@ -194,10 +196,10 @@ test.each([
   { name: 'no signature', by: [], layout: 'tag' },
   { name: "somebody else's signature", by: ['other'], layout: 'tag' },
   { name: "somebody else's bundle", by: ['other'], layout: 'dsse' },
-] as const)('the warning about $name has one digest, at its end', async ({ by, layout }) => {
+] as const)('the denial for $name has the digest once', async ({ by, layout }) => {
   const { pinned, digest } = await world.push(`shop/${layout}-${by.length}`, by, layout)
   const { validated } = await admit(await world.engine([policyText(world.keys)]), podWith([pinned]))
-  expect(validated.warnings.join().match(/sha256.[0-9a-f]{64}.*/)?.[0]).toBe(`${digest})`)
+  expect(said(validated).match(/sha256.[0-9a-f]+/g)).toEqual([digest])
 })
 
 test('a policy with Deny and Warn gives its message in both the denial and a warning', async () => {

@@ -18,7 +18,10 @@ export const OUTAGES: readonly Scenario[] = [
         sent: `Pod with ${image.pinned}, signed, while the registry drops every connection`,
         pod: createPod('registry-down', image.pinned),
         ...COLD,
-        expect: [deniedByError(image, /connection failed \([A-Z_]+\)$/), within(FAIL_FAST_MS)],
+        expect: [
+          deniedByError(image, /connection failed \([A-Z_]+\); try again later$/),
+          within(FAIL_FAST_MS),
+        ],
       }
       restore()
     },
@@ -50,7 +53,10 @@ export const OUTAGES: readonly Scenario[] = [
         pod: createPod('deadline', image.pinned),
         ...COLD,
         timeoutSeconds: 2,
-        expect: [deniedByError(image, /not answered before the deadline$/), within(2000)],
+        expect: [
+          deniedByError(image, /not answered before the deadline; try again later$/),
+          within(2000),
+        ],
       }
       restore()
     },
@@ -59,7 +65,7 @@ export const OUTAGES: readonly Scenario[] = [
 
 function deniedByError(image: DemoImage, cause: RegExp): Check {
   const reference = image.pinned.replaceAll('.', '\\.')
-  const start = `^Policy signed-images error: .*could not verify image ${reference}, `
+  const start = `^Policy signed-images error: .*could not verify image ${reference}: `
   return denied(new RegExp(`${start}.*${cause.source}`))
 }
 

@@ -322,7 +322,7 @@ describe('the backend of Countersign', () => {
       const denied = await plugin.admit(create(init('registry.example/b:latest')))
       expect(denied).toMatchObject(
         forbidden(
-          'image policy webhook backend denied one or more images: Policy must-sign failed: no latest',
+          'image policy webhook backend denied one or more images: Policy must-sign failed: no latest (image registry.example/b:latest)',
         ),
       )
       const admitted = await plugin.admit(create(init('registry.example/b:1')))

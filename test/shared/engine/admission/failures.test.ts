@@ -12,7 +12,7 @@ describe('when an outside call fails', () => {
     const { mutated, validated } = await admit(engine, podWith([signed.tagged]))
     expect([mutated.allowed, mutated.warnings, validated.warnings]).toEqual([true, [], []])
     expect(validated.status?.message).toMatch(
-      /^Policy signed error: registry \S+ is unavailable: failed to update digest: failed to resolve digest for image .*connection failed/,
+      /^Policy signed error: registry \S+ is unavailable: could not verify image \S+: connection failed/,
     )
   })
 

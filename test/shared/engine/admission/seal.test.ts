@@ -3,6 +3,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import type { KeyRing } from '#shared/seal/types.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import {
   admit,
   callFor,
@@ -110,7 +111,9 @@ describe('the seal', () => {
       ...(validate && { validate }),
     })
     expect(validated.allowed).toBe(false)
-    expect(validated.status?.message).toBe('Policy signed failed: every image must be signed')
+    expect(withoutSummaries(validated.status?.message)).toBe(
+      'Policy signed failed: every image must be signed',
+    )
   })
 
   test('does not cover another namespace', async () => {
@@ -120,7 +123,9 @@ describe('the seal', () => {
     const moved = { ...withImage(final, unsigned.pinned), metadata }
     const validated = await engine.validate(requestFor(moved), callFor())
     expect(validated.allowed).toBe(false)
-    expect(validated.status?.message).toBe('Policy signed failed: every image must be signed')
+    expect(withoutSummaries(validated.status?.message)).toBe(
+      'Policy signed failed: every image must be signed',
+    )
   })
 
   test.each([
@@ -143,7 +148,7 @@ describe('the seal', () => {
     expect(validated.allowed).toBe(allowed)
     if (!allowed) {
       expect(validated.status?.message).toMatch(
-        /^Policy signed error: registry \S+ is unavailable: failed to evaluate policy: .*could not verify image .*connection failed/,
+        /^Policy signed error: registry \S+ is unavailable: could not verify image \S+: connection failed/,
       )
     }
   })
@@ -277,6 +282,6 @@ describe('onMissing: deny', () => {
     const engine = await world.engine([policyText(world.keys)], strict)
     const { validated } = await admit(engine, podWith([signed.tagged]), { between })
     expect(validated.allowed).toBe(false)
-    expect(validated.status?.message).toBe(message)
+    expect(withoutSummaries(validated.status?.message)).toBe(message)
   })
 })

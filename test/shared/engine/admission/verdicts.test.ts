@@ -56,7 +56,7 @@ describe('signed and unsigned images', () => {
       image: () => foreign,
       reason: /does not match this ECDSA P-256 key/,
     },
-  ])('$name, and the warning says why', async ({ image, reason }) => {
+  ])('$name, and the denial says why', async ({ image, reason }) => {
     const engine = await world.engine([policyText(world.keys)])
     const { mutated, final, validated } = await admit(engine, podWith([image().tagged]))
     expect(mutated.allowed).toBe(true)
@@ -64,9 +64,9 @@ describe('signed and unsigned images', () => {
     expect(validated.allowed).toBe(false)
     expect(validated.status).toMatchObject({
       code: 403,
-      message: 'Policy signed failed: every image must be signed',
+      message: expect.stringContaining('Policy signed failed: every image must be signed ('),
     })
-    expect(validated.warnings.join()).toMatch(reason)
+    expect(validated.status?.message).toMatch(reason)
   })
 
   test('one bad image among good ones denies the object', async () => {
@@ -105,14 +105,14 @@ describe('actions, required evidence and digests', () => {
       name: 'a policy that tolerates failed verification is denied',
       validations:
         '    - expression: images.containers.all(i, verifyImageSignatures(i, [attestors.release]) >= 0)',
-      message: /^Policy signed failed: image .* failed signature or attestation verification$/,
-      warning: /^no signature found/,
+      message:
+        /^Policy signed failed: image .* failed signature or attestation verification \(no signature found; /,
     },
-  ])('required: $name', async ({ validations, message, warning }) => {
+  ])('required: $name', async ({ validations, message }) => {
     const engine = await world.engine([policyText(world.keys, { validations })])
     const { validated } = await admit(engine, podWith([unsigned.tagged]))
     expect(validated.status?.message).toMatch(message)
-    expect(validated.warnings).toEqual(warning ? [expect.stringMatching(warning)] : [])
+    expect(validated.warnings).toEqual([])
   })
 
   test('required: another policy of the request may bring the evidence', async () => {

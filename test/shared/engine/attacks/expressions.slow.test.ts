@@ -70,14 +70,16 @@ describe('an inconclusive signature', () => {
     const { allowed, message } = await verdictOf(expression, half)
     expect(allowed).toBe(false)
     expect(message).toMatch(
-      /^Policy signed error: the key service is unavailable: failed to evaluate policy: (could not verify image|.*composited variable)/,
+      /^Policy signed error: the key service is unavailable: could not verify images? .*: attestor audit: /,
     )
   })
 
   test('denies without an error if the policy would fail even with a valid one', async () => {
     expect(await verdictOf(each('# > 2'), half)).toEqual({
       allowed: false,
-      message: 'Policy signed failed: CEL expression validation failed at index 0',
+      message: expect.stringMatching(
+        /^Policy signed failed: CEL expression validation failed at index 0 \(/,
+      ),
     })
   })
 

@@ -4,6 +4,7 @@ import type { FetchPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import { admit, callFor, NO_KMS, podWith, policyText, requestFor } from '#test/fakes/world.ts'
 import { knowing, useWorld, world } from './setup.ts'
 
@@ -89,7 +90,9 @@ describe('another spelling of an image', () => {
       const engine = await world.engine([policyText(world.keys, { spec: rule.spec })])
       const { final, validated } = await admit(engine, podWith([unsigned.tagged]))
       expect(final.spec).toMatchObject({ containers: [{ image: unsigned.pinned }] })
-      expect(validated.status?.message).toBe('Policy signed failed: every image must be signed')
+      expect(withoutSummaries(validated.status?.message)).toBe(
+        'Policy signed failed: every image must be signed',
+      )
     }
   })
 })

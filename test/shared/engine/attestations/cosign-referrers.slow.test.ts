@@ -31,7 +31,7 @@ const KEYLESS = { keyless: { identities: [{ issuer: ISSUER, subject: SUBJECT }] 
 const COUNT = 'verifyAttestationSignatures(images.containers[0], attestations.a, [attestors.a])'
 const NAME = 'extractPayload(images.containers[0], attestations.a).predicate.name'
 const READS = `${COUNT} > 0 && ${NAME} == "good"`
-const FAILED = /^Policy built failed: it is false \| /
+const FAILED = /^Policy built failed: it is false \(image /
 const UNKNOWN = /^Policy built error: .*could not verify image /
 const DOWN = { kind: 'status', status: 500 } as const
 
@@ -126,7 +126,7 @@ describe('a referrer that cosign has signed', () => {
   })
 
   test.each<[string, (one: PushedImage) => Promise<unknown>, RegExp, object?]>([
-    ['is not there', async () => {}, /required artifact type \S+ not found, found \[\]/],
+    ['is not there', async () => {}, /required artifact type \S+ not found; /],
     ['has another type', (one) => refer(one, { artifactType: 'a/b' }), /found \["a\/b"\]/],
     ['has no signature', (one) => refer(one, { by: [] }), /it has no cosign signature/],
     ['is by another key', (one) => refer(one, { by: [world.signers.other] }), /does not match/],

@@ -74,7 +74,7 @@ describe('referrers with Notary Project signatures of their own', () => {
     {
       name: 'that are not there',
       prepare: async () => {},
-      reason: /required artifact type sbom\/cyclone-dx not found, found \[\]/,
+      reason: /required artifact type sbom\/cyclone-dx not found; /,
     },
     {
       name: 'of another type, which is named',
@@ -113,7 +113,7 @@ describe('referrers with Notary Project signatures of their own', () => {
     const one = await image()
     await prepare(one)
     const found = await verdict(text(`${COUNT} > 0`), one)
-    expect(found).toMatch(/^Policy built failed: it is false \| /)
+    expect(found).toMatch(/^Policy built failed: it is false \(image /)
     expect(found).toMatch(reason)
   })
 
@@ -122,7 +122,7 @@ describe('referrers with Notary Project signatures of their own', () => {
     await refer(one, referrer({}, 'not JSON'))
     expect(await verdict(text(`${COUNT} > 0`), one)).toBe('admitted')
     expect(await verdict(text(), one)).toMatch(
-      /^Policy built error: failed to evaluate policy: failed to get payload: failed to unmarshal json for attestation sbom: /,
+      /^Policy built error: could not verify image \S+: failed to get payload: failed to unmarshal json for attestation sbom: /,
     )
   })
 

@@ -103,7 +103,9 @@ describe('extractPayload', () => {
       await pushAttestationTag(one.target, one.digest, layers)
       expect(await verdict(policy(), one)).toBe('admitted')
       await pushAttestationTag(one.target, one.digest, layers.toReversed())
-      expect(await verdict(policy(), one)).toBe('Policy built failed: built elsewhere')
+      expect(await verdict(policy(), one)).toMatch(
+        /^Policy built failed: built elsewhere \(image \S+\)$/,
+      )
     })
 
     test('is the last bundle of the listing, before any layer', async () => {
@@ -148,7 +150,7 @@ describe('extractPayload', () => {
       world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\/referrers\// })
       const validations = [{ expression: `${COUNT} > 0` }, { expression: `${PAYLOAD} != null` }]
       expect(await verdict(policy({ validations }), one)).toMatch(
-        /^Policy built error: registry \S+ is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
+        /^Policy built error: registry \S+ is unavailable: could not verify image \S+: answered 500/,
       )
       expect(await verdict(policy(only(`${COUNT} > 0`)), one)).toBe('admitted')
     })
@@ -186,7 +188,7 @@ describe('extractPayload', () => {
     expect(await verdict(policy({ attestors, ...only(`${count} > 0`) }), one)).toBe('admitted')
     const both = `${count} > 0 && ${PAYLOAD}.predicate.runs == 3`
     expect(await verdict(policy({ attestors, ...only(both) }), one)).toMatch(
-      /^Policy built error: the key service is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor unknown: no KMS here/,
+      /^Policy built error: the key service is unavailable: could not verify image \S+: attestation slsa, attestor unknown: no KMS here/,
     )
     // Nor while a signature is left out of a count: with it the payload might not have been asked for.
     const signed = await world.push('attested/signed', ['release'])

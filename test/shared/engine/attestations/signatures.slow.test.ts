@@ -82,8 +82,8 @@ describe('an attestation of the wanted type by the attestor', () => {
           '"built by " + extractPayload(images.containers[0], attestations.slsa).predicate.builder.id',
       },
     ]
-    expect(await verdict(policy({ validations }), one)).toBe(
-      'Policy built failed: built by https://laptop.example.com',
+    expect(await verdict(policy({ validations }), one)).toMatch(
+      /^Policy built failed: built by https:\/\/laptop.example.com \(image \S+\)$/,
     )
   })
 })
@@ -95,7 +95,7 @@ describe('an attestation that does not count', () => {
       name: 'is not there at all',
       prepare: nothing,
       reason:
-        /required predicate type https:\/\/slsa\.dev\/provenance\/v1 not found, found \[\] for 127\.0\.0\.1:\d+\/attested\/\d+ \(/,
+        /required predicate type https:\/\/slsa\.dev\/provenance\/v1 not found; attest the image as the policy requires\)$/,
     },
     {
       name: 'is of another predicate type, which is named',
@@ -124,8 +124,7 @@ describe('an attestation that does not count', () => {
     {
       name: 'is about another image',
       prepare: () => attested({ statement: { subject: [subject(`sha256:${'c'.repeat(64)}`)] } }),
-      reason:
-        /no valid attestation of predicate type \S+ for \S+ \(1 checked\): .* statement is for sha256 "c{64}", expected [0-9a-f]{64}/,
+      reason: /no valid attestation: statement is for sha256 "c{64}", expected [0-9a-f]{64}/,
     },
     {
       name: 'is about another image in a bundle',
@@ -150,7 +149,7 @@ describe('an attestation that does not count', () => {
       name: 'is by another key',
       prepare: () => attested({}, 'other'),
       reason:
-        /signature does not match this ECDSA P-256 key \(attestation slsa, attestor release, image/,
+        /attestation slsa: no valid attestation: signature does not match this ECDSA P-256 key/,
     },
     {
       name: 'is by another key in a bundle',
@@ -181,7 +180,7 @@ describe('an attestation that does not count', () => {
         await pushReferrer(one.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
         return one
       },
-      reason: /no valid attestation of .* JSON/,
+      reason: /no valid attestation: .*JSON/,
     },
     {
       name: 'is signed as text',
@@ -217,11 +216,11 @@ describe('an attestation that does not count', () => {
         await pushReferrer(other.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
         return other
       },
-      reason: /not found, found \[\]/,
+      reason: /not found; /,
     },
   ])('$name', async ({ prepare, reason }) => {
     const found = await verdict(policy(), await prepare())
-    expect(found).toMatch(/^Policy built failed: no provenance \| /)
+    expect(found).toMatch(/^Policy built failed: no provenance \(image /)
     expect(found).toMatch(reason)
   })
 
@@ -238,7 +237,7 @@ describe('an attestation that does not count', () => {
         one,
       ),
     ).toMatch(
-      /^Policy built error: registry \S+ is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
+      /^Policy built error: registry \S+ is unavailable: could not verify image \S+: answered 500/,
     )
   })
 

@@ -40,7 +40,7 @@ describe('a key that an expression gives', () => {
     {
       name: 'denies an image that another key signed',
       image: () => foreign,
-      is: expect.stringMatching(/^Policy asked failed: not signed \| no valid signature/),
+      is: expect.stringMatching(/^Policy asked failed: not signed \(image \S+: no valid signature/),
     },
   ])('$name', async ({ image: of, is }) => {
     expect(await verdict(policy(), pod(of(), { key: world.keys.release }))).toEqual(is)

@@ -115,7 +115,7 @@ describe('image.GetMetadata', () => {
   })
 
   test.each<{ name: string; push: () => Promise<unknown>; problem: string }>([
-    { name: 'that does not exist', push: async () => {}, problem: 'tag bad not found' },
+    { name: 'that does not exist', push: async () => {}, problem: 'tag not found' },
     {
       name: 'whose config is no JSON',
       push: () => pushConfig('bad', '{'),
@@ -192,7 +192,7 @@ describe('image.GetMetadata', () => {
     const { allowed, status } = await dataOf(at(':bad'), '"reached"')
     expect(allowed).toBe(false)
     expect(status?.message).toMatch(
-      /^Policy signed error: (tag not found: )?failed to evaluate policy: .*failed to get image data: /,
+      /^Policy signed error: (tag not found: )?could not verify image \S+:bad/,
     )
     expect(status?.message).toContain(problem)
   })

@@ -44,7 +44,7 @@ describe.each(['verify', 'deny'] as const)(
         {
           name: 'one that cannot be resolved',
           image: () => `${signed.reference}:none`,
-          says: 'failed to resolve',
+          says: 'tag not found: could not verify image',
         },
       ])('$name fails', async ({ image, says }) => {
         const sent = workload(kind, image())

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import { podWith, requestFor } from '#test/fakes/world.ts'
 import { about, decodePatch, setUp, signed, unsigned, useSignedImages } from './setup.ts'
 
@@ -61,7 +62,7 @@ ${references}`
     const pinned = await call('ivpol/validate', requestFor(WIDGET(signed.pinned)))
     expect(pinned.allowed).toBe(true)
     const bad = await call('ivpol/validate', requestFor(WIDGET(unsigned.pinned)))
-    expect(bad.status.message).toBe('Policy signed failed: widget')
+    expect(withoutSummaries(bad.status.message)).toBe('Policy signed failed: widget')
   })
 
   test('matchImageReferences leaves the extractor, and its list empty', async () => {

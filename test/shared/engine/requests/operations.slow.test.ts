@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import { podWith, requestFor } from '#test/fakes/world.ts'
 import {
   about,
@@ -99,7 +100,7 @@ describe('operations', () => {
     const call = await setUp([about('pods', { operations: 'DELETE' })])
     const oldObject = podWith([unsigned.pinned])
     const request = requestFor(null, { operation: 'DELETE', oldObject })
-    expect((await call('ivpol/validate', request)).status.message).toBe(MESSAGE)
+    expect(withoutSummaries((await call('ivpol/validate', request)).status.message)).toBe(MESSAGE)
   })
 
   test.each(['verify', 'deny'] as const)(
@@ -192,7 +193,7 @@ describe('subresources', () => {
         spec: { ...(stored.spec as JsonObject), ephemeralContainers: [{ name: 'd', image }] },
       })
       const bad = sub(withDebug(unsigned.pinned), 'ephemeralcontainers', PODS, stored)
-      expect((await call('ivpol/validate', bad)).status.message).toBe(MESSAGE)
+      expect(withoutSummaries((await call('ivpol/validate', bad)).status.message)).toBe(MESSAGE)
       const good = sub(withDebug(signed.pinned), 'ephemeralcontainers', PODS, stored)
       expect((await call('ivpol/validate', good)).allowed).toBe(true)
       const tagged = sub(withDebug(signed.tagged), 'ephemeralcontainers', PODS, stored)
@@ -216,6 +217,6 @@ describe('subresources', () => {
     expect((await call('ivpol/validate', request)).allowed).toBe(true)
     const before = deployment(signed.pinned)
     const status = sub(deployment(unsigned.pinned), 'status', DEPLOYMENTS, before)
-    expect((await call('ivpol/validate', status)).status.message).toBe(MESSAGE)
+    expect(withoutSummaries((await call('ivpol/validate', status)).status.message)).toBe(MESSAGE)
   })
 })

@@ -71,9 +71,15 @@ test('a missing image denies, and the other images are still pinned', async () =
   const validated = await call('ivpol/validate', requestFor(final))
   const { message } = validated.status
   expect(message).toMatch(
-    /^Policy pin error: tag not found: failed to update digest: failed to resolve digest for image .*shop\/gone:1\.0: .*tag 1\.0 not found$/,
+    /^Policy pin error: tag not found: could not verify image \S+shop\/gone:1\.0; correct the name, or push the image/,
   )
   expect(validated.status.details.causes).toEqual([
-    { reason: 'ImageVerificationError', field: `pin[${gone}]`, message },
+    {
+      reason: 'ImageVerificationError',
+      field: `pin[${gone}]`,
+      message: expect.stringContaining(
+        `failed to update digest: failed to resolve digest for image ${gone}: `,
+      ),
+    },
   ])
 })

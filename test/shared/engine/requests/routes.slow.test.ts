@@ -104,7 +104,7 @@ describe('routes', () => {
       },
     ]) {
       const denied = await call('ivpol/validate/sign', requestFor(object))
-      expect(denied.status.message).toBe('Policy sign failed: every image must be signed')
+      expect(denied.status.message).toContain('Policy sign failed: every image must be signed (')
       expect(denied.status.details.causes).toMatchObject([
         { reason: 'ImageVerificationFailed', field: `sign[${unsigned.pinned}]` },
       ])

@@ -20,11 +20,11 @@ test.each<[string, EnvelopeOptions[], boolean]>([
 ])('whether the denial for %s suggests waiting: $2', async (_, signatures, isSuggested) => {
   arrange(signer, { revoked: JOB })
   const engine = await createSignerEngine(world, signer)
-  const { warnings } = await engine.validate(
+  const { status } = await engine.validate(
     requestFor(podWith([await push(...signatures)])),
     callFor(),
   )
-  expect(warnings.join().includes(NOT_YET)).toBe(isSuggested)
+  expect(status?.message.includes(NOT_YET)).toBe(isSuggested)
 })
 
 test.each([

@@ -92,6 +92,7 @@ describe.each([
     expect(found).toEqual({
       status: 'rejected',
       reason: `no signature found for ${stage.registry.host}/app@${image.descriptor.digest}: no Notary Project signature among its referrers`,
+      summary: 'no signature found',
       candidates: [],
     })
   })

@@ -106,6 +106,7 @@ describe('a Sigstore bundle counts', () => {
     expect(await stage.verify(image, attestor)).toEqual({
       status: 'rejected',
       reason: `no signature found for ${stage.registry.host}/app@${image.descriptor.digest}: neither tag sha256-${hexOf(image)}.sig nor a Sigstore bundle among its referrers`,
+      summary: 'no signature found',
       candidates: [],
     })
     await signImage(stage.target, image, [ours], 'dsse')

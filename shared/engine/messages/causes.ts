@@ -1,0 +1,60 @@
+import { AdmissionError, classifyError, ERROR_CAUSES } from '../../errors.ts'
+import type { OutcomeRecord } from '../../seal/types.ts'
+import type { Finding } from '../evaluation.ts'
+import { type FailureCause, isNotFound } from './failure.ts'
+
+// By these properties of a policy's outcome, mutate tells validate what only it has seen. Validate
+// reads them only where the seal vouches for them, and they never decide whether it admits.
+const CAUSE_PROPERTY = 'countersign.dev/cause'
+const SUMMARY_PROPERTY = 'countersign.dev/summary'
+
+/** Lists each cause of a finding once. The list is empty unless it is a failure or an error. */
+export function listFailureCauses(finding: Finding): readonly FailureCause[] {
+  const { status, failureCauses, causes = [] } = finding
+  if (status !== 'fail' && status !== 'error') return []
+  if (failureCauses !== undefined) return failureCauses
+  if (status === 'fail') return ['rejected']
+  return causes.length === 0 ? ['other'] : [...new Set(causes.map(classifyError))]
+}
+
+/** True if the same request may pass once a service answers again. */
+export function isOnlyOutage(finding: Finding): boolean {
+  const causes = listFailureCauses(finding)
+  return causes.length > 0 && causes.every((cause) => cause === 'outage')
+}
+
+/** Writes the properties that `withRecordedFailure` reads. */
+export function toProperties(finding: Finding, needsSummary: boolean): Record<string, string> {
+  const { status, summary, failureCauses } = finding
+  const causes = status === 'error' ? listFailureCauses(finding) : (failureCauses ?? [])
+  // These two follow from the status alone.
+  const isPlain = causes.every((cause) => cause === (status === 'error' ? 'other' : 'rejected'))
+  return {
+    ...(!isPlain && { [CAUSE_PROPERTY]: causes.join(' ') }),
+    ...(needsSummary && summary !== undefined && { [SUMMARY_PROPERTY]: summary }),
+  }
+}
+
+/** Replaces the failure of a finding by the one that a sealed outcome records. */
+export function withRecordedFailure(finding: Finding, record: OutcomeRecord): Finding {
+  const { status, message, properties = {} } = record
+  const words = properties[CAUSE_PROPERTY]?.split(' ') ?? []
+  const known = words.flatMap((word) => FAILURE_CAUSES.filter((cause) => cause === word))
+  const plain: FailureCause = status === 'fail' ? 'rejected' : 'other'
+  const notFound = known
+    .filter(isNotFound)
+    .map((reason) => new AdmissionError('REGISTRY_NOT_FOUND', message, { reason }))
+  return {
+    ...finding,
+    status,
+    message,
+    summary:
+      properties[SUMMARY_PROPERTY] ?? (message === finding.message ? finding.summary : undefined),
+    failureCauses: known.length > 0 ? known : [plain],
+    causes: [...(finding.causes ?? []), ...notFound],
+    failures: undefined,
+    reasons: [],
+  }
+}
+
+const FAILURE_CAUSES: readonly FailureCause[] = ['rejected', ...ERROR_CAUSES]

@@ -1,0 +1,176 @@
+import { isPinned } from '../../image/pin.ts'
+import type { EvaluationResult } from '../../policy/evaluate.ts'
+import { getImages } from '../../policy/images.ts'
+import { isImagePolicy, SECRET_RESOURCES } from '../../policy/types.ts'
+import { isNewImage } from '../../policy/update/new-images.ts'
+import type { Finding } from '../evaluation.ts'
+import { type Learned, unreadOf } from '../host-calls/settled.ts'
+import { listDecidingReasons } from './deciding-reasons.ts'
+import type { ImageFailure } from './failure.ts'
+import { type Assume, type Evaluated, keyOf, MAX_RETRIED_IMAGES, retry } from './retrial.ts'
+import { listCauses, withFailures } from './summary.ts'
+
+/**
+ * Adds to each failure of an image policy which images have caused it and why, and keeps only the
+ * reasons that have a part in it. No status changes.
+ */
+export function withFailingImages(findings: readonly Finding[], evaluated: Evaluated): Finding[] {
+  return findings.map((finding) => {
+    const { status, prepared, failures } = finding
+    const isBad = status === 'fail' || status === 'error'
+    if (!isBad || !isImagePolicy(prepared.policy) || failures !== undefined) return finding
+    // An image that a policy extracts from a Secret is one of its values.
+    const { group, resource } = evaluated.view.request.resource
+    if (SECRET_RESOURCES.get(resource) === group)
+      return { ...finding, reasons: listDecidingReasons(finding, evaluated) }
+    if (finding.isUnpinned) return withFailures(finding, listOtherTags(finding, evaluated))
+    if (finding.image !== undefined) return explainMissingEvidence(finding, evaluated)
+    return status === 'fail' ? explainFailure(finding, evaluated) : explainError(finding, evaluated)
+  })
+}
+
+/** The message names only the first image without a digest. */
+function listOtherTags({ prepared, images, image }: Finding, { view }: Evaluated): ImageFailure[] {
+  return images
+    .filter((each) => each !== image && !isPinned(each) && isNewImage(prepared, view, each))
+    .map((each) => ({ image: each, reason: 'no digest either' }))
+}
+
+/** Explains a failure under `required`, whose evidence may come from another policy. */
+function explainMissingEvidence(finding: Finding, evaluated: Evaluated): Finding {
+  const { callCache } = evaluated
+  const { policy } = finding.prepared
+  const failures = finding.images.flatMap((image): ImageFailure[] => {
+    const evidence = callCache.evidence(policy, image)
+    if (evidence === 'verified') return []
+    const errors = callCache.failedAttempts(policy, image).map((error) => ({ image, error }))
+    const own = errors.length > 0 ? errors : callCache.learned(policy, image).flatMap(toFailure)
+    return own.length > 0 || image === finding.image ? own : [{ image, reason: 'not verified' }]
+  })
+  const reasons = listDecidingReasons(finding, evaluated)
+  const explained = withFailures({ ...finding, reasons }, failures)
+  // The policy itself has passed, so errors may be all that speaks against the images.
+  const hasRejected = !failures.some(({ image }) => image === finding.image)
+  return hasRejected ? explained : { ...explained, failureCauses: listCauses(failures) }
+}
+
+function explainFailure(finding: Finding, evaluated: Evaluated): Finding {
+  const alone = judgeEachImage(finding, finding.images, evaluated)
+  const deciding = finding.reasons.length === 0 ? [] : listDecidingReasons(finding, evaluated)
+  if (alone === undefined) {
+    // The policy fails without any image too. Signatures have a part only if they change its result.
+    const atBest = retry(finding, finding.images, () => 'all', evaluated)
+    const isSame = atBest.status === 'fail' && atBest.message === finding.message
+    const reasons = isSame ? [] : deciding
+    return withFailures({ ...finding, reasons }, selectLearned(finding, reasons).flatMap(toFailure))
+  }
+  const reasons = deciding.filter(({ image }) => alone.get(image)?.status !== 'pass')
+  const learned = selectLearned(finding, reasons)
+  const failures = [...new Set(finding.images)].flatMap((image) => {
+    const result = alone.get(image)
+    const own = learned.filter(({ query }) => query.image === image).flatMap(toFailure)
+    if (result?.status !== 'fail') return own
+    const unwanted = listUnwanted(finding, image, evaluated)
+    if (unwanted.length > 0) return unwanted
+    // Without a reason, an image that fails another validation would be blamed for this one.
+    return own.length > 0 || result.message !== finding.message ? own : [{ image }]
+  })
+  return withFailures({ ...finding, reasons }, failures)
+}
+
+/** An error ends the evaluation, so it may hide the errors of other images, and their rejection. */
+function explainError(finding: Finding, evaluated: Evaluated): Finding {
+  const { prepared, causes = [] } = finding
+  const { callCache, view } = evaluated
+  const reasons = finding.reasons.length === 0 ? [] : listDecidingReasons(finding, evaluated)
+  const matched = getImages(prepared, view)
+  const images = matched.status === 'ok' ? [...new Set(matched.all)] : []
+  const learnedOf = (image: string) => callCache.learned(prepared.policy, image)
+  const errorsOf = (image: string): ImageFailure[] => [
+    ...learnedOf(image).flatMap(({ query: { attestor, attestation }, settled }) => {
+      const error = unreadOf(settled)
+      return error ? { image, attestor, attestation, error } : []
+    }),
+    ...callCache.failedReads(prepared.policy, image).map((error) => ({ image, error })),
+  ]
+  const reported = images.flatMap(errorsOf).filter(({ error }) => error && causes.includes(error))
+  // An error that is about no image, such as one of CEL, keeps its message.
+  const isAboutImages = causes.every((cause) => reported.some(({ error }) => error === cause))
+  if (causes.length === 0 || !isAboutImages) return { ...finding, reasons }
+  // Nothing has been asked about an exempt image.
+  const asked = images.filter((image) => learnedOf(image).length + errorsOf(image).length > 0)
+  const alone = judgeEachImage(finding, asked, evaluated)
+  const failures = asked.flatMap((image) => {
+    const { status } = alone?.get(image) ?? {}
+    const errors = errorsOf(image)
+    if (status === 'pass') return reported.filter((each) => each.image === image)
+    if (status !== 'fail' && !(status === 'error' && failsAtBest(finding, image, evaluated)))
+      return errors
+    const rejections = [
+      ...listUnwanted(finding, image, evaluated),
+      ...learnedOf(image).flatMap((each) => (unreadOf(each.settled) ? [] : toFailure(each))),
+    ]
+    return [...errors, ...(rejections.length > 0 ? rejections : [{ image }])]
+  })
+  return withFailures({ ...finding, reasons }, failures)
+}
+
+/**
+ * Evaluates the policy for each image alone. Undefined if it passes under no assumption about the
+ * other images, since its result then says nothing about a single one.
+ */
+function judgeEachImage(
+  finding: Finding,
+  images: readonly string[],
+  evaluated: Evaluated,
+): Map<string, EvaluationResult> | undefined {
+  const assumptions = [undefined, 'all', 'none'] as const
+  const at = assumptions.findIndex(
+    (assumed) => retry(finding, [], () => assumed, evaluated).status === 'pass',
+  )
+  if (at < 0) return undefined
+  const retried = [...new Set(images)].slice(0, MAX_RETRIED_IMAGES)
+  const about = (image: string): Assume => {
+    return (evidence) => (evidence.image === image ? undefined : assumptions[at])
+  }
+  return new Map(retried.map((image) => [image, retry(finding, [image], about(image), evaluated)]))
+}
+
+/** True if the image fails even where every verification that could not be finished succeeds. */
+function failsAtBest(finding: Finding, image: string, evaluated: Evaluated): boolean {
+  const assume: Assume = (evidence, isInconclusive) =>
+    isInconclusive || evidence.image !== image ? 'all' : undefined
+  const { moreNeverHurts } = finding.prepared.policy
+  return moreNeverHurts && retry(finding, [image], assume, evaluated).status === 'fail'
+}
+
+/** Lists the valid signatures of an image that would pass without any, as under a block list. */
+function listUnwanted(finding: Finding, image: string, evaluated: Evaluated): ImageFailure[] {
+  const { policy } = finding.prepared
+  if (policy.moreNeverHurts) return []
+  const verified = evaluated.callCache
+    .learned(policy, image)
+    .filter(({ settled }) => settled.status === 'verified' || settled.status === 'sealed')
+  if (verified.length === 0) return []
+  if (retry(finding, [image], () => 'none', evaluated).status !== 'pass') return []
+  return verified.map(({ query: { attestor, attestation } }) => ({
+    image,
+    attestor,
+    attestation,
+    reason: 'it has a signature that the policy forbids',
+  }))
+}
+
+function selectLearned({ learned = [] }: Finding, reasons: Finding['reasons']): Learned[] {
+  const wanted = new Set(reasons.map((each) => keyOf(each) + each.attestor))
+  return learned.filter(({ query }) => wanted.has(keyOf(query) + query.attestor))
+}
+
+function toFailure({ query: { image, attestor, attestation }, settled }: Learned): ImageFailure[] {
+  const about = { image, attestor, attestation }
+  if (settled.status === 'rejected')
+    return [{ ...about, reason: settled.summary ?? settled.reason, isUnsigned: true }]
+  if (settled.status === 'uncovered')
+    return [{ image, reason: 'it is not covered by the sealed outcomes of the mutate phase' }]
+  return 'error' in settled ? [{ ...about, error: settled.error }] : []
+}

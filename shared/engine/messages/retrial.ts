@@ -1,0 +1,85 @@
+import type { Host, HostCall } from '../../cel/types.ts'
+import { type EvaluationResult, evaluate } from '../../policy/evaluate.ts'
+import type { PartialExemption } from '../../policy/exemption.ts'
+import { COUNTS } from '../../policy/image-library.ts'
+import type { RequestView } from '../../policy/request-view.ts'
+import type { Exemptions, Finding, Reason } from '../evaluation.ts'
+import { type CallCache, createPass } from '../host-calls/call-cache.ts'
+
+// Only a policy knows what is enough for it. So to tell what made it fail, it is evaluated again
+// under assumptions, from the answers that the call cache has. No verdict follows from that.
+
+/**
+ * Images for which a failed policy is evaluated again, to tell which of them caused it: more than
+ * real Pods have, and few enough that a denial stays cheap.
+ */
+export const MAX_RETRIED_IMAGES = 32
+
+/** The inputs of the evaluation that gave the findings. */
+export interface Evaluated {
+  view: RequestView
+  callCache: CallCache
+  exemptions: Exemptions
+}
+
+/** An image's signature, or one of its attestations. */
+export type Evidence = Pick<Reason, 'image' | 'attestation'>
+
+/** Says whether all attestors or none are taken to have verified it. Undefined assumes nothing. */
+export type Assume = (evidence: Evidence, isInconclusive: boolean) => 'all' | 'none' | undefined
+
+/**
+ * Gives the policy's result if `images` had only these images. The assumptions also reach policies
+ * that read their images from the object.
+ */
+export function retry(
+  { prepared }: Finding,
+  images: readonly string[],
+  assume: Assume,
+  { view, callCache, exemptions }: Evaluated,
+): EvaluationResult {
+  const pass = createPass('low')
+  const host: Host = (call) => {
+    const seen = pass.seen.length
+    const answer = callCache.peek(prepared.policy, call, pass)
+    const attestors = call.args.at(-1)
+    if (!COUNTS.has(call.name) || !Array.isArray(attestors)) return answer
+    const assumed = assume(evidenceOf(call), answer.kind === 'error' || pass.seen.length > seen)
+    if (assumed === undefined) return answer
+    return { kind: 'value', value: assumed === 'all' ? attestors.length : 0 }
+  }
+  return evaluate(prepared, view, host, exemptOthers(images, exemptions.get(prepared)))
+}
+
+/** Exempts every other image, and leaves the values that exceptions allow as they are. */
+export function exemptOthers(
+  kept: readonly string[],
+  exemption: PartialExemption | undefined,
+): PartialExemption {
+  const only = (images: readonly string[]) => images.filter((each) => kept.includes(each))
+  return {
+    status: 'partial',
+    exceptions: [],
+    withValues: [],
+    unjudged: new Set(),
+    exemptsTag: () => false,
+    namesImage: () => false,
+    variable: exemption?.variable ?? { allowedImages: [], allowedValues: [] },
+    judge: ({ map, all }) => ({
+      status: 'ok',
+      map: Object.fromEntries(Object.entries(map).map(([name, images]) => [name, only(images)])),
+      all: only(all),
+    }),
+  }
+}
+
+function evidenceOf({ name, args: [image, attestation] }: HostCall): Evidence {
+  return {
+    image: String(image),
+    ...(name === 'verifyAttestationSignatures' && { attestation: String(attestation) }),
+  }
+}
+
+export function keyOf({ image, attestation }: Evidence): string {
+  return JSON.stringify([image, attestation ?? null])
+}

@@ -1,0 +1,159 @@
+import { type AdmissionError, classifyError, toPublicError } from '../../errors.ts'
+import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
+import { shortenImages } from '../../policy/denial-message.ts'
+import { truncate, truncateMiddle } from '../../truncate.ts'
+import type { Finding } from '../evaluation.ts'
+import { type FailureCause, type ImageFailure, isNotFound } from './failure.ts'
+import { describeCause } from './outage.ts'
+import { withoutDigests } from './reporting.ts'
+
+// A summary is what the author of a Pod is told: which images failed, why, and what to do. It says
+// each thing once. Logs, events and reports keep the policy's whole message and reasons.
+
+/** One cause of one image, characters: it must fit into a controller's event beside the image. */
+const MAX_DETAIL_CHARS = 600
+
+/** Different causes in one summary. With their images they stay below `MAX_SUMMARY_CHARS` as a rule. */
+const MAX_GROUPS = 8
+
+/** A summary, characters. It has room for twenty images with their digests. */
+const MAX_SUMMARY_CHARS = 4000
+
+const REFUSAL_ADVICE = "use another image, or ask the registry's administrator"
+
+/** The error about an unsupported signature has its own advice. */
+const ADVICE: Partial<Record<FailureCause, string>> = {
+  outage: 'try again later',
+  'tag-not-found': 'correct the name, or push the image',
+  'digest-not-found': 'correct the name, or push the image',
+  'image-refused': REFUSAL_ADVICE,
+}
+
+/** Says what to do if a registry refuses an image, for a report that has the policy's whole message. */
+export function adviseOnRefusal(errors: readonly AdmissionError[] = []): string[] {
+  return errors.some((error) => classifyError(error) === 'image-refused') ? [REFUSAL_ADVICE] : []
+}
+
+/** Adds the failures of images to a finding, with their summary and their causes. */
+export function withFailures(finding: Finding, failures: readonly ImageFailure[]): Finding {
+  if (failures.length === 0) return finding
+  const causes = listCauses(failures)
+  const isError = finding.status === 'error'
+  const parts = [...describeGroups(failures, finding), ...advise(failures, causes)]
+  return {
+    ...finding,
+    failures,
+    summary: parts.length === 0 ? undefined : truncate(parts.join('; '), MAX_SUMMARY_CHARS),
+    ...(isError && { failureCauses: causes }),
+  }
+}
+
+export function listCauses(failures: readonly ImageFailure[]): FailureCause[] {
+  return [...new Set(failures.map(({ error }) => (error ? classifyError(error) : 'rejected')))]
+}
+
+/** Images that fail for the same reason. */
+interface Group {
+  /** The start of the text, if an error is the reason. */
+  cause: string | undefined
+  detail: string
+  images: string[]
+}
+
+function describeGroups(failures: readonly ImageFailure[], finding: Finding): string[] {
+  const groups = groupByReason(failures, finding)
+  const isNamed = (image: string) => finding.status === 'fail' && finding.message.includes(image)
+  const [first] = groups
+  if (groups.length === 1 && first?.images.every(isNamed))
+    return first.cause || first.detail ? [`${first.cause ?? ''}${first.detail}`] : []
+  const shown = new Set<string>()
+  const name = (image: string) => {
+    const isRepeated = isNamed(image) || shown.has(image)
+    shown.add(image)
+    return isRepeated ? shortenImages(image) : image
+  }
+  const texts = groups.slice(0, MAX_GROUPS).map(({ cause, detail, images }) => {
+    const names = images.slice(0, MAX_LISTED_ERRORS).map(name).join(', ')
+    const more = images.length - MAX_LISTED_ERRORS
+    const subject = `image${images.length > 1 ? 's' : ''} ${names}${more > 0 ? ` and ${more} more` : ''}`
+    const start = cause === undefined ? subject : `${cause}could not verify ${subject}`
+    // The summary of an error does not follow the policy's message, which would say why.
+    const isBare = cause === undefined && finding.status === 'error'
+    const end = detail || (isBare ? 'the policy rejects it' : '')
+    return end === '' ? start : `${start}: ${end}`
+  })
+  const omitted = new Set(groups.slice(MAX_GROUPS).flatMap(({ images }) => images))
+  const more = [...omitted].filter((image) => !shown.has(image)).length
+  return more === 0 ? texts : [...texts, `${more} more images fail too`]
+}
+
+/** Errors come first, as they do in the policy's message. */
+function groupByReason(failures: readonly ImageFailure[], { prepared }: Finding): Group[] {
+  // The attestor is named only where the reader could wonder which one is meant.
+  const hasSeveral = prepared.policy.attestors.length > 1
+  const byImage = new Map<string, { failure: ImageFailure; text: string; attestors: Set<string> }>()
+  for (const failure of failures) {
+    const { image, attestor, attestation, error, reason = '' } = failure
+    const text = error ? describeError(error, image) : withoutDigests(reason)
+    // A registry's error is the same whatever was asked for.
+    const isOfRegistry = error?.code.startsWith('REGISTRY_') || error?.code === 'DEADLINE_EXCEEDED'
+    const key = JSON.stringify(isOfRegistry ? [image, error?.code] : [image, attestation, text])
+    const own = isOfRegistry ? { image, error } : failure
+    const entry = byImage.get(key) ?? { failure: own, text, attestors: new Set<string>() }
+    if (hasSeveral && attestor && !isOfRegistry) entry.attestors.add(attestor)
+    byImage.set(key, entry)
+  }
+  const groups = new Map<string, Group>()
+  for (const { failure, text, attestors } of byImage.values()) {
+    const { image, attestation, error } = failure
+    const whose = [
+      ...(attestation ? [`attestation ${attestation}`] : []),
+      ...(attestors.size > 0 ? [`attestor ${[...attestors].join(' and ')}`] : []),
+    ].join(', ')
+    const detail = truncateMiddle([whose, text].filter(Boolean).join(': '), MAX_DETAIL_CHARS)
+    const cause = error && describeCause(error, image)
+    const key = JSON.stringify([cause, detail])
+    const group = groups.get(key) ?? { cause, detail, images: [] }
+    group.images.push(image)
+    groups.set(key, group)
+  }
+  const all = [...groups.values()]
+  return [...all.filter(({ cause }) => cause !== undefined), ...all.filter(isRejection)]
+}
+
+function isRejection({ cause }: Group): boolean {
+  return cause === undefined
+}
+
+/** An error's message without the name of the call, where that only repeats the image's name. */
+function describeError(error: AdmissionError, image: string): string {
+  const { message } = toPublicError(error)
+  const [, host, called, named, rest = message] = REGISTRY_CALL.exec(message) ?? []
+  const repository = (called ?? named)?.replace(/^library\//, '')
+  const isOwn = repository !== undefined && image.includes(repository) && isSameHost(host, image)
+  if (!isOwn) return withoutDigests(message)
+  return withoutDigests(isNotFound(classifyError(error)) ? rest.replace(NOT_FOUND, '') : rest)
+}
+
+/** `GET HOST/v2/REPOSITORY/manifests/TAG: `, or `HOST/REPOSITORY: ` with or without what was read. */
+const REGISTRY_CALL =
+  /^(?:GET |HEAD )?([^\s/]+)\/(?:v2\/(\S+?)\/(?:manifests|blobs|referrers)\/\S+|([^\s:]+)(?:: (?:manifest|blob) \S+)?): (.*)$/s
+
+const NOT_FOUND = /^(?:tag|digest) \S+ not found(?:; |$)/
+
+function isSameHost(host: string | undefined, image: string): boolean {
+  return image.startsWith(`${host}/`) || host === 'registry-1.docker.io'
+}
+
+/** Trying again is advised only if nothing else has to be done. */
+function advise(failures: readonly ImageFailure[], causes: readonly FailureCause[]): string[] {
+  const ofErrors = causes.flatMap((cause) =>
+    cause === 'outage' && causes.length > 1 ? [] : (ADVICE[cause] ?? []),
+  )
+  const unsigned = failures.filter(({ isUnsigned }) => isUnsigned)
+  const verbs = [...new Set(unsigned.map(({ attestation }) => (attestation ? 'attest' : 'sign')))]
+  const what = new Set(unsigned.map(({ image }) => image)).size > 1 ? 'images' : 'image'
+  const signing =
+    verbs.length > 0 ? [`${verbs.join(' and ')} the ${what} as the policy requires`] : []
+  return [...new Set([...ofErrors, ...signing])]
+}

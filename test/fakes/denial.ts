@@ -1,0 +1,14 @@
+/** The parentheses after a policy's message, with one level of parentheses inside. */
+const SUMMARY =
+  / \((?:images? |no (?:valid )?(?:signature|attestation)|attest(?:or|ation) |as for policy |it has a signature|registry \S+ |the key service )(?:[^()]|\([^()]*\))*\)/g
+
+/** The remarks that share those parentheses. */
+const REMARKS = /; ((?:exception \S+ ended|already failing|admitted, because).*)\)$/
+
+/** A denial or warning without the failing images and their causes, for tests about something else. */
+export function withoutSummaries(text = ''): string {
+  return text.replace(SUMMARY, (summary) => {
+    const remarks = REMARKS.exec(summary)?.[1]
+    return remarks === undefined ? '' : ` (${remarks})`
+  })
+}
