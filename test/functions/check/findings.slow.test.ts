@@ -15,6 +15,7 @@ import {
   signed,
   useImages,
   validating,
+  withhold,
   world,
 } from './fixtures.ts'
 import { listing, NAMESPACES, running, type Setup, startFunctions } from './setup.ts'
@@ -50,6 +51,19 @@ const ROWS: Row[] = [
     () => pods('unsigned', 'old'),
     ['fail policy-rejects'],
     /all 2 workloads/,
+  ],
+  [
+    'only an unsupported signature',
+    () => ({ policies: [signed()] }),
+    () => pods('future'),
+    ['fail policy-fails'],
+    /a signature is not supported: .*lists the images to sign again/,
+  ],
+  [
+    'an unsupported signature beside a valid one',
+    () => ({ policies: [signed()] }),
+    () => pods('future', 'signed'),
+    [],
   ],
   [
     'a wrong key',
@@ -112,6 +126,13 @@ const ROWS: Row[] = [
     () => ({ policies: [signed()], platform: { fetch: refuse('/shop/old') } }),
     () => [...pods('signed'), sealed(running('old', images.old))],
     ['fail registry-fails'],
+  ],
+  [
+    'a registry that withholds one image that was verified before',
+    () => ({ policies: [signed()], platform: { fetch: withhold('/shop/old') } }),
+    () => [...pods('signed'), sealed(running('old', images.old))],
+    ['note registry-fails'],
+    /cannot verify Pod shop\/old: registry \S+ refuses the image: .*replace the image/,
   ],
   [
     'a repository that refuses one old workload',

@@ -5,12 +5,13 @@ import { AdmissionError } from '#shared/errors.ts'
 import { objectsAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { FetchPort, KmsPort } from '#shared/ports.ts'
+import { pushWithFutureBundle } from '#test/fakes/future-bundle.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { createWorld, NO_KMS, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 import { running } from './setup.ts'
 
 export let world: World
-export let images: Record<'signed' | 'unsigned' | 'old' | 'other', PushedImage>
+export let images: Record<'signed' | 'unsigned' | 'future' | 'old' | 'other', PushedImage>
 
 export function useImages(): void {
   beforeAll(async () => {
@@ -18,6 +19,7 @@ export function useImages(): void {
     images = {
       signed: await world.push('shop/signed', ['release']),
       unsigned: await world.push('shop/unsigned', []),
+      future: await pushWithFutureBundle(world, 'shop/future'),
       old: await world.push('shop/old', []),
       other: await world.push('shop/other', ['other']),
     }
@@ -52,6 +54,12 @@ export function refuse(text: string, refusing = { on: true }): FetchPort {
   const denial = { errors: [{ code: 'DENIED' }] }
   return async (url, init) =>
     refusing.on && url.includes(text) ? Response.json(denial, { status: 403 }) : fetch(url, init)
+}
+
+/** A registry that withholds the images whose paths have this text, as Harbor does. */
+export function withhold(text: string): FetchPort {
+  return async (url, init) =>
+    url.includes(text) ? new Response(null, { status: 412 }) : fetch(url, init)
 }
 
 export function createKms(rights: { read: boolean }): KmsPort {

@@ -1,3 +1,4 @@
+import { adviseOnRefusal } from '../../../engine/messages/summary.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest } from '../../../image/pin.ts'
@@ -65,7 +66,10 @@ export async function explainRestart(
   if (result.status !== 'fail')
     return report(
       'unknown',
-      `could not tell whether a new Pod would pass: ${result.message}`,
+      [
+        `could not tell whether a new Pod would pass: ${result.message}`,
+        ...adviseOnRefusal(result.causes),
+      ].join('; '),
       tagged,
     )
   return moved.length > 0

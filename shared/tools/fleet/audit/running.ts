@@ -1,3 +1,4 @@
+import { adviseOnRefusal } from '../../../engine/messages/summary.ts'
 import { isPinned } from '../../../image/pin.ts'
 import { stringifyJson } from '../../../json.ts'
 import type { Container, RunningPod } from './pod.ts'
@@ -48,7 +49,7 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
     {
       type: status === 'fail' && !isInDoubt ? 'fail' : 'unknown',
       policy,
-      message: [result.message, ...notes].join('; '),
+      message: [result.message, ...adviseOnRefusal(result.causes), ...notes].join('; '),
       images: toRunningImages(images),
       reasons: toReasons(reasons, containers),
     },

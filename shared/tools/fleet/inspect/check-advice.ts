@@ -32,6 +32,10 @@ export function adviseOnError(result: Evidence, policy: CompiledPolicy, subject:
       return result.host === undefined
         ? 'correct registries.mirrors or registries.allow as the message says, and deploy'
         : `add ${host} to registries.allow, and deploy`
+    case 'REGISTRY_REFUSED':
+      return `replace the image, or have the administrator of ${host} release it`
+    case 'SIGNATURE_UNSUPPORTED':
+      return `run \`countersign audit --cluster ${subject.cluster.name}\`, which lists the images to sign again`
     case 'REGISTRY_THROTTLED':
       return `give the functions a login for ${host} in registries.credentials, or a mirror`
     case 'REGISTRY_UNREACHABLE':

@@ -149,9 +149,11 @@ function judgeRegistry(
   const pods = evidence.map(({ answer }) => answer.pod)
   const isAll = !isCutShort && results.every(({ answer }) => pods.includes(answer.pod))
   // A registry may refuse a repository that has never existed as it refuses a wrong password.
-  const isLost = pods.some(
-    (pod) =>
-      pod.sealedImages?.some((image) => getRegistry(image) === registry) ||
+  // An image that it withholds on purpose says nothing about the others.
+  const isLost = evidence.some(
+    ({ code, answer: { pod } }) =>
+      (code !== 'REGISTRY_REFUSED' &&
+        pod.sealedImages?.some((image) => getRegistry(image) === registry)) ||
       (isAll && pod.hasDigests),
   )
   return { ...about, state: isLost ? 'fails' : 'doubtful', evidence }

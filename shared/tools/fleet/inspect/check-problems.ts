@@ -96,6 +96,8 @@ function describeOfPolicy(
       `${name} cannot verify, because ${who} cannot use the key of attestor ${first.attestor}: ${why}`,
       advice,
     ]
+  if (first.code === 'REGISTRY_REFUSED')
+    return ['registry-fails', `${name} cannot verify ${pod}: ${why}`, advice]
   if (type === 'registry')
     return [
       'registry-fails',

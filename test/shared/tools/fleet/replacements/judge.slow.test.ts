@@ -14,6 +14,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
 import { ENV } from '#test/contract/deploy.ts'
+import { pushWithFutureBundle } from '#test/fakes/future-bundle.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod, storedNamespace, writeAuditProject } from '#test/fakes/running.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
@@ -335,6 +336,14 @@ describe('an error', () => {
   test.each<[string, () => unknown, string, Setup, string]>([
     ['a registry that answers 503', failRegistry(503), signed.pinned, {}, 'unavailable'],
     ['a registry that answers 429', failRegistry(429), signed.pinned, {}, 'unavailable'],
+    ['a registry that withholds the image', failRegistry(412), signed.pinned, {}, 'rejected'],
+    [
+      'a withheld image under a block list',
+      failRegistry(451),
+      unsigned.pinned,
+      blockList,
+      'rejected',
+    ],
     ['a registry that refuses the login', failRegistry(403), signed.pinned, {}, 'rejected'],
     [
       'a key service that is down',
@@ -379,6 +388,29 @@ describe('an error', () => {
     expect(await run()).toEqual([{ status: 'pass' }])
     fail()
     expect(await run()).toMatchObject([{ status }])
+  })
+
+  test.each([
+    {
+      name: 'an unsupported signature',
+      push: () => pushWithFutureBundle(world, 'future'),
+      advice: /a signature is not supported: .*sign the image again/,
+    },
+    {
+      name: 'an image that its registry withholds',
+      push: async () => {
+        failRegistry(412)()
+        return signed
+      },
+      advice: /refuses the image: .*use another image/,
+    },
+  ])('for $name keeps no entry, and the audit says what to do', async ({ push, advice }) => {
+    const { lists, start } = await open([ownedPod('db', [(await push()).pinned])], {})
+    const { entries } = await start().judgeEntries(lists)
+    expect(entries.map(({ verdict }) => verdict)).toEqual([
+      { status: 'rejected', policy: 'signed', message: expect.any(String) },
+    ])
+    expect(JSON.stringify(await start().audit())).toMatch(advice)
   })
 
   test.each([
