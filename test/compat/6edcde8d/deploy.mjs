@@ -59,7 +59,10 @@ const TOOLS = {
 
 /** Starts a server for a config, and returns a function that asks it as a direct invocation does. */
 function startVersion(config) {
-  const running = start(program, words(`serve --config ${config} --answer-checks`), { input: null })
+  const running = start(program, words(`serve --config ${config} --answer-checks`), {
+    input: null,
+    isServer: true,
+  })
   const waiting = []
   createInterface(running.child.stdout).on('line', (line) => {
     const { id, ...answer } = JSON.parse(line)

@@ -90,7 +90,7 @@ cluster.objects = readStored('workloads', 'webhooks', 'openreports')
 export async function startFunctions(config) {
   const ports = `--port ${takePort()} --metrics-port ${takePort()}`
   const line = `serve ${config} --host 127.0.0.1 ${ports} --tls-cert fleet/tls.crt --tls-key test.key`
-  const listening = await waitForEvent(start(program, words(line)), 'listening')
+  const listening = await waitForEvent(start(program, words(line), { isServer: true }), 'listening')
   routePorts({ [PORTS.functions]: listening.port })
   cluster.locate = (url) => url.replace(`:${PORTS.functions}/`, `:${listening.port}/`)
   return listening

@@ -85,15 +85,15 @@ export function routePorts(ports) {
 
 /**
  * Starts Node on a file. `out` and `err` grow while it runs, and `ended` adds the exit `code`. With
- * `input: null`, its standard input stays open.
+ * `input: null`, its standard input stays open. With `isServer`, it may run as long as the script.
  */
-export function start(file, parameters = [], { input = '', env: added } = {}) {
+export function start(file, parameters = [], { input = '', env: added, isServer = false } = {}) {
   // Most commands end before optimized code has paid for its compilation.
   const preload = ['--no-opt', '--import', path.join(harness, 'preload.mjs')]
   const child = spawn(process.execPath, [...preload, file, ...parameters], {
     cwd: work,
     env: { ...env, ...added },
-    timeout: MAX_RUN_MS,
+    timeout: isServer ? undefined : MAX_RUN_MS,
     killSignal: 'SIGKILL',
   })
   children.add(child)
