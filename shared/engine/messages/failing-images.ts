@@ -4,6 +4,7 @@ import { getImages } from '../../policy/images.ts'
 import { isImagePolicy, SECRET_RESOURCES } from '../../policy/types.ts'
 import { isNewImage } from '../../policy/update/new-images.ts'
 import type { Finding } from '../evaluation.ts'
+import { isGood } from '../host-calls/call-parts.ts'
 import { type Learned, unreadOf } from '../host-calls/settled.ts'
 import { listDecidingReasons } from './deciding-reasons.ts'
 import type { ImageFailure } from './failure.ts'
@@ -55,7 +56,7 @@ function explainMissingEvidence(finding: Finding, evaluated: Evaluated): Finding
 }
 
 function explainFailure(finding: Finding, evaluated: Evaluated): Finding {
-  const alone = judgeEachImage(finding, finding.images, evaluated)
+  const alone = evaluateEachImage(finding, finding.images, evaluated)
   const deciding = finding.reasons.length === 0 ? [] : listDecidingReasons(finding, evaluated)
   if (alone === undefined) {
     // The policy fails without any image too. Signatures have a part only if they change its result.
@@ -93,23 +94,35 @@ function explainError(finding: Finding, evaluated: Evaluated): Finding {
     }),
     ...callCache.failedReads(prepared.policy, image).map((error) => ({ image, error })),
   ]
+  const rejectionsOf = (image: string) =>
+    learnedOf(image).flatMap((each) => (unreadOf(each.settled) ? [] : toFailure(each)))
   const reported = images.flatMap(errorsOf).filter(({ error }) => error && causes.includes(error))
   // An error that is about no image, such as one of CEL, keeps its message.
   const isAboutImages = causes.every((cause) => reported.some(({ error }) => error === cause))
   if (causes.length === 0 || !isAboutImages) return { ...finding, reasons }
   // Nothing has been asked about an exempt image.
   const asked = images.filter((image) => learnedOf(image).length + errorsOf(image).length > 0)
-  const alone = judgeEachImage(finding, asked, evaluated)
+  const alone = evaluateEachImage(finding, asked, evaluated)
+  if (alone === undefined) {
+    const atBest = evaluateAtBest(finding, asked, evaluated)
+    const message = atBest?.status === 'fail' ? atBest.message : undefined
+    const unsigned = asked.filter(
+      (image) => !learnedOf(image).some(({ settled }) => isGood(settled)),
+    )
+    const rejections = message === undefined ? [] : unsigned.flatMap(rejectionsOf)
+    return withFailures(
+      { ...finding, reasons },
+      [...asked.flatMap(errorsOf), ...rejections],
+      message,
+    )
+  }
   const failures = asked.flatMap((image) => {
-    const { status } = alone?.get(image) ?? {}
+    const { status } = alone.get(image) ?? {}
     const errors = errorsOf(image)
     if (status === 'pass') return reported.filter((each) => each.image === image)
-    if (status !== 'fail' && !(status === 'error' && failsAtBest(finding, image, evaluated)))
-      return errors
-    const rejections = [
-      ...listUnwanted(finding, image, evaluated),
-      ...learnedOf(image).flatMap((each) => (unreadOf(each.settled) ? [] : toFailure(each))),
-    ]
+    const atBest = status === 'error' ? evaluateAtBest(finding, [image], evaluated)?.status : status
+    if (atBest !== 'fail') return errors
+    const rejections = [...listUnwanted(finding, image, evaluated), ...rejectionsOf(image)]
     return [...errors, ...(rejections.length > 0 ? rejections : [{ image }])]
   })
   return withFailures({ ...finding, reasons }, failures)
@@ -119,7 +132,7 @@ function explainError(finding: Finding, evaluated: Evaluated): Finding {
  * Evaluates the policy for each image alone. Undefined if it passes under no assumption about the
  * other images, since its result then says nothing about a single one.
  */
-function judgeEachImage(
+function evaluateEachImage(
   finding: Finding,
   images: readonly string[],
   evaluated: Evaluated,
@@ -129,19 +142,37 @@ function judgeEachImage(
     (assumed) => retry(finding, [], () => assumed, evaluated).status === 'pass',
   )
   if (at < 0) return undefined
-  const retried = [...new Set(images)].slice(0, MAX_RETRIED_IMAGES)
+  // If there are too many images, those go first that a verification speaks against.
+  const { policy } = finding.prepared
+  const isSuspect = (image: string) =>
+    evaluated.callCache
+      .learned(policy, image)
+      .some(({ settled }) =>
+        policy.moreNeverHurts ? settled.status === 'rejected' : isGood(settled),
+      )
+  const retried = [...new Set([...images.filter(isSuspect), ...images])].slice(
+    0,
+    MAX_RETRIED_IMAGES,
+  )
   const about = (image: string): Assume => {
     return (evidence) => (evidence.image === image ? undefined : assumptions[at])
   }
   return new Map(retried.map((image) => [image, retry(finding, [image], about(image), evaluated)]))
 }
 
-/** True if the image fails even where every verification that could not be finished succeeds. */
-function failsAtBest(finding: Finding, image: string, evaluated: Evaluated): boolean {
-  const assume: Assume = (evidence, isInconclusive) =>
-    isInconclusive || evidence.image !== image ? 'all' : undefined
-  const { moreNeverHurts } = finding.prepared.policy
-  return moreNeverHurts && retry(finding, [image], assume, evaluated).status === 'fail'
+/**
+ * Gives the result for these images if every verification that could not be finished succeeded.
+ * Undefined for a policy that such a success could make fail.
+ */
+function evaluateAtBest(
+  finding: Finding,
+  images: readonly string[],
+  evaluated: Evaluated,
+): EvaluationResult | undefined {
+  if (!finding.prepared.policy.moreNeverHurts) return undefined
+  const assume: Assume = ({ image }, isInconclusive) =>
+    isInconclusive || !images.includes(image) ? 'all' : undefined
+  return retry(finding, images, assume, evaluated)
 }
 
 /** Lists the valid signatures of an image that would pass without any, as under a block list. */
@@ -150,7 +181,7 @@ function listUnwanted(finding: Finding, image: string, evaluated: Evaluated): Im
   if (policy.moreNeverHurts) return []
   const verified = evaluated.callCache
     .learned(policy, image)
-    .filter(({ settled }) => settled.status === 'verified' || settled.status === 'sealed')
+    .filter(({ settled }) => isGood(settled))
   if (verified.length === 0) return []
   if (retry(finding, [image], () => 'none', evaluated).status !== 'pass') return []
   return verified.map(({ query: { attestor, attestation } }) => ({

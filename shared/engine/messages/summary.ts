@@ -34,12 +34,23 @@ export function adviseOnRefusal(errors: readonly AdmissionError[] = []): string[
   return errors.some((error) => classifyError(error) === 'image-refused') ? [REFUSAL_ADVICE] : []
 }
 
-/** Adds the failures of images to a finding, with their summary and their causes. */
-export function withFailures(finding: Finding, failures: readonly ImageFailure[]): Finding {
+/**
+ * Adds the failures of images to a finding, with their summary and their causes. `hidden` is the
+ * message with which the policy would fail if no error had ended it.
+ */
+export function withFailures(
+  finding: Finding,
+  failures: readonly ImageFailure[],
+  hidden?: string,
+): Finding {
   if (failures.length === 0) return finding
-  const causes = listCauses(failures)
+  const causes = [...new Set([...listCauses(failures), ...(hidden ? ['rejected' as const] : [])])]
   const isError = finding.status === 'error'
-  const parts = [...describeGroups(failures, finding), ...advise(failures, causes)]
+  const parts = [
+    ...describeGroups(failures, finding),
+    ...(hidden ? [`the policy fails in any case: ${hidden}`] : []),
+    ...advise(failures, causes),
+  ]
   return {
     ...finding,
     failures,

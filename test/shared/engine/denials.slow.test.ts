@@ -245,6 +245,44 @@ test('an error of CEL is final, also while the registry is down', async () => {
   })
 })
 
+test.each<[string, string, Name[], number]>([
+  [
+    'wants any image at all',
+    `${rule('images.containers.size() > 0')}\n${MAPPED}`,
+    ['down', 'unsigned'],
+    403,
+  ],
+  [
+    'wants any image at all',
+    `${rule('images.containers.size() > 0')}\n${MAPPED}`,
+    ['down', 'signed'],
+    503,
+  ],
+  ['wants a label as well', `${MAPPED}\n${rule('has(object.metadata.labels)')}`, ['down'], 403],
+  [
+    'wants one signed image',
+    rule(`images.containers.exists(i, ${count('release')} > 0)`),
+    ['unsigned', 'down'],
+    503,
+  ],
+])(
+  'a policy that %s answers an outage by what it would say afterwards',
+  async (_, validations, images, code) => {
+    const { validated } = await decide(images.map(pinOf), { validations })
+    expect(validated.status?.code).toBe(code)
+    expect(validated.status?.message.includes('try again')).toBe(code === 503)
+  },
+)
+
+test('an unsigned image keeps its 403 behind forty in an outage', async () => {
+  const down = Array.from({ length: 40 }, (_, at) => pinOf('down').replace(':1.0', `:${at}`))
+  const { validated } = await decide([...down, pinOf('unsigned')])
+  expect(validated.status).toMatchObject({
+    code: 403,
+    message: expect.stringContaining(tagOf('unsigned')),
+  })
+})
+
 test('twenty unsigned images are all named within the kilobyte of an event', async () => {
   const names = Array.from({ length: 20 }, (_, at) => `app-${at}`)
   const images = await Promise.all(names.map((name) => world.push(name, [])))
