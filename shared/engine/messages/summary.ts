@@ -83,7 +83,10 @@ function describeGroups(failures: readonly ImageFailure[], finding: Finding): st
     shown.add(image)
     return isRepeated ? shortenImages(image) : image
   }
-  const texts = groups.slice(0, MAX_GROUPS).map(({ cause, detail, images }) => {
+  const texts = groups.slice(0, MAX_GROUPS).map(({ cause, detail, images }, at) => {
+    const before = groups[at - 1]
+    const isSequel = before && isRejection(before) && before.images.join() === images.join()
+    if (isSequel && detail !== '') return detail
     const names = images.slice(0, MAX_LISTED_ERRORS).map(name).join(', ')
     const more = images.length - MAX_LISTED_ERRORS
     const subject = `image${images.length > 1 ? 's' : ''} ${names}${more > 0 ? ` and ${more} more` : ''}`

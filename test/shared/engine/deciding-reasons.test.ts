@@ -93,8 +93,10 @@ test.each<{
         ({ image, attestor }) => `${nameOf(image)} ${attestor}`,
       ),
     )
+    let image: string | undefined
     const told = (validated.status?.message ?? '').split('; ').flatMap((text) => {
-      const [, image, attestors] = /image (\S+): attestor ([\w ]+): no /.exec(text) ?? []
+      const [, named, attestors] = /(?:image (\S+): )?attestor ([\w ]+): no /.exec(text) ?? []
+      image = named ?? image
       return attestors?.split(' and ').map((attestor) => `${nameOf(image)} ${attestor}`) ?? []
     })
     expect(validated.allowed).toBe(false)

@@ -102,6 +102,15 @@ describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => 
       text: 'failed: not allowed (images HOST/unsigned:1.0@D, HOST/bare:1.0@D: no signature found; sign the images as the policy requires)',
     },
     {
+      name: 'an image once that has two causes',
+      images: ['foreign'],
+      setting: {
+        attestors: ['release', 'audit'],
+        validations: rule(`images.containers.all(i, ${count('release')} + ${count('audit')} > 0)`),
+      },
+      text: `failed: not allowed (image HOST/foreign:1.0@D: attestor release: no valid signature: signature does not match this ECDSA P-256 key; attestor audit: no valid signature: signature does not match this Ed25519 key; ${SIGN})`,
+    },
+    {
       name: "no image again that the policy's message has named",
       images: ['unsigned'],
       setting: {
