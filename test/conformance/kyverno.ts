@@ -14,6 +14,7 @@ import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import { createMaterial, type Material } from '#test/conformance/kyverno-material.ts'
 import { difference } from '#test/conformance/kyverno-subset.ts'
 import { type Cluster, createCluster, inNamespace } from '#test/fakes/cluster.ts'
+import { withoutSummaries } from '#test/fakes/denial.ts'
 import { type Runtime, SOURCES } from '#test/fakes/runtime.ts'
 
 /** The namespace chainsaw would run a test in. */
@@ -142,7 +143,8 @@ export class Replay {
       validating === undefined ? {} : { validating },
     )
     const expected = wanted ?? (error === undefined ? 'admitted' : 'denied')
-    const got = allowed ? 'admitted' : expected === 'denied' ? 'denied' : message
+    // Kyverno's text is the whole denial, apart from the failing images that we add to it.
+    const got = allowed ? 'admitted' : expected === 'denied' ? 'denied' : withoutSummaries(message)
     this.#tally.record(name, expected, got)
   }
 

@@ -130,6 +130,7 @@ describe('an image is rejected', () => {
     expect(await stage.verify(image, attestor)).toEqual({
       status: 'rejected',
       reason: `no signature found for ${stage.registry.host}/app@${digest}: neither tag ${digest.replace(':', '-')}.sig nor a Sigstore bundle among its referrers`,
+      summary: 'no signature found',
       candidates: [],
     })
   })

@@ -92,8 +92,8 @@ describe('referrers with Notary Project signatures of their own', () => {
       reason: /no certificate of the chain is in the ca store/,
     },
     {
-      name: 'with two layers',
-      prepare: (one) => refer(one, referrer({ layers: [layerOf(SBOM), layerOf({ a: 1 })] })),
+      name: 'with two layers and no signature',
+      prepare: (one) => refer(one, referrer({ layers: [layerOf(SBOM), layerOf({ a: 1 })] }), null),
       reason: /invalid referrer descriptor, must have only one layer/,
     },
     {
