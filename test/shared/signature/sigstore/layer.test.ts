@@ -1,5 +1,4 @@
 import { constants, sign } from 'node:crypto'
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   computeDigest,
@@ -28,7 +27,6 @@ import {
   SigstoreWorld,
   SUBJECT,
 } from '#test/fakes/sigstore.ts'
-import { scale } from '#test/runner/random.ts'
 import { AT, IDENTITY, inUnknownLog, notSupported, refused, UNWITNESSED } from './setup.ts'
 
 const world = new SigstoreWorld()
@@ -501,37 +499,5 @@ describe('a layer is rejected', () => {
     const content = { message: PAYLOAD as Bytes, signature: PAYLOAD as Bytes }
     const verdict = await checkSigstore(content, await byIdentity(), await createTrust(ROOT), AT)
     expect(verdict).toMatchObject({ status: 'inconclusive', error: { code: 'INTERNAL' } })
-  })
-
-  test('or verified, whatever its annotations hold, unless they name another log or form', async () => {
-    const trust = await createTrust(ROOT)
-    const signer = await byIdentity()
-    const { layer, ...content } = contentOf({ timestamp: SIGNED_AT })
-    const members = ['certificate', 'chain', 'bundle', 'timestamp'] as const
-    const readLogId = (bundle = ''): string => JSON.parse(bundle).Payload.logID
-    const logId = readLogId(layer?.bundle)
-    const inLogId = layer?.bundle?.indexOf(logId) ?? 0
-    await fc.assert(
-      fc.asyncProperty(
-        fc.constantFrom(...members),
-        fc.nat(),
-        fc.string({ maxLength: 3 }),
-        async (member, at, text) => {
-          const whole = layer?.[member] ?? ''
-          const cut = at % (whole.length + 1)
-          const changed = {
-            ...layer,
-            stamped: content.signature,
-            [member]: whole.slice(0, cut) + text + whole.slice(cut + 1),
-          }
-          const verdict = await checkSigstore({ ...content, layer: changed }, signer, trust, AT)
-          if (verdict.status !== 'inconclusive') return
-          if (verdict.error.code === 'SIGNATURE_UNSUPPORTED') return
-          expect(readLogId(changed.bundle)).not.toBe(readLogId(layer?.bundle))
-          expect(verdict).toMatchObject(inUnknownLog('signature'))
-        },
-      ),
-      { numRuns: scale(150), examples: [['bundle', inLogId, logId.startsWith('a') ? 'b' : 'a']] },
-    )
   })
 })

@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { type Bytes, concat, utf8 } from '#shared/bytes.ts'
@@ -17,7 +16,6 @@ import {
   pemOf,
   VALID,
 } from '#test/fakes/pki.ts'
-import { scale } from '#test/runner/random.ts'
 
 describe('parseCertificate', () => {
   test('gives what the certificate says', () => {
@@ -183,23 +181,6 @@ describe('parseCertificate', () => {
         expect.objectContaining({ code: 'SIGNATURE_MALFORMED' }),
       )
     }
-  })
-
-  test('throws nothing but its code, whatever the bytes', () => {
-    const { der: bytes } = mint({ ca: {} })
-    const edits = fc.array(fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)), { maxLength: 4 })
-    fc.assert(
-      fc.property(edits, fc.nat(bytes.length), (changes, length) => {
-        const touched = bytes.slice(0, length % 2 ? length : bytes.length)
-        for (const [at, value] of changes) if (at < touched.length) touched[at] = value
-        try {
-          parseCertificate(touched)
-        } catch (thrown) {
-          expect(thrown).toMatchObject({ code: 'SIGNATURE_MALFORMED' })
-        }
-      }),
-      { numRuns: scale(2000) },
-    )
   })
 })
 

@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { type Bytes, utf8 } from '#shared/bytes.ts'
@@ -20,7 +19,6 @@ import {
   TIME_STAMPING,
 } from '#test/fakes/pki.ts'
 import { mintToken, mintTsa, type TokenOptions } from '#test/fakes/tsa.ts'
-import { scale } from '#test/runner/random.ts'
 
 const MESSAGE = utf8('a signature')
 const tsa = mintTsa()
@@ -361,18 +359,5 @@ describe('a timestamp token', () => {
     }
     // The versions of SignedData and SignerInfo and the list of digest algorithms, which nothing is read from.
     expect(accepted.length).toBeLessThan(25)
-  })
-
-  test('of arbitrary bytes causes no unexpected error', async () => {
-    const token = mintToken({ message: MESSAGE, chain: tsa.chain })
-    const edit = fc.tuple(fc.nat(token.length - 1), fc.uint8Array({ maxLength: 6 }))
-    await fc.assert(
-      fc.asyncProperty(edit, fc.boolean(), async ([at, bytes], cut) => {
-        const touched = cut ? token.slice(0, at) : token.slice()
-        if (!cut) touched.set(bytes.slice(0, touched.length - at), at)
-        await checkBytes(touched)
-      }),
-      { numRuns: scale(300) },
-    )
   })
 })

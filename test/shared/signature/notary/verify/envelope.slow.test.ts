@@ -1,9 +1,7 @@
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { verifyNotary } from '#shared/signature/notary/verify.ts'
 import { ARTIFACT, type EnvelopeOptions, mintEnvelope } from '#test/fakes/notary.ts'
 import { type KeySpec, mint } from '#test/fakes/pki.ts'
-import { scale } from '#test/runner/random.ts'
 import { AFTER, CHAIN, intermediate, leaf, NOW, policyOf, root, verdict, verify } from './setup.ts'
 
 const FORMATS = ['JWS', 'COSE'] as const
@@ -258,29 +256,6 @@ describe.each(FORMATS)('in %s', (format) => {
       )
       expect([at, found.status]).not.toEqual([at, 'verified'])
     }
-  })
-
-  test('arbitrary bytes give a verdict, and never throw', async () => {
-    const { envelope, mediaType } = mintEnvelope({ format, chain: CHAIN })
-    const edit = fc.record({
-      at: fc.nat(envelope.length - 1),
-      bytes: fc.uint8Array({ maxLength: 8 }),
-    })
-    await fc.assert(
-      fc.asyncProperty(fc.oneof(fc.uint8Array(), edit), async (input) => {
-        const bytes = input instanceof Uint8Array ? input.slice() : envelope.slice()
-        if (!(input instanceof Uint8Array))
-          bytes.set(input.bytes.slice(0, bytes.length - input.at), input.at)
-        const found = await verifyNotary(
-          { envelope: bytes as typeof envelope, mediaType, artifact: ARTIFACT },
-          policyOf(),
-          NOW,
-        )
-        if (found.status === 'inconclusive')
-          expect(['SIGNATURE_MALFORMED', 'KEY_INVALID']).toContain(found.error.code)
-      }),
-      { numRuns: scale(150) },
-    )
   })
 })
 

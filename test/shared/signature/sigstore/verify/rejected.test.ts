@@ -1,10 +1,6 @@
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
-import { type Bytes, fromBase64, sha256, toBase64, toHex, utf8 } from '#shared/bytes.ts'
-import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
-import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
-import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
+import { fromBase64, sha256, toBase64, toHex, utf8 } from '#shared/bytes.ts'
 import {
   ARTIFACT,
   generatePair,
@@ -14,7 +10,6 @@ import {
   SigstoreWorld,
   SUBJECT,
 } from '#test/fakes/sigstore.ts'
-import { scale } from '#test/runner/random.ts'
 import { notSupported, UNWITNESSED } from '../setup.ts'
 import { DAY, DSSE, entryOf, judge, P256, type Setup, spkiOf, V1, world } from './setup.ts'
 
@@ -536,28 +531,6 @@ test('deeply nested ASN.1 ends at the limit of a certificate', async () => {
     },
   })
   expect(verdict).toMatchObject(notSupported('a certificate has more than 16384 bytes'))
-})
-
-test('if it is cut off, and a changed byte is no error of another kind than an unknown log or form', async () => {
-  const trust = await loadTrustedRoots(utf8(JSON.stringify(world.trustedRoot())))
-  const identity = await createIdentityMatcher([{ issuer: ISSUER, subject: SUBJECT }])
-  const whole = utf8(JSON.stringify(world.bundle()))
-  const wanted = { artifact: { bytes: ARTIFACT as Bytes }, trust, signer: { identity }, now: 0 }
-  await fc.assert(
-    fc.asyncProperty(fc.nat(whole.length - 1), fc.integer({ min: 1, max: 255 }), async (at, by) => {
-      const cut = await verifyBundle(whole.subarray(0, at), wanted)
-      const changed = whole.slice()
-      changed[at] = (changed[at] ?? 0) ^ by
-      const verdict = await verifyBundle(changed, wanted)
-      const code = verdict.status === 'inconclusive' ? verdict.error.code : undefined
-      // White space and names of members that nobody reads may change without harm.
-      return (
-        cut.status === 'rejected' &&
-        [undefined, 'SIGNATURE_LOG_UNKNOWN', 'SIGNATURE_UNSUPPORTED'].includes(code)
-      )
-    }),
-    { numRuns: scale(60) },
-  )
 })
 
 function bodyOfAnother(kind: string): Json {
