@@ -51,3 +51,13 @@ updates:
           dependency-name: "@azure/keyvault-keys",
           update-types: ["version-update:semver-major", "version-update:semver-minor"],
         }
+
+  # The tests compare our verifier with the newest one, which runs on Node 24.
+  - package-ecosystem: npm
+    directory: /test/clients/sigstore-js
+    schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
+    versioning-strategy: increase
+    groups:
+      sigstore:
+        patterns: ["*"]

@@ -38,6 +38,8 @@ export interface TokenOptions {
   infoType?: string
   signedType?: string
   digestOf?: Uint8Array
+  /** The signed attribute at whose time cosign checks the authority's chain. Without it, cosign uses the current time. */
+  signingTime?: Date
   /** Edits the signed attributes before signing. */
   attributes?: (attributes: Uint8Array[]) => Uint8Array[]
   /** Certificates inside; the chain without its root by default. */
@@ -106,7 +108,11 @@ function signerInfoOf(options: TokenOptions, signer: Minted, info: Uint8Array, h
     attribute('1.2.840.113549.1.9.4', der.octets(hashBytes(hash, options.digestOf ?? info))),
     attribute('1.2.840.113549.1.9.16.2.47', der.sequence(der.sequence(essCertId))),
   ]
-  const attributes = concat(...(options.attributes?.(standard) ?? standard))
+  const { signingTime } = options
+  const edited = options.attributes?.(standard) ?? standard
+  const time = signingTime && attribute('1.2.840.113549.1.9.5', der.time(signingTime))
+  // cosign also needs the attributes in the order of DER, which sorts a set by its encodings.
+  const attributes = concat(...(time ? [...edited, time].sort(Buffer.compare) : edited))
   const signed = signDer(signer.keys.privateKey, der.set(attributes), {
     hash,
     pss: options.pss ?? false,

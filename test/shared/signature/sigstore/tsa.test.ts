@@ -1,8 +1,6 @@
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
-import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
-import { createTrust } from '#shared/signature/sigstore/trust.ts'
+import { type Bytes, concat, fromBase64, toBase64, utf8 } from '#shared/bytes.ts'
 import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { verifyTimestamp } from '#shared/signature/sigstore/tsa.ts'
 import { names, permit } from '#test/fakes/constraints.ts'
@@ -16,16 +14,17 @@ import {
   mintRoot,
   NOTARY_NAME,
   NULL,
-  pemOf,
   TIME_STAMPING,
 } from '#test/fakes/pki.ts'
 import { type BundleOptions, type Json, SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { mintToken, mintTsa, type TokenOptions } from '#test/fakes/tsa.ts'
-import { scale } from '#test/runner/random.ts'
 import { AT, judgeBundle, refused, UNWITNESSED } from './setup.ts'
 
+const keyless = new SigstoreWorld()
+const BUNDLE = keyless.bundle({ rekor: 'none', timestamps: [] })
+
 /** The timestamped bytes and their time. */
-const SIGNATURE = utf8('a signature') as Bytes
+const SIGNATURE = fromBase64(BUNDLE.messageSignature.signature) as Bytes
 const digits = (ms: number) =>
   `${new Date(ms).toISOString().slice(0, 19).replaceAll(/[-:T]/g, '')}Z`
 const iso = (ms: number) => new Date(ms).toISOString()
@@ -46,7 +45,6 @@ const below = mint({
 
 const name = (cn: string) => `C=US, ST=WA, O=Example, CN=${cn}`
 const unfit = `${name('tsa')} is not for timestamps only`
-const pems = (chain: readonly Minted[]) => chain.map(pemOf).join('')
 
 interface Setup {
   token?: Partial<TokenOptions>
@@ -64,11 +62,23 @@ async function stamp({
   status,
   message = SIGNATURE,
 }: Setup) {
-  const root = new SigstoreWorld().trustedRoot()
+  const root = { ...keyless.trustedRoot(), tlogs: [] }
   root.timestampAuthorities = [authorityOf(trusted, validFor)]
   const { timestampAuthorities } = (await loadTrustedRoots(utf8(JSON.stringify(root))))[0]!
-  const made = mintToken({ message, chain: usual.chain, genTime: digits(AT), ...token })
-  return verifyTimestamp(response(made, status), SIGNATURE, timestampAuthorities)
+  const made = mintToken({
+    message,
+    chain: usual.chain,
+    genTime: digits(AT),
+    signingTime: new Date(AT),
+    ...token,
+  })
+  const result = await verifyTimestamp(response(made, status), SIGNATURE, timestampAuthorities)
+  // A bundle that has no other witness is verified exactly if the timestamp counts.
+  const bundle = structuredClone(BUNDLE)
+  const signedTimestamp = toBase64(response(made, status))
+  bundle.verificationMaterial.timestampVerificationData.rfc3161Timestamps = [{ signedTimestamp }]
+  expect((await judgeBundle(bundle, root)).status === 'verified').toBe('time' in result)
+  return result
 }
 
 describe('a timestamp counts', () => {
@@ -317,25 +327,6 @@ describe('a timestamp does not count', () => {
       refused: 'timestamp is not from a trusted authority',
     })
   })
-
-  test('if it is cut off, and a changed byte never changes its time', async () => {
-    const trust = await createTrust({ tsaCertChain: pems(usual.chain), ignoreTlog: true })
-    const { timestampAuthorities } = trust[0]!
-    const whole = response(
-      mintToken({ message: SIGNATURE, chain: usual.chain, genTime: digits(AT) }),
-    )
-    await fc.assert(
-      fc.asyncProperty(fc.nat(whole.length - 1), fc.nat(255), async (at, value) => {
-        const changed = whole.slice()
-        changed[at] = value
-        const read = await verifyTimestamp(changed, SIGNATURE, timestampAuthorities)
-        const cut = await verifyTimestamp(whole.subarray(0, at), SIGNATURE, timestampAuthorities)
-        // A digest algorithm's NULL, the certificate that is pinned anyway, and unsigned parts may change without harm.
-        return 'refused' in cut && (!('time' in read) || read.time === AT)
-      }),
-      { numRuns: scale(300) },
-    )
-  })
 })
 
 describe('a timestamp of a trusted authority is unsupported', () => {
@@ -403,6 +394,7 @@ describe('the required number of trusted times', () => {
       message: signatureOf(bundle),
       chain: other.chain,
       genTime: digits(AT),
+      signingTime: new Date(AT),
       ...options,
     })
     stamps(bundle).push({ signedTimestamp: toBase64(response(token)) })

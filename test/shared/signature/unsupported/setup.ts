@@ -13,6 +13,7 @@ import {
   createKeylessAttestor,
 } from '#shared/signature/sigstore/attestor.ts'
 import type { Attestor } from '#shared/signature/types.ts'
+import { altNames, names } from '#test/fakes/constraints.ts'
 import {
   type Minted,
   mint,
@@ -49,7 +50,9 @@ const world = new SigstoreWorld()
 export const validity = [new Date(NOW - 86_400_000), new Date(NOW + 86_400_000)] as const
 export const root = mintRoot({ validity })
 export const otherRoot = mintRoot({ validity, keyName: 'other', subject: NOTARY_NAME('other') })
-export const leaf = mint({ validity, issuer: root })
+/** cosign, which these signatures are compared with, accepts no certificate without an alternative name. */
+const extra = [altNames(names.email('builder@example.com'))]
+export const leaf = mint({ validity, issuer: root, extra })
 export const otherLeaf = mint({ validity, issuer: otherRoot, keyName: 'other leaf' })
 export const intermediate = mintIntermediate(root, { validity })
 
