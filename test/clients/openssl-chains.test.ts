@@ -129,7 +129,9 @@ describe.skipIf(OPENSSL === undefined)('OpenSSL accepts the same random chains',
       const { status, stderr } = askOpenssl(chain)
       const ours = await verifyChain(chain)
       statuses.add(status)
-      if (ours.startsWith(status === 0 ? 'found' : 'refused')) continue
+      // Go accepts a subdomain that OpenSSL refuses, so that is neither valid nor certainly wrong.
+      const refusal = /^(refused|unsupported.* is on a subdomain of )/
+      if ((status === 0 ? /^found/ : refusal).test(ours)) continue
       const pem = [chain.root, ...chain.intermediates, chain.leaf].map(pemOf).join('')
       differences.push({ ours, openssl: stderr, pem })
     }

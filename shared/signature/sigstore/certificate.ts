@@ -25,8 +25,7 @@ export async function verifyCertificateChain(
   signing: SigningTimes,
   expected: RootExpectation,
 ): Promise<readonly Certificate[]> {
-  const error = whyNotForSigning(certificate)
-  if (error !== undefined) throw new Refusal(`certificate ${error}`)
+  if (!allows(certificate, CODE_SIGNING)) throw new Refusal('certificate is not for code signing')
   const lapse = signing.times.map((at) => describeLapse(certificate, at)).find(Boolean)
   if (lapse !== undefined) {
     const { unwitnessed } = signing
@@ -103,18 +102,12 @@ function describeExtensions(differing: NonNullable<IdentityMatch['differing']>):
   return `the subject and issuer match, but certificate extension ${parts.join(', and ')}`
 }
 
-/** Why the certificate's own extensions forbid signing code, or undefined if they allow it. */
-function whyNotForSigning(certificate: Certificate): string | undefined {
-  if (certificate.keyUsage?.usages.has('digitalSignature') === false)
-    return 'is not for digital signatures'
-  return allows(certificate, CODE_SIGNING) ? undefined : 'is not for code signing'
-}
-
 /** Why Countersign does not take a signer that cosign takes, or undefined if it does. */
 function whyUnusualSigner(certificate: Certificate, isIdentity: boolean): string | undefined {
-  const { basicConstraints, extendedKeyUsage } = certificate
+  const { basicConstraints, keyUsage, extendedKeyUsage } = certificate
   if (isSelfIssued(certificate)) return 'is a root certificate, expected a leaf'
   if (basicConstraints?.ca === true) return 'is a CA certificate, expected a leaf'
+  if (keyUsage?.usages.has('digitalSignature') === false) return 'is not for digital signatures'
   // Fulcio always sets the extended key usage; a private CA may omit it.
   const lacksPurpose = isIdentity && extendedKeyUsage?.purposes.includes(CODE_SIGNING) !== true
   return lacksPurpose ? 'lacks the extended key usage for code signing' : undefined

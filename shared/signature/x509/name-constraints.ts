@@ -10,6 +10,7 @@ import {
   type ComparableName,
   coversSubtree,
   isInSubtree,
+  isOnSubdomain,
   readDirectory,
   readEmail,
   readName,
@@ -84,6 +85,11 @@ function checkName(
   if (isPermitted && !inExcluded.includes(undefined)) return undefined
   if (isPermitted || inPermitted.includes(undefined)) {
     const reason = `cannot be compared with ${source}: the form of the name or constraint is not supported`
+    return { status: 'unsupported', reason }
+  }
+  const parent = permitted.find((each) => isOnSubdomain(name, each))
+  if (parent !== undefined) {
+    const reason = `is on a subdomain of ${quote(parent.shown)}, but ${source} permit subdomains only with a leading dot`
     return { status: 'unsupported', reason }
   }
   const shown = permitted.slice(0, MAX_SHOWN_SUBTREES).map((each) => quote(each.shown))

@@ -149,6 +149,13 @@ export function coversSubtree(name: ComparableName, subtree: ComparableName): bo
   return subtree.host.replace(/^[^.]+/, '*') === name.host
 }
 
+/** True for an email address or URI on a subdomain of the subtree's host. Go takes that as within. */
+export function isOnSubdomain(name: ComparableName, subtree: ComparableName): boolean {
+  if (subtree.kind !== 'uri' && (subtree.kind !== 'email' || subtree.mailbox !== undefined))
+    return false
+  return 'host' in name && name.host.endsWith(`.${subtree.host}`)
+}
+
 function matchesHost(host: string, base: string): boolean {
   return base === '' || (base.startsWith('.') ? host.endsWith(base) : host === base)
 }

@@ -418,11 +418,6 @@ describe('a bundle is rejected', () => {
       reason: 'certificate is not for code signing',
     },
     {
-      name: 'a certificate that may not sign',
-      bundle: { leaf: { keyUsage: 0x06 } },
-      reason: 'certificate is not for digital signatures',
-    },
-    {
       name: 'a root as signer',
       bundle: { leaf: { selfIssued: true } },
       reason: expect.stringMatching(/^certificate is not trusted: /),

@@ -82,6 +82,11 @@ const rows: ({ name: string; reason: string } & Setup)[] = [
     reason: 'certificate is a CA certificate, expected a leaf',
   },
   {
+    name: 'a certificate that may not sign',
+    bundle: { leaf: { keyUsage: 0x06 } },
+    reason: 'certificate is not for digital signatures',
+  },
+  {
     name: 'log entries under their name in snake_case',
     change: ({ verificationMaterial: material }) => {
       material.tlog_entries = material.tlogEntries
