@@ -235,9 +235,9 @@ async function checkWith({ key, explain }: ChosenKey, signed: Signed): Promise<K
     const why = mismatch?.reason ?? (await explain?.(signed))
     const detail = why ?? `signature does not match this ${key.name} key`
     const steps = step(false, detail)
-    return mismatch?.isUnsupported
-      ? { kind: 'inconclusive', error: toUnsupportedError(detail), steps }
-      : { kind: 'rejected', detail, steps }
+    if (!mismatch?.isUnsupported) return { kind: 'rejected', detail, steps }
+    const advice = mismatch.hash && `set the key's hashAlgorithm to ${mismatch.hash}`
+    return { kind: 'inconclusive', error: toUnsupportedError(detail, advice), steps }
   }
   const detail = `signature verifies (${describeAlgorithm(algorithm)})`
   const signer = `${key.name} key sha256:${key.fingerprint}`

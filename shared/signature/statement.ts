@@ -41,6 +41,9 @@ export function readStatement(
     throw new UnsupportedForm(reason)
   }
   const predicateType = fieldAt(statement, 'predicateType')
+  if (predicateType === undefined && fieldAt(statement, 'predicate_type') !== undefined) {
+    throw new UnsupportedForm('statement has the field "predicate_type", expected predicateType')
+  }
   if (typeof predicateType !== 'string' || !required.includes(predicateType)) {
     throw unwantedPredicate(predicateType, required)
   }

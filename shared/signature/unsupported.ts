@@ -32,15 +32,21 @@ export class UnsupportedForm extends AdmissionError {
   }
 }
 
-/** Adds claims to an `UnsupportedForm`, whose thrower has seen only a part of the signature. */
+/**
+ * Adds claims to an `UnsupportedForm`, whose thrower has seen only a part of the signature. Signed
+ * JSON that our parser refuses counts too, since Go's accepts duplicate keys and invalid UTF-8.
+ */
 export function addClaims(thrown: unknown, readClaims: UnsupportedForm['readClaims']): unknown {
-  return thrown instanceof UnsupportedForm
+  const isBadJson = thrown instanceof AdmissionError && thrown.code === 'JSON_INVALID'
+  return thrown instanceof UnsupportedForm || isBadJson
     ? new UnsupportedForm(thrown.message, readClaims)
     : thrown
 }
 
 /** The error of the inconclusive verdict on an unsupported signature that could be the attestor's. */
-export function toUnsupportedError(reason: string): AdmissionError {
-  const advice = 'sign the image again in a supported form, or upgrade Countersign'
+export function toUnsupportedError(
+  reason: string,
+  advice = 'sign the image again in a supported form, or upgrade Countersign',
+): AdmissionError {
   return new AdmissionError('SIGNATURE_UNSUPPORTED', `${reason}; ${advice}`)
 }

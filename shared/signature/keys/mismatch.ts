@@ -1,9 +1,9 @@
 import type { Bytes } from '../../bytes.ts'
 import { ecdsaSignatureToDer } from '../der.ts'
 import type { HashAlgorithm } from '../types.ts'
-import { importVerifyingKey, type VerifyingKey } from './key.ts'
+import { HASHES, type VerifyingKey } from './key.ts'
 
-const HASHES: readonly HashAlgorithm[] = ['sha256', 'sha384', 'sha512']
+const ALL_HASHES: readonly HashAlgorithm[] = ['sha256', 'sha384', 'sha512']
 
 interface Signed {
   message: Bytes
@@ -15,6 +15,8 @@ export interface Mismatch {
   reason: string
   /** False if the signature only has another hash than the one that was demanded. */
   isUnsupported: boolean
+  /** Set if the signature verifies with this hash. */
+  hash?: HashAlgorithm
 }
 
 /**
@@ -30,9 +32,8 @@ export async function findMismatch(
   const start = `signature matches this ${key.name} key, but was made with`
   const hash = key.name === 'Ed25519' ? undefined : await findHash(key, signed)
   if (hash !== undefined) {
-    return demanded === undefined
-      ? { reason: `${start} ${hash}, which needs hashAlgorithm: ${hash}`, isUnsupported: true }
-      : { reason: `${start} ${hash}, expected ${demanded}`, isUnsupported: false }
+    const reason = `${start} ${hash}, expected ${demanded ?? "the key's usual hash"}`
+    return { reason, isUnsupported: demanded === undefined, hash }
   }
   const scheme = await findOtherScheme(key, signed)
   return scheme === undefined ? undefined : { reason: `${start} ${scheme}`, isUnsupported: true }
@@ -42,7 +43,7 @@ async function findHash(
   key: VerifyingKey,
   { message, signature }: Signed,
 ): Promise<HashAlgorithm | undefined> {
-  for (const hash of HASHES) if (await key.verify(message, signature, hash)) return hash
+  for (const hash of ALL_HASHES) if (await key.verify(message, signature, hash)) return hash
   return undefined
 }
 
@@ -52,13 +53,26 @@ async function findOtherScheme(key: VerifyingKey, signed: Signed): Promise<strin
     return isPrehashed ? 'Ed25519ph, as cosign 2.6 and 3 do, expected plain Ed25519' : undefined
   }
   if (key.name.startsWith('RSA')) {
-    const hash = await findHash(await importVerifyingKey(key.spki, 'RSASSA_PSS'), signed)
-    return hash && 'RSASSA-PSS, expected PKCS #1 v1.5'
+    return (await isPss(key, signed)) ? 'RSASSA-PSS, expected PKCS #1 v1.5' : undefined
   }
   const { length } = signed.signature
   const signature = length % 2 === 0 && ecdsaSignatureToDer(signed.signature, length / 2)
   const hash = signature ? await findHash(key, { ...signed, signature }) : undefined
   return hash && 'the encoding of IEEE P1363, expected ASN.1'
+}
+
+/** Tries the lengths of salt that signers use: that of the hash, the longest, and SHA-1's. */
+async function isPss({ spki }: VerifyingKey, { message, signature }: Signed): Promise<boolean> {
+  for (const { name, bytes } of Object.values(HASHES)) {
+    const algorithm = { name: 'RSA-PSS', hash: name }
+    const key = await crypto.subtle.importKey('spki', spki, algorithm, false, ['verify'])
+    for (const saltLength of [bytes, signature.length - bytes - 2, 20]) {
+      const verifying = crypto.subtle.verify({ ...algorithm, saltLength }, key, signature, message)
+      // Platforms throw for a signature or salt of an impossible length.
+      if (await verifying.catch(() => false)) return true
+    }
+  }
+  return false
 }
 
 /** WebCrypto lacks this scheme, so the library is loaded, and only when an Ed25519 key has failed. */

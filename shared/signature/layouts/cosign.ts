@@ -264,7 +264,9 @@ function readPayload(payload: Bytes, digest: string): JsonValue | undefined {
   const claimed = fieldAt(critical, 'image', 'docker-manifest-digest')
   if (type !== PAYLOAD_TYPE) {
     const reason = `payload type is ${quote(type)}, expected ${JSON.stringify(PAYLOAD_TYPE)}`
-    throw equalsDigest(claimed, digest) ? new UnsupportedForm(reason) : malformed(reason)
+    // Go also finds fields whose names are in another case.
+    const isForOther = claimed !== undefined && !equalsDigest(claimed, digest)
+    throw isForOther ? malformed(reason) : new UnsupportedForm(reason)
   }
   if (!equalsDigest(claimed, digest)) {
     throw malformed(`payload is for ${quote(claimed)}, expected ${digest}`)

@@ -23,7 +23,7 @@ test.each<{
     name: 'an unusual hash',
     kind: 'RSA 2048',
     signWith: (key) => sign('sha512', message, key),
-    says: /this RSA 2048 key, but was made with sha512, which needs hashAlgorithm: sha512/,
+    says: /this RSA 2048 key, but was made with sha512, expected the key's usual hash/,
     isUnsupported: true,
   },
   {
@@ -38,6 +38,13 @@ test.each<{
     name: 'PSS padding',
     kind: 'RSA 2048',
     signWith: (key) => sign('sha256', message, { key, ...PSS }),
+    says: /was made with RSASSA-PSS/,
+    isUnsupported: true,
+  },
+  {
+    name: 'PSS padding and the longest salt',
+    kind: 'RSA 2048',
+    signWith: (key) => sign('sha384', message, { key, padding: PSS.padding }),
     says: /was made with RSASSA-PSS/,
     isUnsupported: true,
   },
@@ -62,7 +69,7 @@ test.each<{
     return { message, signature: new Uint8Array(signWith(keyPair(kind, name).privateKey)) }
   }
   expect(await key.verify(message, signedBy('ours').signature, demanded)).toBeUndefined()
-  expect(await findMismatch(key, signedBy('ours'), demanded)).toEqual({
+  expect(await findMismatch(key, signedBy('ours'), demanded)).toMatchObject({
     reason: expect.stringMatching(says),
     isUnsupported,
   })

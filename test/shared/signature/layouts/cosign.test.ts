@@ -75,12 +75,6 @@ describe('a signature under the .sig tag does not count when', () => {
       detail: (image) => `payload is for nothing, expected ${image.descriptor.digest}`,
     },
     {
-      name: 'the claims are in the prototype of the payload',
-      layer: (image) =>
-        layerOf(Buffer.from(`{"__proto__":${JSON.stringify(payloadWith(image, {}))}}`)),
-      detail: 'payload type is nothing, expected "cosign container image signature"',
-    },
-    {
       name: 'the payload was changed after signing',
       async layer(image) {
         const layer = await tagLayer(image, ours)
@@ -111,19 +105,6 @@ describe('a signature under the .sig tag does not count when', () => {
     {
       name: 'the payload is not JSON',
       layer: () => layerOf(Buffer.from('signed')),
-      detail: expect.any(String) as unknown as string,
-    },
-    {
-      name: 'the payload names the digest twice',
-      layer: (image) =>
-        layerOf(
-          Buffer.from(
-            JSON.stringify(payloadWith(image, {})).replace(
-              '"docker-manifest-digest"',
-              `"docker-manifest-digest":"${OTHER}","docker-manifest-digest"`,
-            ),
-          ),
-        ),
       detail: expect.any(String) as unknown as string,
     },
     {

@@ -60,11 +60,10 @@ function toSnakeCase(value: Json): Json {
 const wrap = (base64: string) => `${base64.slice(0, 40)}\n${base64.slice(40)}`
 
 /** A layer of the `.sig` tag whose signed payload is changed. */
-function changePayload(change: (payload: Json) => void): Form['make'] {
+function changePayload(change: (text: string) => string): Form['make'] {
   return async (image, signer) => {
-    const payload: Json = simpleSigningPayload(image.reference, image.descriptor.digest)
-    change(payload)
-    const bytes = toBytes(payload)
+    const payload = simpleSigningPayload(image.reference, image.descriptor.digest)
+    const bytes = Buffer.from(change(JSON.stringify(payload)), 'latin1')
     const layer = await tagLayer(image, { ...signer, sign: () => signer.sign(bytes) })
     return { layer: { ...layer, bytes } }
   }
@@ -143,6 +142,15 @@ export const FORMS: Form[] = [
     },
   },
   {
+    name: 'a statement with a name in snake_case',
+    says: 'statement has the field "predicate_type"',
+    async make({ descriptor }, signer) {
+      const text = JSON.stringify(signStatement(descriptor.digest))
+      const changed = Buffer.from(text.replace('predicateType', 'predicate_type'))
+      return asReferrer(await envelopeBundle(changed, signer))
+    },
+  },
+  {
     name: 'a message signature with an unknown hash',
     says: 'message digest algorithm is "SHA3_256"',
     make: changeBundle(({ messageSignature }) => {
@@ -197,15 +205,31 @@ export const FORMS: Form[] = [
   {
     name: 'a tag with a payload of another type',
     says: 'payload type is "atomic container signature"',
-    make: changePayload(({ critical }) => {
-      critical.type = 'atomic container signature'
-    }),
+    make: changePayload((text) => text.replace('cosign container image', 'atomic container')),
+  },
+  {
+    name: 'a tag with a payload whose fields are capitalised',
+    says: 'payload type is nothing',
+    make: changePayload((text) => text.replace('critical', 'Critical')),
+  },
+  {
+    name: 'a tag with a payload that names another digest first',
+    says: 'JSON is not valid',
+    make: changePayload((text) => text.replace(/"docker-manifest-digest"/, '$&:"sha256:0",$&')),
+  },
+  {
+    name: 'a tag with a payload whose claims are in its prototype',
+    says: 'payload type is nothing',
+    make: changePayload((text) => `{"__proto__":${text}}`),
+  },
+  {
+    name: 'a tag with a payload in Latin-1',
+    says: 'JSON is not valid UTF-8',
+    make: changePayload((text) => text.replace('null', '{"team":"café"}')),
   },
   {
     name: 'a tag with a payload over the limit',
     says: 'exceeds the limit of 1048576',
-    make: changePayload((payload) => {
-      payload.optional = { note: 'a'.repeat(1024 * 1024) }
-    }),
+    make: changePayload((text) => text.replace('null', `"${'a'.repeat(1024 * 1024)}"`)),
   },
 ]

@@ -57,7 +57,7 @@ describe('a signature in a form that is not supported', () => {
 
   test('gives way to a failed call, which may hide a valid signature', async () => {
     const image = await stage.image()
-    await store(image, await FORMS.at(-2)!.make(image, own))
+    await store(image, await FORMS.find(({ name }) => name.startsWith('a tag'))!.make(image, own))
     const [valid] = await signImage(stage.target, image, [own], 'dsse')
     const on = new RegExp(valid!.digest)
     const heal = stage.registry.failures.add({ kind: 'wrong-bytes' }, { on })
