@@ -66,7 +66,8 @@ export interface PolicyResult {
 /** `Policy <name> failed: <message> (<summary>)`, or `Policy <name> error: <summary or message>`. */
 export function sentence(result: PolicyResult): string {
   if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
-  const { policy, status, message, summary } = result
+  const { policy, status, message, isOutage } = result
+  const summary = result.summary && `${result.summary}${isOutage ? '; try again later' : ''}`
   const remarks = listRemarks(result)
   return status === 'error'
     ? `Policy ${policy} error: ${withRemarks(summary ?? message, remarks)}`
@@ -88,7 +89,10 @@ export function joinSentences(results: readonly PolicyResult[], maxChars: number
   const distinct = results.map((result, at) => {
     const { summary } = result
     const first = summary && results.slice(0, at).find((each) => each.summary === summary)
-    return first ? { ...result, summary: `as for policy ${first.policy}` } : result
+    // Another try helps only if every policy has met an outage, and that is said once.
+    const { isOutage, ...rest } = result
+    if (first) return { ...rest, summary: `as for policy ${first.policy}` }
+    return results.every((each) => each.isOutage) ? result : rest
   })
   const whole = distinct.map(sentence).join('; ')
   if (whole.length <= MAX_EVENT_CHARS) return whole

@@ -58,8 +58,8 @@ function explainMissingEvidence(finding: Finding, evaluated: Evaluated): Finding
 function explainFailure(finding: Finding, evaluated: Evaluated): Finding {
   const alone = evaluateEachImage(finding, finding.images, evaluated)
   const deciding = finding.reasons.length === 0 ? [] : listDecidingReasons(finding, evaluated)
-  if (alone === undefined) {
-    // The policy fails without any image too. Signatures have a part only if they change its result.
+  if (alone === undefined || [...alone.values()].every(({ status }) => status === 'pass')) {
+    // No single image explains the failure. Signatures have a part only if they change its result.
     const atBest = retry(finding, finding.images, () => 'all', evaluated)
     const isSame = atBest.status === 'fail' && atBest.message === finding.message
     const reasons = isSame ? [] : deciding
@@ -117,13 +117,16 @@ function explainError(finding: Finding, evaluated: Evaluated): Finding {
     )
   }
   const failures = asked.flatMap((image) => {
-    const { status } = alone.get(image) ?? {}
+    const result = alone.get(image)
     const errors = errorsOf(image)
-    if (status === 'pass') return reported.filter((each) => each.image === image)
-    const atBest = status === 'error' ? evaluateAtBest(finding, [image], evaluated)?.status : status
-    if (atBest !== 'fail') return errors
+    if (result?.status === 'pass') return reported.filter((each) => each.image === image)
+    const atBest = result?.status === 'error' ? evaluateAtBest(finding, [image], evaluated) : result
+    if (atBest?.status !== 'fail') return errors
     const rejections = [...listUnwanted(finding, image, evaluated), ...rejectionsOf(image)]
-    return [...errors, ...(rejections.length > 0 ? rejections : [{ image }])]
+    return [
+      ...errors,
+      ...(rejections.length > 0 ? rejections : [{ image, reason: atBest.message }]),
+    ]
   })
   return withFailures({ ...finding, reasons }, failures)
 }

@@ -20,7 +20,8 @@ export async function withOtherImages(
   const only = new Map([[prepared, exemptOthers(pinned, exemptions.get(prepared))]])
   const found = await evaluateAll([prepared], view, { callCache, resolver, exemptions: only })
   const others = withFailingImages(found, { view, callCache, exemptions })
-    .flatMap((each) => each.failures ?? [])
+    // The summary of an error does not follow the policy's message, so it has to quote that.
+    .flatMap(({ failures = [], message }) => failures.map((each) => ({ reason: message, ...each })))
     .filter(({ image }) => pinned.includes(image))
   return withFailures(finding, [...failures, ...others])
 }

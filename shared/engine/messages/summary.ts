@@ -21,9 +21,13 @@ const MAX_SUMMARY_CHARS = 4000
 
 const REFUSAL_ADVICE = "use another image, or ask the registry's administrator"
 
-/** The error about an unsupported signature has its own advice. */
+const LOGIN_ADVICE = 'check the name, or give Countersign a login for that repository'
+
+/**
+ * The error about an unsupported signature has its own advice. Whether to try again after an outage
+ * depends on the other policies too, so `denial-message.ts` says that.
+ */
 const ADVICE: Partial<Record<FailureCause, string>> = {
-  outage: 'try again later',
   'tag-not-found': 'correct the name, or push the image',
   'digest-not-found': 'correct the name, or push the image',
   'image-refused': REFUSAL_ADVICE,
@@ -91,10 +95,7 @@ function describeGroups(failures: readonly ImageFailure[], finding: Finding): st
     const more = images.length - MAX_LISTED_ERRORS
     const subject = `image${images.length > 1 ? 's' : ''} ${names}${more > 0 ? ` and ${more} more` : ''}`
     const start = cause === undefined ? subject : `${cause}could not verify ${subject}`
-    // The summary of an error does not follow the policy's message, which would say why.
-    const isBare = cause === undefined && finding.status === 'error'
-    const end = detail || (isBare ? 'the policy rejects it' : '')
-    return end === '' ? start : `${start}: ${end}`
+    return detail === '' ? start : `${start}: ${detail}`
   })
   const omitted = new Set(groups.slice(MAX_GROUPS).flatMap(({ images }) => images))
   const more = [...omitted].filter((image) => !shown.has(image)).length
@@ -159,11 +160,10 @@ function isSameHost(host: string | undefined, image: string): boolean {
   return image.startsWith(`${host}/`) || host === 'registry-1.docker.io'
 }
 
-/** Trying again is advised only if nothing else has to be done. */
 function advise(failures: readonly ImageFailure[], causes: readonly FailureCause[]): string[] {
-  const ofErrors = causes.flatMap((cause) =>
-    cause === 'outage' && causes.length > 1 ? [] : (ADVICE[cause] ?? []),
-  )
+  const ofErrors = causes.flatMap((cause) => ADVICE[cause] ?? [])
+  if (failures.some(({ error }) => error?.code === 'REGISTRY_UNAUTHORIZED'))
+    ofErrors.push(LOGIN_ADVICE)
   const unsigned = failures.filter(({ isUnsigned }) => isUnsigned)
   const verbs = [...new Set(unsigned.map(({ attestation }) => (attestation ? 'attest' : 'sign')))]
   const what = new Set(unsigned.map(({ image }) => image)).size > 1 ? 'images' : 'image'

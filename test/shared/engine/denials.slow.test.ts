@@ -148,6 +148,29 @@ describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => 
       text: `error: ${DOWN}; image HOST/unsigned:1.0@D: no signature found; ${SIGN}`,
     },
     {
+      name: "the policy's message for an image that breaks a rule beside an outage",
+      images: ['down', 'blocked'],
+      setting: {
+        validations: `${MAPPED}\n${rule("images.containers.all(i, !i.contains('blocked'))")}`,
+      },
+      text: `error: ${DOWN}; image HOST/blocked:1.0@D: not allowed`,
+    },
+    {
+      name: 'the unsigned image, although the policy would pass it alone',
+      images: ['signed', 'unsigned'],
+      setting: {
+        validations: rule(
+          `size(images.containers) < 2 || images.containers.all(i, ${count('release')} > 0)`,
+        ),
+      },
+      text: `failed: not allowed (image HOST/unsigned:1.0@D: no signature found; ${SIGN})`,
+    },
+    {
+      name: 'a refused login',
+      images: ['private'],
+      text: 'error: could not verify image HOST/private:1.0: answered 403; check the name, or give Countersign a login for that repository',
+    },
+    {
       name: 'a signature that is not supported',
       images: ['future'],
       text: 'error: a signature is not supported: could not verify image HOST/future:1.0@D: bundle media type is "application/vnd.dev.sigstore.bundle.v0.4+json", expected versions 0.1 to 0.3; sign the image again in a supported form, or upgrade Countersign',
@@ -326,4 +349,19 @@ describe('what is admitted or has no warnings', () => {
     const { validated } = await decide([tagOf('unsigned')])
     expect(blank(toImageReview(validated).status.reason)).toBe(TEXT)
   })
+})
+
+test('another try is not advised if a second policy has a final cause', async () => {
+  const onlyFor = (name: Name) =>
+    policyText(world.keys, {
+      name,
+      validations: MAPPED,
+      spec: `  matchImageReferences: [{glob: "*/${name}:*"}]`,
+    })
+  const engine = await world.engine([onlyFor('down'), onlyFor('unsigned')])
+  const { status } = (await admit(engine, podWith([tagOf('down'), tagOf('unsigned')]))).validated
+  expect([status?.code, blank(status?.message)]).toEqual([
+    403,
+    `Policy down error: ${DOWN}; Policy unsigned failed: not allowed (image HOST/unsigned:1.0@D: no signature found; ${SIGN})`,
+  ])
 })
