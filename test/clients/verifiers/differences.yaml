@@ -257,6 +257,7 @@
     - "unsupported/forms: for an attestor of 'an identity' > 'a bundle with a signature that is not in ASN.1' is inconclusive until a valid one is added"
     - "unsupported/forms: for an attestor of 'an identity' > 'a tag with a signature that is not in ASN.1' is inconclusive until a valid one is added"
     - "unsupported/forms: for an attestor of 'one certificate' > 'a bundle with a signature that is not in ASN.1' is inconclusive until a valid one is added"
+    - "unsupported/search: a signature in a form that is not supported > gives way to a failed call, which may hide a valid signature"
     - "unsupported/search: a signature in a form that is not supported > is rejected if its signed annotations are not the required ones"
   library:
     - "sigstore/verify/unsupported: a bundle in a form that is not supported > is inconclusive with 'another media type'"
