@@ -245,6 +245,7 @@
 - reason: The signature is in a form that cosign does not write, and that we do not guess at. The other verifier reads it leniently.
   ours: inconclusive
   both:
+    - "sigstore/verify/unsupported: a bundle in a form that is not supported > is inconclusive with 'base64 with something in it that decoders skip'"
     - "sigstore/layer: a layer is not supported > 'with two certificates'"
   cosign:
     - "sigstore/verify/unsupported: a bundle in a form that is not supported > is inconclusive with 'a dsse entry with two signatures'"
@@ -261,7 +262,6 @@
     - "unsupported/search: a signature in a form that is not supported > is rejected if its signed annotations are not the required ones"
   library:
     - "sigstore/verify/unsupported: a bundle in a form that is not supported > is inconclusive with 'another media type'"
-    - "sigstore/verify/unsupported: a bundle in a form that is not supported > is inconclusive with 'base64 with something in it that decoders skip'"
 
 # We reject, and they accept.
 

@@ -14,7 +14,8 @@ const rows: ({ name: string; reason: string } & Setup)[] = [
   {
     name: 'base64 with something in it that decoders skip',
     change: (bundle) => {
-      bundle.messageSignature.signature = `\n${bundle.messageSignature.signature}`
+      // With another number of characters, cosign's answer would depend on the signature's padding.
+      bundle.messageSignature.signature = `\r\n\r\n${bundle.messageSignature.signature}`
     },
     reason: 'message signature is not base64 of at most 2048 bytes',
   },
