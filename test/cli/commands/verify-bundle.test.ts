@@ -117,7 +117,7 @@ describe('verify-bundle exits with 1 and says why', () => {
     {
       name: 'for what is no bundle',
       args: ['broken.json', IDENTITY, 'artifact'] as const,
-      says: 'rejected: bundle has the media type nothing',
+      says: 'rejected: bundle media type is nothing, expected versions 0.1 to 0.3',
     },
     {
       name: 'when a digest is not enough',
