@@ -141,11 +141,6 @@ describe('an attestation that does not count', () => {
       reason: /statement is for sha256 nothing/,
     },
     {
-      name: 'is no in-toto statement',
-      prepare: () => attested({ statement: { _type: 'https://in-toto.io/Statement/v2' } }),
-      reason: /statement type is "https:\/\/in-toto\.io\/Statement\/v2"/,
-    },
-    {
       name: 'is by another key',
       prepare: () => attested({}, 'other'),
       reason:
@@ -183,6 +178,28 @@ describe('an attestation that does not count', () => {
       reason: /no valid attestation: .*JSON/,
     },
     {
+      name: 'is attached to another image',
+      prepare: async () => {
+        const [one, other] = [await attested({ layout: 'dsse' }), await image()]
+        const bundle = await envelopeBundle(Buffer.from('{}'), world.signers.release)
+        await pushReferrer(other.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
+        return other
+      },
+      reason: /not found; /,
+    },
+  ])('$name', async ({ prepare, reason }) => {
+    const found = await verdict(policy(), await prepare())
+    expect(found).toMatch(/^Policy built failed: no provenance \(image /)
+    expect(found).toMatch(reason)
+  })
+
+  test.each([
+    {
+      name: 'is a statement of a later version',
+      prepare: () => attested({ statement: { _type: 'https://in-toto.io/Statement/v2' } }),
+      reason: /statement type is "https:\/\/in-toto\.io\/Statement\/v2"/,
+    },
+    {
       name: 'is signed as text',
       prepare: async () => {
         const one = await image()
@@ -208,19 +225,9 @@ describe('an attestation that does not count', () => {
       },
       reason: /DSSE envelope has 2 signatures, expected one/,
     },
-    {
-      name: 'is attached to another image',
-      prepare: async () => {
-        const [one, other] = [await attested({ layout: 'dsse' }), await image()]
-        const bundle = await envelopeBundle(Buffer.from('{}'), world.signers.release)
-        await pushReferrer(other.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
-        return other
-      },
-      reason: /not found; /,
-    },
-  ])('$name', async ({ prepare, reason }) => {
+  ])('$name, which is not supported', async ({ prepare, reason }) => {
     const found = await verdict(policy(), await prepare())
-    expect(found).toMatch(/^Policy built failed: no provenance \(image /)
+    expect(found).toMatch(/^Policy built error: a signature is not supported: /)
     expect(found).toMatch(reason)
   })
 
