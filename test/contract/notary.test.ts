@@ -179,7 +179,7 @@ const SAID: readonly (readonly [image: string, policy: string, said: string])[] 
   ['stamped-cose', 'stamp', YES],
   ['p-256', 'stamp', NO],
   ['touched', 'skip', NO],
-  ['plugin', 'skip', NO],
+  ['plugin', 'skip', 'verification plugin "com.example" is not supported'],
   ['stranger', 'skip', NO],
   ['unsigned', 'skip', NO],
   ['good', 'strict', YES],

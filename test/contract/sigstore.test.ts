@@ -1,4 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto'
+import { ed25519ph } from '@noble/curves/ed25519.js'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
   certified,
@@ -12,7 +13,7 @@ import { type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import { LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 import { mintSigner } from '#test/fakes/fulcio.ts'
-import { mintIntermediate, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
+import { mintIntermediate, mintRoot, NOTARY_NAME, pemOf, signPss } from '#test/fakes/pki.ts'
 import { pod } from '#test/fakes/review.ts'
 import { ISSUER, SIGNED_AT } from '#test/fakes/sigstore.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
@@ -41,6 +42,8 @@ const P384 = generateKeyPairSync('ec', { namedCurve: 'P-384' })
 const P521 = generateKeyPairSync('ec', { namedCurve: 'P-521' })
 const RSA = generateKeyPairSync('rsa', { modulusLength: 3072 })
 const byKey = localSigner(release.privateKey)
+const seed = release.privateKey.export({ type: 'pkcs8', format: 'der' }).subarray(-32)
+const byRsa = keylessSigner(sigstore, { key: RSA.privateKey })
 
 /** Every signer and where its signature goes, by the repository of the image; `unsigned` is not. */
 const SIGNED: Readonly<Record<string, readonly [Signer, SignatureLayout]>> = {
@@ -50,7 +53,8 @@ const SIGNED: Readonly<Record<string, readonly [Signer, SignatureLayout]>> = {
   'rekor-2': [keylessSigner(sigstore, { rekor: 'v2' }), 'dsse'],
   'p-384': [keylessSigner(sigstore, { key: P384.privateKey }), 'dsse'],
   'p-521': [keylessSigner(sigstore, { key: P521.privateKey }), 'tag'],
-  rsa: [keylessSigner(sigstore, { key: RSA.privateKey }), 'dsse'],
+  rsa: [byRsa, 'dsse'],
+  pss: [{ ...byRsa, sign: async (bytes) => signPss(RSA.privateKey, bytes, 'sha512') }, 'dsse'],
   ed25519: [keylessSigner(sigstore, { key: release.privateKey }), 'dsse'],
   stranger: [keylessSigner(sigstore, { leaf: { names: { uri: ['https://evil.test'] } } }), 'dsse'],
   forged: [keylessSigner(sigstore, { leaf: { sct: 'forged' } }), 'dsse'],
@@ -59,6 +63,7 @@ const SIGNED: Readonly<Record<string, readonly [Signer, SignatureLayout]>> = {
   'key-logged': [witnessed(byKey, sigstore), 'dsse'],
   'key-logged-tag': [witnessed(byKey, sigstore), 'tag'],
   key: [byKey, 'tag'],
+  prehashed: [{ ...byKey, sign: async (bytes) => ed25519ph.sign(bytes, seed) }, 'tag'],
   own: [certified(localSigner(builder.keys.privateKey), [builder.der]), 'tag'],
   'own-bundle': [certified(localSigner(builder.keys.privateKey), [builder.der]), 'dsse'],
 }
@@ -78,17 +83,25 @@ const SAID: readonly (readonly [image: string, attestor: string, admitted: boole
   ...['bundle', 'message', 'tag', 'rekor-2', 'p-384', 'p-521', 'rsa', 'ed25519'].map(
     (image) => [image, 'keyless', true] as const,
   ),
-  ...['stranger', 'forged', 'late', 'unlogged', 'key-logged', 'own', 'unsigned'].map(
+  ...['stranger', 'forged', 'late', 'unlogged', 'pss', 'key-logged', 'own', 'unsigned'].map(
     (image) => [image, 'keyless', false] as const,
   ),
   ['key-logged', 'key', true],
   ['key-logged-tag', 'key', true],
   ['key', 'key', false],
+  ['prehashed', 'key', false],
   ['bundle', 'key', false],
   ['own', 'own', true],
   ['own-bundle', 'own', true],
   ['bundle', 'own', false],
 ]
+
+/** What the denial says of the images that have a signature which cannot be verified. */
+const CAUSES: Readonly<Record<string, string>> = {
+  unlogged: 'not in the trusted root',
+  pss: 'was made with RSASSA-PSS',
+  prehashed: 'was made with Ed25519ph',
+}
 
 function policy(name: string, cosign: object): object {
   return policyDocument({ attestors: [{ name: 'a', cosign }], validations: [MUST_BE_SIGNED] }, name)
@@ -138,8 +151,7 @@ describe.each(Object.entries(TARGETS))('Sigstore signatures: %s', (_, open) => {
     'the image %s for the attestor %s is admitted: %s',
     async (image, name, admitted) => {
       const said = await validate(target(), name, pod(world.images.get(image) ?? ''))
-      const denial = image === 'unlogged' ? 'not in the trusted root' : 'not signed'
-      expect(said).toContain(admitted ? 'admitted' : denial)
+      expect(said).toContain(admitted ? 'admitted' : (CAUSES[image] ?? 'not signed'))
     },
   )
 })
