@@ -298,6 +298,8 @@ describeCluster('outages', () => {
           `${DENIED} (image ${images.unsigned.pinned}: no signature found; sign the image as the policy requires)`,
         )
       expect(await ns.events()).not.toContain(images.signed.tag)
+      // Its controller would try again for ever, and so fill the cache of the next tests' functions.
+      expect(await ns.attempt('delete replicasets --all')).toMatchObject({ code: 0 })
     })
 
     test('a client gets 503 without Retry-After, and 403 for an unsigned image', async () => {
