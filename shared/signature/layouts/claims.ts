@@ -1,4 +1,4 @@
-import { type Bytes, fromBase64, utf8 } from '../../bytes.ts'
+import { type Bytes, fromBase64 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
@@ -140,8 +140,8 @@ function mayBeAbout(content: Bytes, { digest, predicateTypes }: Wanted): boolean
   const type = getField(statement, 'predicateType')
   if (typeof type === 'string' && !predicateTypes.includes(type)) return false
   // A predicate may name other images than its subject, such as a base image.
-  const text = type === undefined ? content : utf8(JSON.stringify(statement))
-  return new TextDecoder().decode(text).includes(digestHex(digest))
+  const text = type === undefined ? new TextDecoder().decode(content) : JSON.stringify(statement)
+  return text.includes(digestHex(digest))
 }
 
 /** Reads a field by either of the two names that Protocol Buffers allow in JSON. */
