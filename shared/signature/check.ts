@@ -236,8 +236,7 @@ async function checkWith({ key, explain }: ChosenKey, signed: Signed): Promise<K
     const detail = why ?? `signature does not match this ${key.name} key`
     const steps = step(false, detail)
     if (!mismatch?.isUnsupported) return { kind: 'rejected', detail, steps }
-    const advice = mismatch.hash && `set the key's hashAlgorithm to ${mismatch.hash}`
-    return { kind: 'inconclusive', error: toUnsupportedError(detail, advice), steps }
+    return { kind: 'inconclusive', error: toUnsupportedError(detail, mismatch.advice), steps }
   }
   const detail = `signature verifies (${describeAlgorithm(algorithm)})`
   const signer = `${key.name} key sha256:${key.fingerprint}`

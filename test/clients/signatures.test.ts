@@ -126,7 +126,7 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
         await agree(
           writer,
           image,
-          { good: false, isUnsupported: true, says: /Ed25519ph/ },
+          { good: false, isUnsupported: true, says: /Ed25519ph.*; use an ECDSA or RSA key/ },
           'ed25519',
         )
       })

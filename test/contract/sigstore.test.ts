@@ -100,7 +100,7 @@ const SAID: readonly (readonly [image: string, attestor: string, admitted: boole
 const CAUSES: Readonly<Record<string, string>> = {
   unlogged: 'not in the trusted root',
   pss: 'was made with RSASSA-PSS',
-  prehashed: 'was made with Ed25519ph',
+  prehashed: 'Ed25519ph, as cosign 2.6 and 3 do, expected plain Ed25519; use an ECDSA or RSA key',
 }
 
 function policy(name: string, cosign: object): object {

@@ -1,22 +1,17 @@
-import type { Bytes } from '../../bytes.ts'
 import { ecdsaSignatureToDer } from '../der.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { HASHES, type VerifyingKey } from './key.ts'
+import type { Signed } from './kms-service.ts'
 
 const ALL_HASHES: readonly HashAlgorithm[] = ['sha256', 'sha384', 'sha512']
-
-interface Signed {
-  message: Bytes
-  signature: Bytes
-}
 
 /** How a key has made a signature that does not verify. */
 export interface Mismatch {
   reason: string
   /** False if the signature only has another hash than the one that was demanded. */
   isUnsupported: boolean
-  /** Set if the signature verifies with this hash. */
-  hash?: HashAlgorithm
+  /** What the owner of a `cosign.key` attestor can do, where signing again would change nothing. */
+  advice?: string
 }
 
 /**
@@ -30,20 +25,25 @@ export async function findMismatch(
   demanded: HashAlgorithm | undefined,
 ): Promise<Mismatch | undefined> {
   const start = `signature matches this ${key.name} key, but was made with`
-  const hash = key.name === 'Ed25519' ? undefined : await findHash(key, signed)
+  const untried = ALL_HASHES.filter((each) => each !== (demanded ?? 'sha256'))
+  const hash = key.name === 'Ed25519' ? undefined : await findHash(key, signed, untried)
   if (hash !== undefined) {
     const reason = `${start} ${hash}, expected ${demanded ?? "the key's usual hash"}`
-    return { reason, isUnsupported: demanded === undefined, hash }
+    const advice = `set the key's hashAlgorithm to ${hash}`
+    return { reason, isUnsupported: demanded === undefined, advice }
   }
   const scheme = await findOtherScheme(key, signed)
-  return scheme === undefined ? undefined : { reason: `${start} ${scheme}`, isUnsupported: true }
+  if (scheme === undefined) return undefined
+  const advice = key.name === 'Ed25519' && 'use an ECDSA or RSA key'
+  return { reason: `${start} ${scheme}`, isUnsupported: true, ...(advice && { advice }) }
 }
 
 async function findHash(
   key: VerifyingKey,
   { message, signature }: Signed,
+  hashes = ALL_HASHES,
 ): Promise<HashAlgorithm | undefined> {
-  for (const hash of ALL_HASHES) if (await key.verify(message, signature, hash)) return hash
+  for (const hash of hashes) if (await key.verify(message, signature, hash)) return hash
   return undefined
 }
 
