@@ -278,7 +278,7 @@ describe('a layer is not supported', () => {
       changeBody: (body: Json) => {
         body.spec.signature.publicKey.content = btoa(pemOf({ der: world.leaf(P256) as Bytes }))
       },
-      reason: 'log entry has a certificate for the key, which the attestor lacks',
+      reason: 'log entry has the key in a certificate, expected a plain public key',
     },
     {
       name: 'with a log entry that was too long to be read',

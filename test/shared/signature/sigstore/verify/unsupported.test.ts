@@ -70,7 +70,7 @@ const rows: ({ name: string; reason: string } & Setup)[] = [
     name: 'a log entry with a certificate, where the attestor has only its key',
     bundle: { signer: P256 },
     key: spkiOf(P256),
-    reason: 'log entry has a certificate for the key, which the attestor lacks',
+    reason: 'log entry has the key in a certificate, expected a plain public key',
   },
   {
     name: 'a certificate without a purpose',
