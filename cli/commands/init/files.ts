@@ -68,9 +68,11 @@ kms:
         env: ${SEAL_VARIABLE}`
   return `# Countersign configuration. It contains no secrets. Check it with \`countersign lint\`.
 policies: policies
+# Only Pods get digests, so Helm, Terraform and GitOps tools find their workloads as written.
+pin: pods
 # Lets you deploy changed policies and update the clusters' webhooks in either order.
 staleWebhooks: evaluate
-# A policy that does not deny stops nothing: it warns, pins only Pods, and its webhooks fail open.
+# A policy that does not deny stops nothing: it warns, and its webhooks fail open.
 trialUntilDeny: true
 # A deployment fails if the new version cannot verify what the serving one can.
 deployCheck: stop

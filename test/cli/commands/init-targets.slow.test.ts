@@ -54,6 +54,7 @@ describe('init --target', () => {
 
     const token = (await read('tokens/my-cluster.token')).trim()
     expect(await read('countersign.yaml')).toContain(hashOf(token))
+    expect(await read('countersign.yaml')).toContain('\npin: pods\n')
     expect(out + (await read('COUNTERSIGN.md'))).not.toContain(token)
     for (const name of [
       'tokens/my-cluster.token',

@@ -45,6 +45,7 @@ describe('init', () => {
     expect(await read('tokens/prod-eu.token')).toBe(`${tokenIn(out)}\n`)
     const config = await read('countersign.yaml')
     expect(config).toContain(hashOf(tokenIn(out)))
+    expect(config).toContain('\npin: pods\n')
     expect(config).toContain('\nstaleWebhooks: evaluate\n')
     expect(config).toContain('\ntrialUntilDeny: true\n')
     expect(config).toContain('endpoint: https://a.example.com/x\n')
