@@ -26,10 +26,18 @@ export function toOwner(reference: JsonObject): Owner {
   }
 }
 
+/** The API groups of the controllers that come with Kubernetes. */
+const BUILT_IN_GROUP = /^((apps|batch)\/)?[^/]*$/
+
+/** True if the object's controller is a custom resource, such as an operator's database cluster. */
+export function hasCustomController(object: JsonObject | null): boolean {
+  return !BUILT_IN_GROUP.test(findController(object)?.apiVersion ?? '')
+}
+
 /**
  * True for an object, other than a Pod, that a controller owns. Such an object must not be pinned:
  * its controller would revert the change, or not recognise the object and create another, for ever.
- * Controllers do neither with Pods.
+ * The built-in controllers do neither with Pods.
  */
 export function isControllerOwned({ object, resource }: AdmissionRequest): boolean {
   const isPod = resource.group === '' && resource.resource === 'pods'

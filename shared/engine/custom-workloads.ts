@@ -1,5 +1,6 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { equals } from '../cel/run/equality.ts'
+import { getPinScopeOf } from '../policy/pin-scope.ts'
 import { findPodTemplates, toPodRequest } from '../policy/pod-templates.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
@@ -29,8 +30,9 @@ export async function readCustomWorkload(
   run: EngineRun,
 ): Promise<CustomWorkload | undefined> {
   const { request } = view
-  // Where a cluster leaves the tags of workloads as written, it judges them as if they were pinned.
-  const call: EngineCall = { ...run.call, workload: request, pin: run.call.pin && 'nothing' }
+  // Where the tags of a workload stay as written, they are verified as if they were pinned.
+  const pin = getPinScopeOf(request.object, run.call.pin) && 'nothing'
+  const call: EngineCall = { ...run.call, workload: request, pin }
   const policies = await run.instance.select(request, call)
   if (policies.length === 0) return undefined
   const isDelete = request.operation === 'DELETE'

@@ -1,6 +1,7 @@
 import { pinPatches } from '../image/pin.ts'
 import { withDigest } from '../image/reference.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
+import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { findTags } from '../policy/tags.ts'
@@ -148,7 +149,7 @@ export async function planKeptTags(
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
   // The digest that only a trial has resolved must not change what another policy sees.
-  const isOnlyTrial = run.call.pin === undefined
+  const isOnlyTrial = getPinScopeOf(view.request.object, run.call.pin) === undefined
   const demanding = policies.filter(
     (each) => (each.policy.verifyDigest || isOnlyTrial) && !keeping.includes(each),
   )

@@ -26,6 +26,7 @@ import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
 import { withFailingImages } from './messages/failing-images.ts'
 import { withOtherImages } from './messages/other-images.ts'
+import { warnOfPinAnnotation } from './messages/pin-annotation.ts'
 import { toRecord, toResults, unjudgedWarnings, unpinnedWarnings } from './messages/reporting.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
 import {
@@ -214,6 +215,10 @@ function respond(
     patch: [...written, ...annotationsOn(pinned.view.request, sealed.annotations)],
     warnings: [
       ...unpinnedWarnings(pinned.failures, findings),
+      ...warnOfPinAnnotation(
+        pinned.view,
+        pinned.pins.filter(({ image, isWritten }) => isWritten && pinned.digests.has(image)),
+      ),
       // Deny policies are reported by validate, their warnings included.
       ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
         .warnings,

@@ -5,6 +5,7 @@ import { type AdmissionError, toAdmissionError } from '../errors.ts'
 import { getPodTemplate } from '../image/extract.ts'
 import { pinPatches } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
+import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { findTags, isNewAt } from '../policy/tags.ts'
@@ -65,8 +66,9 @@ export async function selectKeepingTags(
   view: RequestView,
   run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
-  if (run.call.pin === 'nothing' || isControllerOwned(view.request)) return policies
-  const isTemplate = run.call.pin === 'pods' && getPodTemplate(view.request) !== undefined
+  const scope = getPinScopeOf(view.request.object, run.call.pin)
+  if (scope === 'nothing' || isControllerOwned(view.request)) return policies
+  const isTemplate = scope === 'pods' && getPodTemplate(view.request) !== undefined
   const judgingPods = isTemplate ? await selectJudgingPodImages(policies, view, run) : []
   return policies.filter(
     (each) =>
@@ -88,11 +90,12 @@ export function planPins(
   keeping: readonly PreparedPolicy[],
   call: EngineCall,
 ): Pin[] {
+  const scope = getPinScopeOf(view.request.object, call.pin)
   return policies.flatMap((prepared) => {
     const { policy } = prepared
     const isWritten = !keeping.includes(prepared)
     if (isWritten && !policy.mutateDigest) return []
-    const staysTag = !isWritten && (call.pin !== undefined || !isOnTrial(policy, call))
+    const staysTag = !isWritten && (scope !== undefined || !isOnTrial(policy, call))
     const isExempt = (image: string) => exemptions.get(prepared)?.exemptsTag(image) === true
     return findTags(prepared, view)
       .filter((place) => !isWritten || isNewAt(prepared, view, place))

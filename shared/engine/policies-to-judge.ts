@@ -1,6 +1,7 @@
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
 import { isPatchableIfUnowned } from '../admission/patchable.ts'
 import { lazy } from '../lazy.ts'
+import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
@@ -52,7 +53,7 @@ export async function selectImagePolicies(view: RequestView, run: EngineRun): Pr
   const skipped = selected.filter((each) => !concerned.includes(each))
   const { pin, trialUntilDeny } = run.call
   const leavesTags =
-    pin !== undefined ||
+    getPinScopeOf(request.object, pin) !== undefined ||
     isControllerOwned(request) ||
     (trialUntilDeny === true && request.kind.kind !== 'Pod')
   const keepsTags = leavesTags && isNew && isPatchableIfUnowned(request)

@@ -1,6 +1,7 @@
 import type { Phase } from '../admission/response.ts'
 import type { AdmissionRequest, AdmissionStatus, Decision } from '../admission/types.ts'
 import type { AdmissionError } from '../errors.ts'
+import type { PinScope } from '../policy/pin-scope.ts'
 import type { TrialSetting } from '../policy/trial.ts'
 import type {
   AutogenConfig,
@@ -35,11 +36,8 @@ export interface EngineCall extends TrialSetting {
   granted?: ReadonlySet<string>
   /** The exceptions enabled for this cluster, as `namespace/name`; absent means all. */
   exceptions?: ReadonlySet<string>
-  /**
-   * What gets digests: Pods but not the templates that they are made from, or nothing, as in audit
-   * mode. Everything when absent. A tag that is left as written is judged as if it were pinned.
-   */
-  pin?: 'pods' | 'nothing' | undefined
+  /** What the cluster pins. `getPinScopeOf` tells what holds for one object. */
+  pin?: PinScope
   /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */
   standsInForMutate?: boolean
   /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */
@@ -79,7 +77,7 @@ export interface WebhookShare {
 }
 
 /** Derives `EngineCall.pin` from a cluster's config. */
-export function getPinScope({ mode, pin }: { mode?: string; pin?: string }): EngineCall['pin'] {
+export function getPinScope({ mode, pin }: { mode?: string; pin?: string }): PinScope {
   if (mode === 'audit') return 'nothing'
   return pin === 'pods' ? pin : undefined
 }

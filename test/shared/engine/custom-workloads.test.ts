@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { callFor, requestFor, said } from '#test/fakes/world.ts'
 import {
@@ -46,6 +47,14 @@ describe('an image policy with autogen for a custom workload', () => {
       object: () => jobSet(template(signed.pinned), template(unsigned.pinned)),
       says: `every image must be signed ${SECOND}`,
     },
+    ...(['signed', 'unsigned'] as const).map((image) => ({
+      name: `with countersign.dev/pin: pods, the tag of the ${image} image is verified as it is`,
+      object: () =>
+        withMetadata(jobSet(template({ signed, unsigned }[image].tagged)), {
+          annotations: { 'countersign.dev/pin': 'pods' },
+        }),
+      says: image === 'signed' ? 'admitted' : 'be signed',
+    })),
     {
       name: 'a tag is not pinned, so verifyDigest denies it',
       object: () => jobSet(template(signed.pinned), template(signed.tagged)),

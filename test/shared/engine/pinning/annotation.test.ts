@@ -1,0 +1,107 @@
+import { describe, expect, test } from 'vitest'
+import { withMetadata } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import {
+  policy,
+  signed,
+  UNSIGNED,
+  unsigned,
+  useSignedImages,
+  workload,
+  world,
+  write,
+} from './setup.ts'
+
+useSignedImages()
+
+const choosing = (value: string, object: JsonObject) =>
+  withMetadata(object, { annotations: { 'countersign.dev/pin': value } })
+
+describe('the annotation countersign.dev/pin', () => {
+  test.each([
+    { value: 'pods', pin: undefined, kind: 'Deployment', stored: 'tagged' },
+    { value: 'pods', pin: undefined, kind: 'Job', stored: 'tagged' },
+    { value: 'pods', pin: 'pods', kind: 'Deployment', stored: 'tagged' },
+    { value: 'workloads', pin: 'pods', kind: 'Deployment', stored: 'pinned' },
+    { value: 'workloads', pin: undefined, kind: 'Deployment', stored: 'pinned' },
+    { value: 'workloads', pin: 'nothing', kind: 'Deployment', stored: 'tagged' },
+    { value: 'pods', pin: undefined, kind: 'Pod', stored: 'pinned' },
+    { value: 'pods', pin: 'pods', kind: 'Pod', stored: 'pinned' },
+  ] as const)(
+    'with the value $value leaves a $kind $stored where the cluster has pin: $pin, and admits no unsigned image',
+    async ({ value, pin, kind, stored }) => {
+      const engine = await world.engine([policy()])
+      const send = (image: string) =>
+        write(engine, choosing(value, workload(kind, image)), null, { pin })
+      expect(await send(signed.tagged)).toMatchObject({
+        spec: workload(kind, signed[stored]).spec,
+        said: 'admitted',
+        warnings: [],
+        askedByValidate: 0,
+      })
+      expect((await send(unsigned.tagged)).said).toContain(UNSIGNED)
+    },
+  )
+
+  test('admits no tag while the registry is down', async () => {
+    world.registry.failures.add({ kind: 'down' })
+    const sent = choosing('pods', workload('Deployment', signed.tagged))
+    expect((await write(await world.engine([policy()]), sent)).said).toContain('is unavailable')
+  })
+
+  test.each([
+    { name: 'does not match', text: () => policy({ group: 'apps', resource: 'deployments' }) },
+    {
+      name: 'may skip',
+      text: () =>
+        policy({
+          spec: `  matchConditions: [{name: people, expression: "!request.userInfo.username.startsWith('system:')"}]`,
+        }),
+    },
+  ])('is overruled, with a warning, by a policy that $name the Pods', async ({ text }) => {
+    const sent = choosing('pods', workload('Deployment', signed.tagged))
+    expect(await write(await world.engine([text()]), sent)).toMatchObject({
+      spec: workload('Deployment', signed.pinned).spec,
+      said: 'admitted',
+      warnings: [
+        `policy signed has pinned ${signed.tagged} despite countersign.dev/pin: pods, because it does not verify that image in every Pod of this object`,
+      ],
+    })
+  })
+
+  test.each([
+    { pin: undefined, stored: 'pinned' },
+    { pin: 'pods', stored: 'tagged' },
+  ] as const)(
+    'with an unknown value gives a warning, and pin: $pin of the cluster applies',
+    async ({ pin, stored }) => {
+      const sent = choosing('Pods', workload('Deployment', signed.tagged))
+      expect(await write(await world.engine([policy()]), sent, null, { pin })).toMatchObject({
+        spec: workload('Deployment', signed[stored]).spec,
+        warnings: ['annotation countersign.dev/pin is ignored: set it to "pods" or "workloads"'],
+      })
+    },
+  )
+
+  test('pins no template during a trial', async () => {
+    const text = policy({ spec: '  validationActions: [Audit]' })
+    const sent = choosing('workloads', workload('Deployment', signed.tagged))
+    const call = { pin: 'pods', trialUntilDeny: true } as const
+    expect((await write(await world.engine([text]), sent, null, call)).spec).toEqual(sent.spec)
+  })
+
+  test.each([
+    { value: 'pods', pin: undefined, stored: 'pinned' },
+    { value: 'workloads', pin: 'pods', stored: 'tagged' },
+  ] as const)(
+    'restarts nothing when it is added with the value $value',
+    async ({ value, pin, stored }) => {
+      const old = workload('Deployment', signed[stored])
+      const sent = choosing(value, workload('Deployment', signed.tagged))
+      expect(await write(await world.engine([policy()]), sent, old, { pin })).toMatchObject({
+        spec: old.spec,
+        said: 'admitted',
+      })
+    },
+  )
+})
