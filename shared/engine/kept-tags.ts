@@ -50,7 +50,7 @@ function readSealedDigests(facts: FactSet, isWanted = (_: Fact) => true): Map<st
 /**
  * Selects the policies whose tags were left as written by a mutate function with other policies, as
  * while a trial begins or ends. They would have pinned those tags, so they must not deny them for
- * having no digest. A Pod is pinned during a trial too, and gets no such allowance.
+ * having no digest. A Pod gets no such allowance, since it would run whatever its tag points to.
  */
 function selectLeftByTrial(
   policies: readonly PreparedPolicy[],

@@ -9,7 +9,7 @@ import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { findTags, isNewAt } from '../policy/tags.ts'
-import { isOnTrial } from '../policy/trial.ts'
+import { isOnTrial, isPinnedOnTrial } from '../policy/trial.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { ResolvePurpose } from '../registry/types.ts'
 import type { Applied } from './evaluation.ts'
@@ -58,8 +58,8 @@ export async function policiesToPin(
 
 /**
  * Selects the policies that leave the object's tags as they are written: all in audit mode and in
- * what a controller owns, those on trial in anything but a Pod, and under `pin: pods` those that
- * will pin and judge the same images in the workload's Pods.
+ * a workload that a controller owns, those on trial in workloads and in operators' Pods, and under
+ * `pin: pods` those that will pin and verify the same images in the workload's Pods.
  */
 export async function selectKeepingTags(
   policies: readonly PreparedPolicy[],
@@ -72,7 +72,8 @@ export async function selectKeepingTags(
   const judgingPods = isTemplate ? await selectJudgingPodImages(policies, view, run) : []
   return policies.filter(
     (each) =>
-      judgingPods.includes(each) || (isOnTrial(each.policy, run.call) && !isPod(view.request)),
+      judgingPods.includes(each) ||
+      (isOnTrial(each.policy, run.call) && !isPinnedOnTrial(view.request)),
   )
 }
 

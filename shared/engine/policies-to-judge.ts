@@ -4,6 +4,7 @@ import { lazy } from '../lazy.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
+import { isPinnedOnTrial } from '../policy/trial.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import type { EngineRun } from './instance.ts'
 
@@ -55,7 +56,7 @@ export async function selectImagePolicies(view: RequestView, run: EngineRun): Pr
   const leavesTags =
     getPinScopeOf(request.object, pin) !== undefined ||
     isControllerOwned(request) ||
-    (trialUntilDeny === true && request.kind.kind !== 'Pod')
+    (trialUntilDeny === true && !isPinnedOnTrial(request))
   const keepsTags = leavesTags && isNew && isPatchableIfUnowned(request)
   return { concerned, skipped, isNew, keepsTags }
 }

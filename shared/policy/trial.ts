@@ -1,3 +1,5 @@
+import { hasCustomController } from '../admission/owner.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
 import { type CompiledPolicy, isMutatingKind } from './types.ts'
 
 /** The setting of a cluster, as its config, its calls and its webhook options have it. */
@@ -7,7 +9,7 @@ export interface TrialSetting {
 }
 
 /**
- * True for a policy that must stop nothing: it pins only Pods, its webhooks fail open, and its
+ * True for a policy that must stop nothing: it pins little, its webhooks fail open, and its
  * failures are warnings. A MutatingPolicy has no actions, and is never on trial.
  */
 export function isOnTrial(
@@ -15,4 +17,12 @@ export function isOnTrial(
   { trialUntilDeny }: TrialSetting,
 ): boolean {
   return trialUntilDeny === true && !isMutatingKind(kind) && !validationActions.includes('Deny')
+}
+
+/**
+ * True for the only objects that a policy on trial pins: Pods without a custom controller. Some
+ * operators replace each Pod whose image differs from the one that they asked for.
+ */
+export function isPinnedOnTrial({ kind, object }: AdmissionRequest): boolean {
+  return kind.group === '' && kind.kind === 'Pod' && !hasCustomController(object)
 }

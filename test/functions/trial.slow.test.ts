@@ -38,6 +38,9 @@ const start = (each: Release, bindings?: Parameters<typeof startApiServer>[2]) =
   startApiServer(world, pair(each, each), bindings)
 const create = (kind: Workload, image: string, metadata: object = {}): JsonObject =>
   withMetadata(JSON.parse(JSON.stringify(workload(kind, image, metadata))), { namespace: 'shop' })
+const ownedBy = (owner = { apiVersion: 'postgresql.cnpg.io/v1', kind: 'Cluster' }) => ({
+  ownerReferences: [{ ...owner, name: 'orders', uid: 'a', controller: true }],
+})
 /** The images that were stored, or else the denial. */
 const outcome = ({ verdict, status, object }: ChainResult) =>
   verdict === 'admitted' ? imagesOf(JSON.parse(JSON.stringify(object))).join() : status.message
@@ -77,6 +80,46 @@ describe('a policy on trial', () => {
     )
     expect(JSON.stringify(result.auditAnnotations)).toContain('not signed by release')
   })
+
+  test.each([
+    { apiVersion: 'postgresql.cnpg.io/v1', kind: 'Cluster', stored: 'tag' },
+    { apiVersion: 'apps.kruise.io/v1beta1', kind: 'StatefulSet', stored: 'tag' },
+    { apiVersion: 'apps/v1', kind: 'StatefulSet', stored: 'pinned' },
+    { apiVersion: 'batch/v1', kind: 'Job', stored: 'pinned' },
+    { apiVersion: 'v1', kind: 'ReplicationController', stored: 'pinned' },
+  ] as const)(
+    'stores the $stored image in a Pod of a $apiVersion $kind, and verifies it',
+    async ({ stored, ...owner }) => {
+      const admit = await start(releases.Audit)
+      const good = await admit(create('Pod', signed.tag, ownedBy(owner)))
+      expect([outcome(good), good.warnings]).toEqual([signed[stored], []])
+      const bad = await admit(create('Pod', unsigned.tag, ownedBy(owner)))
+      expect([outcome(bad), bad.warnings.join()]).toEqual([
+        unsigned[stored],
+        expect.stringContaining('no signature found'),
+      ])
+    },
+  )
+
+  test("does not keep a denying policy from pinning an operator's Pod", async () => {
+    const admit = await start(await release([policy(AUDIT, 'tried'), policy()]))
+    expect(outcome(await admit(create('Pod', signed.tag, ownedBy())))).toBe(signed.pinned)
+  })
+
+  test.each(['workloads', 'pods'] as const)(
+    "lends no digest to a denying policy in an operator's Pod, with pin: %s",
+    async (pin) => {
+      const needsDigests = policy({
+        validationConfigurations: { mutateDigest: false, verifyDigest: false },
+        validations: [{ expression: "images.containers.all(i, i.contains('@'))", message: 'tag' }],
+      })
+      const admit = await start(
+        await release([policy(AUDIT, 'tried'), needsDigests], { cluster: { pin } }),
+      )
+      const { verdict } = await admit(create('Pod', signed.tag, ownedBy()))
+      expect(verdict).toBe('refused')
+    },
+  )
 
   test('leaves the tag of a workload whose Pods it does not judge', async () => {
     const rule = {
@@ -263,6 +306,14 @@ describe('going to Deny, or back', () => {
       }
     },
   )
+
+  test("an operator's Pod is denied while validate denies and mutate is still on trial", async () => {
+    const { Audit, Deny } = releases
+    const admit = await startApiServer(world, { ...pair(Deny, Deny), mutate: Audit })
+    expect(outcome(await admit(create('Pod', signed.tag, ownedBy())))).toContain(
+      'does not have a digest',
+    )
+  })
 
   test('a tag that mutate has not seen is denied in a template, as without the key', async () => {
     const { Deny } = releases

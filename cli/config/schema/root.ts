@@ -86,7 +86,7 @@ export const CONFIG = z
       .boolean()
       .exactOptional()
       .describe(
-        'An image policy or ValidatingPolicy without the action Deny is on trial: it pins only Pods, its webhooks fail open, and its failures are also warnings. Defaults to false.',
+        'An image policy or ValidatingPolicy without the action Deny is on trial: it pins only Pods that no operator controls, its webhooks fail open, and its failures are also warnings. Defaults to false.',
       ),
     deployCheck: z
       .enum(['stop', 'warn'])
