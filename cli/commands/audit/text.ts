@@ -89,6 +89,7 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
     if (out.isVerbose || (needsAction(finding) && finding.type !== 'not-covered'))
       printFinding(out, workload, finding)
   }
+  for (const workload of workloads) printWarnings(out, workload)
   if (out.isVerbose) return
   // A namespace that is left out gets one line, however many workloads it has.
   const excluded = all.filter(({ finding }) => finding.type === 'not-covered')
@@ -183,6 +184,15 @@ function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFin
   else if (pods.length > 0) out.line(['dim', `    Pods: ${nameFirst(pods, out)}`])
 }
 
+function printWarnings(out: Printer, workload: AuditedWorkload): void {
+  for (const { policy, message, fix } of workload.warnings ?? []) {
+    const note = policy === undefined ? '' : `  policy ${policy}`
+    out.line('  ', ['yellow', 'warning'], ['bold', `  ${formatName(workload)}`], note)
+    out.line(`    ${message}`)
+    out.line(`    To fix it, ${fix}`)
+  }
+}
+
 function printSummary(out: Printer, report: AuditReport): void {
   const { clusters, isWhatIf, exceptions, policies } = report
   const workloads = clusters.flatMap((cluster) => cluster.workloads)
@@ -204,6 +214,12 @@ function printSummary(out: Printer, report: AuditReport): void {
   const old = count(isOld)
   if (old > 0)
     out.line(`${counted(old, noun)} with findings under the current policies too (--verbose)`)
+  const warned = workloads.filter(({ warnings }) => warnings).map(formatName)
+  if (warned.length > 0)
+    out.line([
+      'yellow',
+      `${counted(warned.length, 'workload')} with a warning: ${nameFirst(warned, out)}`,
+    ])
   const unlisted = clusters.flatMap((cluster) => cluster.unlisted ?? []).length
   if (unlisted > 0) out.line(`${counted(unlisted, 'resource')} could not be listed`)
   const unknown = policies.filter((each) => each.hasUnknownEffect).map(({ key }) => key)

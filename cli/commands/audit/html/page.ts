@@ -10,6 +10,7 @@ import {
   describeUnforeseen,
   describeUnlisted,
 } from '#shared/tools/fleet/audit/report.ts'
+import { describeWarnings } from '#shared/tools/fleet/audit/warnings.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import {
@@ -108,6 +109,7 @@ function renderOutcome(report: AuditReport, findings: Findings, status?: StatusR
     ${renderList('unread', unknown, renderSkipped)}
     ${renderList('unread', describeUnlisted(report), (line) => printable(`In ${line}`))}
     ${renderList('unread', listByCluster(report, describeUnused), (line) => printable(line, 1000))}
+    ${renderList('unread', listByCluster(report, describeWarnings), (line) => printable(line, 1000))}
     ${renderList('muted', listByCluster(report, describeCoverage), (line) => printable(line))}
     ${renderList('muted', describeUnforeseen(report), (line) => line)}
     ${renderList('muted', skipped, renderSkipped)}

@@ -11,6 +11,7 @@ import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectJudge } from './objects/judge.ts'
 import type { StoredObject } from './objects/stored.ts'
 import { addObjects, type JudgedObject } from './objects/workloads.ts'
+import { warnOfOperators } from './operators.ts'
 import type { SharedPlan } from './plans.ts'
 import type { ListedPod, PodGroup } from './pod-groups.ts'
 import { type AuditedCluster, type AuditPlan, whySkipped } from './policies.ts'
@@ -21,6 +22,7 @@ import { createPodMutator } from './templates/mutations.ts'
 import { mayTellPodsApart } from './templates/owned-plan.ts'
 import { createPodMaker, isShownBySample } from './templates/pods.ts'
 import { addTemplates, type JudgedTemplate } from './templates/workloads.ts'
+import { addWarnings } from './warnings.ts'
 import { markNew } from './what-if.ts'
 import { groupByOwner, type JudgedPod } from './workloads.ts'
 
@@ -42,6 +44,7 @@ export async function auditCluster(
   const pods = await judgePods(contents, run)
   const objects = contents.objects && (await judgeObjects(contents.objects, run))
   const templates = await judgeTemplates(contents.templates, run)
+  const ofOperators = run.isWhatIf ? await warnOfOperators(listing, run.ports) : []
   if (run.ports.signal.aborted)
     throw new AdmissionError('DEADLINE_EXCEEDED', 'the audit did not finish in time')
   const validated = pods.flatMap((pod) =>
@@ -59,7 +62,7 @@ export async function auditCluster(
   return {
     name: cluster.name,
     pods: pods.length,
-    workloads: addTemplates(stored, templates),
+    workloads: addWarnings(addTemplates(stored, templates), ofOperators),
     ...(objects && { objects: objects.length }),
     ...((objects || unlisted.length > 0) && { unlisted }),
     ...(notInDump.length > 0 && { notInDump }),

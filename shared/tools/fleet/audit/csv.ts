@@ -3,6 +3,7 @@ import { describeCovered, describeEnd } from './exceptions.ts'
 import { getRunningReference } from './pod.ts'
 import { describeCoverage } from './policy-coverage.ts'
 import type { AuditReport } from './report.ts'
+import { describeWarning } from './warnings.ts'
 
 const COLUMNS = [
   ...['cluster', 'namespace', 'kind', 'name', 'type', 'policy'],
@@ -10,8 +11,9 @@ const COLUMNS = [
 ]
 
 /**
- * Writes a row for each finding, each resource that was not listed and each exception, and one of
- * type `unknown` for each cluster that was not read. The last rows say what the policies cover.
+ * Writes a row for each finding, each warning, each resource that was not listed and each exception,
+ * and one of type `unknown` for each cluster that was not read. The last rows say what the policies
+ * cover.
  */
 export function* writeAuditCsv({ clusters, exceptions }: AuditReport): Generator<string> {
   yield writeCsvRow(COLUMNS)
@@ -32,7 +34,7 @@ export function* writeAuditCsv({ clusters, exceptions }: AuditReport): Generator
         '',
         '',
       ])
-    for (const { namespace, kind, name, findings } of workloads) {
+    for (const { namespace, kind, name, findings, warnings = [] } of workloads) {
       for (const { type, policy = '', isNew, message, images, reasons, pods } of findings) {
         yield writeCsvRow([
           ...[cluster, namespace, kind, name, type, policy, `${isNew ?? ''}`, message],
@@ -41,6 +43,13 @@ export function* writeAuditCsv({ clusters, exceptions }: AuditReport): Generator
             .map((each) => `${each.image}, attestor ${each.attestor}: ${each.reason}`)
             .join('; '),
           pods.join(' '),
+        ])
+      }
+      for (const warning of warnings) {
+        const { type, policy = '', images } = warning
+        yield writeCsvRow([
+          ...[cluster, namespace, kind, name, type, policy, '', describeWarning(warning)],
+          ...[images.map(getRunningReference).join(' '), '', ''],
         ])
       }
     }

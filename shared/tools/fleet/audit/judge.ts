@@ -1,6 +1,6 @@
 import type { ContextPorts } from '../../../cluster/types.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
-import { createInstanceState } from '../../../engine/instance.ts'
+import { createInstanceState, type InstanceState } from '../../../engine/instance.ts'
 import type { Engine } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../errors.ts'
@@ -66,17 +66,23 @@ export interface JudgePorts {
 /** The validate phase of these image policies, without a seal. */
 export function createAuditValidate(
   policies: readonly CompiledPolicy[],
-  { live, context, now }: Omit<JudgePorts, 'signal'>,
+  ports: Omit<JudgePorts, 'signal'>,
 ): Engine['validate'] {
-  return createValidate(
-    createInstanceState({
-      policies,
-      live: async () => withEverySignature(live),
-      context: async () => context,
-      outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
-      now,
-    }),
-  )
+  return createValidate(createAuditInstance(policies, ports))
+}
+
+/** What the engine's steps need to evaluate these image policies. It has no key to seal with. */
+export function createAuditInstance(
+  policies: readonly CompiledPolicy[],
+  { live, context, now }: Omit<JudgePorts, 'signal'>,
+): InstanceState {
+  return createInstanceState({
+    policies,
+    live: async () => withEverySignature(live),
+    context: async () => context,
+    outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
+    now,
+  })
 }
 
 /** Returns the function that judges a Pod. It never rejects: an error is an `unknown` finding. */

@@ -1,4 +1,4 @@
-import { findController } from '../../../admission/owner.ts'
+import { findController, hasCustomController } from '../../../admission/owner.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
@@ -22,6 +22,8 @@ export interface PodGroup {
   current?: RunningPod | undefined
   images: readonly RunningImage[]
   keepsTags: boolean
+  /** An operator makes these Pods, from a resource that the audit cannot read. */
+  hasCustomController?: boolean
 }
 
 export interface ListedPod extends Owned {
@@ -50,12 +52,14 @@ export async function listPods(
     const pod = readPod(stored)
     if (pod === undefined) return undefined
     const keepsTags = pin === 'pods' && findController(pod.object) !== undefined
-    const key = `${keepsTags}${getKey(pod)}`
+    const isCustom = hasCustomController(pod.object)
+    const key = `${keepsTags}${isCustom}${getKey(pod)}`
     const group = groups.get(key) ?? {
       key,
       first: pod,
       images: toRunningImages(pod.containers),
       keepsTags,
+      hasCustomController: isCustom,
     }
     groups.set(key, group)
     const isSelected = matchesLabels(webhooks?.objectSelector ?? {}, labelsIn(stored))

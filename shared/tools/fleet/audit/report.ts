@@ -124,6 +124,23 @@ export interface AuditedWorkload {
   /** The same for ValidatingPolicies, which may have the names of image policies. */
   passedValidating?: readonly string[]
   findings: readonly AuditFinding[]
+  /** What may go wrong later. No warning changes the exit code. */
+  warnings?: readonly AuditWarning[]
+}
+
+/** `operator-tag`: proposed policies would pin a tag in the Pods of a custom controller. */
+export type AuditWarningType = 'operator-tag'
+
+export interface AuditWarning {
+  type: AuditWarningType
+  /** The key of a policy that would pin the tag. */
+  policy?: string | undefined
+  message: string
+  images: readonly RunningImage[]
+  /** What to change, as an imperative. */
+  fix: string
+  /** The exceptions that have to name the digest too, as `namespace/name`. */
+  exceptions?: readonly string[]
 }
 
 export interface RunningImage {

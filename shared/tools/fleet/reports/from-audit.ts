@@ -8,12 +8,15 @@ import {
   PROCESSES,
 } from '../../../events/stored-report.ts'
 import { isMutatingKind, isValidatingKind } from '../../../policy/types.ts'
+import { grouped } from '../../grouped.ts'
+import { getRunningReference } from '../audit/pod.ts'
 import {
   type AuditedWorkload,
   type AuditFindingType,
   type AuditReport,
   findPolicy,
 } from '../audit/report.ts'
+import { describeWarning } from '../audit/warnings.ts'
 
 /** The parts of an audit that are the same for all clusters. */
 export type AuditContext = Pick<AuditReport, 'time' | 'policies'>
@@ -74,12 +77,18 @@ export function toWorkloadReport(
       ...(findings.every(({ reportResult }) => reportResult) ? { result: 'pass' } : RESULTS[type]),
       exceptions: findings.flatMap(({ exceptions = [] }) => exceptions),
       message: joinSorted(messages, '; '),
-      images: findings
-        .flatMap(({ images }) => images)
-        .map(({ image, digest }) =>
-          digest && !image.includes('@') ? `${image}@${digest}` : image,
-        ),
+      images: findings.flatMap(({ images }) => images).map(getRunningReference),
       reasons: findings.flatMap(({ reasons }) => reasons),
+    })
+  }
+  for (const [rule, warnings] of grouped(workload.warnings ?? [], ({ type }) => type)) {
+    outcomes.push({
+      ...describe(NO_POLICY, undefined),
+      result: 'warn',
+      rule,
+      message: joinSorted(warnings.map(describeWarning), '; '),
+      images: warnings.flatMap(({ images }) => images).map(getRunningReference),
+      reasons: [],
     })
   }
   const order = ({ policy, result, isValidating }: Outcome) => `${policy} ${result} ${isValidating}`

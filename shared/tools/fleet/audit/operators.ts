@@ -1,0 +1,170 @@
+import pLimit from 'p-limit'
+import { applyPolicies } from '../../../engine/apply-policies.ts'
+import type { InstanceState } from '../../../engine/instance.ts'
+import { type Pin, planPins, selectKeepingTags } from '../../../engine/pinning.ts'
+import type { AppliedPolicy } from '../../../engine/types.ts'
+import { createValidate } from '../../../engine/validate.ts'
+import { toAdmissionError } from '../../../errors.ts'
+import { isPinned, pinnedDigest } from '../../../image/pin.ts'
+import { createView } from '../../../policy/request-view.ts'
+import { policyKey } from '../../../policy/types.ts'
+import { withTimeout } from '../../../timeout.ts'
+import { grouped, groupsOf } from '../../grouped.ts'
+import { CONCURRENT_PODS, createAuditInstance, type JudgePorts, POD_TIMEOUT_MS } from './judge.ts'
+import type { Listing } from './listing.ts'
+import { getOwnerKey } from './owners.ts'
+import { dropDebugContainers, type RunningPod, toCreateRequest } from './pod.ts'
+import type { PodGroup } from './pod-groups.ts'
+import { isJudgedAs, listJudged, Replay } from './replay.ts'
+import type { AuditWarning } from './report.ts'
+import { AUDIT_SCOPE } from './tags.ts'
+import type { OwnedWarning } from './warnings.ts'
+
+interface Run extends Pick<Listing, 'cluster' | 'shared'> {
+  instance: InstanceState
+  signal: AbortSignal
+}
+
+/**
+ * Warns of each tag in the Pods of a custom controller that the proposed policies would pin. Some
+ * operators replace every Pod whose image is not the one that they asked for.
+ */
+export async function warnOfOperators(
+  { cluster, shared, contents }: Listing,
+  ports: JudgePorts,
+): Promise<OwnedWarning[]> {
+  // A policy that is for the background only pins nothing.
+  const policies = [...shared.plan.policies.values()].flatMap(({ policy }) =>
+    policy.admission === false ? [] : policy,
+  )
+  const run = { cluster, shared, instance: createAuditInstance(policies, ports) }
+  const limit = pLimit(CONCURRENT_PODS)
+  const known = new Map<PodGroup, Promise<AuditWarning[]>>()
+  const examine = (group: PodGroup) => {
+    const warnings =
+      known.get(group) ??
+      limit(() => examinePod(dropDebugContainers(group.first), { ...run, signal: ports.signal }))
+    known.set(group, warnings)
+    return warnings
+  }
+  const covered = contents.pods.filter(({ namespace, group, isSelected }) => {
+    if (!group.hasCustomController || !isSelected) return false
+    const exclusion = contents.namespaces.findExclusion(namespace, cluster)
+    return exclusion === undefined || exclusion.isBreakGlass
+  })
+  const byOwner = groupsOf(covered, ({ namespace, owner }) => getOwnerKey(namespace, owner))
+  const found = byOwner.map(async (pods) => {
+    const [{ namespace, owner }] = pods
+    const groups = [...new Set(pods.map(({ group }) => group))]
+    const running = groups.flatMap(({ images }) => images.map(({ image }) => image))
+    // A Pod that has the tag with a digest already shows how its operator takes that.
+    const isTried = ({ image }: { image: string }) =>
+      running.some((each) => each.startsWith(`${image}@`))
+    return (await Promise.all(groups.map(examine)))
+      .flat()
+      .filter(({ images }) => !images.some(isTried))
+      .map((warning) => ({ namespace, owner, warning }))
+  })
+  return (await Promise.all(found)).flat()
+}
+
+/** A Pod that would be denied, or that cannot be evaluated, has a finding and needs no warning. */
+async function examinePod(pod: RunningPod, run: Run): Promise<AuditWarning[]> {
+  const examine = async (signal: AbortSignal) => {
+    const images = pod.containers.map(({ image }) => image)
+    const pins = await listPins(pod, images, { ...run, signal })
+    if (pins.length === 0) return []
+    const replay = new Replay(pod, run.shared.plan, createValidate(run.instance), signal)
+    const results = await replay.run(images)
+    return [...grouped(pins, ({ image }) => image)].flatMap(([tag, same]) => {
+      const own = same.flatMap((pin) => {
+        const result = results.get(policyKey(pin.policy))
+        return result ? { pin, result } : []
+      })
+      const isDenied = own.some(
+        ({ result }) => result.status !== 'pass' && result.validationActions.includes('Deny'),
+      )
+      return isDenied || own.length === 0 ? [] : toWarning(tag, own, pod)
+    })
+  }
+  try {
+    return await withTimeout(run.signal, POD_TIMEOUT_MS, 'resolving the tags', examine)
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, 'resolving the tags')
+    const tags = pod.containers.filter(({ image }) => !isPinned(image))
+    if (tags.length === 0) return []
+    return [
+      {
+        type: 'operator-tag',
+        message: `could not tell whether the operator's tags would be pinned: ${message}`,
+        images: tags.map(({ image }) => ({ image })),
+        fix: 'run the audit again',
+      },
+    ]
+  }
+}
+
+/** Asks the steps of the mutate phase which tags they would write a digest behind. */
+async function listPins(
+  pod: RunningPod,
+  images: readonly string[],
+  { cluster, shared: { plan }, instance, signal }: Run,
+): Promise<Pin[]> {
+  const request = toCreateRequest(pod, images)
+  const view = createView(request)
+  const pins: Pin[] = []
+  for (const { namespace = request.namespace, ...route } of plan.routes) {
+    if (namespace !== request.namespace) continue
+    const call = {
+      cluster: AUDIT_SCOPE,
+      policies: [],
+      trialUntilDeny: cluster.trialUntilDeny,
+      signal,
+      ...(plan.exceptions && { exceptions: plan.exceptions }),
+      ...route,
+    }
+    const run = { call, instance, resolver: instance.createResolver(call, request) }
+    const applied = await applyPolicies(await instance.select(request, call), view, run)
+    const keeping = await selectKeepingTags(applied.policies, view, run)
+    pins.push(...planPins(applied, view, keeping, call).filter(({ isWritten }) => isWritten))
+  }
+  return pins
+}
+
+function toWarning(
+  tag: string,
+  pinning: readonly { pin: Pin; result: AppliedPolicy }[],
+  pod: RunningPod,
+): AuditWarning {
+  const isOfTag = (reference: string) => isJudgedAs({ image: tag }, reference)
+  const references = pinning.flatMap(({ result }) => [
+    ...listJudged(result),
+    ...(result.exempted?.keys() ?? []),
+  ])
+  // The functions may be able to resolve an exempt tag that the audit's login cannot.
+  const digest =
+    references.filter(isOfTag).map(pinnedDigest).find(Boolean) ??
+    pod.containers.find(({ image }) => image === tag)?.digest
+  const exceptions = new Set(
+    pinning
+      .filter(({ pin }) => pin.isExemptByTag)
+      .flatMap(({ result }) => [...(result.exempted ?? [])])
+      .flatMap(([image, exception]) => (isOfTag(image) ? exception : [])),
+  )
+  const names = [...exceptions].sort()
+  const steps = [
+    `write ${tag}@${digest ?? 'DIGEST'} into the custom resource, or wherever the operator takes the image from`,
+    ...names.map(
+      (name) =>
+        `add it to spec.images of exception ${name}, which otherwise stops covering that digest when the tag moves`,
+    ),
+  ]
+  return {
+    type: 'operator-tag',
+    policy: pinning[0]?.result.policy,
+    message: `the operator asks for ${tag}, and new Pods would get that tag with a digest; an operator that compares images replaces such Pods without end`,
+    images: [{ image: tag, digest }],
+    fix: steps.join(', and '),
+    ...(names.length > 0 && { exceptions: names }),
+  }
+}
