@@ -11,6 +11,7 @@ import { ATTACKS } from './scenarios/attacks.ts'
 import { OUTAGES } from './scenarios/outages.ts'
 import { POLICIES } from './scenarios/policies.ts'
 import { SIGNATURES } from './scenarios/signatures.ts'
+import { WORKLOADS } from './scenarios/workloads.ts'
 
 interface DemoOptions {
   scenario?: string[]
@@ -19,9 +20,9 @@ interface DemoOptions {
 }
 
 /** These scenarios run first and are printed in full by default. */
-const FEATURED = ['signed', 'unsigned', 'forged-outcome']
+const FEATURED = ['signed', 'unsigned', 'deployment', 'forged-outcome']
 
-export const SCENARIOS = [...SIGNATURES, ...POLICIES, ...ATTACKS, ...OUTAGES].sort(
+export const SCENARIOS = [...SIGNATURES, ...WORKLOADS, ...POLICIES, ...ATTACKS, ...OUTAGES].sort(
   (a, b) => Number(FEATURED.includes(b.name)) - Number(FEATURED.includes(a.name)),
 )
 

@@ -27,7 +27,7 @@ import { createImages } from './images.ts'
 
 type Tokens = Readonly<Record<'prod-eu' | 'prod-us', string>>
 
-/** How a Pod reaches the functions. */
+/** How an object reaches the functions. */
 export interface Route {
   cluster?: keyof Tokens
   /** The name of one of the demo's policies; by default `signed-images`. */
@@ -155,6 +155,7 @@ async function createConfig(registry: LocalRegistry, kms: KmsEmulator, tokens: T
   }))
   return parseConfig({
     policies: '.',
+    pin: 'pods',
     endpoint: 'https://127.0.0.1',
     outcomes: { key: { kms: `awskms://${new URL(kms.url).host}/${SEAL_KEY}` } },
     kms: { region: kms.region, endpoints: [kms.url] },

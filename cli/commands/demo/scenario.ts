@@ -4,19 +4,19 @@ import { type DemoAdmission, type Environment, type Route, VALIDATING } from './
 import type { DemoImage } from './images.ts'
 import { listImages } from './pod.ts'
 
-/** One or more Pods to submit to the API server. No scenario depends on another. */
+/** One or more objects to submit to the API server. No scenario depends on another. */
 export interface Scenario {
   /** The value for `--scenario`. */
   name: string
   title: string
-  /** Yields each step. The generator resumes after the step's Pod was submitted. */
+  /** Yields each step. The generator resumes after the step's object was submitted. */
   steps(env: Environment): AsyncIterable<Step>
 }
 
 export interface Step extends Route {
-  /** Describes the Pod to the reader. */
+  /** Describes the object to the reader. */
   sent: string
-  pod: JsonObject
+  object: JsonObject
   expect: readonly Check[]
 }
 
@@ -41,8 +41,8 @@ export interface ScenarioResult {
 export async function runScenario(scenario: Scenario, env: Environment): Promise<ScenarioResult> {
   const started = performance.now()
   const steps: StepResult[] = []
-  for await (const { sent, pod, expect, ...route } of scenario.steps(env)) {
-    const admission = await env.submit(pod, route)
+  for await (const { sent, object, expect, ...route } of scenario.steps(env)) {
+    const admission = await env.submit(object, route)
     steps.push({ sent, admission, checks: expect.map((each) => each(admission)) })
   }
   const ok = steps.every(({ checks }) => checks.every(({ holds }) => holds))

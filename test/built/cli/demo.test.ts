@@ -30,7 +30,7 @@ interface Outcome {
   /** The code of a denial, if it is not 403. */
   code?: number
   warnings?: RegExp
-  /** Nothing wanted the digest. */
+  /** The object is stored with its tag. */
   unpinned?: true
 }
 
@@ -62,6 +62,11 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
   'generated-name': [{ allowed: true, phases: both, seal: /^open$/ }],
   reinvoked: [{ allowed: true, phases: ['mutate', 'reinvoke', 'validate'], seal: /^open$/ }],
   unsigned: [{ allowed: false, phases: both, message: unsigned('unsigned') }],
+  deployment: [
+    { allowed: true, phases: both, unpinned: true },
+    { allowed: true, phases: both, seal: /^open$/ },
+    { allowed: false, phases: both, message: unsigned('draft') },
+  ],
   'wrong-key': [{ allowed: false, phases: both, message: unsigned('foreign') }],
   audit: [{ allowed: true, phases: both }],
   warn: [
@@ -214,8 +219,8 @@ function expectOutcome(
   for (const call of admission.calls.filter(({ phase }) => phase !== 'validate')) {
     expect(call.response?.allowed).toBe(true)
   }
-  if (outcome.allowed && outcome.unpinned === undefined)
-    expect(listImages(admission.object)).toEqual([expect.stringMatching(/@sha256:[0-9a-f]{64}$/)])
+  const stored = outcome.unpinned ? /:1\.0$/ : /@sha256:[0-9a-f]{64}$/
+  if (outcome.allowed) expect(listImages(admission.object)).toEqual([expect.stringMatching(stored)])
   if (outcome.seal !== undefined) expect(admission.seal).toMatch(outcome.seal)
   if (outcome.validate !== undefined) expect(validateCall(admission).used).toEqual(outcome.validate)
   if (outcome.warnings !== undefined) expect(admission.warnings[0]).toMatch(outcome.warnings)
@@ -232,10 +237,10 @@ const listDetailed = (out: string) => out.match(/(?<=^✓ )\S+(?=.*\n {2}sent)/g
 const mask = (text: string) => text.replaceAll(/:\d{5}\b|[\d.]+ ms|sha256:\w+/g, '#')
 
 describe('countersign demo', () => {
-  test('prints three scenarios in full and a line for each other, as the README shows', async () => {
+  test('prints four scenarios in full and a line for each other, as the README shows', async () => {
     const { code, out } = await countersign(['demo'])
     expect(code, out).toBe(0)
-    expect(listDetailed(out)).toEqual(['signed', 'unsigned', 'forged-outcome'])
+    expect(listDetailed(out)).toEqual(['signed', 'unsigned', 'deployment', 'forged-outcome'])
     expect(out.match(/^✓ /gm)).toHaveLength(SCENARIOS.length)
     expect(out.split('\n').filter((line) => line.length > 100)).toEqual([])
     const shown = mask(/^✓ signed.*?(?=\n```)/ms.exec(readPage('README.md'))![0]).split('\n')
@@ -244,7 +249,7 @@ describe('countersign demo', () => {
 
   test('prints every scenario in full with --verbose', async () => {
     const { io, ran } = recorder()
-    await runDemo(io, SCENARIOS.slice(3, 5), { output: 'text', verbose: true })
+    await runDemo(io, SCENARIOS.slice(4, 6), { output: 'text', verbose: true })
     expect(listDetailed(ran.out)).toEqual(['wrong-key', 'bundle'])
   })
 
@@ -309,7 +314,7 @@ describe('countersign demo', () => {
       title: 'An unsigned image is admitted',
       async *steps({ push }) {
         const { tagged } = await push('wrong')
-        yield { sent: 'unsigned Pod', pod: createPod('wrong', tagged), expect: [admitted] }
+        yield { sent: 'unsigned Pod', object: createPod('wrong', tagged), expect: [admitted] }
       },
     }
     const { io, ran } = recorder()

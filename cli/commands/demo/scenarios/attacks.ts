@@ -37,12 +37,12 @@ export const ATTACKS: readonly Scenario[] = [
       )
       yield {
         sent: 'Pod with an unsigned image, a passing outcome, and a seal made with another key',
-        pod,
+        object: pod,
         expect: [deniedAsUnsigned(image), replaced],
       }
       yield {
         sent: 'the same Pod in a cluster without the mutating webhook',
-        pod,
+        object: pod,
         ...VALIDATE_ONLY,
         expect: [deniedAsUnsigned(image), sealRejected, verifiedAgain],
       }
@@ -56,7 +56,7 @@ export const ATTACKS: readonly Scenario[] = [
       const image = await env.push('stowaway')
       yield {
         sent: 'a copy of an admitted Pod and its seal, with an unsigned image',
-        pod: withImage(pod, image.pinned),
+        object: withImage(pod, image.pinned),
         ...VALIDATE_ONLY,
         expect: [deniedAsUnsigned(image), verifiedAgain],
       }
@@ -69,13 +69,13 @@ export const ATTACKS: readonly Scenario[] = [
       const { pod, image } = await admitThenUnsign(env, 'replay-namespace')
       yield {
         sent: 'for comparison, a copy of an admitted Pod whose signature was just deleted',
-        pod,
+        object: pod,
         ...VALIDATE_ONLY,
         expect: [admitted, sealAccepted],
       }
       yield {
         sent: 'the same Pod and seal in namespace payments',
-        pod: withMetadata(pod, { namespace: 'payments' }),
+        object: withMetadata(pod, { namespace: 'payments' }),
         ...VALIDATE_ONLY,
         expect: [deniedAsUnsigned(image), sealRejected, verifiedAgain],
       }
@@ -88,7 +88,7 @@ export const ATTACKS: readonly Scenario[] = [
       const { pod, image } = await admitThenUnsign(env, 'replay-cluster')
       yield {
         sent: 'a Pod sealed in prod-eu and sent to prod-us; its signature was just deleted',
-        pod,
+        object: pod,
         ...VALIDATE_ONLY,
         cluster: 'prod-us',
         expect: [deniedAsUnsigned(image), sealRejected, verifiedAgain],
@@ -102,7 +102,7 @@ export const ATTACKS: readonly Scenario[] = [
       const { pod, image } = await admitThenUnsign(env, 'replay-expired')
       yield {
         sent: 'a Pod sealed 130 seconds ago; its signature was deleted since',
-        pod: await backdate(pod, EXPIRED_MS, env.keyRing),
+        object: await backdate(pod, EXPIRED_MS, env.keyRing),
         ...VALIDATE_ONLY,
         expect: [deniedAsUnsigned(image), sealRejected, verifiedAgain],
       }
@@ -117,19 +117,19 @@ export const ATTACKS: readonly Scenario[] = [
       const pod = createPod('swapped', good.tagged)
       yield {
         sent: `Pod with ${good.tagged}, signed; a later webhook replaces it with ${bad.pinned}`,
-        pod,
+        object: pod,
         later: [(object) => withImage(object, bad.pinned)],
         expect: [deniedAsUnsigned(bad), verifiedAgain],
       }
       yield {
         sent: 'the same, but replaced with an image by tag',
-        pod,
+        object: pod,
         later: [(object) => withImage(object, bad.tagged)],
         expect: [denied(`Policy signed-images failed: image ${bad.tagged} does not have a digest`)],
       }
       yield {
         sent: 'the same with reinvocationPolicy: IfNeeded, so that mutate sees the new image',
-        pod,
+        object: pod,
         later: [(object) => withImage(object, bad.tagged)],
         reinvocation: 'IfNeeded',
         expect: [deniedAsUnsigned(bad)],
@@ -145,7 +145,7 @@ export const ATTACKS: readonly Scenario[] = [
       const restore = registry.failures.add({ kind: 'wrong-bytes' }, { on: manifest })
       yield {
         sent: `Pod with ${image.pinned}, signed, but the registry serves other bytes`,
-        pod: createPod('tampered', image.pinned),
+        object: createPod('tampered', image.pinned),
         cold: true,
         expect: [denied(/hashes to sha256:/)],
       }

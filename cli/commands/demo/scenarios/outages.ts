@@ -16,7 +16,7 @@ export const OUTAGES: readonly Scenario[] = [
       const restore = registry.failures.add({ kind: 'down' })
       yield {
         sent: `Pod with ${image.pinned}, signed, while the registry drops every connection`,
-        pod: createPod('registry-down', image.pinned),
+        object: createPod('registry-down', image.pinned),
         ...COLD,
         expect: [
           deniedByError(image, /connection failed \([A-Z_]+\); try again later$/),
@@ -35,7 +35,7 @@ export const OUTAGES: readonly Scenario[] = [
       const cause = /KMS GetPublicKey of alias\/countersign-release .+$/
       yield {
         sent: `Pod with ${image.pinned}, signed, while KMS drops every connection`,
-        pod: createPod('kms-down', image.pinned),
+        object: createPod('kms-down', image.pinned),
         ...COLD,
         expect: [deniedByError(image, cause), within(FAIL_FAST_MS)],
       }
@@ -50,7 +50,7 @@ export const OUTAGES: readonly Scenario[] = [
       const restore = registry.failures.add({ kind: 'stall' })
       yield {
         sent: `Pod with ${image.pinned}, signed, with timeoutSeconds: 2 and a registry that hangs`,
-        pod: createPod('deadline', image.pinned),
+        object: createPod('deadline', image.pinned),
         ...COLD,
         timeoutSeconds: 2,
         expect: [

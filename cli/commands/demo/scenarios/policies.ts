@@ -35,7 +35,7 @@ export const POLICIES: readonly Scenario[] = [
       )
       yield {
         sent: `Pod with ${image.tagged}, unsigned, under validationActions: [Audit]`,
-        pod: createPod('audited', image.tagged),
+        object: createPod('audited', image.tagged),
         policy: 'signed-images-audit',
         expect: [admitted, audited],
       }
@@ -48,7 +48,7 @@ export const POLICIES: readonly Scenario[] = [
       const image = await push('warned')
       yield {
         sent: `Pod with ${image.tagged}, unsigned, under validationActions: [Warn]`,
-        pod: createPod('warned', image.tagged),
+        object: createPod('warned', image.tagged),
         policy: 'signed-images-warn',
         expect: [admitted, check('user warned', (got) => got.warnings.some(mentionsSignature))],
       }
@@ -66,14 +66,14 @@ export const POLICIES: readonly Scenario[] = [
       )
       yield {
         sent: `Pod with ${built.tagged}, whose provenance names ${BUILDER}`,
-        pod: createPod('built', built.tagged),
+        object: createPod('built', built.tagged),
         policy,
         expect: [admitted, pinned(built), readsOnce],
       }
       const homemade = await push('homemade', { provenance: createProvenance(UNTRUSTED_BUILDER) })
       yield {
         sent: `Pod with ${homemade.tagged}, whose provenance names ${UNTRUSTED_BUILDER}`,
-        pod: createPod('homemade', homemade.tagged),
+        object: createPod('homemade', homemade.tagged),
         policy,
         expect: [
           denied(`Policy ${policy} failed: built by ${UNTRUSTED_BUILDER}: ${homemade.pinned}`),
@@ -83,7 +83,7 @@ export const POLICIES: readonly Scenario[] = [
       const reason = `no provenance by the release workflow: ${unknown.pinned}`
       yield {
         sent: `Pod with ${unknown.tagged}, without provenance`,
-        pod: createPod('unknown', unknown.tagged),
+        object: createPod('unknown', unknown.tagged),
         policy,
         expect: [denied(`Policy ${policy} failed: ${reason}`)],
       }
@@ -97,14 +97,14 @@ export const POLICIES: readonly Scenario[] = [
       const legacy = await push('legacy')
       yield {
         sent: `Pod with ${legacy.tagged}, unsigned, with an exception`,
-        pod: createPod('legacy', legacy.tagged),
+        object: createPod('legacy', legacy.tagged),
         policy,
         expect: [admitted, pinned(legacy), sealAccepted],
       }
       const other = await push('legacy-copy')
       yield {
         sent: `Pod with ${other.tagged}, unsigned, without an exception`,
-        pod: createPod('legacy-copy', other.tagged),
+        object: createPod('legacy-copy', other.tagged),
         policy,
         expect: [deniedAsUnsigned(other, policy)],
       }
@@ -113,13 +113,13 @@ export const POLICIES: readonly Scenario[] = [
       const smuggled = { ...legacy, digest, pinned: `${legacy.tagged}@${digest}` }
       yield {
         sent: `Pod with ${smuggled.pinned}: the exempt tag with the digest of another image`,
-        pod: createPod('smuggled', smuggled.pinned),
+        object: createPod('smuggled', smuggled.pinned),
         policy,
         expect: [deniedAsUnsigned(smuggled, policy)],
       }
       yield {
         sent: `Pod with ${other.tagged} in namespace lab, which is exempt from the policy`,
-        pod: withMetadata(createPod('lab', other.tagged), { namespace: 'lab' }),
+        object: withMetadata(createPod('lab', other.tagged), { namespace: 'lab' }),
         policy,
         expect: [
           admitted,
@@ -140,7 +140,7 @@ export const POLICIES: readonly Scenario[] = [
       const good = await push('reviewed', { signer: 'release-key' })
       yield {
         sent: `Pod with ${good.tagged}, signed, in a container and an init container`,
-        pod: createPod('reviewed', good.tagged, good.tagged),
+        object: createPod('reviewed', good.tagged, good.tagged),
         ...route,
         expect: [admitted, pinned(good), reviewed],
       }
@@ -150,7 +150,7 @@ export const POLICIES: readonly Scenario[] = [
         'pods "reviewed" is forbidden: image policy webhook backend denied one or more images: '
       yield {
         sent: `Pod with ${good.tagged} and an init container with ${bad.tagged}, unsigned`,
-        pod: createPod('reviewed', good.tagged, bad.tagged),
+        object: createPod('reviewed', good.tagged, bad.tagged),
         ...route,
         expect: [denied(reason, prefix), reviewed],
       }

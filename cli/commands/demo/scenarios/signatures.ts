@@ -22,7 +22,7 @@ export const SIGNATURES: readonly Scenario[] = [
       const image = await push('api', { signer: 'release-key' })
       yield {
         sent: `Pod with ${image.tagged}, signed with the release key in KMS`,
-        pod: createPod('api', image.tagged),
+        object: createPod('api', image.tagged),
         expect: [admitted, pinned(image)],
       }
     },
@@ -34,7 +34,7 @@ export const SIGNATURES: readonly Scenario[] = [
       const image = await push('unsigned')
       yield {
         sent: `Pod with ${image.tagged}, unsigned`,
-        pod: createPod('unsigned', image.tagged),
+        object: createPod('unsigned', image.tagged),
         expect: [deniedAsUnsigned(image)],
       }
     },
@@ -46,7 +46,7 @@ export const SIGNATURES: readonly Scenario[] = [
       const image = await push('foreign', { signer: 'other-key' })
       yield {
         sent: `Pod with ${image.tagged}, signed with another key`,
-        pod: createPod('foreign', image.tagged),
+        object: createPod('foreign', image.tagged),
         expect: [deniedAsUnsigned(image)],
       }
     },
@@ -58,7 +58,7 @@ export const SIGNATURES: readonly Scenario[] = [
       const image = await push('bundled', { signer: 'release-key', bundle: true })
       yield {
         sent: `Pod with ${image.tagged}, with a Sigstore bundle as an OCI referrer`,
-        pod: createPod('bundled', image.tagged),
+        object: createPod('bundled', image.tagged),
         expect: [admitted, pinned(image)],
       }
     },
@@ -72,7 +72,7 @@ export const SIGNATURES: readonly Scenario[] = [
         const image = await push(name, { signer: 'workflow', bundle })
         yield {
           sent: `Pod with ${image.tagged}, signed by ${SUBJECT} in the format of cosign ${bundle ? 3 : 2}`,
-          pod: createPod(name, image.tagged),
+          object: createPod(name, image.tagged),
           policy: 'signed-images-keyless',
           expect: [admitted, pinned(image)],
         }
@@ -91,7 +91,7 @@ export const SIGNATURES: readonly Scenario[] = [
         const reason = `not signed by the release workflow: ${image.pinned}`
         yield {
           sent: `Pod with ${image.tagged}, signed by ${signer}`,
-          pod: createPod('foreign', image.tagged),
+          object: createPod('foreign', image.tagged),
           policy,
           expect: [denied(`Policy ${policy} failed: ${reason}`)],
         }
@@ -108,7 +108,7 @@ export const SIGNATURES: readonly Scenario[] = [
       const noKms = check('no KMS request', (got) => findCall(got, 'validate')?.used.KMS === 0)
       yield {
         sent: `a second Pod with ${image.tagged}, when both functions are warm`,
-        pod: createPod('second', image.tagged),
+        object: createPod('second', image.tagged),
         expect: [admitted, sealAccepted, noKms],
       }
     },
@@ -126,7 +126,7 @@ export const SIGNATURES: readonly Scenario[] = [
       )
       yield {
         sent: `Pod with ${image.tagged} and generateName: generated-`,
-        pod: createPod('generated-', image.tagged),
+        object: createPod('generated-', image.tagged),
         expect: [admitted, namedLate, sealAccepted],
       }
     },
@@ -138,7 +138,7 @@ export const SIGNATURES: readonly Scenario[] = [
       const image = await push('reinvoked', { signer: 'release-key' })
       yield {
         sent: `Pod with ${image.tagged}; a later webhook adds a label, so mutate runs again`,
-        pod: createPod('reinvoked', image.tagged),
+        object: createPod('reinvoked', image.tagged),
         reinvocation: 'IfNeeded',
         later: [(pod) => withMetadata(pod, { labels: { mesh: 'on' } })],
         expect: [
