@@ -7,6 +7,10 @@
 # Folder with the policy documents, relative to this file.
 policies: policies
 
+# Only Pods get digests, so Helm, Terraform and GitOps tools find their workloads as written.
+# With workloads, their templates are pinned too. See docs/guides/pinning.md.
+pin: pods
+
 # Where the clusters reach the functions. A webhook calls <endpoint>/v1/<cluster>/<token>/ivpol/<mutate|validate>/…
 endpoint: https://admission.example.com
 # Or one URL for each function, as with Function URLs:

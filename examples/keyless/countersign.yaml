@@ -1,4 +1,6 @@
 policies: policies
+# Only Pods get digests, so Helm, Terraform and GitOps tools find their workloads as written.
+pin: pods
 # Replace this with the URL of your deployment.
 endpoint: https://admission.example.com
 outcomes:
