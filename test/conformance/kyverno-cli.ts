@@ -129,7 +129,7 @@ export async function runCliCase(
       const cluster = getCluster(existing)
       return { live: async () => live, context: async () => ({ cluster: () => cluster }), now }
     },
-    pin: false,
+    pinning: undefined,
     strict: false,
     signal: new AbortController().signal,
   })

@@ -25,7 +25,7 @@ export async function runKyvernoLibrary(casesDir: string, folder: string): Promi
         const cluster = getCluster(existing)
         return { live: async () => live, context: async () => ({ cluster: () => cluster }), now }
       },
-      pin: false,
+      pinning: undefined,
       strict: false,
       signal: new AbortController().signal,
     })

@@ -61,15 +61,19 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
   const load = read?.policyOptions ?? (await defaultLoadOptions(io.env))
   const { pin = false, strict = false } = options
   // Without --pin, a tag has the result that Kyverno's CLI gives it, on trial or not.
-  const trialUntilDeny = pin && read?.config.clusters[0]?.trialUntilDeny
+  const cluster = read?.config.clusters[0]
+  const pinning = pin
+    ? {
+        pin: cluster?.pin === 'pods' ? cluster.pin : undefined,
+        trialUntilDeny: cluster?.trialUntilDeny,
+      }
+    : undefined
   const tests: TestRun[] = []
   const notes = new Set<string>()
   const warn = (note: string) => notes.add(note)
   for (const file of files) {
     const engine = createEngineFactory(io, options, read, notes)
-    tests.push(
-      await runTest(file, { load, engine, pin, trialUntilDeny, strict, signal: io.signal, warn }),
-    )
+    tests.push(await runTest(file, { load, engine, pinning, strict, signal: io.signal, warn }))
   }
   for (const note of notes) io.err(`countersign test: ${note}\n`)
   io.err(listErrors(read?.trust.notes() ?? []))

@@ -8,7 +8,6 @@ import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { labelsIn, matchesNamespace } from '#shared/policy/selector.ts'
-import type { TrialSetting } from '#shared/policy/trial.ts'
 import {
   type ClusterScope,
   type CompiledPolicy,
@@ -23,15 +22,18 @@ import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.
 
 export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 
-interface JudgeOptions extends TrialSetting {
+/** The settings of a cluster that say where tags are pinned. */
+export type PinSettings = Pick<EngineCall, 'pin' | 'trialUntilDeny'>
+
+interface JudgeOptions {
   operation: TestOperation
   /** The kind of the policies. */
   scope: ClusterScope
   /** The test's MutatingPolicies. As in a cluster, the other kinds judge their result. */
   mutating: readonly CompiledPolicy[]
   options: TestEngineOptions
-  /** Images are pinned first, as the mutating webhook does it. */
-  pin: boolean
+  /** If this is set, images are pinned first, as the mutating webhook does it. */
+  pinning: PinSettings | undefined
   signal: AbortSignal
 }
 
@@ -42,7 +44,7 @@ interface JudgeOptions extends TrialSetting {
 export async function judgeAll(
   policies: readonly CompiledPolicy[],
   inputs: Inputs,
-  { operation, scope, mutating, options, pin, trialUntilDeny, signal }: JudgeOptions,
+  { operation, scope, mutating, options, pinning, signal }: JudgeOptions,
 ): Promise<JudgedResource[]> {
   const isValidating = scope === 'vpol'
   const mutations = new TestEngine(mutating, options, signal)
@@ -62,9 +64,7 @@ export async function judgeAll(
       judged.push({ object, verdicts, mutated: request.object ?? object })
       continue
     }
-    const verdicts = [
-      ...(await requests.evaluate(request, { pin: pin && !isValidating, trialUntilDeny })),
-    ]
+    const verdicts = [...(await requests.evaluate(request, isValidating ? undefined : pinning))]
     if (isValidating) {
       verdicts.push(...listSkipped(forRequests, verdicts, request, inputs))
       if (forJson.length > 0) verdicts.push(...(await payloads.evaluate(toPayloadRequest(object))))
@@ -130,13 +130,10 @@ class TestEngine {
     this.#signal = signal
   }
 
-  /** Runs the validate phase; with `pin`, runs mutate first, as a cluster does. */
-  async evaluate(
-    request: AdmissionRequest,
-    { pin, trialUntilDeny }: Partial<JudgeOptions> = {},
-  ): Promise<Verdicts> {
-    const calls = this.#createCalls().map((call) => ({ ...call, trialUntilDeny }))
-    const final = pin ? (await this.mutate(request, calls)).request : request
+  /** Runs the validate phase; with `pinning`, runs mutate first, as a cluster does. */
+  async evaluate(request: AdmissionRequest, pinning?: PinSettings): Promise<Verdicts> {
+    const calls = this.#createCalls().map((call) => ({ ...call, ...pinning }))
+    const final = pinning ? (await this.mutate(request, calls)).request : request
     const decisions = await Promise.all(calls.map((call) => this.#engine.validate(final, call)))
     return decisions.flatMap(appliedIn)
   }

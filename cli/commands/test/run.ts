@@ -16,14 +16,13 @@ import { findMissingOptIn, isPolicyKind, POLICY_GROUP } from '#shared/policy/doc
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
-import type { TrialSetting } from '#shared/policy/trial.ts'
 import {
   type CompiledPolicy,
   getClusterScope,
   isMutatingKind,
   policyKeys,
 } from '#shared/policy/types.ts'
-import { judgeAll, type TestEngineOptions } from './evaluate.ts'
+import { judgeAll, type PinSettings, type TestEngineOptions } from './evaluate.ts'
 import { type Inputs, readInputs } from './inputs.ts'
 import { compareResult, type JudgedResource, keysNamed, type Row } from './judge.ts'
 import { readPatched } from './patched.ts'
@@ -41,12 +40,12 @@ export interface TestRun {
   faults?: readonly Diagnostic[]
 }
 
-export interface RunOptions extends TrialSetting {
+export interface RunOptions {
   /** Policy loader options from the config: keys, logins and trusted roots. */
   load: LoadOptions
   engine: (test: TestDocument, inputs: Inputs) => Promise<TestEngineOptions>
-  /** Images are pinned first, as the mutating webhook does it. */
-  pin: boolean
+  /** If this is set, images are pinned first, as the mutating webhook does it. */
+  pinning: PinSettings | undefined
   strict: boolean
   signal: AbortSignal
   /** Gets a line for each file or result that is left out, and for a mutation that repeats. */
@@ -92,7 +91,7 @@ const NOT_OPTED_IN =
 
 async function evaluateTest(
   test: TestDocument,
-  { load, engine, pin, trialUntilDeny, strict, signal, warn }: RunOptions,
+  { load, engine, pinning, strict, signal, warn }: RunOptions,
 ): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
   const inputs = await readInputs(test, warn)
   const found = classifyPolicies(inputs, load)
@@ -115,7 +114,7 @@ async function evaluateTest(
     for (const { policies, keys, noun, scope, judged: known } of meant) {
       const operation =
         result.operation ?? (scope === 'ivpol' ? undefined : inputs.operation) ?? 'CREATE'
-      const how = { operation, scope, mutating, options, pin, trialUntilDeny, signal }
+      const how = { operation, scope, mutating, options, pinning, signal }
       const judged = known.get(operation) ?? (await judgeAll(policies, inputs, how))
       known.set(operation, judged)
       const unscored = found.unscored[scope === 'ivpol' ? 'image' : 'validating']

@@ -196,12 +196,17 @@ spec: { template: { spec: { containers: [{ name: a, image: "${image(from)}" }] }
   })
 
   test.each([
-    [true, 'fail'],
-    [false, 'pass'],
+    [{ trialUntilDeny: true }, 'fail'],
+    [{ trialUntilDeny: false }, 'pass'],
+    [{ pin: 'pods' }, 'fail'],
+    [{ pin: 'workloads' }, 'pass'],
   ])(
-    'with trialUntilDeny: %s, --pin makes a Deployment %s a policy that needs the digest of one that audits',
-    async (trialUntilDeny, expected) => {
-      const demanding = policy().replace('verifyDigest: false', 'mutateDigest: false')
+    'with %j, --pin makes a Deployment %s a policy that needs the digest of one that audits',
+    async (settings, expected) => {
+      const demanding = policy()
+        .replace('verifyDigest: false', 'mutateDigest: false')
+        .replace(/apiGroups: \[.*?\]/, 'apiGroups: [apps]')
+        .replace(/resources: \[.*?\]/, 'resources: [deployments]')
       const template = {
         metadata: { labels: { a: 'b' } },
         spec: { containers: [{ name: 'a', image: image('signed') }] },
@@ -215,7 +220,7 @@ spec: { template: { spec: { containers: [{ name: a, image: "${image(from)}" }] }
           spec: { template },
         }),
         'kyverno-test.yaml': testFile(result('web', expected).replace('Pod', 'Deployment')),
-        'countersign.yaml': JSON.stringify({ ...minimal, trialUntilDeny }),
+        'countersign.yaml': JSON.stringify({ ...minimal, ...settings }),
       }
       const { out, err } = await run(files, '--pin', '--config', '@/countersign.yaml')
       expect(out, err).toContain('1 passed, 0 failed')
