@@ -263,6 +263,7 @@ describe('mirrors in the config', () => {
     [{ origin: 'docker.io/bitnami' }, {}, undefined],
     [{ origin: 'ghcr.io/nginx' }, {}, undefined],
     [{ askOrigin: false }, { pin: 'pods' }, 'prod has pin: pods'],
+    [{ askOrigin: false }, { pin: 'pods' }, 'set pin: workloads'],
     [{ askOrigin: false }, { mode: 'audit' }, 'prod has mode: audit'],
     [{ askOrigin: false }, {}, undefined],
     [{}, { pin: 'pods' }, undefined],
