@@ -407,6 +407,9 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     ])
     await kubectl('apply -f -', libraries)
     await expect.poll(tryIt).toContain('create ClusterRoleBinding countersign-verified')
+    expect(await tryIt()).toContain('under pin: pods, a workload that names a tag')
+    edit(/^pin: pods$/m, 'pin: workloads')
+    expect(await tryIt()).not.toContain('pin: pods')
     await succeeds('clusters add shop-eu --with controller --yes')
     await succeeds(`${line} --yes`)
     expect(entries()[0]).toMatchObject({

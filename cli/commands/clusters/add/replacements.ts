@@ -34,6 +34,9 @@ const WILDCARD_POLICY = "'countersign-rbac-wildcards'"
 
 const SECOND_ROLE = getAccountName('controller') + REPLACEMENTS_SUFFIX
 
+const TAGS_DO_NOT_COME_BACK =
+  'under pin: pods, a workload that names a tag does not come back in an outage: set pin: workloads for the cluster, or put digests in your manifests (docs/guides/outage.md#pin-the-workloads)'
+
 /** The keys that `--with replacements` adds to an entry. */
 export function describeReplacements(
   plan: Plan,
@@ -69,6 +72,7 @@ export async function planList(
 ): Promise<() => Promise<void>> {
   const isAsked = flags.with?.includes('replacements') === true
   if (!isAsked && !flags.with?.includes('controller')) return async () => {}
+  if (isAsked && cluster.pin === 'pods') plan.warnings.push(TAGS_DO_NOT_COME_BACK)
   const writes =
     cluster.replacements === undefined
       ? await planRemoval(client, cluster)
