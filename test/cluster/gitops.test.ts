@@ -3,10 +3,12 @@ import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { blocksOf, readPage } from '#test/docs/pages.ts'
+import { chooseForOneWorkload, pinHelmRelease } from './parts/giving-digests.ts'
 import { imagesOf, OUTCOMES, pod, SEAL, workload } from './parts/objects.ts'
 import { UNSIGNED } from './parts/policies.ts'
 import { isMissing } from './parts/programs.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { breakGlassInOrder } from './parts/suspending.ts'
 import { succeeded } from './parts/workspace.ts'
 
 const GUIDE = blocksOf(readPage('docs/guides/gitops.md'))
@@ -107,5 +109,20 @@ describeCluster('GitOps', () => {
       await ns.kubectl(`apply ${SERVER_SIDE}`, next)
       expect(await ns.images('Deployment')).toEqual([images.signed[stored]])
     })
+
+    if (pin === 'pods') {
+      test("the guide's annotation pins one workload from its next image on", chooseForOneWorkload)
+      return
+    }
+
+    test.skipIf(isMissing('flux'))(
+      "breaking the glass in the runbook's order changes no template",
+      breakGlassInOrder,
+    )
+
+    test.skipIf(isMissing('helm'))(
+      'a release of Helm 4 that got its digest as the guide says can be upgraded and rolled back',
+      pinHelmRelease,
+    )
   })
 })

@@ -28,7 +28,7 @@ function impatient(...phases: string[]): object {
 
 /** Runs a line of the runbook's commands for the label, in the test's namespace. */
 async function labelNamespace(line: number): Promise<void> {
-  const [commands] = readBlocks('operations.md', 'Let workloads in now', 'sh')
+  const [, commands = ''] = readBlocks('operations.md', 'Let workloads in now', 'sh')
   succeeded(await stage.project.shell(commands.split('\n')[line]!.replace('shop', ns.name)))
 }
 
@@ -104,7 +104,7 @@ describeCluster('outages', () => {
     })
 
     test("the runbook's annotation wakes every controller, and restarts nothing", async () => {
-      const [, wake = ''] = readBlocks('operations.md', 'Let workloads in now', 'sh')
+      const [, , wake = ''] = readBlocks('operations.md', 'Let workloads in now', 'sh')
       const annotate = async () =>
         succeeded(await stage.project.shell(wake.replace('shop', ns.name)))
       const listPods = async () => (await ns.list('Pod')).map(({ metadata }) => metadata.uid)

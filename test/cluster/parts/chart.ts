@@ -57,7 +57,12 @@ export const ALL_OPTIONS = {
 }
 
 /** A stand-in for an operator's CRD. It knows these fields of `spec`, and any content of them. */
-export function standInCrd(kind: string, group: string, fields: readonly string[]): object {
+export function standInCrd(
+  kind: string,
+  group: string,
+  fields: readonly string[],
+  version = 'v1',
+): object {
   const plural = `${kind.toLowerCase()}s`
   const any = { 'x-kubernetes-preserve-unknown-fields': true }
   const spec = { type: 'object', properties: Object.fromEntries(fields.map((key) => [key, any])) }
@@ -70,7 +75,7 @@ export function standInCrd(kind: string, group: string, fields: readonly string[
       group,
       scope: 'Namespaced',
       names: { kind, plural },
-      versions: [{ name: 'v1', served: true, storage: true, schema }],
+      versions: [{ name: version, served: true, storage: true, schema }],
     },
   }
 }

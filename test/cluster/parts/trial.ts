@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
 import { parse } from 'yaml'
-import { openGuide, readBlocks } from './guide.ts'
+import { readBlocks } from './guide.ts'
 import { tryCreating, whileAsking } from './load.ts'
 import { pod, workload } from './objects.ts'
 import { images, ns, stage } from './suite.ts'
@@ -15,7 +15,7 @@ const read = (name: string) => readFileSync(path.join(stage.workspace.folder, na
 /** Runs `init`, and gives the function that saves its settings and its policy, with the suite's key and addresses. */
 async function initProject(): Promise<(action: string) => void> {
   await stage.project.countersign(`init new --local-key --images ${stage.registry.host}/*`)
-  const { staleWebhooks, trialUntilDeny } = parse(read('new/countersign.yaml'))
+  const { pin, staleWebhooks, trialUntilDeny } = parse(read('new/countersign.yaml'))
   return (action) => {
     const policy = parse(read('new/policies/signed-images.yaml').replace('[Audit]', `[${action}]`))
     policy.spec.attestors[0].cosign.key.data = read('team.pub')
@@ -23,7 +23,7 @@ async function initProject(): Promise<(action: string) => void> {
       policies: [policy],
       staleWebhooks,
       trialUntilDeny,
-      cluster: { context: 'test' },
+      cluster: { context: 'test', pin },
     })
   }
 }
@@ -53,25 +53,6 @@ async function expectTrial(): Promise<void> {
   )
   expect(await ns.images('Deployment')).toEqual([images.signed.tag])
   await expect.poll(() => ns.images('Pod')).toEqual([images.signed.pinned])
-}
-
-/** Follows the guide's last step. */
-async function pinWorkload(): Promise<void> {
-  const heading = 'Pin the workloads of the trial'
-  const manifest = workload('Deployment', images.signed.tag)
-  await ns.kubectl('apply -f -', manifest)
-  expect(await ns.images('Deployment')).toEqual([images.signed.tag])
-  const names = {
-    '-n shop': `-n ${ns.name}`,
-    'registry.example.com/shop/web': images.signed.tag.replace(/:[^:]*$/, ''),
-  }
-  const image = await openGuide(stage.project, 'deny.md', names)(heading)
-  const pin = readBlocks('deny.md', heading, 'sh')[1]?.replace('-n shop', names['-n shop'])
-  expect((await stage.project.shell(`IMAGE=${image}\n${pin}`)).stdout).toBe(
-    readBlocks('deny.md', heading, 'text')[1],
-  )
-  await ns.kubectl('apply -f -', manifest)
-  expect(await ns.images('Deployment')).toEqual([images.signed.pinned])
 }
 
 /** Takes a new project from its trial to Deny, through every mix of the two functions and the webhooks. */
@@ -123,5 +104,7 @@ export async function goFromTrialToDeny(): Promise<void> {
       'failed calling webhook',
     )
   })
-  await pinWorkload()
+  await ns.kubectl('apply -f -', workload('Deployment', images.alsoSigned.tag))
+  expect(await ns.images('Deployment')).toEqual([images.alsoSigned.tag])
+  await expect.poll(() => ns.images('Pod')).toContain(images.alsoSigned.pinned)
 }
