@@ -11,6 +11,11 @@ export function unescapePointer(segment: string): string {
   return segment.includes('~') ? segment.replaceAll('~1', '/').replaceAll('~0', '~') : segment
 }
 
+/** The JSON pointer of a path. */
+export function toPointer(path: readonly (string | number)[]): string {
+  return path.map((step) => `/${escapePointer(String(step))}`).join('')
+}
+
 /** What a pointer can lead into. */
 export type Container = JsonObject | JsonValue[]
 

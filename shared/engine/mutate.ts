@@ -1,3 +1,4 @@
+import { applyPatch } from '../admission/patch.ts'
 import { isPatchable } from '../admission/patchable.ts'
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
@@ -19,7 +20,15 @@ import { withEarlierWebhooks } from '../seal/record.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
-import { addsNoImage, keepDigests, restoreDigests, warnOfMovedTags } from './existing/unchanged.ts'
+import { recordDigestManagers } from './existing/digest-managers.ts'
+import {
+  addsNoImage,
+  keepDigests,
+  mayUnpin,
+  ofAllWebhooks,
+  restoreDigests,
+  warnOfMovedTags,
+} from './existing/unchanged.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
@@ -77,18 +86,32 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
 /** Writes stored digests back, and asks about their tags while the rest of the phase runs. */
 async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision> {
   const kept = await keepDigests(sent, run)
-  if (kept.length === 0) return pinAndSeal(sent, run)
   const restored = restoreDigests(kept)
+  const view = patchView(sent, restored)
   const [decision, warnings] = await Promise.all([
-    pinAndSeal(patchView(sent, restored), run),
-    warnOfMovedTags(kept, run),
+    pinAndSeal(view, run),
+    kept.length === 0 ? [] : warnOfMovedTags(kept, run),
   ])
+  const { calls } = run.resolver
+  const hasAsked = view.update !== undefined && (kept.length > 0 || calls.registry !== 0)
   return {
     ...decision,
-    patch: [...restored, ...decision.patch],
+    patch: [...restored, ...decision.patch, ...(await recordManagers(view, decision, run))],
     warnings: [...warnings, ...decision.warnings],
-    record: { ...decision.record, kept: kept.length, calls: run.resolver.calls },
+    record: { ...decision.record, ...(hasAsked && { kept: kept.length, calls }) },
   }
+}
+
+/** Records who supplied the digests of an object that may lose them again. */
+async function recordManagers(
+  view: RequestView,
+  { patch }: Decision,
+  run: EngineRun,
+): Promise<JsonPatchOperation[]> {
+  const { request } = view
+  if (request.object === null || request.subResource || !mayUnpin(request)) return []
+  const pinned = applyPatch(request.object, patch)
+  return recordDigestManagers(view, pinned, await ofAllWebhooks(request, run))
 }
 
 async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDecision> {

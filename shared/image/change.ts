@@ -45,6 +45,21 @@ export function findOldText(
   return typeof old === 'string' ? old : undefined
 }
 
+/**
+ * Writes a pointer with the items of lists by name, as in `spec.containers[app].image`, so that it
+ * stays the same when a list is reordered.
+ */
+export function toNamedPath(object: JsonValue, pointer: string): string {
+  let path = ''
+  let at: JsonValue | undefined = object
+  for (const key of pointer.split('/').slice(1).map(unescapePointer)) {
+    const isItem = Array.isArray(at)
+    at = Array.isArray(at) ? at[Number(key)] : fieldAt(at, key)
+    path += isItem ? `[${getName(at) ?? key}]` : `.${key}`
+  }
+  return path.slice(1)
+}
+
 /** In some custom resources the name is the image itself, so a digest in it does not count. */
 function getName(item: JsonValue | undefined): string | undefined {
   const name = fieldAt(item, 'name')

@@ -1,4 +1,4 @@
-import { escapePointer } from '../admission/pointer.ts'
+import { toPointer } from '../admission/pointer.ts'
 import { findOldText } from '../image/change.ts'
 import { isPinned } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
@@ -57,9 +57,8 @@ function locateExtracted(
   const object = mapStrings(request.object, (image, path) => {
     if (!tags.has(image) || candidates.size === MAX_IMAGES) return image
     if (path.some((step) => LABELS.has(step))) return image
-    const pointer = path.map((step) => `/${escapePointer(String(step))}`).join('')
     const marked = `${image}@sha256:${String(candidates.size).padStart(64, '0')}`
-    candidates.set(marked, { image, pointer })
+    candidates.set(marked, { image, pointer: toPointer(path) })
     return marked
   })
   if (candidates.size === 0) return []

@@ -9,6 +9,8 @@ import { MAX_ANNOTATIONS_BYTES } from '../limits/seal.ts'
 export const OUTCOMES_ANNOTATION = 'kyverno.io/image-verification-outcomes'
 /** The sealed facts of the mutate phase. */
 export const SEAL_ANNOTATION = 'countersign.dev/seal'
+/** Which field manager supplied each digest of a workload. */
+export const DIGEST_MANAGERS_ANNOTATION = 'countersign.dev/digest-managers'
 
 /** The desired values of the two annotations; undefined removes one. */
 export interface OutcomeAnnotations {
@@ -41,13 +43,27 @@ export function annotationPatch(
   values: OutcomeAnnotations,
 ): JsonPatchOperation[] {
   if (object === null) return []
-  const current = annotationsOf(object)
-  const expected = fitting(current ?? {}, values)
-  const operations = [
-    ...setOrRemove(current ?? {}, OUTCOMES_ANNOTATION, expected.outcomes),
-    ...setOrRemove(current ?? {}, SEAL_ANNOTATION, expected.seal),
-  ]
-  if (operations.length === 0 || current !== undefined) return operations
+  const current = annotationsOf(object) ?? {}
+  const expected = fitting(current, values)
+  return withAnnotations(object, [
+    ...setOrRemove(current, OUTCOMES_ANNOTATION, expected.outcomes),
+    ...setOrRemove(current, SEAL_ANNOTATION, expected.seal),
+  ])
+}
+
+/** Patches that set one annotation, or remove it if the value is undefined or would not fit. */
+export function setAnnotation(
+  object: JsonObject,
+  key: string,
+  value: string | undefined,
+): JsonPatchOperation[] {
+  const current = annotationsOf(object) ?? {}
+  const fits = sizeOf(key, value) <= getFreeBytes(current, [key])
+  return withAnnotations(object, setOrRemove(current, key, fits ? value : undefined))
+}
+
+function withAnnotations(object: JsonObject, operations: JsonPatchOperation[]) {
+  if (operations.length === 0 || annotationsOf(object) !== undefined) return operations
   return [...createAnnotations(object), ...operations]
 }
 
@@ -76,16 +92,19 @@ function setOrRemove(
 }
 
 function fitting(current: JsonObject, { outcomes, seal }: OutcomeAnnotations): OutcomeAnnotations {
-  const others = Object.entries(current).filter(
-    ([key]) => key !== OUTCOMES_ANNOTATION && key !== SEAL_ANNOTATION,
-  )
-  let free = MAX_ANNOTATIONS_BYTES
-  for (const [key, value] of others) free -= sizeOf(key, value)
+  let free = getFreeBytes(current, [OUTCOMES_ANNOTATION, SEAL_ANNOTATION])
   const sealSize = sizeOf(SEAL_ANNOTATION, seal)
   const sealFits = seal !== undefined && sealSize <= free
   if (sealFits) free -= sealSize
   const outcomesFit = outcomes !== undefined && sizeOf(OUTCOMES_ANNOTATION, outcomes) <= free
   return { outcomes: outcomesFit ? outcomes : undefined, seal: sealFits ? seal : undefined }
+}
+
+/** The room for the annotations with these keys, beside all others. */
+function getFreeBytes(current: JsonObject, keys: readonly string[]): number {
+  return Object.entries(current)
+    .filter(([key]) => !keys.includes(key))
+    .reduce((free, [key, value]) => free - sizeOf(key, value), MAX_ANNOTATIONS_BYTES)
 }
 
 function sizeOf(key: string, value: JsonValue | undefined): number {

@@ -13,6 +13,7 @@ import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 import { isPod } from '../pinning.ts'
+import { isSuppliedByRequester } from './digest-managers.ts'
 
 /** A tag of an update that gets the old object's digest back. */
 export interface KeptDigest extends ImagePlace {
@@ -36,7 +37,8 @@ const TAG_CHECK_TIMEOUT_MS = 1000
 
 /**
  * Finds the old object's digests to write back where an update names only the tag, as re-applying
- * a manifest does. Following a moved tag has to be a deliberate change.
+ * a manifest does. Following a moved tag has to be a deliberate change, such as removing a digest
+ * that the same field manager has supplied.
  *
  * This covers the images of every policy that pins in such objects, on update or on creation. A
  * workload must not restart just because a match condition or an exception now excludes it.
@@ -59,7 +61,11 @@ export async function keepDigests(view: RequestView, run: EngineRun): Promise<Ke
   }
   const all: KeptDigest[] = []
   for (const { kept, claims } of found.values()) {
-    if (!mayUnpin(view.request) || !(await isExemptTag(kept.image, claims, run))) all.push(kept)
+    const isDropped =
+      mayUnpin(view.request) &&
+      (isSuppliedByRequester(view.request, { pointer: kept.pointer, image: kept.stored }) ||
+        (await isExemptTag(kept.image, claims, run)))
+    if (!isDropped) all.push(kept)
   }
   return all
 }
@@ -70,7 +76,7 @@ export function restoreDigests(kept: readonly KeptDigest[]): JsonPatchOperation[
 }
 
 /** Another image would restart a Pod's container, and the API server refuses it in a Job. */
-function mayUnpin(request: AdmissionRequest): boolean {
+export function mayUnpin(request: AdmissionRequest): boolean {
   return !isPod(request) && !(request.kind.group === 'batch' && request.kind.kind === 'Job')
 }
 

@@ -10,7 +10,11 @@ import { keepStored, runsAsStored, withValue } from '../../policy/mutation/store
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { changesAtMostFinalizers } from '../../policy/update/validating.ts'
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../seal/annotation.ts'
+import {
+  DIGEST_MANAGERS_ANNOTATION,
+  OUTCOMES_ANNOTATION,
+  SEAL_ANNOTATION,
+} from '../../seal/annotation.ts'
 import { type Finding, finding } from '../evaluation.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
 import { withEndedExceptions } from '../messages/ended-exceptions.ts'
@@ -105,9 +109,9 @@ function takeShare(
   }
 }
 
-/** Only the webhook that pins may write the seal and the outcomes. */
+/** Only the webhook that pins may write Countersign's annotations. */
 function keepOwnAnnotations({ object: sent }: AdmissionRequest, mutated: JsonObject): JsonObject {
-  return [SEAL_ANNOTATION, OUTCOMES_ANNOTATION]
+  return [SEAL_ANNOTATION, OUTCOMES_ANNOTATION, DIGEST_MANAGERS_ANNOTATION]
     .map((key) => ['metadata', 'annotations', key])
     .reduce((object, path) => withValue(object, path, fieldAt(sent, ...path)), mutated)
 }

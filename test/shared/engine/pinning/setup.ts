@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, beforeEach } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
+import { signImage } from '#cli/emulators/publish/sign.ts'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
@@ -78,26 +79,35 @@ export function workload(
   return { apiVersion: API_VERSIONS[kind], kind, metadata, spec: own }
 }
 
-/** Takes an object through both phases, with one webhook for each list of policy names. */
+/**
+ * Takes an object through both phases, with one webhook for each list of policy names. `by` is the
+ * request's field manager.
+ */
 export async function write(
   engine: Engine,
   sent: JsonObject,
   oldObject: JsonObject | null = null,
-  { webhooks = [[]], ...call }: Partial<EngineCall> & { webhooks?: string[][] } = {},
+  {
+    webhooks = [[]],
+    by,
+    ...call
+  }: Partial<EngineCall> & { webhooks?: string[][]; by?: string } = {},
 ) {
   const operation = oldObject === null ? 'CREATE' : 'UPDATE'
   const calls = webhooks.map((policies) => callFor({ ...call, policies }))
+  const request = (object: JsonObject) => ({
+    ...requestFor(object, { operation, oldObject }),
+    ...(by && { options: { fieldManager: by } }),
+  })
   let stored = sent
   const warnings: string[] = []
   for (const each of calls) {
-    const mutated = await engine.mutate(requestFor(stored, { operation, oldObject }), each)
+    const mutated = await engine.mutate(request(stored), each)
     stored = patched(stored, mutated)
     warnings.push(...mutated.warnings)
   }
   const before = world.registry.requests.length
-  const validated = await Promise.all(
-    calls.map((each) => engine.validate(requestFor(stored, { operation, oldObject }), each)),
-  )
+  const validated = await Promise.all(calls.map((each) => engine.validate(request(stored), each)))
   return {
     stored,
     spec: stored.spec,
@@ -110,4 +120,13 @@ export async function write(
 /** Pushes another image under the tag, and returns its digest. */
 export async function moveTag({ target }: PushedImage): Promise<string> {
   return (await pushImage(target, { text: `build ${nextNumber()}`, tag: '1.0' })).digest
+}
+
+/** Pushes another signed image under the tag. */
+export async function releaseAgain(image: PushedImage): Promise<PushedImage> {
+  const { target, reference, tagged } = image
+  const descriptor = await pushImage(target, { text: `build ${nextNumber()}`, tag: '1.0' })
+  await signImage(target, { descriptor, reference }, [world.signers.release], 'tag')
+  const { digest } = descriptor
+  return { ...image, descriptor, digest, pinned: `${tagged}@${digest}` }
 }
