@@ -21,13 +21,13 @@ import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
 import { recordDigestManagers } from './existing/digest-managers.ts'
+import { warnOfOldDigests } from './existing/old-digests.ts'
 import {
   addsNoImage,
   keepDigests,
   mayUnpin,
   ofAllWebhooks,
   restoreDigests,
-  warnOfMovedTags,
 } from './existing/unchanged.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
@@ -90,7 +90,7 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
   const view = patchView(sent, restored)
   const [decision, warnings] = await Promise.all([
     pinAndSeal(view, run),
-    kept.length === 0 ? [] : warnOfMovedTags(kept, run),
+    warnOfOldDigests(view, kept, run),
   ])
   const { calls } = run.resolver
   const hasAsked = view.update !== undefined && (kept.length > 0 || calls.registry !== 0)

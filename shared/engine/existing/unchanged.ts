@@ -1,6 +1,4 @@
 import type { AdmissionRequest, JsonPatchOperation } from '../../admission/types.ts'
-import { AdmissionError } from '../../errors.ts'
-import { pinnedDigest } from '../../image/pin.ts'
 import type { ImagePlace } from '../../image/types.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
@@ -8,7 +6,6 @@ import { createView, type RequestView } from '../../policy/request-view.ts'
 import { findOldImage, findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
-import { cancelled, withTimeout } from '../../timeout.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
@@ -28,12 +25,6 @@ interface Claim {
   prepared: PreparedPolicy
   view: RequestView
 }
-
-/**
- * How long an update waits to learn whether its tags have moved, milliseconds: enough for a login
- * and two calls. The answer only makes a warning, so it never gets over a quarter of the deadline.
- */
-const TAG_CHECK_TIMEOUT_MS = 1000
 
 /**
  * Finds the old object's digests to write back where an update names only the tag, as re-applying
@@ -124,39 +115,4 @@ export async function ofAllWebhooks(
     ...(await select(request, { ...call, scope: 'ivpol', policies: [], stale: undefined })),
     ...(await select(request, { ...call, scope: 'nivpol', policies: [], stale: undefined })),
   ]
-}
-
-/**
- * Warns of each digest that was written back although its tag has moved, or although the registry
- * no longer has it. Never throws: a registry that does not answer in time gives no warning.
- */
-export async function warnOfMovedTags(
-  kept: readonly KeptDigest[],
-  { call, resolver }: EngineRun,
-): Promise<string[]> {
-  const distinct = new Map(kept.map((each) => [each.stored, each]))
-  const warnings = new Map<string, string>()
-  const check = async ({ image, stored, policy }: KeptDigest, signal: AbortSignal) => {
-    const lookUp = (reference: string) => resolver.resolveOnce(reference, policy, signal)
-    const current = await lookUp(image).catch(ignoreNotFound)
-    if (current === pinnedDigest(stored)) return
-    const remedy = current ? `to update, append @${current} to the image` : 'set another image'
-    if (current)
-      warnings.set(stored, `tag ${image} has moved, but the old digest is kept; ${remedy}`)
-    if (await lookUp(stored).catch(ignoreNotFound)) return
-    const gone = `the digest kept for ${image} is no longer in the registry, so new Pods cannot start`
-    warnings.set(stored, `${gone}; ${remedy}`)
-  }
-  const timeoutMs = Math.min(TAG_CHECK_TIMEOUT_MS, (call.timeMs ?? Number.POSITIVE_INFINITY) / 4)
-  const what = 'checking tags'
-  const checkAll = (signal: AbortSignal) =>
-    Promise.allSettled([...distinct.values()].map((each) => check(each, signal)))
-  const giveUp = () => cancelled({ what })
-  await withTimeout(call.signal, timeoutMs, what, checkAll, giveUp).catch(() => undefined)
-  return [...distinct.keys()].flatMap((stored) => warnings.get(stored) ?? [])
-}
-
-function ignoreNotFound(thrown: unknown): undefined {
-  if (thrown instanceof AdmissionError && thrown.code === 'REGISTRY_NOT_FOUND') return undefined
-  throw thrown
 }

@@ -31,8 +31,12 @@ describe('a digest that is written back', () => {
   })
 
   test.each([
-    { tag: 'moved', digest: 'there', says: /has moved.*append @sha256:/ },
-    { tag: 'moved', digest: 'gone', says: /no longer in the registry.*append @sha256:/ },
+    { tag: 'moved', digest: 'there', says: /has moved.*set the image to .*@sha256:/ },
+    {
+      tag: 'moved',
+      digest: 'gone',
+      says: /no longer in the registry.*set the image to .*@sha256:/,
+    },
     { tag: 'moved', digest: 'not answered', says: /has moved/ },
     { tag: 'gone', digest: 'gone', says: /no longer in the registry.*set another image/ },
     { tag: 'gone', digest: 'there', says: /^$/ },

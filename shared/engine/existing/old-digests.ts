@@ -1,0 +1,139 @@
+import { AdmissionError } from '../../errors.ts'
+import { getPodTemplate } from '../../image/extract.ts'
+import { pinnedDigest } from '../../image/pin.ts'
+import { isReference, parseReference } from '../../image/reference.ts'
+import type { ImagePlace } from '../../image/types.ts'
+import { isJsonEqual } from '../../json.ts'
+import { matchesImage } from '../../policy/images.ts'
+import type { RequestView } from '../../policy/request-view.ts'
+import { findOldImage } from '../../policy/tags.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
+import { cancelled, withTimeout } from '../../timeout.ts'
+import type { EngineRun } from '../instance.ts'
+import { isAddedByCountersign, isSuppliedByRequester } from './digest-managers.ts'
+import type { KeptDigest } from './unchanged.ts'
+
+/**
+ * How long an update waits to learn whether its tags have moved, milliseconds: enough for a login
+ * and two calls. The answer only makes a warning, so it never gets over a quarter of the deadline.
+ */
+const TAG_CHECK_TIMEOUT_MS = 1000
+
+/** A digest that an update takes over from the old object, behind a tag that may point elsewhere. */
+interface OldDigest {
+  tag: string
+  /** The tag with that digest. */
+  stored: string
+  /** A policy that pins the tag, whose credentials can ask about it. */
+  policy: CompiledPolicy
+  /** The image that the digest was stored with, if the update has changed only the tag. */
+  previous?: string | undefined
+}
+
+/**
+ * Warns where an update gets another image than its tag names, because of a digest that was written
+ * back (`kept`), that a rollout takes along, or that stayed behind an edited tag. `view` has the kept
+ * digests. A registry that does not answer in time gives no warning.
+ */
+export async function warnOfOldDigests(
+  view: RequestView,
+  kept: readonly KeptDigest[],
+  run: EngineRun,
+): Promise<string[]> {
+  if (view.update === undefined) return []
+  const restored = kept.map(({ image, stored, policy }) => ({ tag: image, stored, policy }))
+  const all: OldDigest[] = [...restored, ...(await findUnchangedDigests(view, run))]
+  if (all.length === 0) return []
+  const distinct = new Map(all.map((each) => [each.stored, each]))
+  const warnings = new Map<string, string>()
+  const check = async (old: OldDigest, signal: AbortSignal) => {
+    const lookUp = (reference: string) =>
+      run.resolver.resolveOnce(reference, old.policy, signal).catch(ignoreNotFound)
+    const current = await lookUp(old.tag)
+    if (current === pinnedDigest(old.stored)) return
+    const moved = describeMoved(old, current, changesTemplate(view))
+    if (moved !== undefined) warnings.set(old.stored, moved)
+    if ((await lookUp(old.stored)) === undefined)
+      warnings.set(old.stored, describeDeleted(old, current))
+  }
+  const { signal, timeMs = Number.POSITIVE_INFINITY } = run.call
+  const what = 'checking tags'
+  const checkAll = (signal: AbortSignal) =>
+    Promise.allSettled([...distinct.values()].map((each) => check(each, signal)))
+  const timeoutMs = Math.min(TAG_CHECK_TIMEOUT_MS, timeMs / 4)
+  const giveUp = () => cancelled({ what })
+  await withTimeout(signal, timeoutMs, what, checkAll, giveUp).catch(() => undefined)
+  return [...distinct.keys()].flatMap((stored) => warnings.get(stored) ?? [])
+}
+
+/** True for an update that gives a workload another Pod template, and so other Pods. */
+function changesTemplate({ request }: RequestView): boolean {
+  const [now, before] = [request.object, request.oldObject].map((each) =>
+    getPodTemplate(request, each),
+  )
+  return now !== undefined && before !== undefined && !isJsonEqual(now, before)
+}
+
+/** Finds the containers that the request itself sends with their old digest, and may not mean to. */
+async function findUnchangedDigests(view: RequestView, run: EngineRun): Promise<OldDigest[]> {
+  const { extraction, request } = view
+  const isRollout = changesTemplate(view)
+  const found = (extraction.status === 'ok' ? extraction.found.images : []).flatMap((place) => {
+    const { image } = place
+    const digest = pinnedDigest(image)
+    const old = digest && findOldImage(view, place)
+    if (!old || pinnedDigest(old) !== digest || !namesTag(place, view)) return []
+    const unchanged = { tag: removeDigest(image), stored: image }
+    if (old !== image) return [{ ...unchanged, previous: removeDigest(old) }]
+    return isRollout && !isSuppliedByRequester(request, place) ? [unchanged] : []
+  })
+  if (found.length === 0) return []
+  const policies = await run.instance.select(request, run.call)
+  return found.flatMap((each) => {
+    const pinning = policies.find((prepared) => {
+      const match = matchesImage(prepared, view, each.stored)
+      return prepared.policy.mutateDigest && match.status === 'ok' && match.matched
+    })
+    return pinning === undefined ? [] : { ...each, policy: pinning.policy }
+  })
+}
+
+/** An image without a tag meant `latest` only if its author gave it no digest. */
+function namesTag(place: ImagePlace, { request }: RequestView): boolean {
+  if (!isReference(place.image)) return false
+  return parseReference(place.image).tag !== undefined || isAddedByCountersign(request, place)
+}
+
+function removeDigest(image: string): string {
+  return image.slice(0, image.indexOf('@'))
+}
+
+/** Returns undefined for a tag that was deleted after it was pinned, which harms nobody. */
+function describeMoved(
+  { tag, previous }: OldDigest,
+  current: string | undefined,
+  isRollout: boolean,
+): string | undefined {
+  if (previous !== undefined) {
+    const fault = `the image was changed to ${tag} but still has the digest of ${previous}, so its Pods run the old image`
+    return `${fault}; ${current ? advise(tag, current) : 'the registry has no such tag'}`
+  }
+  if (current === undefined) return undefined
+  const effect = isRollout ? ', so this rollout runs the older build' : ''
+  const split =
+    'If a Job or a new workload of the same release names that tag, the release runs two builds of it'
+  return `tag ${tag} has moved, but the old digest is kept${effect}. ${split}; ${advise(tag, current)}`
+}
+
+function describeDeleted({ tag }: OldDigest, current: string | undefined): string {
+  return `the digest kept for ${tag} is no longer in the registry, so new Pods cannot start; ${advise(tag, current)}`
+}
+
+function advise(tag: string, current: string | undefined): string {
+  return current ? `to update, set the image to ${tag}@${current}` : 'set another image'
+}
+
+function ignoreNotFound(thrown: unknown): undefined {
+  if (thrown instanceof AdmissionError && thrown.code === 'REGISTRY_NOT_FOUND') return undefined
+  throw thrown
+}
