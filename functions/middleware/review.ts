@@ -160,6 +160,7 @@ function engineCall(
     policies,
     webhookSelects: cluster.api === undefined,
     pin: getPinScope(cluster),
+    hasPinPods: cluster.pin === 'pods',
     trialUntilDeny: cluster.trialUntilDeny,
     signal,
     timeMs,

@@ -15,7 +15,7 @@ import { ofAllWebhooks } from './existing/unchanged.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
 import { withPinningFailures } from './messages/explain.ts'
-import { checkMirroredTags, type MirroredTags } from './mirrored-tags.ts'
+import { checkMirroredTags } from './mirrored-tags.ts'
 import { canCarrySeal } from './on-missing.ts'
 import {
   groupByTag,
@@ -27,6 +27,7 @@ import {
   resolvePins,
   selectKeepingTags,
 } from './pinning.ts'
+import { needsNoSeal } from './unsealed-workloads.ts'
 
 /**
  * Makes a fact of each digest that mutate resolved and did not write, so that validate judges the
@@ -98,16 +99,24 @@ export async function evaluateAsPinned(
   const { policies, exemptions } = applied
   const { resolver } = run
   const sealed = readSealedDigests(seal.facts)
-  const hasSeal = seal.opened !== undefined && canCarrySeal(view.request)
+  // A seal on a workload that needs none lacks the tags of the webhooks that have not sealed.
+  const hasSeal =
+    seal.opened !== undefined && canCarrySeal(view.request) && !needsNoSeal(view.request, run)
   const left = selectLeftByTrial(policies, view, run, seal.facts)
   const { pins, open, demanding } = await planKeptTags(applied, view, run, {
     sealed,
     hasSeal,
     left,
   })
-  const { digests, failures } = run.call.standsInForMutate
-    ? await resolveAsWritten(open, { applied, view, resolver, callCache })
-    : await resolvePins(open, resolver)
+  const wanted = run.call.standsInForMutate ? asWritten(open) : open
+  const { digests: found, failures } = await resolvePins(wanted, resolver)
+  const digests = await checkMirroredTags(found, {
+    applied,
+    view,
+    pins: wanted,
+    resolver,
+    callCache,
+  })
   const pinnedView = patchView(view, pinPatches(pins, new Map([...sealed, ...digests])))
   const others = policies.filter((each) => !demanding.includes(each))
   const options = { callCache, resolver, exemptions }
@@ -156,16 +165,11 @@ export async function planKeptTags(
   return { pins, open: [...unsealed, ...elsewhere], demanding }
 }
 
-/** Resolves tags as mutate does where it writes their digests, which lets mirrors answer. */
-async function resolveAsWritten(
-  kept: readonly Pin[],
-  options: Omit<MirroredTags, 'pins'>,
-): Promise<Pinning> {
-  const pins = kept
+/** Treats tags as mutate does where it writes their digests, which lets mirrors answer. */
+function asWritten(kept: readonly Pin[]): Pin[] {
+  return kept
     .filter(({ policy }) => policy.mutateDigest)
     .map((pin) => ({ ...pin, isWritten: true, staysTag: false }))
-  const { digests, failures } = await resolvePins(pins, options.resolver)
-  return { digests: await checkMirroredTags(digests, { ...options, pins }), failures }
 }
 
 /**

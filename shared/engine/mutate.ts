@@ -39,6 +39,7 @@ import { warnOfPinAnnotation } from './messages/pin-annotation.ts'
 import { toRecord, toResults, unjudgedWarnings, unpinnedWarnings } from './messages/reporting.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
 import {
+  leavesTagsToPods,
   type Pin,
   type Pinning,
   patchView,
@@ -52,6 +53,7 @@ import { selectMatching } from './policies-to-judge.ts'
 import { requireEvidence, selectExempting } from './required.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
+import { mustStayAsSent } from './unsealed-workloads.ts'
 
 const loadMutating = lazy(() => import('./mutating/request.ts'))
 
@@ -110,12 +112,14 @@ async function recordManagers(
 ): Promise<JsonPatchOperation[]> {
   const { request } = view
   if (request.object === null || request.subResource || !mayUnpin(request)) return []
+  if (mustStayAsSent(request, run)) return []
   const pinned = applyPatch(request.object, patch)
   return recordDigestManagers(view, pinned, await ofAllWebhooks(request, run))
 }
 
 async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDecision> {
-  if (await addsNoImage(view, run)) return keepAnnotations(view.request)
+  if (await addsNoImage(view, run))
+    return mustStayAsSent(view.request, run) ? admitted() : keepAnnotations(view.request)
   const matched = await matchPolicies(view, run)
   if (matched === undefined) return admitted()
   const incoming = await openEarlierSeal(view.request, run)
@@ -127,12 +131,17 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   return respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
 }
 
-/** Undefined if every policy that matches leaves the object to the judgement of its Pods. */
+/**
+ * Selects the policies whose results are sealed. With none, the phase only removes a seal and
+ * outcomes that this request did not earn. Undefined if the object is not to be touched at all.
+ */
 async function matchPolicies(view: RequestView, run: EngineRun): Promise<Applied | undefined> {
   const matching = await selectMatching(view, run)
   const selected = await policiesToPin(matching, view, run)
   if (selected.length === 0 && matching.length > 0) return undefined
-  return applyPolicies(selected, view, run)
+  const applied = await applyPolicies(selected, view, run)
+  if (!(await leavesTagsToPods(applied.policies, view, run))) return applied
+  return mustStayAsSent(view.request, run) ? undefined : applyPolicies([], view, run)
 }
 
 /** Opens the seal that an earlier webhook of this request, or an earlier request, has left. */

@@ -18,13 +18,14 @@ import type { Resolver } from './host-calls/resolver.ts'
 import type { EngineRun } from './instance.ts'
 import { describeUnpinned } from './messages/outage.ts'
 import type { EngineCall } from './types.ts'
+import { needsNoSeal } from './unsealed-workloads.ts'
 
 /** A tag that a policy judges with its digest. */
 export interface Pin extends ImagePlace {
   policy: CompiledPolicy
   /** False if the object keeps the tag, and is only judged as if it had the digest. */
   isWritten: boolean
-  /** True if the object keeps the tag, and not only for as long as the policy is on trial. */
+  /** True if a node may get the tag, and not only for as long as the policy is on trial. */
   staysTag: boolean
   /** True if an exception covers the digest only while the origin's tag points to it. */
   isExemptByTag: boolean
@@ -77,6 +78,20 @@ export async function selectKeepingTags(
   )
 }
 
+/** True if the workload needs no seal, and these policies leave all of its tags to its Pods. */
+export async function leavesTagsToPods(
+  policies: readonly PreparedPolicy[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<boolean> {
+  if (!needsNoSeal(view.request, run)) return false
+  if (run.call.pin === 'nothing') return true
+  const pinning = policies.filter(
+    (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
+  )
+  return (await selectJudgingPodImages(pinning, view, run)).length === pinning.length
+}
+
 /**
  * Lists the tags to pin. A policy with `mutateDigest` writes the digests of the tags that the
  * request brings in. One of `keeping` writes none, and is judged with the digests of all its tags,
@@ -91,12 +106,12 @@ export function planPins(
   keeping: readonly PreparedPolicy[],
   call: EngineCall,
 ): Pin[] {
-  const scope = getPinScopeOf(view.request.object, call.pin)
   return policies.flatMap((prepared) => {
     const { policy } = prepared
     const isWritten = !keeping.includes(prepared)
     if (isWritten && !policy.mutateDigest) return []
-    const staysTag = !isWritten && (scope !== undefined || !isOnTrial(policy, call))
+    const staysTag =
+      call.pin === 'nothing' || (isControllerOwned(view.request) && !isOnTrial(policy, call))
     const isExempt = (image: string) => exemptions.get(prepared)?.exemptsTag(image) === true
     return findTags(prepared, view)
       .filter((place) => !isWritten || isNewAt(prepared, view, place))

@@ -38,6 +38,8 @@ export interface EngineCall extends TrialSetting {
   exceptions?: ReadonlySet<string>
   /** What the cluster pins. `getPinScopeOf` tells what holds for one object. */
   pin?: PinScope
+  /** The cluster has `pin: pods`, which `pin` does not tell in audit mode. */
+  hasPinPods?: boolean
   /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */
   standsInForMutate?: boolean
   /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */

@@ -20,6 +20,7 @@ import {
 import { type Selection, selectImagePolicies } from './policies-to-judge.ts'
 import { gatherEvidence, requireEvidence } from './required.ts'
 import type { Engine, EngineDecision } from './types.ts'
+import { needsNoSeal } from './unsealed-workloads.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
 /** The ordinary flow. `others` are findings of other kinds of policy, and are decided along with these. */
@@ -133,12 +134,14 @@ async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched
 async function openSeal(
   { policies }: Matched,
   { request }: RequestView,
-  { call, instance, resolver }: EngineRun,
+  run: EngineRun,
 ): Promise<IncomingSeal> {
   if (policies.length === 0) return emptySeal({ status: 'unused' })
-  const seal = await openIncomingSeal(request, call, instance.options)
-  resolver.noteUnresponsive(seal.opened)
-  return seal
+  const seal = await openIncomingSeal(request, run.call, run.instance.options)
+  run.resolver.noteUnresponsive(seal.opened)
+  // The metrics and alarms about seals are for requests that should have had one.
+  const isLacking = seal.use.status === 'absent' || seal.use.status === 'refused'
+  return isLacking && needsNoSeal(request, run) ? emptySeal({ status: 'unused' }) : seal
 }
 
 interface Evaluation {

@@ -10,6 +10,7 @@ import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 import { isPod } from '../pinning.ts'
+import { mustStayAsSent } from '../unsealed-workloads.ts'
 import { isSuppliedByRequester } from './digest-managers.ts'
 
 /** A tag of an update that gets the old object's digest back. */
@@ -54,7 +55,8 @@ export async function keepDigests(view: RequestView, run: EngineRun): Promise<Ke
   for (const { kept, claims } of found.values()) {
     const isDropped =
       mayUnpin(view.request) &&
-      (isSuppliedByRequester(view.request, { pointer: kept.pointer, image: kept.stored }) ||
+      (mustStayAsSent(view.request, run) ||
+        isSuppliedByRequester(view.request, { pointer: kept.pointer, image: kept.stored }) ||
         (await isExemptTag(kept.image, claims, run)))
     if (!isDropped) all.push(kept)
   }

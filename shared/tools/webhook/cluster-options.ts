@@ -46,6 +46,7 @@ export function toWebhookOptions(
       }),
     timeouts,
     trialUntilDeny: cluster.trialUntilDeny,
+    pin: cluster.pin,
     platform: cluster.platform,
     policySet: getUrlPolicySet(deployment, cluster, hash),
     onMissing: deployment.config.outcomes.onMissing,

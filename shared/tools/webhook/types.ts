@@ -86,6 +86,8 @@ export interface WebhookOptions extends TrialSetting {
    * validate accepts only sealed results.
    */
   onMissing?: 'verify' | 'deny'
+  /** The cluster's `pin`. No webhook depends on it, but a companion policy does. */
+  pin?: 'workloads' | 'pods' | undefined
   /**
    * The cluster's Kubernetes minor version. If absent, only conditions that compile in every
    * supported version are offloaded.

@@ -1,5 +1,6 @@
 import { compile } from '../../../cel/compile/compile.ts'
 import { loadRegex } from '../../../cel/regex/load.ts'
+import { PIN_ANNOTATION } from '../../../policy/pin-scope.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../seal/annotation.ts'
 import { webhookEnvironment } from '../conditions.ts'
 import { keepsDigestsOnly } from '../keep-digests.ts'
@@ -124,6 +125,12 @@ const NEVER_ANNOTATED =
   `oldObject != null && !oldObject.metadata.?annotations[?'${OUTCOMES_ANNOTATION}'].hasValue() || ` +
   `request.kind.kind != 'Pod' && ${HAS_CONTROLLER}`
 
+/** CEL: a workload under `pin: pods`, which mutate leaves without outcomes. */
+function needsNoOutcomes({ pin }: WebhookOptions): string {
+  const chosen = `object.metadata.?annotations[?'${PIN_ANNOTATION}'].orValue('')`
+  return `request.kind.kind != 'Pod' && ${chosen} ${pin === 'pods' ? "!= 'workloads'" : "== 'pods'"}`
+}
+
 /** The policy and binding that warn of objects which a fail-open mutating webhook missed. */
 async function failedOpenWarning(
   webhook: Webhook,
@@ -135,6 +142,7 @@ async function failedOpenWarning(
     return resources.length === 0 ? [] : [{ ...rule, resources }]
   })
   if (resourceRules.length === 0) return []
+  const unsealed = options.onMissing === 'deny' ? [] : [needsNoOutcomes(options)]
   return withBinding(
     {
       name: withStaticSuffix(await failedOpenName(name), options),
@@ -142,7 +150,7 @@ async function failedOpenWarning(
       actions: ['Warn', 'Audit'],
       matchConstraints: { matchPolicy, namespaceSelector, objectSelector, resourceRules },
       ...(matchConditions === undefined ? {} : { matchConditions }),
-      expression: `${NEVER_ANNOTATED} || ${HAS_OUTCOMES}`,
+      expression: [NEVER_ANNOTATED, HAS_OUTCOMES, ...unsealed].join(' || '),
       message:
         'no outcome of image verification: the mutate webhook did not answer and fails open, or no policy is about these images',
     },

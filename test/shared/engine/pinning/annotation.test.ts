@@ -37,7 +37,6 @@ describe('the annotation countersign.dev/pin', () => {
         spec: workload(kind, signed[stored]).spec,
         said: 'admitted',
         warnings: [],
-        askedByValidate: 0,
       })
       expect((await send(unsigned.tagged)).said).toContain(UNSIGNED)
     },

@@ -30,11 +30,14 @@ describe.each(['verify', 'deny'] as const)(
       { pin: 'nothing', kind: 'Deployment' },
       { pin: 'nothing', kind: 'Pod' },
     ] as const)('in a $kind with pin: $pin', ({ pin, kind }) => {
-      test('are judged by the digest in the seal, and reinvocation changes nothing', async () => {
+      const isSealed = pin === 'nothing' || onMissing === 'deny'
+
+      test('are verified in one phase, and reinvocation changes nothing', async () => {
         const engine = await engineFor([policy({ extractor: VOLUMES })])
         const sent = workload(kind, signed.tagged, { volumes: { data: model.tagged } })
         const first = await write(engine, sent, null, { pin })
-        expect(first).toMatchObject({ spec: sent.spec, said: 'admitted', askedByValidate: 0 })
+        expect(first).toMatchObject({ spec: sent.spec, said: 'admitted' })
+        expect(first.askedByValidate === 0).toBe(isSealed)
         expect((await write(engine, first.stored, null, { pin })).stored).toEqual(first.stored)
         expect((await write(engine, sent, first.stored, { pin })).stored).toEqual(first.stored)
       })
@@ -70,7 +73,8 @@ describe.each(['verify', 'deny'] as const)(
           said: 'admitted',
         })
         const alone = await write(engine, sent, null, { pin, webhooks: [['digests']] })
-        expect(alone.said).toContain('does not have a digest')
+        // Without a seal, only the deployed policies tell validate that the Pods get a digest.
+        expect(alone.said).toContain(isSealed ? 'does not have a digest' : 'admitted')
       })
     })
 

@@ -37,6 +37,22 @@ describe('a policy that shows when the mutate webhook failed open', () => {
     expect(allows(policy, { object: pod(), oldObject: old })).toBe(allowed)
   })
 
+  test.each([
+    { kind: 'Deployment', chosen: '', options: { pin: 'pods' }, allowed: true },
+    { kind: 'Deployment', chosen: 'pods', options: {}, allowed: true },
+    { kind: 'Deployment', chosen: '', options: {}, allowed: false },
+    { kind: 'Deployment', chosen: 'workloads', options: { pin: 'pods' }, allowed: false },
+    { kind: 'Deployment', chosen: '', options: { pin: 'pods', onMissing: 'deny' }, allowed: false },
+    { kind: 'Pod', chosen: 'pods', options: { pin: 'pods' }, allowed: false },
+  ] as const)(
+    'a $kind without outcomes, which chooses $chosen under $options, passes: $allowed',
+    async ({ kind, chosen, options, allowed }) => {
+      const policy = await policyNamed(documents, 'failed-open.', options)
+      const object = pod(chosen ? { 'countersign.dev/pin': chosen } : undefined)
+      expect(allows(policy, { object, kind, group: kind === 'Pod' ? '' : 'apps' })).toBe(allowed)
+    },
+  )
+
   test('it is asked about what the webhook is called for, warns, and is there for what fails open alone', async () => {
     const { objects, mutating } = await companion([
       ...documents,

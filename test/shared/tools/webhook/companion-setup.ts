@@ -28,8 +28,9 @@ export async function companion(
 export async function policyNamed(
   documents: readonly PolicyText[],
   start: string,
+  options: Partial<WebhookOptions> = {},
 ): Promise<CompanionPolicy> {
-  const { objects, errors } = await companion(documents)
+  const { objects, errors } = await companion(documents, options)
   expect(errors).toEqual([])
   const found = objects.find(
     ({ kind, metadata }) => kind === 'ValidatingAdmissionPolicy' && metadata.name.startsWith(start),
