@@ -126,6 +126,13 @@ async function sign(one: PushedImage, by: KeyName = 'release', layout: Signature
   return one
 }
 
+const deploymentWith = (image: string) => ({
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  metadata: { name: 'web', namespace: 'shop' },
+  spec: { template: { spec: { containers: [{ name: 'app', image }] } } },
+})
+
 describe('a mirror that has everything', () => {
   test.each(['tag', 'dsse', 'oci11'] as const)(
     'is all that is asked for the layout %s, and the Pod keeps its name',
@@ -330,6 +337,12 @@ describe('a tag that the mirror has at an unsigned digest, and the origin at a s
     expect(final.spec).toMatchObject(podWith([one.pinned]).spec as object)
   })
 
+  test("is the origin's in a template under pin: pods", async () => {
+    const engine = await createEngine([policy(SIGNED)])
+    const request = requestFor(deploymentWith((await prepare()).tagged))
+    expect(said(await engine.validate(request, callFor({ pin: 'pods' })))).toBe('admitted')
+  })
+
   test('does not get past a block list', async () => {
     const one = await prepare()
     await pushImage(one.target, { text: 'only the cached platforms' })
@@ -374,6 +387,13 @@ describe('a tag that the mirror has at a signed digest, and the origin at an uns
     expect(final.spec).toMatchObject(
       podWith([`${one.tagged}@${one.descriptor.digest}`]).spec as object,
     )
+  })
+
+  test("is the mirror's in a template under pin: pods, as in its Pods", async () => {
+    const engine = await createEngine([policy(SIGNED)])
+    const request = requestFor(deploymentWith((await prepare()).tagged))
+    world.registry.failures.add(DOWN)
+    expect(said(await engine.validate(request, callFor({ pin: 'pods' })))).toBe('admitted')
   })
 
   test.each([
