@@ -11,6 +11,7 @@ import { Connection, type ConnectionOptions } from './connection.ts'
 import type { SharedDownloads } from './downloads.ts'
 import { toRepository } from './resolve.ts'
 import type { Share } from './sharing.ts'
+import { listTags } from './tag-list.ts'
 import type {
   CredentialNames,
   Descriptor,
@@ -198,6 +199,10 @@ class Session implements DirectSession {
     const key = this.#markIfEarly(this.#keyOf('referrers', repository, digest), repository, image)
     const ask = () => this.#api.referrers(repository, digest)
     return this.#once(key, () => this.#shared(key, ask, (found) => JSON.stringify(found).length))
+  }
+
+  tags(repository: Repository): Promise<readonly string[]> {
+    return this.#once(this.#keyOf('tags', repository), () => listTags(this.#connection, repository))
   }
 
   afterOthers<T>(question: string, ask: () => Promise<T>, cached: () => T | undefined): Promise<T> {

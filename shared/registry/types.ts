@@ -136,6 +136,8 @@ export interface RegistrySession {
    * `MAX_REFERRERS`. See `manifest` for `isAfterImage`.
    */
   referrers(repository: Repository, digest: string, isAfterImage?: boolean): Promise<Referrers>
+  /** All tags of a repository, from the registry itself. Throws rather than return a part of them. */
+  tags(repository: Repository): Promise<readonly string[]>
   /**
    * A session of the same request with other credentials, memoised by their names. It shares the
    * request's budget, but neither responses nor tokens.

@@ -97,6 +97,7 @@ export function lookEverywhere(session: RegistrySession, own: Repository): Regis
     blob: (...call) => session.blob(...call),
     attestation: (...call) => session.attestation(...call),
     blobStart: (...call) => session.blobStart(...call),
+    tags: (repository) => session.tags(repository),
     maxAttestationBytes: session.maxAttestationBytes,
     context: session.context,
     get calls() {

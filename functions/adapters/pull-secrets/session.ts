@@ -42,6 +42,7 @@ export function withPullSecrets(base: DirectSession, options: PullOptions): Regi
         (each) => each.referrers(where, ...rest),
         ({ descriptors }) => descriptors.length === 0,
       ),
+    tags: (where) => at(where).ask((each) => each.tags(where)),
     blob: (where, ...rest) => at(where).ask((each) => each.blob(where, ...rest)),
     attestation: (where, blob) => at(where).ask((each) => each.attestation(where, blob)),
     whenLoggedIn: (where) => at(where).whenLoggedIn(),

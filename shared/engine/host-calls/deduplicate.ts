@@ -19,6 +19,7 @@ export function deduplicateCalls({ registry, verifier }: Live): Live {
   const manifests = memo<Answer<RegistrySession['manifest']>>((found) => found?.bytes.length ?? 0)
   const blobs = memo<Answer<RegistrySession['blob']>>(({ length }) => length)
   const referrers = memo<Answer<RegistrySession['referrers']>>()
+  const tags = memo<Answer<RegistrySession['tags']>>((found) => found.join().length)
   const signatures = memo<Answer<Verifier['verifyImage']>>()
   const attestations = memo<Answer<Verifier['verifyAttestation']>>((found) =>
     found.status === 'verified' ? (found.payload.bytes?.length ?? 0) : 0,
@@ -55,6 +56,7 @@ export function deduplicateCalls({ registry, verifier }: Live): Live {
     blobStart: (...call) => session.blobStart(...call),
     maxAttestationBytes: session.maxAttestationBytes,
     referrers: (...call) => referrers([credentials, call], () => session.referrers(...call)),
+    tags: (repository) => tags([credentials, repository], () => session.tags(repository)),
     withCredentials: (names) => shared(session.withCredentials(names), names),
     ...(session.searchSources && { searchSources: session.searchSources.bind(session) }),
     context: session.context,

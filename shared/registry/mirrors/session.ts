@@ -114,6 +114,10 @@ class MirroredSession implements Required<RegistrySession> {
     )
   }
 
+  tags(repository: Repository): Promise<readonly string[]> {
+    return this.#send(repository, false, (session, at) => session.tags(at))
+  }
+
   searchSources<T>(
     repository: Repository,
     search: SourceSearch<T>,
