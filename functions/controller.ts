@@ -8,6 +8,7 @@ import { describeEnded } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import { type AuditFinding, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
+import { describeFirstWarnings } from '#shared/tools/fleet/audit/warnings.ts'
 import { judgeLogin } from '#shared/tools/fleet/inspect/logins.ts'
 import { type AppliedWebhooks, checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
@@ -217,14 +218,17 @@ async function audit(job: Job): Promise<void> {
     ...describeUnlisted(report),
     ...describeUnused(result),
     ...describeEnded(report),
+    ...describeFirstWarnings(result),
   ]
   run.warnings.push(...warnings.map((line) => `audit: ${line}`))
+  const warned = result.workloads.filter((each) => each.warnings).length
   run.audit = {
     pods: result.pods,
     findings: count((finding) => finding.type !== 'unknown' && needsAction(finding)),
     unknown: count(isUnknown) + unlisted.filter(isUnknown).length,
     ...(coverage && { coverage }),
     ...(unusedPolicies && { unusedPolicies: unusedPolicies.map(({ key }) => key) }),
+    ...(warned > 0 && { warnings: warned }),
   }
   if (!controller.reports) return
   const api = controller.reports === true ? 'auto' : controller.reports

@@ -69,7 +69,19 @@ async function openPorts(
   return {
     ...options,
     live: deduplicateCalls(live ?? (await openLive(config, platform, createKms(platform)))),
+    namedHosts: listNamedHosts(config.registries),
     context: createContextPorts(config, platform),
     now: platform.now ?? Date.now,
   }
+}
+
+function listNamedHosts({
+  allow = [],
+  plainHttp,
+  credentials,
+}: Deployment['config']['registries']): string[] {
+  const withLogins = credentials.flatMap((each) =>
+    'host' in each ? each.host : ('hosts' in each && each.hosts) || [],
+  )
+  return [...allow, ...plainHttp, ...withLogins]
 }

@@ -21,6 +21,8 @@ export interface ControllerRun {
     unknown: number
     coverage?: ImageCoverage
     unusedPolicies?: string[]
+    /** The workloads with a warning. */
+    warnings?: number
   }
   /**
    * The list of verified Pods as the run left it, also after a refresh that failed. `secondsLeft`

@@ -1,10 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { parse } from 'yaml'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { MIN_READ_INTERVAL_MS } from '#functions/adapters/secrets/store.ts'
 import { createController } from '#functions/controller.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { runningPod } from '#test/fakes/running.ts'
 import { startSecrets } from '#test/fakes/secrets.ts'
+import { createWorld, policyText } from '#test/fakes/world.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 
 test.each([
@@ -30,6 +33,56 @@ test.each([
   const { audit, errors } = await run('prod', new AbortController().signal)
   expect(audit !== undefined).toBe(isAudited)
   expect(errors.some((each) => /^audit: .*belong to cluster lab/.test(each))).toBe(!isAudited)
+})
+
+test('each run asks anew about pinned digests, and only the registries that it knows', async () => {
+  const world = await createWorld()
+  onTestFinished(() => world.close())
+  const { pinned, digest } = await world.push('app', ['release'])
+  const server = 'https://api.shop.test'
+  const spec = '  matchImageReferences: [{glob: "*/app*"}]'
+  const deployment = await deploymentOf([parse(policyText(world.keys, { spec }))], {
+    registries: { plainHttp: [world.registry.host] },
+    clusters: [
+      {
+        name: 'prod',
+        tokens: [hashOf('a'.repeat(40))],
+        controller: { server, tokenEnv: 'KUBE', audit: true },
+      },
+    ],
+  })
+  const images = [pinned, `registry.shop.test/other:1@${digest}`]
+  const pods = Array.from({ length: 12 }, (_, at) =>
+    runningPod(
+      `web-${at}`,
+      images.map((image) => [image, '']),
+    ),
+  )
+  const hosts = new Set<string>()
+  const controller = createController(deployment, {
+    env: { KUBE: 'secret' },
+    async fetch(address, init) {
+      hosts.add(new URL(address).origin)
+      if (address.startsWith(world.registry.url)) return fetch(address, init)
+      return Response.json({ items: address.includes('/pods') ? pods : [] })
+    },
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: 1000,
+  })
+  const run = () => controller('prod', new AbortController().signal)
+  expect(await run()).toMatchObject({ audit: { findings: 0, unknown: 0 }, warnings: [] })
+
+  const stored = world.registry.repositories.get('app')
+  stored?.tags.delete('1.0')
+  const { audit, warnings, errors } = await run()
+  expect({ audit, errors }).toMatchObject({ audit: { findings: 0, warnings: 12 }, errors: [] })
+  expect(warnings[0]).toContain(`audit: shop/Pod/web-0: no tag points to ${pinned} any more`)
+  expect(warnings.slice(10)).toEqual([expect.stringContaining('audit: 2 more warnings')])
+
+  stored?.manifests.delete(digest)
+  expect(await run()).toMatchObject({ audit: { findings: 12, unknown: 0 }, warnings: [] })
+  expect([...hosts]).toEqual([server, world.registry.url])
 })
 
 test('a stored webhook token is read for every sync, and none is used if it is missing', async () => {

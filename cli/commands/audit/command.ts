@@ -161,10 +161,13 @@ A cluster is reached by the kubeconfig context in clusters[].context, or else by
 
 Findings are listed by top owner:
   fail            it fails a policy, even one that only audits
-  cannot-restart  it passes, but a new Pod would not: its tag or its template has changed
+  cannot-restart  a new Pod would fail: its tag or template has changed, or its digest is deleted
   not-covered     the webhooks leave it out
   unknown         the result could not be determined
   skip            it is admitted only because of an exception
+
+A warning does not change the exit code. It names a pinned digest that no tag points to any more
+and, with --policies, an operator whose Pods would get a digest that it has not asked for.
 
 Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. Of what is not
 covered, only a break-glass namespace gives 1. With --policies, only new findings do. With

@@ -89,7 +89,7 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
     if (out.isVerbose || (needsAction(finding) && finding.type !== 'not-covered'))
       printFinding(out, workload, finding)
   }
-  for (const workload of workloads) printWarnings(out, workload)
+  printWarnings(out, cluster)
   if (out.isVerbose) return
   // A namespace that is left out gets one line, however many workloads it has.
   const excluded = all.filter(({ finding }) => finding.type === 'not-covered')
@@ -184,13 +184,20 @@ function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFin
   else if (pods.length > 0) out.line(['dim', `    Pods: ${nameFirst(pods, out)}`])
 }
 
-function printWarnings(out: Printer, workload: AuditedWorkload): void {
-  for (const { policy, message, fix } of workload.warnings ?? []) {
+function printWarnings(out: Printer, { workloads }: ClusterAudit): void {
+  const all = workloads.flatMap((workload) =>
+    (workload.warnings ?? []).map((warning) => ({ workload, ...warning })),
+  )
+  const print = ({ workload, policy, message, fix }: (typeof all)[number]) => {
     const note = policy === undefined ? '' : `  policy ${policy}`
     out.line('  ', ['yellow', 'warning'], ['bold', `  ${formatName(workload)}`], note)
     out.line(`    ${message}`)
     out.line(`    To fix it, ${fix}`)
   }
+  for (const each of all) if (each.type !== 'unchecked-digest') print(each)
+  // One registry that does not answer would otherwise fill the screen.
+  const unchecked = all.filter(({ type }) => type === 'unchecked-digest')
+  out.list(unchecked, MAX_NAMED, '  ', print)
 }
 
 function printSummary(out: Printer, report: AuditReport): void {

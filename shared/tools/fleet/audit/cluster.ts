@@ -5,7 +5,10 @@ import { withOwnListeners } from '../../../timeout.ts'
 import type { AttestorTally } from './attestors.ts'
 import type { Contents } from './contents.ts'
 import { EXCLUDED_BY_LABELS, type Exclusion, OBJECT_EXCLUDED_BY_LABELS } from './coverage.ts'
-import { CONCURRENT_PODS, createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
+import { checkDigests, type DigestPorts } from './digests/check.ts'
+import { addDigests } from './digests/findings.ts'
+import type { NextImages } from './digests/needed.ts'
+import { CONCURRENT_PODS, createPodJudge, type PodVerdict } from './judge.ts'
 import { type Listing, type ListingOptions, refuseIfNothingAudited, toRunPorts } from './listing.ts'
 import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectJudge } from './objects/judge.ts'
@@ -29,7 +32,7 @@ import { groupByOwner, type JudgedPod } from './workloads.ts'
 /** Templates whose Pods are made and wait at once: enough to keep those Pods' turns filled. */
 const CONCURRENT_TEMPLATES = 8 * CONCURRENT_PODS
 
-export interface ClusterOptions extends JudgePorts, ListingOptions {
+export interface ClusterOptions extends DigestPorts, ListingOptions {
   tally: AttestorTally
 }
 
@@ -43,7 +46,8 @@ export async function auditCluster(
   const run = await startRun(listing, options)
   const pods = await judgePods(contents, run)
   const objects = contents.objects && (await judgeObjects(contents.objects, run))
-  const templates = await judgeTemplates(contents.templates, run)
+  const next = await judgeTemplates(contents.templates, run)
+  const templates = next.filter(({ isShown }) => !isShown)
   const ofOperators = run.isWhatIf ? await warnOfOperators(listing, run.ports) : []
   if (run.ports.signal.aborted)
     throw new AdmissionError('DEADLINE_EXCEEDED', 'the audit did not finish in time')
@@ -52,6 +56,8 @@ export async function auditCluster(
   )
   const running = groupByOwner(pods)
   const stored = objects ? addObjects(running, validated, objects) : running
+  const workloads = addWarnings(addTemplates(stored, templates), ofOperators)
+  const digests = await checkDigests({ pods, templates: next }, shared.plan, run.ports)
   const { unlisted, notInDump } = contents
   const ofTemplates = templates.flatMap((each) => [each, ...each.validated])
   const unusedPolicies = listUnusedPolicies(
@@ -62,7 +68,7 @@ export async function auditCluster(
   return {
     name: cluster.name,
     pods: pods.length,
-    workloads: addWarnings(addTemplates(stored, templates), ofOperators),
+    workloads: addDigests(workloads, digests, run.isWhatIf),
     ...(objects && { objects: objects.length }),
     ...((objects || unlisted.length > 0) && { unlisted }),
     ...(notInDump.length > 0 && { notInDump }),
@@ -155,32 +161,34 @@ function isJudgedAnyway({ isBreakGlass }: Exclusion, isWhatIf: boolean): boolean
 function judgePods(
   { pods, findTopOwner }: Contents,
   run: AuditRun,
-): Promise<(JudgedPod & { validated: PodVerdict | undefined })[]> {
+): Promise<(JudgedPod & { group: PodGroup; validated: PodVerdict | undefined })[]> {
   return Promise.all(
     pods.map(async (pod) => {
       const { name, namespace, group } = pod
       const verdicts = await judgePod(pod, run)
       await run.ports.onProgress?.('judged', 1)
-      return { name, namespace, owner: findTopOwner(pod), images: group.images, ...verdicts }
+      const owner = findTopOwner(pod)
+      return { name, namespace, owner, group, images: group.images, ...verdicts }
     }),
   )
 }
 
+/** `isShown` marks a template that needs no verdict of its own, and has that of its running Pod. */
 async function judgeTemplates(
   templates: readonly Template[],
   run: AuditRun,
-): Promise<JudgedTemplate[]> {
+): Promise<(JudgedTemplate & NextImages & { isShown?: true })[]> {
   const mutate = createPodMutator(run.shared.mutations, run.shared, run.ports)
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
   const isSampleEnough =
     !mayTellPodsApart(run.shared.owned.plan) && run.shared.objects.plan.routes.length === 0
-  const judged = await pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
+  return pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
     const { namespace, sample } = template
     if (sample && !mutate && isSampleEnough && isShownBySample(template)) {
       // A finding in what runs hides whether the Pod could restart.
       const { verdict } = await judgePod({ ...sample, stored: undefined }, run)
-      if (verdict.findings.length === 0) return []
+      if (verdict.findings.length === 0) return { template, verdict, validated: [], isShown: true }
     }
     const exclusion = run.findExclusion(namespace)
     const isCovered = !exclusion || isJudgedAnyway(exclusion, run.isWhatIf)
@@ -193,9 +201,8 @@ async function judgeTemplates(
     const validated = pod.validated ? [{ kind: 'Pod', verdict: pod.validated }] : []
     if (mutated && isSelected) validated.unshift({ kind: 'Pod', verdict: mutated })
     if (owned && !isSampleEnough) validated.push(...(await judgeOwned(owned, run)))
-    return [{ template, verdict: pod.verdict, validated }]
+    return { template, images: group.images, verdict: pod.verdict, validated }
   })
-  return judged.flat()
 }
 
 /** Judges the ReplicaSet or Job that a controller would create, by both kinds of policy. */
@@ -240,12 +247,13 @@ function createGroupJudge({ plan, current, share }: SharedPlan, options: Cluster
   const before = current && { plan: current, judge: createPodJudge(current, options) }
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<PodGroup, Promise<PodVerdict>>()
-  const judgeOnce = async ({ first, current: now = first, keepsTags }: PodGroup) => {
+  const judgeOnce = async (group: PodGroup) => {
+    const { first, current: now = first } = group
     await options.onProgress?.('judged', 0)
-    const verdict = await judge(first, keepsTags)
+    const verdict = await judge(first, group)
     for (const each of verdict.evidence) options.tally.add(each)
     if (before === undefined || verdict.findings.length === 0) return verdict
-    const old = await before.judge(now, keepsTags)
+    const old = await before.judge(now, group)
     return markNew({ plan, verdict }, { plan: before.plan, verdict: old })
   }
   return (group: PodGroup) => {

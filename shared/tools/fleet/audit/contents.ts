@@ -1,5 +1,6 @@
 import type { Owner } from '../../../admission/owner.ts'
 import { Namespaces } from './coverage.ts'
+import { markFollowedTags } from './followed-tags.ts'
 import { startListingObjects } from './objects/list.ts'
 import type { StoredObject } from './objects/stored.ts'
 import { type Owned, reserveOwners } from './owners.ts'
@@ -54,8 +55,7 @@ export async function listContents(
   )
   const objects = listed?.objects
   return {
-    pods,
-    templates,
+    ...markFollowedTags({ pods, templates, findTopOwner }, cluster),
     objects,
     unlisted,
     templateGaps: gaps,

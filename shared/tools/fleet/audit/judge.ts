@@ -25,7 +25,13 @@ import {
 import { type PolicyUse, toPolicyUse } from './policy-use.ts'
 import { isJudgedAs, listJudged, Replay, selectContainers, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
-import { explainRestart, listRestartImages } from './restart.ts'
+import {
+  explainRestart,
+  listRestartImages,
+  markDoubt,
+  markReplaceable,
+  type Replacement,
+} from './restart.ts'
 import { toFindings } from './running.ts'
 import { type PodRun, type RunningResult, retryWithTags } from './same-content.ts'
 import { TagLookup } from './tags.ts'
@@ -90,7 +96,7 @@ export function createPodJudge(plan: AuditPlan, ports: JudgePorts) {
   const { live, signal } = ports
   const policies = [...plan.policies.values()].map(({ policy }) => policy)
   const validate = createAuditValidate(policies, ports)
-  return async (pod: RunningPod, keepsTags: boolean): Promise<PodVerdict> => {
+  return async (pod: RunningPod, replacement: Replacement): Promise<PodVerdict> => {
     const judge = async (own: AbortSignal) => {
       const tags = new TagLookup(live, own)
       const toRun = (each: RunningPod) => ({
@@ -98,7 +104,7 @@ export function createPodJudge(plan: AuditPlan, ports: JudgePorts) {
         replay: new Replay(each, plan, validate, own),
         tags,
       })
-      const verdict = await judgePod(plan, toRun(dropDebugContainers(pod)), keepsTags)
+      const verdict = await judgePod(plan, toRun(dropDebugContainers(pod)), replacement)
       return hasDebugContainers(pod) ? addDebugContainers(verdict, plan, toRun(pod)) : verdict
     }
     try {
@@ -125,11 +131,15 @@ function withEverySignature({ verifier, ...live }: Live): Live {
   return { ...live, verifier: { ...verifier, verifyImage } }
 }
 
-async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promise<PodVerdict> {
+async function judgePod(
+  plan: AuditPlan,
+  run: PodRun,
+  replacement: Replacement,
+): Promise<PodVerdict> {
   const { pod, replay } = run
   if (pod.isTemplate) return judgeTemplate(plan, run)
   const asRunning = await replay.run(pod.containers.map(getRunningReference))
-  const images = listRestartImages(pod, keepsTags)
+  const images = listRestartImages(pod, replacement)
   const asRestarted = await replay.run(images)
   const passed: string[] = []
   const findings: PodFinding[] = []
@@ -140,9 +150,12 @@ async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promi
     if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
     const [first, result] = [asRunning.get(key), asRestarted.get(key)]
     const running = first && (await retryWithTags(first, planned.policy, run))
-    const own = running ? toFindings(running, pod) : []
-    if (own.length === 0 && result && result.status !== 'pass' && result.status !== 'skip')
-      own.push(await explainRestart({ result, images }, running, planned.policy, run))
+    let own = running ? toFindings(running, pod) : []
+    if (running && result?.status === 'pass') own = markReplaceable(own, running, replacement)
+    if (own.length === 0 && result && result.status !== 'pass' && result.status !== 'skip') {
+      const finding = await explainRestart({ result, images }, running, planned.policy, run)
+      own = [markDoubt(finding, replacement)]
+    }
     const ended = running?.result.endedExceptions ? running.result : result
     const found = markUserDependent(markEnded(own, ended), planned, running)
     if (running) found.push(...listSkips(running.result, running.containers))

@@ -1,4 +1,4 @@
-import { findController, hasCustomController } from '../../../admission/owner.ts'
+import { findController, hasCustomController, type Owner } from '../../../admission/owner.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
@@ -13,17 +13,15 @@ import type { AuditedCluster } from './policies.ts'
 import { toRunningImages } from './replay.ts'
 import type { RunningImage } from './report.ts'
 import type { ObjectSource } from './resources.ts'
+import type { Replacement } from './restart.ts'
 
 /** Pods that the policies cannot tell apart. Only the first is kept. */
-export interface PodGroup {
+export interface PodGroup extends Replacement {
   key: string
   first: RunningPod
   /** A new Pod as the MutatingPolicies in force make it, if the proposed ones make another. */
   current?: RunningPod | undefined
   images: readonly RunningImage[]
-  keepsTags: boolean
-  /** An operator makes these Pods, from a resource that the audit cannot read. */
-  hasCustomController?: boolean
 }
 
 export interface ListedPod extends Owned {
@@ -34,6 +32,10 @@ export interface ListedPod extends Owned {
   revision: string
   /** Its labels, annotations or spec were changed after its creation. */
   isEdited: boolean
+  /** A controller would create another Pod in its place. */
+  isReplaced: boolean
+  /** It has passed the webhook that pins, so its digests may not be those that it was sent with. */
+  hasOutcomes: boolean
   /** Kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
   /** Kept only with `replacements`, if a controller replaces it. Its like share the first one's. */
@@ -41,7 +43,7 @@ export interface ListedPod extends Owned {
 }
 
 export async function listPods(
-  { pin, webhooks, replacements }: AuditedCluster,
+  { webhooks, replacements }: AuditedCluster,
   source: ObjectSource,
   { getKey, objects }: SharedPlan,
 ): Promise<ListedPod[]> {
@@ -51,14 +53,13 @@ export async function listPods(
   const listed = await source.list('Pod', (stored): ListedPod | undefined => {
     const pod = readPod(stored)
     if (pod === undefined) return undefined
-    const keepsTags = pin === 'pods' && findController(pod.object) !== undefined
     const isCustom = hasCustomController(pod.object)
-    const key = `${keepsTags}${isCustom}${getKey(pod)}`
+    const key = `${isCustom}${getKey(pod)}`
     const group = groups.get(key) ?? {
       key,
       first: pod,
       images: toRunningImages(pod.containers),
-      keepsTags,
+      followedTags: [],
       hasCustomController: isCustom,
     }
     groups.set(key, group)
@@ -69,6 +70,8 @@ export async function listPods(
       isSelected,
       revision: readRevision(stored),
       isEdited: isEdited(stored),
+      isReplaced: findReplacer(stored) !== undefined,
+      hasOutcomes: getAnnotation(stored, OUTCOMES_ANNOTATION) !== undefined,
       ...readOwned(stored, pod.namespace),
       stored: isNeeded ? readObject(stored, PODS) : undefined,
       owned: keepOwned?.(pod),
@@ -78,11 +81,16 @@ export async function listPods(
 }
 
 /** A kubelet runs a static Pod whatever becomes of the mirror that its node owns. */
+function findReplacer(pod: JsonObject): Owner | undefined {
+  const controller = findController(pod)
+  return controller?.kind === 'Node' ? undefined : controller
+}
+
 function createOwnedKeeper(): (pod: RunningPod) => JsonObject | undefined {
   const kept = new Map<string, JsonObject>()
   return ({ namespace, object }) => {
-    const controller = findController(object)
-    if (controller === undefined || controller.kind === 'Node') return undefined
+    const controller = findReplacer(object)
+    if (controller === undefined) return undefined
     const key = JSON.stringify([
       getOwnerKey(namespace, controller),
       toEntryName(namespace, objectAt(object, 'spec')),

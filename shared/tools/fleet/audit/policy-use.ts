@@ -13,6 +13,8 @@ export interface PolicyUse {
   hasExceptions: boolean
   /** The running references of the containers' images that it has judged. */
   images: readonly string[]
+  /** All references that it has evaluated or exempted, as the engine saw them. */
+  references: readonly string[]
 }
 
 /** `judgedAs` has the containers as they were judged, which may be by the digests of their tags. */
@@ -32,6 +34,7 @@ export function toPolicyUse(
     images: containers
       .filter((own, at) => judged.some((image) => isJudgedAs(judgedAs[at] ?? own, image)))
       .map(getRunningReference),
+    references: [...judged, ...(result.exempted?.keys() ?? [])],
   }
 }
 

@@ -128,8 +128,12 @@ export interface AuditedWorkload {
   warnings?: readonly AuditWarning[]
 }
 
-/** `operator-tag`: proposed policies would pin a tag in the Pods of a custom controller. */
-export type AuditWarningType = 'operator-tag'
+/**
+ * `operator-tag`: proposed policies would pin a tag in the Pods of a custom controller.
+ * `untagged-digest`: no tag points to a digest that new Pods need. `unchecked-digest`: the registry
+ * did not tell whether one does.
+ */
+export type AuditWarningType = 'operator-tag' | 'untagged-digest' | 'unchecked-digest'
 
 export interface AuditWarning {
   type: AuditWarningType

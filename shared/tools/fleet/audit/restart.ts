@@ -2,21 +2,50 @@ import { adviseOnRefusal } from '../../../engine/messages/summary.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest } from '../../../image/pin.ts'
-import { isReference, parseReference } from '../../../image/reference.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Container, RunningPod } from './pod.ts'
 import { isJudgedAs, listJudged, selectContainers, toReasons, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
 import type { PodRun, RunningResult } from './same-content.ts'
 
-/**
- * The images that a replacement of the Pod would be created with. `keepsTags` says that its
- * template has tags where the Pod has `TAG@DIGEST`, as under `pin: pods`.
- */
-export function listRestartImages(pod: RunningPod, keepsTags: boolean): string[] {
-  return pod.containers.map(({ image }) => {
-    const hasTag = keepsTags && isReference(image) && parseReference(image).tag !== undefined
-    return hasTag ? image.replace(/@.*/, '') : image
+/** What is known of the Pod that would replace a running one. */
+export interface Replacement {
+  /** The running images with a tag and a digest that it would be created with as a tag. */
+  followedTags: readonly string[]
+  /** An operator makes it, from a resource that the audit cannot read. */
+  hasCustomController?: boolean
+}
+
+/** The images that a replacement of the Pod would be created with. */
+export function listRestartImages(pod: RunningPod, { followedTags }: Replacement): string[] {
+  return pod.containers.map(({ image }) =>
+    followedTags.includes(image) ? image.replace(/@.*/, '') : image,
+  )
+}
+
+/** A Pod does not show whether its operator or admission has written a digest. */
+function isInDoubt({ images }: PodFinding, { followedTags, hasCustomController }: Replacement) {
+  return hasCustomController && images.some(({ image }) => followedTags.includes(image))
+}
+
+/** Says that a finding about a tag rests on the guess that an operator asks for that tag. */
+export function markDoubt(finding: PodFinding, replacement: Replacement): PodFinding {
+  if (!isInDoubt(finding, replacement)) return finding
+  const remark = 'that does not apply if the operator asks for the digest'
+  return { ...finding, message: `${finding.message}; ${remark}` }
+}
+
+/** Says of a running digest that has been deleted that the replacement passes without it. */
+export function markReplaceable(
+  findings: readonly PodFinding[],
+  { result: { causes = [] } }: RunningResult,
+  replacement: Replacement,
+): PodFinding[] {
+  const isDeleted = causes.length > 0 && causes.every(({ reason }) => reason === 'digest-not-found')
+  return findings.map((each) => {
+    if (!isDeleted || each.type !== 'unknown' || isInDoubt(each, replacement)) return each
+    const message = `${each.message}; a new Pod would pass by its tag, so replace the Pod`
+    return each.passesByTag ? each : { ...each, message, passesByTag: true }
   })
 }
 
@@ -70,11 +99,20 @@ export async function explainRestart(
         `could not tell whether a new Pod would pass: ${result.message}`,
         ...adviseOnRefusal(result.causes),
       ].join('; '),
-      tagged,
+      [...tagged, ...selectUnverified(result, pod.containers)],
     )
   return moved.length > 0
     ? report('cannot-restart', `${joinTexts(moved)}: ${result.message}`, moved.map(toContainer))
     : report('cannot-restart', `a new Pod would fail: ${result.message}`, tagged)
+}
+
+/** The containers with a digest in their spec that could not be verified. */
+function selectUnverified(
+  { checks }: AppliedPolicy,
+  containers: readonly Container[],
+): Container[] {
+  const open = checks.filter(({ status }) => status === 'inconclusive').map(({ image }) => image)
+  return containers.filter(({ image }) => isPinned(image) && open.includes(image))
 }
 
 /** What happened to a container's tag. */

@@ -1,7 +1,11 @@
 import type { Owner } from '../../../admission/owner.ts'
+import { counted } from '../../../numbers.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import type { AuditedWorkload, AuditWarning, ClusterAudit } from './report.ts'
 import { WorkloadIndex } from './workloads.ts'
+
+/** The warnings in the log line of one run: a few kilobytes, however many workloads there are. */
+const MAX_LOGGED_WARNINGS = 10
 
 /** A warning, and the top owner that it is about. */
 export interface OwnedWarning {
@@ -10,20 +14,21 @@ export interface OwnedWarning {
   warning: AuditWarning
 }
 
-/** Adds each distinct warning to its workload, in an order that does not depend on the Pods. */
 export function addWarnings(
   workloads: readonly AuditedWorkload[],
   owned: readonly OwnedWarning[],
 ): AuditedWorkload[] {
   const index = new WorkloadIndex(workloads)
-  for (const { namespace, owner, warning } of owned) {
-    index.update(namespace, owner, (workload) => {
-      const others = workload.warnings?.filter(({ message }) => message !== warning.message) ?? []
-      const warnings = [...others, warning].sort((a, b) => compareTexts(a.message, b.message))
-      return { ...workload, warnings }
-    })
-  }
+  for (const { namespace, owner, warning } of owned)
+    index.update(namespace, owner, (workload) => withWarning(workload, warning))
   return index.toList()
+}
+
+/** Keeps each distinct warning once, in an order that does not depend on the Pods. */
+export function withWarning(workload: AuditedWorkload, warning: AuditWarning): AuditedWorkload {
+  const others = workload.warnings?.filter(({ message }) => message !== warning.message) ?? []
+  const warnings = [...others, warning].sort((a, b) => compareTexts(a.message, b.message))
+  return { ...workload, warnings }
 }
 
 /** What is wrong and what to do, as one sentence. */
@@ -36,4 +41,13 @@ export function describeWarnings({ workloads }: ClusterAudit): string[] {
   return workloads.flatMap(({ namespace, kind, name, warnings = [] }) =>
     warnings.map((each) => `${namespace}/${kind}/${name}: ${describeWarning(each)}`),
   )
+}
+
+/** The first of those sentences for a log line, and one that counts the others. */
+export function describeFirstWarnings(cluster: ClusterAudit): string[] {
+  const all = describeWarnings(cluster)
+  const rest = all.length - MAX_LOGGED_WARNINGS
+  if (rest <= 0) return all
+  const more = `${counted(rest, 'more warning')}: run \`countersign audit --cluster ${cluster.name}\``
+  return [...all.slice(0, MAX_LOGGED_WARNINGS), more]
 }

@@ -59,6 +59,7 @@ test.each<[string, object[], Setup, (string | number)[]]>([
     { proposed: [AUDIT] },
     ['db operator-tag', 0],
   ],
+  ['a policy on trial pins nothing there', [db()], whatIf(AUDIT), [0]],
   [
     'it is named in a namespace under break-glass',
     [

@@ -60,7 +60,7 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
     const current = other && readNewPod(other, shown)
     const key = `template${getKey(first)}${current ? getKey(current) : ''}`
     const images = toRunningImages(first.containers)
-    const group = groups.get(key) ?? { key, first, current, images, keepsTags: false }
+    const group = groups.get(key) ?? { key, first, current, images, followedTags: [] }
     groups.set(key, group)
     return {
       group,

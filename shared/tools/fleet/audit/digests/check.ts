@@ -1,0 +1,77 @@
+import pLimit from 'p-limit'
+import { toAdmissionError } from '../../../../errors.ts'
+import { apiHost, isReference, parseReference } from '../../../../image/reference.ts'
+import { toApiHost } from '../../../../registry/types.ts'
+import { withOwnListeners, withTimeout } from '../../../../timeout.ts'
+import type { JudgePorts } from '../judge.ts'
+import type { AuditPlan } from '../policies.ts'
+import { TagLookup } from '../tags.ts'
+import { type Judged, listNeededDigests, type NeededDigest } from './needed.ts'
+import { type DigestState, readDigestState } from './state.ts'
+
+/** Digests of one cluster that are looked up at once: hides latency, and does not flood a registry. */
+const CONCURRENT_DIGESTS = 8
+
+/** The time for all digests of one cluster, milliseconds, so that warnings cannot use up a controller's run. */
+const DIGESTS_TIMEOUT_MS = 60_000
+
+export interface DigestPorts extends JudgePorts {
+  /** The registries that the config names. The audit may ask them about images that no policy covers. */
+  namedHosts?: readonly string[] | undefined
+}
+
+export interface CheckedDigest extends NeededDigest {
+  state: DigestState
+}
+
+/**
+ * Looks up each needed digest once. Anybody who writes a Pod chooses its registry, so the audit
+ * calls only those that the config names, and those of the images that policies are about.
+ */
+export async function checkDigests(
+  judged: Judged,
+  plan: AuditPlan,
+  { live, signal: outer, namedHosts = [] }: DigestPorts,
+): Promise<CheckedDigest[]> {
+  const needed = listNeededDigests(judged)
+  if (needed.length === 0) return []
+  const verdicts = [...judged.pods, ...judged.templates].map(({ verdict }) => verdict)
+  const references = new Set(
+    [...new Set(verdicts)].flatMap(({ uses = [] }) => uses.flatMap((use) => use.references)),
+  )
+  const hosts = new Set([
+    ...namedHosts.map(toApiHost),
+    ...[...references].filter(isReference).map(getHost),
+  ])
+  const asked = needed
+    .filter(({ image }) => hosts.has(getHost(image)))
+    .map((each) => {
+      const { credentials } = plan.policies.get(each.policy ?? '')?.policy ?? {}
+      return { each, credentials, key: JSON.stringify([each.image, credentials]) }
+    })
+  const states = new Map<string, DigestState>()
+  const distinct = new Map(asked.map((question) => [question.key, question]))
+  const lookUp = (signal: AbortSignal) =>
+    pLimit(CONCURRENT_DIGESTS).map(distinct.values(), async ({ each, credentials, key }) => {
+      if (signal.aborted) return
+      const tags = new TagLookup(live, withOwnListeners(signal))
+      const session = tags.open({ ...(credentials && { credentials }) })
+      states.set(key, await readDigestState(each.image, session))
+    })
+  const what = "looking up the cluster's pinned digests"
+  const failure = await withTimeout(outer, DIGESTS_TIMEOUT_MS, what, lookUp).catch(
+    (thrown: unknown) => thrown,
+  )
+  return asked.map(({ each, key }) => ({
+    ...each,
+    state: states.get(key) ?? {
+      status: 'unknown',
+      exists: false,
+      error: toAdmissionError(failure, what),
+    },
+  }))
+}
+
+function getHost(image: string): string {
+  return toApiHost(apiHost(parseReference(image)))
+}

@@ -1,0 +1,89 @@
+import { toRunningImage } from '../replay.ts'
+import type { AuditedWorkload, AuditFinding, AuditWarning } from '../report.ts'
+import { withWarning } from '../warnings.ts'
+import { WorkloadIndex } from '../workloads.ts'
+import type { CheckedDigest } from './check.ts'
+
+/** The digits of a digest in the tag that is advised for it: twelve, as Docker shows. */
+const TAG_DIGITS = 12
+
+/** Adds a finding for each deleted digest, and a warning for each that is or may be without a tag. */
+export function addDigests(
+  workloads: readonly AuditedWorkload[],
+  checked: readonly CheckedDigest[],
+  isWhatIf: boolean,
+): AuditedWorkload[] {
+  const index = new WorkloadIndex(workloads)
+  for (const digest of checked) {
+    if (digest.state.status === 'tagged') continue
+    index.update(digest.namespace, digest.owner, (workload) => {
+      if (digest.state.status === 'deleted') return withDeleted(workload, digest, isWhatIf)
+      const warning = toWarning(digest, workload)
+      return warning ? withWarning(workload, warning) : workload
+    })
+  }
+  return index.toList()
+}
+
+/** No policy can verify a deleted image, so this finding takes the place of their `unknown` ones. */
+function withDeleted(
+  workload: AuditedWorkload,
+  { image, template, mayBeTag, pods }: CheckedDigest,
+  isWhatIf: boolean,
+): AuditedWorkload {
+  const gone = `the registry no longer has ${image}`
+  const advice = 'push that image again, or set another'
+  const deleted = {
+    type: mayBeTag ? ('unknown' as const) : ('cannot-restart' as const),
+    message: mayBeTag
+      ? `${gone}, and a Pod does not show whether its operator asks for that digest or only for the tag; for the digest, ${advice}, and for the tag, replace the Pod`
+      : `${gone}, so a new Pod cannot pull it; ${advice}`,
+    images: [toRunningImage(image)],
+    reasons: [],
+  }
+  const unverified = workload.findings.filter((each) => isUnknownFor(each, image))
+  const own: AuditFinding = {
+    ...deleted,
+    pods,
+    ...(template && pods.length === 0 && { template }),
+    ...(isWhatIf && { isNew: false }),
+  }
+  const added = unverified.length > 0 ? unverified.map((each) => ({ ...each, ...deleted })) : [own]
+  const others = workload.findings.filter((each) => !unverified.includes(each))
+  return { ...workload, findings: [...others, ...added] }
+}
+
+function isUnknownFor({ type, images }: AuditFinding, image: string): boolean {
+  return type === 'unknown' && images.some((each) => each.image === image)
+}
+
+function toWarning(
+  { image, state, mayBeTag }: CheckedDigest,
+  { findings }: AuditedWorkload,
+): AuditWarning | undefined {
+  const images = [toRunningImage(image)]
+  const digest = images[0]?.digest ?? ''
+  const tag = `keep-${digest.slice('sha256:'.length).slice(0, TAG_DIGITS)}`
+  const addTag = `give the digest a tag, as with \`crane tag ${image.replace(/(:[^/@]*)?@/, '@')} ${tag}\``
+  if (state.status !== 'unknown') {
+    const condition = mayBeTag ? ' if the operator asks for that digest' : ''
+    return {
+      type: 'untagged-digest',
+      message: `no tag points to ${image} any more, so a lifecycle rule may delete it, and then no new Pod can start${condition}`,
+      images,
+      fix: `${addTag}, or move the workload to a current image`,
+    }
+  }
+  const { exists, error } = state
+  // The config rules the question out, or a finding has the same error.
+  if (error.code === 'REGISTRY_FORBIDDEN_ADDRESS') return undefined
+  if (!exists && findings.some((each) => isUnknownFor(each, image))) return undefined
+  return {
+    type: 'unchecked-digest',
+    message: `could not tell whether ${exists ? 'a tag still points to' : 'the registry still has'} ${image}: ${error.message}`,
+    images,
+    fix: exists
+      ? 'check that the digest has a tag or that no lifecycle rule deletes it, or move the workload to a current image'
+      : 'run the audit again when the registry answers, with a login that may read the image',
+  }
+}

@@ -1,0 +1,106 @@
+import type { Owner } from '../../../../admission/owner.ts'
+import { pinnedDigest } from '../../../../image/pin.ts'
+import { isReference } from '../../../../image/reference.ts'
+import { objectsAt, stringAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { grouped, groupsOf } from '../../../grouped.ts'
+import type { PodVerdict } from '../judge.ts'
+import { getOwnerKey } from '../owners.ts'
+import { dropDebugContainers, readPod } from '../pod.ts'
+import type { PodGroup } from '../pod-groups.ts'
+import type { RunningImage } from '../report.ts'
+import { getTemplate, type Template } from '../templates/list.ts'
+import type { JudgedPod } from '../workloads.ts'
+
+/** An image with a digest that a workload cannot start again without. */
+export interface NeededDigest {
+  namespace: string
+  /** The top owner. */
+  owner: Owner
+  image: string
+  /** The key of a policy that covers or exempts the image, and whose login can read it. */
+  policy: string | undefined
+  /** Absent if only running Pods tell what a new Pod gets. */
+  template?: { kind: string; name: string }
+  /** Admission may have added the digest to a tag that an operator asks for. */
+  mayBeTag: boolean
+  /** The names of the running Pods that have it. */
+  pods: readonly string[]
+}
+
+/** A template, and what the image policies say about its next Pod. */
+export interface NextImages {
+  template: Template
+  /** Those of the next Pod's containers. Absent if they are the template's own. */
+  images?: readonly RunningImage[]
+  verdict: PodVerdict
+}
+
+export interface Judged {
+  pods: readonly (JudgedPod & { group: PodGroup })[]
+  templates: readonly NextImages[]
+}
+
+/**
+ * Lists the digests in templates, and in the Pods of owners without a known template. Whatever the
+ * webhooks leave out on purpose is somebody else's to look after.
+ */
+export function listNeededDigests({ pods, templates }: Judged): NeededDigest[] {
+  const known = new Set(templates.map(({ template }) => getKey(template)))
+  const pinned = [
+    ...templates.filter(isCovered).flatMap(listOfTemplate),
+    ...pods.filter((pod) => isCovered(pod) && !known.has(getKey(pod))).flatMap(listOfPod),
+  ].filter(({ image }) => pinnedDigest(image) !== undefined && isReference(image))
+  const byOwner = grouped(pods, getKey)
+  return groupsOf(pinned, (each) => `${getKey(each)} ${each.image}`).map((same) => {
+    const needed = same.find(({ mayBeTag }) => !mayBeTag) ?? same[0]
+    const running = (byOwner.get(getKey(needed)) ?? []).filter(({ images }) =>
+      images.some(({ image }) => image === needed.image),
+    )
+    return { ...needed, pods: running.map(({ name }) => name).sort() }
+  })
+}
+
+function getKey({ namespace, owner }: Pick<NeededDigest, 'namespace' | 'owner'>): string {
+  return getOwnerKey(namespace, owner)
+}
+
+function isCovered({ verdict }: { verdict: PodVerdict }): boolean {
+  return verdict.findings.every(({ type, isBreakGlass }) => type !== 'not-covered' || isBreakGlass)
+}
+
+function listOfTemplate({ template, images, verdict }: NextImages): Omit<NeededDigest, 'pods'>[] {
+  const { namespace, owner, self, object } = template
+  const written = getTemplate(object)
+  const containers = images ?? readPod(written)?.containers ?? []
+  return [...containers.map(({ image }) => image), ...listVolumeImages(written)].map((image) => ({
+    namespace,
+    owner,
+    image,
+    policy: findPolicy(verdict, image),
+    template: { kind: self.kind, name: self.name },
+    mayBeTag: false,
+  }))
+}
+
+function listOfPod(pod: Judged['pods'][number]): Omit<NeededDigest, 'pods'>[] {
+  const { namespace, owner, group, verdict } = pod
+  const { containers, object } = dropDebugContainers(group.first)
+  // The Pods of a group may differ in the volumes that no policy reads.
+  const volumes = listVolumeImages(object).filter((image) => findPolicy(verdict, image))
+  return [...containers.map(({ image }) => image), ...volumes].flatMap((image) => {
+    const policy = findPolicy(verdict, image)
+    // Admission pins only what a policy covers or exempts.
+    const isByTag = policy !== undefined && group.followedTags.includes(image)
+    if (isByTag && !group.hasCustomController) return []
+    return { namespace, owner, image, policy, mayBeTag: isByTag }
+  })
+}
+
+function findPolicy({ uses = [] }: PodVerdict, image: string): string | undefined {
+  return uses.find(({ references }) => references.includes(image))?.policy
+}
+
+function listVolumeImages(pod: JsonObject): string[] {
+  return objectsAt(pod, 'spec', 'volumes').map((each) => stringAt(each, 'image', 'reference'))
+}

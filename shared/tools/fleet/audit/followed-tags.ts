@@ -1,0 +1,83 @@
+import type { Owner } from '../../../admission/owner.ts'
+import { isPinned } from '../../../image/pin.ts'
+import { isReference, parseReference } from '../../../image/reference.ts'
+import { objectsAt, stringAt } from '../../../json/fields.ts'
+import { getPinScopeOf } from '../../../policy/pin-scope.ts'
+import { grouped } from '../../grouped.ts'
+import { getOwnerKey, type Owned } from './owners.ts'
+import type { Container } from './pod.ts'
+import type { ListedPod, PodGroup } from './pod-groups.ts'
+import type { AuditedCluster } from './policies.ts'
+import { getTemplate, type Template } from './templates/list.ts'
+
+interface Listed {
+  pods: readonly ListedPod[]
+  templates: readonly Template[]
+}
+
+/** True if the top owner of these templates pins only its Pods, by its own choice or by its cluster's. */
+export function pinsOnlyPods(
+  templates: readonly Template[],
+  { pin }: Pick<AuditedCluster, 'pin'>,
+): boolean {
+  const top = templates.find(({ self, owner }) => self === owner)
+  return getPinScopeOf(top?.object ?? null, pin === 'pods' ? pin : undefined) === 'pods'
+}
+
+/**
+ * Notes in each Pod's group which of its pinned images a replacement would be created with as a
+ * tag. The Pods are listed before the templates that tell that, so a group may have to be split.
+ */
+export function markFollowedTags(
+  { pods, templates, findTopOwner }: Listed & { findTopOwner: (pod: Owned) => Owner },
+  cluster: AuditedCluster,
+): Listed {
+  const byOwner = grouped(templates, ({ namespace, owner }) => getOwnerKey(namespace, owner))
+  const split = new Map<string, PodGroup>()
+  const marked = new Map<ListedPod, ListedPod>()
+  for (const pod of pods) {
+    const { group, namespace } = pod
+    const pinned = group.first.containers.filter(hasTagAndDigest)
+    if (pinned.length === 0 || !pod.isReplaced) continue
+    const own = byOwner.get(getOwnerKey(namespace, findTopOwner(pod))) ?? []
+    const followedTags = pinned
+      .filter((each) =>
+        group.hasCustomController ? pod.hasOutcomes : followsTag(each, own, cluster),
+      )
+      .map(({ image }) => image)
+    if (followedTags.length === 0) continue
+    const key = `${JSON.stringify(followedTags)}${group.key}`
+    const part = split.get(key) ?? { ...group, key, followedTags }
+    split.set(key, part)
+    marked.set(pod, { ...pod, group: part })
+  }
+  return {
+    pods: pods.map((pod) => marked.get(pod) ?? pod),
+    templates: templates.map((each) => ({
+      ...each,
+      sample: each.sample && (marked.get(each.sample) ?? each.sample),
+    })),
+  }
+}
+
+function hasTagAndDigest({ image }: Container): boolean {
+  return isPinned(image) && isReference(image) && parseReference(image).tag !== undefined
+}
+
+/**
+ * The template decides, because one that pins only its Pods keeps the digests that it has, and one
+ * that is older than a policy has none. The way of pinning stands in where no template has the image.
+ */
+function followsTag(
+  { list, name, image }: Container,
+  templates: readonly Template[],
+  cluster: AuditedCluster,
+): boolean {
+  const written = templates
+    .flatMap(({ object }) => objectsAt(getTemplate(object), 'spec', list))
+    .filter((each) => each.name === name)
+    .map((each) => stringAt(each, 'image'))
+  if (written.includes(image)) return false
+  if (written.includes(image.replace(/@.*/, ''))) return true
+  return !written.some(isPinned) && pinsOnlyPods(templates, cluster)
+}
