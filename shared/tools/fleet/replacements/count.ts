@@ -102,7 +102,8 @@ async function readStored(client: KubeClient | undefined, clock: ListClock): Pro
   }
 }
 
-async function findBlocks({ namespace, next, jobs }: ReplacedWorkload, run: Run): Promise<Block[]> {
+async function findBlocks(workload: ReplacedWorkload, run: Run): Promise<Block[]> {
+  const { namespace, next, jobs } = workload
   const { cluster, obstacles, findCalls, listing } = run
   const findObstacle = (policy: CompiledPolicy) => obstacles.find((each) => each.policy === policy)
   // These stop a Pod elsewhere than in the webhooks for its creation.
@@ -129,7 +130,7 @@ async function findBlocks({ namespace, next, jobs }: ReplacedWorkload, run: Run)
       if (unlisted.includes(policy)) continue
       blocks.push(toBlock('match-condition', cluster.name, { policy: policyKey(policy), detail }))
     }
-    for (const list of lists) blocks.push(...(await checkEntry({ namespace, pod, list }, run)))
+    for (const list of lists) blocks.push(...(await checkEntry({ ...workload, pod, list }, run)))
   }
   for (const policy of jobs.flatMap((job) => findCalls(job, CRON_JOB_CONTROLLER).called)) {
     const obstacle = findObstacle(policy)
@@ -142,15 +143,14 @@ async function findBlocks({ namespace, next, jobs }: ReplacedWorkload, run: Run)
   return blocks
 }
 
-interface Lookup {
-  namespace: string
+interface Lookup extends Pick<ReplacedWorkload, 'namespace' | 'pinsOnlyPods'> {
   pod: ExpectedPod
   list: Run['lists'][number]
 }
 
 /** Empty if the list has the Pod or, where it cannot be read, if a refresh would write it. */
 async function checkEntry(
-  { namespace, pod, list }: Lookup,
+  { namespace, pod, list, pinsOnlyPods }: Lookup,
   { cluster, stored, listing, lists }: Run,
 ) {
   const block = (
@@ -166,7 +166,7 @@ async function checkEntry(
     const { policy, tag, message } = verdict
     if (tag === undefined) return block('rejected', { policy, detail: message })
     if (pod.foreign.includes(tag)) return block('foreign-tag', { policy, detail: tag })
-    return block(cluster.pin === 'pods' ? 'pin-pods' : 'tag', { policy, detail: tag })
+    return block(pinsOnlyPods ? 'pin-pods' : 'tag', { policy, detail: tag })
   }
   if (pod.maybeTags.length > 0 && list.policies.some(({ mutateDigest }) => mutateDigest)) {
     const dropDigest = (image: string) =>

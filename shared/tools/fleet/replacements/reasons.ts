@@ -1,3 +1,4 @@
+import { PIN_ANNOTATION } from '../../../policy/pin-scope.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { MAX_LISTED_ITEMS } from '../../webhook/replacements/names.ts'
 import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
@@ -28,7 +29,7 @@ const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
   ],
   'pin-pods': ({ policy }) => [
     `under pin: pods, the template keeps the tag of an image that policy ${policy} covers`,
-    'write the digest into the template, or remove pin: pods, so that its next new image is pinned',
+    `write the digest into the template, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that its next new image is pinned`,
   ],
   'foreign-tag': ({ policy }) => [
     `another webhook or an operator writes an image that policy ${policy} covers, and may write it as a tag`,

@@ -7,6 +7,7 @@ import { compareTexts } from '../../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
 import { toEntryName } from '../../webhook/replacements/names.ts'
+import { pinsOnlyPods } from '../audit/followed-tags.ts'
 import { CONCURRENT_PODS } from '../audit/judge.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
 import { getOwnerKey } from '../audit/owners.ts'
@@ -36,6 +37,8 @@ export interface ReplacedWorkload {
   next: readonly ExpectedPod[]
   /** The Jobs that a CronJob has to create first. */
   jobs: readonly JsonObject[]
+  /** Admission writes no digest into its templates. */
+  pinsOnlyPods: boolean
 }
 
 /** The workloads of a listing, in the order of namespace, kind and name. */
@@ -73,6 +76,7 @@ export async function listReplacedWorkloads(
         ? made.flatMap(({ pods }) => pods)
         : running.map((pod) => expectPod(pod, owner.kind, listImages(pod), running)),
       jobs: made.flatMap(({ job }) => (job ? [job] : [])),
+      pinsOnlyPods: pinsOnlyPods(templates, cluster),
     }
   })
 }

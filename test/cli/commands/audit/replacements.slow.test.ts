@@ -2,8 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
+import { withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import type { ReplacementCount } from '#shared/tools/fleet/audit/report.ts'
 import { checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
@@ -80,6 +82,17 @@ test.each<[string, JsonObject[], string, Setup?]>([
     'pin: pods is named',
     [web(signed.tagged)],
     '0 of 1, pin-pods signed',
+    { cluster: { pin: 'pods' } },
+  ],
+  [
+    "so is a workload's own choice of it",
+    [withMetadata(web(signed.tagged), { annotations: { [PIN_ANNOTATION]: 'pods' } })],
+    '0 of 1, pin-pods signed',
+  ],
+  [
+    'it is not named for a workload that chooses to be pinned',
+    [withMetadata(web(signed.tagged), { annotations: { [PIN_ANNOTATION]: 'workloads' } })],
+    '0 of 1, tag signed',
     { cluster: { pin: 'pods' } },
   ],
   ['an unsigned image does not come back', [web(unsigned.pinned)], '0 of 1, rejected signed'],
