@@ -41,11 +41,9 @@ function askOriginNotes(
   clusters: readonly ClusterConfig[],
 ): Diagnostic[] {
   return mirrors.flatMap(({ origin, askOrigin }, index) =>
-    clusters.flatMap(({ name, mode, pin }) => {
-      if (askOrigin !== false || (mode !== 'audit' && pin !== 'pods')) return []
-      const [setting, other] =
-        mode === 'audit' ? ['mode: audit', 'mode: enforce'] : ['pin: pods', 'pin: workloads']
-      const message = `cluster ${name} has ${setting}, which leaves tags unpinned, and only ${origin} may resolve those, so they are inconclusive: name images by digest, set ${other}, or remove askOrigin`
+    clusters.flatMap(({ name, mode }) => {
+      if (askOrigin !== false || mode !== 'audit') return []
+      const message = `cluster ${name} has mode: audit, which leaves tags unpinned, and only ${origin} may resolve those, so they are inconclusive: name images by digest, or remove one of the two settings`
       return [{ path: `registries.mirrors[${index}].askOrigin`, message }]
     }),
   )

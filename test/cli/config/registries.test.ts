@@ -262,11 +262,10 @@ describe('mirrors in the config', () => {
     [{ origin: 'docker.io/nginx' }, {}, 'write docker.io/library/nginx'],
     [{ origin: 'docker.io/bitnami' }, {}, undefined],
     [{ origin: 'ghcr.io/nginx' }, {}, undefined],
-    [{ askOrigin: false }, { pin: 'pods' }, 'prod has pin: pods'],
-    [{ askOrigin: false }, { pin: 'pods' }, 'set pin: workloads'],
+    [{ askOrigin: false }, { pin: 'pods' }, undefined],
     [{ askOrigin: false }, { mode: 'audit' }, 'prod has mode: audit'],
     [{ askOrigin: false }, {}, undefined],
-    [{}, { pin: 'pods' }, undefined],
+    [{}, { mode: 'audit' }, undefined],
   ] as const)('%j with a cluster of %j warns: %s', (rule, cluster, says) => {
     const config = configOf({ mirrors: [{ origin: 'docker.io', endpoints, ...rule }] })
     const clusters = config.clusters.map((each) => ({ ...each, ...cluster }))
