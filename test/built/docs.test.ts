@@ -60,6 +60,7 @@ const RUN_ELSEWHERE = [
   'Try one run',
   'Turn it on',
   'Turn it on',
+  'When a stored digest is kept',
   'Who signed what runs',
   'Write policies for what runs',
 ]

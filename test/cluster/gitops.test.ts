@@ -3,8 +3,13 @@ import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { blocksOf, readPage } from '#test/docs/pages.ts'
-import { chooseForOneWorkload, pinHelmRelease } from './parts/giving-digests.ts'
 import { imagesOf, OUTCOMES, pod, SEAL, workload } from './parts/objects.ts'
+import {
+  chooseForOneWorkload,
+  pinHelmRelease,
+  restartAfterPush,
+  unpinWorkload,
+} from './parts/pinning-guide.ts'
 import { UNSIGNED } from './parts/policies.ts'
 import { isMissing } from './parts/programs.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -112,8 +117,11 @@ describeCluster('GitOps', () => {
 
     if (pin === 'pods') {
       test("the guide's annotation pins one workload from its next image on", chooseForOneWorkload)
+      test("the guide's steps unpin a workload whose tag stays the same", unpinWorkload)
       return
     }
+
+    test('a restart after a push gives the warning that the guide shows', restartAfterPush)
 
     test.skipIf(isMissing('flux'))(
       "breaking the glass in the runbook's order changes no template",

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { workload } from './objects.ts'
 import { images, ns, stage } from './suite.ts'
@@ -47,4 +48,30 @@ export async function chooseForOneWorkload(): Promise<void> {
   expect(await ns.images('Deployment')).toEqual([images.signed.tag])
   await ns.kubectl('apply -f -', workload('Deployment', images.alsoSigned.tag))
   expect(await ns.images('Deployment')).toEqual([images.alsoSigned.pinned])
+}
+
+/** Restarts a pinned Deployment after its tag has moved, and expects the page's warning. */
+export async function restartAfterPush(): Promise<void> {
+  const first = await stage.registry.push(ns.name, { key: 'team' })
+  await ns.create(workload('Deployment', first.tag))
+  await stage.registry.push(ns.name, { key: 'team' })
+  await follow('When a stored digest is kept')
+  expect(await ns.images('Deployment')).toEqual([first.pinned])
+}
+
+/** Takes the digest off a Deployment that always has the same tag, as "Unpin a workload" says. */
+export async function unpinWorkload(): Promise<void> {
+  const apply = (image: string, scope = 'pods') =>
+    ns.kubectl(
+      'apply --server-side -f -',
+      workload('Deployment', image, { annotations: { [PIN_ANNOTATION]: scope } }),
+    )
+  const first = await stage.registry.push(ns.name, { key: 'team' })
+  await apply(first.tag, 'workloads')
+  await apply(first.tag)
+  expect(await ns.images('Deployment')).toEqual([first.pinned])
+  const next = await stage.registry.push(ns.name, { key: 'team' })
+  await apply(next.pinned)
+  await apply(next.tag)
+  expect(await ns.images('Deployment')).toEqual([next.tag])
 }
