@@ -91,9 +91,8 @@ describeCluster('GitOps', () => {
       await ns.atRest()
       const before = await ns.get('Deployment')
       expect(imagesOf(before)).toEqual([first[stored]])
-      expect(Object.keys(before.metadata.annotations ?? {})).toEqual(
-        expect.arrayContaining([SEAL, OUTCOMES]),
-      )
+      const ours = [SEAL, OUTCOMES].filter((key) => before.metadata.annotations?.[key])
+      expect(ours).toEqual(pin === 'pods' ? [] : [SEAL, OUTCOMES])
       expect(JSON.stringify(before.spec)).not.toContain(SEAL)
 
       await stage.registry.push(ns.name, { key: 'team' })
