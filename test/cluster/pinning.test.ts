@@ -1,5 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { describeVariants } from '#test/runner/variants.ts'
+import {
+  keepHotfix,
+  releaseTwoBuilds,
+  removeDigestUnnamed,
+  restartAndEdit,
+  rollBackDigest,
+} from './parts/moving-tags.ts'
 import { type KubeObject, type Workload, workload } from './parts/objects.ts'
 import { DENIED, exception, matching, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -98,7 +105,8 @@ describeCluster('pinning', () => {
   })
 
   describe('by default', () => {
-    installed()
+    // These tests push one tag again within the seconds for which its digest is remembered.
+    installed(() => ({ registries: { tagCacheSeconds: 0 } }))
 
     test('kubectl warns of a tag that has moved, and of a digest that is gone', async () => {
       const first = await stage.registry.push(ns.name, { key: 'team' })
@@ -114,6 +122,23 @@ describeCluster('pinning', () => {
       expect(await stage.registry.while('silent', apply)).toBe('')
       expect(await ns.images('Deployment')).toEqual([first.pinned])
     })
+
+    describeVariants([
+      { name: 'Helm 4', program: 'helm' },
+      { name: 'Helm 3', program: 'helm3' },
+    ])('with $name', ({ program }) => {
+      test('a rollback drops the digest that the release had supplied', () =>
+        rollBackDigest(program))
+      test('a release that runs two builds of a tag is named as that', () =>
+        releaseTwoBuilds(program))
+    })
+
+    test(
+      'kubectl warns of the old image after a restart, and after a change of only the tag',
+      restartAndEdit,
+    )
+    test('a digest from kubectl set image survives every server-side apply', keepHotfix)
+    test('a client that names no field manager can remove its own digest', removeDigestUnnamed)
 
     test('a restored ReplicaSet without replicas gets in, and its Pods do not', async () => {
       const restored = workload('ReplicaSet', images.unsigned.tag, {}, { replicas: 0 })
@@ -150,9 +175,33 @@ describeCluster('pinning', () => {
     })
 
     test('a digest that is stored already stays, so that switching restarts nothing', async () => {
-      await ns.kubectl('apply -f -', workload('Deployment', images.signed.pinned))
+      await stage.beforeWebhooks(() =>
+        ns.kubectl('apply -f -', workload('Deployment', images.signed.pinned)),
+      )
       await ns.kubectl('apply -f -', workload('Deployment', images.signed.tag))
       expect(await ns.images('Deployment')).toEqual([images.signed.pinned])
+    })
+  })
+
+  describe('on trial', () => {
+    installed(() => ({
+      policies: [stage.policy('signed', { validationActions: ['Audit'] })],
+      trialUntilDeny: true,
+    }))
+
+    test.each([
+      { apiVersion: 'databases.example.test/v1', stored: 'tag' },
+      { apiVersion: 'apps/v1', stored: 'pinned' },
+    ] as const)('a Pod of a controller in $apiVersion gets the $stored image', async (row) => {
+      const { apiVersion, stored } = row
+      const ownerReferences = [
+        { apiVersion, kind: 'StatefulSet', name: 'db', uid: 'a', controller: true },
+      ]
+      const { stdout, stderr } = await ns.kubectl(
+        'create --dry-run=server -o jsonpath={.spec.containers[0].image} -f -',
+        workload('Pod', images.signed.tag, { ownerReferences }),
+      )
+      expect([stdout, stderr]).toEqual([images.signed[stored], ''])
     })
   })
 })

@@ -126,12 +126,20 @@ async function sign(one: PushedImage, by: KeyName = 'release', layout: Signature
   return one
 }
 
-const deploymentWith = (image: string) => ({
-  apiVersion: 'apps/v1',
-  kind: 'Deployment',
-  metadata: { name: 'web', namespace: 'shop' },
-  spec: { template: { spec: { containers: [{ name: 'app', image }] } } },
-})
+/** The results of a policy about Pods for a Deployment under `pin: pods`. */
+async function validateTemplate(image: string) {
+  const pods = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
+  const spec = { matchConstraints: { resourceRules: [pods] } }
+  const engine = await createEngine([policy({ ...SIGNED, spec })])
+  const request = requestFor({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'web', namespace: 'shop' },
+    spec: { template: { spec: { containers: [{ name: 'app', image }] } } },
+  })
+  const { applied } = await engine.validate(request, callFor({ pin: 'pods' }))
+  return applied?.().map(({ status }) => status)
+}
 
 describe('a mirror that has everything', () => {
   test.each(['tag', 'dsse', 'oci11'] as const)(
@@ -338,9 +346,7 @@ describe('a tag that the mirror has at an unsigned digest, and the origin at a s
   })
 
   test("is the origin's in a template under pin: pods", async () => {
-    const engine = await createEngine([policy(SIGNED)])
-    const request = requestFor(deploymentWith((await prepare()).tagged))
-    expect(said(await engine.validate(request, callFor({ pin: 'pods' })))).toBe('admitted')
+    expect(await validateTemplate((await prepare()).tagged)).toEqual(['pass'])
   })
 
   test('does not get past a block list', async () => {
@@ -390,10 +396,9 @@ describe('a tag that the mirror has at a signed digest, and the origin at an uns
   })
 
   test("is the mirror's in a template under pin: pods, as in its Pods", async () => {
-    const engine = await createEngine([policy(SIGNED)])
-    const request = requestFor(deploymentWith((await prepare()).tagged))
+    const { tagged } = await prepare()
     world.registry.failures.add(DOWN)
-    expect(said(await engine.validate(request, callFor({ pin: 'pods' })))).toBe('admitted')
+    expect(await validateTemplate(tagged)).toEqual(['pass'])
   })
 
   test.each([
