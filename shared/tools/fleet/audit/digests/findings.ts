@@ -31,7 +31,7 @@ function withDeleted(
   { image, template, mayBeTag, pods }: CheckedDigest,
   isWhatIf: boolean,
 ): AuditedWorkload {
-  const gone = `the registry no longer has ${image}`
+  const gone = `the pinned digest of ${image.replace(/@.*/, '')} is no longer in the registry`
   const advice = 'push that image again, or set another'
   const deleted = {
     type: mayBeTag ? ('unknown' as const) : ('cannot-restart' as const),
