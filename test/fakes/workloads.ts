@@ -39,6 +39,18 @@ export function ownedPod(
   return { apiVersion: 'v1', kind: 'Pod', metadata, spec: toSpec(images) }
 }
 
+/** A CronJob with these images, its complete Job, and the finished Pod of that Job with others. */
+export function storedRun(name: string, images: Images, ofPod: Images): JsonObject[] {
+  const job = {
+    ...storedWorkload('ReplicaSet', `${name}-1`, images, { owner: ['batch/v1', 'CronJob', name] }),
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    status: { conditions: [{ type: 'Complete', status: 'True' }] },
+  }
+  const pod = ownedPod(`${name}-1-x`, ofPod, { owner: ['batch/v1', 'Job', `${name}-1`] })
+  return [storedWorkload('CronJob', name, images), job, { ...pod, status: { phase: 'Succeeded' } }]
+}
+
 /** Answers lists and gets from these objects. `refuse` may give the status of a resource's error. */
 export function serveObjects(
   objects: readonly JsonObject[],

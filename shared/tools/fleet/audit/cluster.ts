@@ -20,6 +20,7 @@ import type { ListedPod, PodGroup } from './pod-groups.ts'
 import { type AuditedCluster, type AuditPlan, whySkipped } from './policies.ts'
 import { countCoverage, listUnusedPolicies } from './policy-coverage.ts'
 import type { ClusterAudit, ImageCoverage } from './report.ts'
+import { separateInjected } from './templates/finished.ts'
 import type { Template } from './templates/list.ts'
 import { createPodMutator } from './templates/mutations.ts'
 import { mayTellPodsApart } from './templates/owned-plan.ts'
@@ -201,7 +202,11 @@ async function judgeTemplates(
     const validated = pod.validated ? [{ kind: 'Pod', verdict: pod.validated }] : []
     if (mutated && isSelected) validated.unshift({ kind: 'Pod', verdict: mutated })
     if (owned && !isSampleEnough) validated.push(...(await judgeOwned(owned, run)))
-    return { template, images: group.images, verdict: pod.verdict, validated }
+    return {
+      template,
+      validated,
+      ...separateInjected(group.images, pod.verdict, template.finished),
+    }
   })
 }
 

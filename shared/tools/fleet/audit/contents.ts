@@ -10,6 +10,7 @@ import type { AuditedCluster } from './policies.ts'
 import type { UnlistedResource } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import { shareSource } from './shared-source.ts'
+import { type FinishedPods, keepFinished } from './templates/finished.ts'
 import { type ListedTemplates, reserveTemplates, type Template } from './templates/list.ts'
 import { listTemplatePolicies } from './templates/pods.ts'
 
@@ -36,14 +37,15 @@ export async function listContents(
 ): Promise<Contents> {
   const source = shareSource(given)
   const { plan, current } = shared.objects
-  const pods = await listPods(cluster, source, shared)
+  const finished: FinishedPods = new Map()
+  const pods = await listPods(cluster, source, shared, (pod) => keepFinished(finished, pod))
   const finishObjects = plan.routes.length > 0 ? await startListingObjects(plan, source) : undefined
   await onPods(pods.length)
   // These come after the Pods, so that the namespace and owner of a new Pod are among them.
   const policies = listTemplatePolicies(shared)
   const options = { cluster: cluster.name, isWhatIf: current !== undefined }
   const needsTemplates = policies.length > 0 || cluster.replacements !== undefined
-  const readTemplates = needsTemplates ? reserveTemplates(source, options) : undefined
+  const readTemplates = needsTemplates ? reserveTemplates(source, finished, options) : undefined
   const readOwners = reserveOwners(source)
   const { templates = [], gaps = [], notInDump = [] } = (await readTemplates?.(pods)) ?? {}
   const findTopOwner = await readOwners()

@@ -46,13 +46,17 @@ export async function listPods(
   { webhooks, replacements }: AuditedCluster,
   source: ObjectSource,
   { getKey, objects }: SharedPlan,
+  onFinished: (stored: JsonObject) => void,
 ): Promise<ListedPod[]> {
   const isNeeded = objects.plan.needs.some(needsPods)
   const groups = new Map<string, PodGroup>()
   const keepOwned = replacements && createOwnedKeeper()
   const listed = await source.list('Pod', (stored): ListedPod | undefined => {
     const pod = readPod(stored)
-    if (pod === undefined) return undefined
+    if (pod === undefined) {
+      onFinished(stored)
+      return undefined
+    }
     const isCustom = hasCustomController(pod.object)
     const key = `${isCustom}${getKey(pod)}`
     const group = groups.get(key) ?? {

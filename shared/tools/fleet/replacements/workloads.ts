@@ -107,15 +107,20 @@ async function make(template: Template, members: Members, mutate: PodMutator | u
   return { job, pods: groupsOf(all, getName).map(([first]) => first) }
 }
 
-/** A running Pod of this very template or, failing that, one that has all of its containers. */
+/** A running or finished Pod of this very template or, failing that, one that has all of its containers. */
 function findShown(
-  { sample }: Template,
+  { sample, finished }: Template,
   { sent, mutated }: Record<'sent' | 'mutated', JsonObject>,
   { templates, running }: Members,
 ): Shown | undefined {
   const listNames = (pod: JsonObject) => listImageItems(pod).map(({ name }) => name)
   const findImage = (pod: JsonObject, name: string) =>
     listImageItems(pod).find((each) => each.name === name)?.image
+  if (finished) {
+    const isInjected = (name: string) =>
+      finished.injected.includes(name) && !listNames(mutated).includes(name)
+    return { pod: finished.object, isInjected, mayBeReplaced: () => false }
+  }
   const pod =
     sample?.owned ??
     running.find((each) => listNames(sent).every((name) => listNames(each).includes(name)))

@@ -16,7 +16,7 @@ import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
-import { ownedPod, serveObjects, storedWorkload } from '#test/fakes/workloads.ts'
+import { ownedPod, serveObjects, storedRun, storedWorkload } from '#test/fakes/workloads.ts'
 import {
   keyAttestor,
   POD_RULE,
@@ -94,6 +94,11 @@ test.each<[string, JsonObject[], string, Setup?]>([
     [withMetadata(web(signed.tagged), { annotations: { [PIN_ANNOTATION]: 'workloads' } })],
     '0 of 1, tag signed',
     { cluster: { pin: 'pods' } },
+  ],
+  [
+    "a sidecar counts that only a CronJob's finished Pod shows",
+    storedRun('a', [signed.pinned], [signed.pinned, signed.tagged]),
+    '0 of 1, foreign-tag signed',
   ],
   ['an unsigned image does not come back', [web(unsigned.pinned)], '0 of 1, rejected signed'],
   [

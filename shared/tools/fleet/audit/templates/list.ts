@@ -14,6 +14,7 @@ import type { ListedPod } from '../pod-groups.ts'
 import type { UnlistedResource } from '../report.ts'
 import { formatResource, WORKLOAD_RESOURCES } from '../resources.ts'
 import type { SharedSource } from '../shared-source.ts'
+import { type FinishedPods, findInjected, type InjectedPod } from './finished.ts'
 
 /** What a controller adds to the template that it copies from its owner. */
 const ADDED_LABELS = ['pod-template-hash', ...Object.keys(jobLabels('', ''))]
@@ -31,6 +32,8 @@ interface Workload {
 export interface Template extends Workload {
   /** A running Pod that was made from this very template, and so shows what admission adds. */
   sample: ListedPod | undefined
+  /** Without a sample: the newest finished Pod, if other webhooks have added containers to it. */
+  finished?: InjectedPod
 }
 
 export interface ListedTemplates {
@@ -43,14 +46,17 @@ export interface ListedTemplates {
 /** Reserves the lists of workloads, and returns the function that reads their templates. */
 export function reserveTemplates(
   source: SharedSource,
+  finishedPods: FinishedPods,
   options: { cluster: string; isWhatIf: boolean },
 ): (pods: readonly ListedPod[]) => Promise<ListedTemplates> {
   const paused = new Set<string>()
+  const newest = new Map<string, InjectedPod>()
   const readers = WORKLOAD_RESOURCES.map(({ group, resource, kind }) => ({
     resource: formatResource(group, resource),
     read: source.reserve(kind, (item) => {
       const workload = readWorkload(item, toApiVersion(group), kind)
       const owner = getOwnerKey(workload.namespace, workload.owner)
+      noteFinished(newest, workload, finishedPods)
       if (fieldAt(item, 'spec', 'paused') === true) paused.add(owner)
       return mayMakePods(item) && (!isOld(workload) || paused.has(owner)) ? [workload] : []
     }),
@@ -67,8 +73,26 @@ export function reserveTemplates(
         listed.gaps.push({ resource, ...explainFailure(resource, thrown, options) })
       }
     }
-    return { ...listed, templates: chooseTemplates(workloads.flat(), pods) }
+    const templates = chooseTemplates(workloads.flat(), pods).map((template) => {
+      const finished = newest.size > 0 && !template.sample && newest.get(getInjectionKey(template))
+      return finished && finished.injected.length > 0 ? { ...template, finished } : template
+    })
+    return { ...listed, templates }
   }
+}
+
+/** Keeps the newest finished Pod of the Jobs that an injector treats alike. */
+function noteFinished(newest: Map<string, InjectedPod>, job: Workload, pods: FinishedPods): void {
+  const pod = pods.get(getOwnerKey(job.namespace, job.self))
+  if (pod === undefined) return
+  const key = getInjectionKey(job)
+  if (pod.created >= (newest.get(key)?.created ?? ''))
+    newest.set(key, findInjected(pod, getTemplate(job.object)))
+}
+
+/** Injectors decide by labels and annotations, so a release with another image keeps its sidecars. */
+function getInjectionKey({ namespace, owner, object }: Workload): string {
+  return `${getOwnerKey(namespace, owner)}${canonicalJson(getOwnMetadata(object))}`
 }
 
 function readWorkload(item: JsonObject, apiVersion: string, kind: string): Workload {
@@ -139,12 +163,17 @@ function dropOld(workloads: readonly Workload[]): Workload[] {
 }
 
 function getTemplateKey({ object }: Workload): string {
+  return canonicalJson([...getOwnMetadata(object), objectAt(getTemplate(object), 'spec')])
+}
+
+/** The labels and the annotations of a template, without those that a controller adds. */
+function getOwnMetadata(object: JsonObject): JsonObject[] {
   const template = getTemplate(object)
   const labels = Object.entries(objectAt(template, 'metadata', 'labels')).filter(
     ([key]) => !ADDED_LABELS.includes(key),
   )
   const annotations = objectAt(template, 'metadata', 'annotations')
-  return canonicalJson([Object.fromEntries(labels), annotations, objectAt(template, 'spec')])
+  return [Object.fromEntries(labels), annotations]
 }
 
 /** The template of a bare ReplicaSet or a ReplicationController changes without a trace in its Pods. */

@@ -11,6 +11,7 @@ import type { SharedPlan } from '../plans.ts'
 import { type Container, type RunningPod, readPod } from '../pod.ts'
 import type { PodGroup } from '../pod-groups.ts'
 import { toRunningImages } from '../replay.ts'
+import { listNames, withInjected } from './finished.ts'
 import { getTemplate, type Template } from './list.ts'
 import type { PodMutator } from './mutations.ts'
 import { createNextPod } from './next-pod.ts'
@@ -47,7 +48,7 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
   const hasPodPolicy = needs.some(needsPods)
   const groups = new Map<string, PodGroup>()
   return async (template: Template, mutate: PodMutator | undefined): Promise<NextPod> => {
-    const { object, sample, self } = template
+    const { object, sample, finished, self } = template
     const { pod: sent, owned } = createNextPod(object)
     const made = { pod: sent, job: owned?.kind === 'Job' ? owned : undefined }
     const mutated = await mutate?.(made, self.kind)
@@ -56,8 +57,11 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
     const shown = sample?.group.first.containers.filter(({ name }) =>
       [pod, now].every((each) => findImage(each, name) === findImage(sent, name)),
     )
-    const first = readNewPod(pod, shown)
-    const current = other && readNewPod(other, shown)
+    // A container that one of our MutatingPolicies adds today may be gone under the proposed ones.
+    const inject = (each: JsonObject) =>
+      finished ? withInjected(each, finished, [pod, now].flatMap(listNames)) : each
+    const first = readNewPod(inject(pod), shown)
+    const current = other && readNewPod(inject(other), shown)
     const key = `template${getKey(first)}${current ? getKey(current) : ''}`
     const images = toRunningImages(first.containers)
     const group = groups.get(key) ?? { key, first, current, images, followedTags: [] }

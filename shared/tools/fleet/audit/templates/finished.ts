@@ -1,0 +1,96 @@
+import { findController } from '../../../../admission/owner.ts'
+import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../../seal/annotation.ts'
+import { getOwnerKey } from '../owners.ts'
+import type { PodFinding, RunningImage } from '../report.ts'
+
+// Between two runs of a CronJob, only its finished Pods show which containers other webhooks add.
+
+const LISTS = ['containers', 'initContainers'] as const
+
+/** What is kept of a Job's finished Pod. A cluster may have thousands. */
+export interface FinishedPod {
+  name: string
+  /** RFC 3339, so that the order of the texts is that of the times. */
+  created: string
+  /** Only the names and images of its containers. An image that admission may have pinned is a tag again. */
+  object: JsonObject
+}
+
+/** A finished Pod, and the names of its containers that its Job's template does not have. */
+export interface InjectedPod extends FinishedPod {
+  injected: readonly string[]
+}
+
+/** The newest finished Pod of each Job, by the key of that Job. */
+export type FinishedPods = Map<string, FinishedPod>
+
+export function keepFinished(kept: FinishedPods, stored: JsonObject): void {
+  const controller = findController(stored)
+  if (controller?.kind !== 'Job') return
+  const metadata = objectAt(stored, 'metadata')
+  const key = getOwnerKey(stringAt(metadata, 'namespace') || 'default', controller)
+  const created = stringAt(metadata, 'creationTimestamp')
+  if (created < (kept.get(key)?.created ?? '')) return
+  const mayBePinned = getAnnotation(stored, OUTCOMES_ANNOTATION) !== undefined
+  const toSent = (container: JsonObject) => {
+    const image = stringAt(container, 'image')
+    const tag = mayBePinned ? image.replace(/(:[^/@]+)@.*/, '$1') : image
+    return { name: stringAt(container, 'name'), image: tag }
+  }
+  const lists = LISTS.map((list) => [list, objectsAt(stored, 'spec', list).map(toSent)])
+  const object = { spec: Object.fromEntries(lists) }
+  kept.set(key, { name: stringAt(metadata, 'name'), created, object })
+}
+
+export function findInjected(pod: FinishedPod, template: JsonObject): InjectedPod {
+  const own = listNames(template)
+  return { ...pod, injected: listNames(pod.object).filter((name) => !own.includes(name)) }
+}
+
+export function listNames(pod: JsonObject): string[] {
+  return LISTS.flatMap((list) => objectsAt(pod, 'spec', list)).map((each) => stringAt(each, 'name'))
+}
+
+/** Adds the injected containers to a next Pod, apart from those with these names. */
+export function withInjected(
+  next: JsonObject,
+  { object, injected }: InjectedPod,
+  known: readonly string[],
+): JsonObject {
+  const isAdded = (name: string) => injected.includes(name) && !known.includes(name)
+  const spec = { ...objectAt(next, 'spec') }
+  for (const list of LISTS) {
+    const added = objectsAt(object, 'spec', list).filter((each) => isAdded(stringAt(each, 'name')))
+    if (added.length > 0) spec[list] = [...objectsAt(spec, list), ...added]
+  }
+  return { ...next, spec }
+}
+
+/** Tells a next Pod's own images, and the findings about them, from what a finished Pod has shown. */
+export function separateInjected<Verdict extends { findings: readonly PodFinding[] }>(
+  images: readonly RunningImage[],
+  verdict: Verdict,
+  pod: InjectedPod | undefined,
+): { images: readonly RunningImage[]; verdict: Verdict } {
+  if (pod === undefined) return { images, verdict }
+  return {
+    images: images.filter(({ image }) => !isInjectedImage(image, pod)),
+    verdict: { ...verdict, findings: verdict.findings.map((each) => markInjected(each, pod)) },
+  }
+}
+
+function isInjectedImage(image: string, { object, injected }: InjectedPod): boolean {
+  return LISTS.flatMap((list) => objectsAt(object, 'spec', list)).some(
+    (each) => each.image === image && injected.includes(stringAt(each, 'name')),
+  )
+}
+
+/** Says where an image comes from that the template does not have, since the injector may have changed. */
+function markInjected(finding: PodFinding, pod: InjectedPod): PodFinding {
+  const isAbout = finding.images.some(({ image }) => isInjectedImage(image, pod))
+  if (!isAbout || finding.type === 'skip' || finding.type === 'not-covered') return finding
+  const remark = `another webhook added the image to the finished Pod ${pod.name}, and if it adds another one now, the next run shows that`
+  return { ...finding, message: `${finding.message}; ${remark}` }
+}
