@@ -35,7 +35,7 @@ import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
 import { withFailingImages } from './messages/failing-images.ts'
 import { withOtherImages } from './messages/other-images.ts'
-import { warnOfPinAnnotation } from './messages/pin-annotation.ts'
+import { warnOfIgnoredAnnotation, warnOfUnwantedPins } from './messages/pin-annotation.ts'
 import { toRecord, toResults, unjudgedWarnings, unpinnedWarnings } from './messages/reporting.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
 import {
@@ -99,7 +99,7 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
   return {
     ...decision,
     patch: [...restored, ...decision.patch, ...(await recordManagers(view, decision, run))],
-    warnings: [...warnings, ...decision.warnings],
+    warnings: [...warnOfIgnoredAnnotation(view.request), ...warnings, ...decision.warnings],
     record: { ...decision.record, ...(hasAsked && { kept: kept.length, calls }) },
   }
 }
@@ -247,8 +247,8 @@ function respond(
     patch: [...written, ...annotationsOn(pinned.view.request, sealed.annotations)],
     warnings: [
       ...unpinnedWarnings(pinned.failures, findings),
-      ...warnOfPinAnnotation(
-        pinned.view,
+      ...warnOfUnwantedPins(
+        pinned.view.request,
         pinned.pins.filter(({ image, isWritten }) => isWritten && pinned.digests.has(image)),
       ),
       // Deny policies are reported by validate, their warnings included.

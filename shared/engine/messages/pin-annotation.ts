@@ -1,14 +1,27 @@
-import { fieldAt } from '../../json/fields.ts'
+import type { AdmissionRequest } from '../../admission/types.ts'
+import { getPodTemplate } from '../../image/extract.ts'
 import { PIN_ANNOTATION } from '../../policy/pin-scope.ts'
-import type { RequestView } from '../../policy/request-view.ts'
+import { getAnnotation } from '../../seal/annotation.ts'
 import { isPod, type Pin } from '../pinning.ts'
 
-/** Warns where a workload does not get the pinning that its annotation asks for. */
-export function warnOfPinAnnotation({ request }: RequestView, written: readonly Pin[]): string[] {
-  const chosen = fieldAt(request.object, 'metadata', 'annotations', PIN_ANNOTATION)
-  if (chosen === undefined || chosen === 'workloads' || isPod(request)) return []
-  if (chosen !== 'pods')
+/** Warns of a workload's annotation that has an unknown value, or that is in its Pod template. */
+export function warnOfIgnoredAnnotation(request: AdmissionRequest): string[] {
+  const template = getPodTemplate(request)
+  if (template === undefined) return []
+  const chosen = getAnnotation(request.object, PIN_ANNOTATION)
+  if (chosen === 'pods' || chosen === 'workloads') return []
+  if (chosen !== undefined)
     return [`annotation ${PIN_ANNOTATION} is ignored: set it to "pods" or "workloads"`]
+  return getAnnotation(template, PIN_ANNOTATION) === undefined
+    ? []
+    : [
+        `annotation ${PIN_ANNOTATION} is ignored in a Pod template: move it to the workload's own metadata`,
+      ]
+}
+
+/** Warns of each digest that is written although the annotation asks for none. */
+export function warnOfUnwantedPins(request: AdmissionRequest, written: readonly Pin[]): string[] {
+  if (isPod(request) || getAnnotation(request.object, PIN_ANNOTATION) !== 'pods') return []
   return written.map(
     ({ policy, image }) =>
       `policy ${policy.name} has pinned ${image} despite ${PIN_ANNOTATION}: pods, because it does not verify that image in every Pod of this object`,

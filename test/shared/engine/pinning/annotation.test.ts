@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { withMetadata } from '#shared/json/fields.ts'
+import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import {
   policy,
@@ -81,6 +81,19 @@ describe('the annotation countersign.dev/pin', () => {
       })
     },
   )
+
+  test.each([
+    { name: 'has a typo', own: 'pod', inTemplate: undefined, says: /set it to "pods" or/ },
+    { name: 'is in the template', own: undefined, inTemplate: 'pods', says: /own metadata/ },
+    { name: 'is in both places', own: 'pods', inTemplate: 'pods', says: /^$/ },
+  ])('gets the right warning, if any, from an update if it $name', async (row) => {
+    const old = workload('Deployment', signed.tagged)
+    const template = objectAt(old, 'spec', 'template')
+    const spec = { template: row.inTemplate ? choosing(row.inTemplate, template) : template }
+    const sent = { ...(row.own ? choosing(row.own, old) : old), spec }
+    const { warnings } = await write(await world.engine([policy()]), sent, old)
+    expect(warnings.join()).toMatch(row.says)
+  })
 
   test('pins no template during a trial', async () => {
     const text = policy({ spec: '  validationActions: [Audit]' })
