@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { parse, stringify } from 'yaml'
+import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { AUDIT_RESOURCES } from '#shared/tools/fleet/audit/resources.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
@@ -13,7 +14,7 @@ import { SEED } from '#test/runner/random.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { openGuide } from './parts/guide.ts'
 import { Namespace } from './parts/namespace.ts'
-import { pod, workload } from './parts/objects.ts'
+import { imagesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, exception, trusting, UNSIGNED } from './parts/policies.ts'
 import type { Image } from './parts/registry.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
@@ -333,6 +334,85 @@ describeCluster('audit', () => {
       await deleteWorkloads()
     },
   )
+
+  const listWarnings = ({ clusters }: AuditReport) =>
+    clusters.flatMap(({ workloads }) => workloads.flatMap(({ warnings = [] }) => warnings))
+
+  test('a pinned digest is named when its last tag has gone, and cannot restart once it is deleted', async () => {
+    const image = await stage.registry.push('lifecycle', { key: 'team' })
+    await stage.install({ policies: [stage.policy('signed')], cluster: { context: 'prod-eu' } })
+    await ns.create(workload('Deployment', image.tag))
+    await ns.create(workload('CronJob', image.tag, { name: 'nightly' }))
+    const annotations = { [PIN_ANNOTATION]: 'pods' }
+    await ns.create(workload('CronJob', image.tag, { name: 'by-tag', annotations }))
+    await start(ns, 1, idOf(image))
+    await stage.registry.push('lifecycle', { key: 'team' })
+
+    const untagged = await audit('countersign audit')
+    const warnings = listWarnings(untagged.report)
+    expect([untagged.code, untagged.found]).toEqual([0, [[]]])
+    expect(warnings.map(({ type }) => type)).toEqual(['untagged-digest', 'untagged-digest'])
+    const [, ...words] = warnings[0]?.fix.split('`')[1]?.split(' ') ?? []
+    succeeded(await stage.workspace.run('crane', words))
+    expect(listWarnings((await audit('countersign audit')).report)).toEqual([])
+
+    await stage.registry.remove(image)
+    const { code, found } = await audit('countersign audit')
+    expect([code, found]).toEqual([
+      1,
+      [['CronJob nightly cannot-restart 0', 'Deployment web cannot-restart 1']],
+    ])
+    await deleteWorkloads()
+  })
+
+  test("the what-if names an operator's tags, and its way out leaves the Pods as written", async () => {
+    const vendor = await stage.registry.push('vendor')
+    const owner = { apiVersion: 'db.example.com/v1', kind: 'Database', name: 'db', uid: 'db' }
+    const operated = (image: string, name: string) =>
+      pod(image, { name, ownerReferences: [{ ...owner, controller: true }] })
+    const create = async (image: string, name: string) =>
+      imagesOf(await ns.create(operated(image, name)))[0]
+    const listPolicies = (action: string, exempt: string[]) => [
+      stage.policy('signed', { validationActions: [action] }),
+      exception('vendors', { images: exempt }),
+    ]
+    const install = (action: string, exempt: string[]) =>
+      stage.install({
+        policies: listPolicies(action, exempt),
+        cluster: { context: 'prod-eu', pin: 'pods' },
+        trialUntilDeny: true,
+      })
+    await install('Audit', [vendor.tag])
+    for (const [at, image] of [images.signed, vendor].entries()) {
+      expect(await create(image.tag, `db-${at}`)).toBe(image.tag)
+      await start(ns, at + 1, idOf(image))
+    }
+
+    const next = listPolicies('Deny', [vendor.tag]).map((each) => stringify(each))
+    stage.workspace.write('policies-next/all.yaml', next.join('---\n'))
+    const { code, report } = await audit('countersign audit --policies policies-next')
+    const advice = listWarnings(report).map(({ fix, exceptions }) => [
+      fix.split(' ')[1],
+      exceptions,
+    ])
+    expect([code, advice]).toEqual([
+      0,
+      [
+        [images.signed.pinned, undefined],
+        [vendor.pinned, ['default/vendors']],
+      ],
+    ])
+
+    await install('Deny', [vendor.tag, vendor.pinned])
+    expect(await create(vendor.tag, 'unchanged')).toBe(vendor.pinned)
+    await stage.registry.push('vendor')
+    for (const [at, { pinned }] of [images.signed, vendor].entries())
+      expect(await create(pinned, `changed-${at}`)).toBe(pinned)
+    expect(await ns.refusal('create -f -', operated(images.unsigned.tag, 'other'))).toContain(
+      DENIED,
+    )
+    await deleteWorkloads()
+  })
 
   describe('the procedures of the manual', () => {
     const open = (page: string) =>
