@@ -57,7 +57,7 @@ export async function listContents(
   )
   const objects = listed?.objects
   return {
-    ...markFollowedTags({ pods, templates, findTopOwner }, cluster),
+    ...markFollowedTags({ pods, templates, findTopOwner }, cluster, shared.plan),
     objects,
     unlisted,
     templateGaps: gaps,

@@ -7,7 +7,7 @@ import { grouped } from '../../grouped.ts'
 import { getOwnerKey, type Owned } from './owners.ts'
 import type { Container } from './pod.ts'
 import type { ListedPod, PodGroup } from './pod-groups.ts'
-import type { AuditedCluster } from './policies.ts'
+import type { AuditedCluster, AuditPlan } from './policies.ts'
 import { getTemplate, type Template } from './templates/list.ts'
 
 interface Listed {
@@ -31,7 +31,14 @@ export function pinsOnlyPods(
 export function markFollowedTags(
   { pods, templates, findTopOwner }: Listed & { findTopOwner: (pod: Owned) => Owner },
   cluster: AuditedCluster,
+  { policies }: AuditPlan,
 ): Listed {
+  // Whoever has given an operator an unsigned image by digest has to name it in an exception too.
+  const named = new Set(
+    [...policies.values()].flatMap(({ policy }) =>
+      policy.exceptions.flatMap(({ images = [] }) => images),
+    ),
+  )
   const byOwner = grouped(templates, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   const split = new Map<string, PodGroup>()
   const marked = new Map<ListedPod, ListedPod>()
@@ -42,7 +49,9 @@ export function markFollowedTags(
     const own = byOwner.get(getOwnerKey(namespace, findTopOwner(pod))) ?? []
     const followedTags = pinned
       .filter((each) =>
-        group.hasCustomController ? pod.hasOutcomes : followsTag(each, own, cluster),
+        group.hasCustomController
+          ? pod.hasOutcomes && !named.has(each.image)
+          : followsTag(each, own, cluster),
       )
       .map(({ image }) => image)
     if (followedTags.length === 0) continue

@@ -1,11 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
+import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import {
   type PodOptions,
   runningPod,
   storedMetadata,
   storedNamespace,
 } from '#test/fakes/running.ts'
+import { ownedPod } from '#test/fakes/workloads.ts'
 import { admit, podWith, policyText } from '#test/fakes/world.ts'
 import { runs, type Setup, startAudits } from './setup.ts'
 
@@ -131,6 +133,17 @@ test.each(['text', 'yaml', 'csv', 'html', 'policyreport'])(
     ])
   },
 )
+
+test('an exception for a digest shows that the operator asks for it, and needs no tag', async () => {
+  const image = await world.push('retired', [])
+  const stored = world.registry.repositories.get('retired')
+  stored?.tags.delete('1.0')
+  const setup = { policies: [DENY, exception({ images: [image.tagged, image.pinned] })] }
+  const pod = ownedPod('db', [image.pinned], { annotations: { [OUTCOMES_ANNOTATION]: '{}' } })
+  expect(await listWarned([pod], setup)).toEqual(['db untagged-digest', 0])
+  stored?.manifests.delete(image.digest)
+  expect((await audit([pod], setup)).found).toEqual(['db skip', 'db cannot-restart', 1])
+})
 
 describe('the way out', () => {
   /** The image that an operator's Pod gets, or `denied`. */
