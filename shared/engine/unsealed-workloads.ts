@@ -25,7 +25,10 @@ export function needsNoSeal(request: AdmissionRequest, { call, instance }: Engin
  * because an apply fails, or its plan is never empty, if anything else is stored than what was sent.
  */
 export function mustStayAsSent(request: AdmissionRequest, run: EngineRun): boolean {
-  if (!needsNoSeal(request, run)) return false
+  return needsNoSeal(request, run) && isManagedByTerraform(request)
+}
+
+export function isManagedByTerraform(request: AdmissionRequest): boolean {
   return objectsAt(request.object, 'metadata', 'managedFields')
     .map((entry) => stringAt(entry, 'manager'))
     .concat(stringAt(request.options, 'fieldManager'))

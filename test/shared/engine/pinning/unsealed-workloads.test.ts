@@ -140,4 +140,10 @@ describe.each([
     const { spec } = await write(await world.engine([policy()]), sent, old, { pin, by })
     expect(spec).toEqual(old.spec)
   })
+
+  test('gets no record of its digests where workloads are pinned', async () => {
+    const sent = manifest('Deployment', signed.pinned)
+    const { stored } = await write(await world.engine([policy()]), sent, null, { by })
+    expect(keysOf(stored)).toEqual([OUTCOMES_ANNOTATION, SEAL_ANNOTATION])
+  })
 })
