@@ -18,7 +18,7 @@ beforeAll(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'audit-reports-'))
   const images = { good: await world.push('good', ['release']), bad: await world.push('bad', []) }
   const items = Object.entries(images).map(([name, { tagged, reference, digest }]) =>
-    runningPod(name, [[tagged, `${reference}@${digest}`]]),
+    runningPod(name, [[tagged, `${reference}@${digest}`]], { owner: ['shop.test/v1', 'Db', name] }),
   )
   const policies = [policyText(world.keys)]
   config = await writeAuditProject(folder, world.registry.host, policies, [{ name: 'prod' }])
@@ -43,6 +43,17 @@ describe('the reports of an audit', () => {
       expect([code, rows.sort()]).toEqual([1, ['bad fail', 'good pass']])
     },
   )
+
+  test("have a what-if's warning about an operator as a valid result", async () => {
+    const policies = path.join(folder, 'policies')
+    const { out } = await audit('-f', dump, '--policies', policies, '-o', 'openreports')
+    const reports = parseAllDocuments(out).map((document) => document.toJS())
+    expect(reports.flatMap((report) => errorsOfReport('openreports', report))).toEqual([])
+    expect(reports.find(({ scope }) => scope.name === 'good').results).toMatchObject([
+      { policy: 'countersign', rule: 'operator-tag', result: 'warn' },
+      { policy: 'signed', result: 'pass' },
+    ])
+  })
 
   test.each([
     ['a dump', ['-f', 'dump.json'], 'cannot be used with'],
