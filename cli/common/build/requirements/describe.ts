@@ -72,7 +72,7 @@ function describeFunction(deployment: Deployment, name: FunctionName): FunctionR
     permissions: [
       ...(name === 'mutate' || name === 'validate' ? allowSealing(config) : []),
       // Validate verifies too: whatever no seal covers.
-      ...(clusters.length === 0 ? [] : allowVerifying(config, policies)),
+      ...(clusters.length === 0 ? [] : allowVerifying(config, policies, name)),
       ...allowPolicyBundle(config),
       ...allowAzureLogins(config, clusters.length > 0),
       ...allowClusterLogins(config, name),

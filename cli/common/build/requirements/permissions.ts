@@ -19,12 +19,17 @@ export function allowSealing({ outcomes: { key } }: Config): Permission[] {
 }
 
 /** What it takes to verify images by these policies. */
-export function allowVerifying(config: Config, policies: readonly CompiledPolicy[]): Permission[] {
+export function allowVerifying(
+  config: Config,
+  policies: readonly CompiledPolicy[],
+  name: FunctionName,
+): Permission[] {
+  const audits = name === 'controller' && config.clusters.some((each) => each.controller?.audit)
   const references = [...policies.flatMap(listKeyReferences), ...(config.kms.additionalKeys ?? [])]
   return [
     ...allowPublicKeys('signing-keys', references, config),
     ...allowAwsSigner(policies),
-    ...allowRegistries(config),
+    ...allowRegistries(config, audits),
   ]
 }
 

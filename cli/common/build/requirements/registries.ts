@@ -5,9 +5,9 @@ import type { Permission, Purpose } from './types.ts'
 
 /**
  * What `provider: amazon` needs. Without `hosts` it logs in to every registry of ECR, so it may read
- * from every account that lets it.
+ * from every account that lets it. An audit also lists tags, to tell whether a digest still has one.
  */
-export function allowRegistries({ registries }: Config): Permission[] {
+export function allowRegistries({ registries }: Config, audits: boolean): Permission[] {
   const providers = registries.credentials.filter((source) => source.kind === 'amazon')
   const isForAll = providers.some(({ hosts }) => hosts === undefined)
   const hosts = providers.flatMap((provider) => provider.hosts ?? [])
@@ -30,6 +30,7 @@ export function allowRegistries({ registries }: Config): Permission[] {
       const [host = '', ...prefix] = cache.split('/')
       return formatRepositories(host, [...prefix, '*'].join('/'))
     })
+  const reading = ['ecr:BatchGetImage', 'ecr:GetDownloadUrlForLayer']
   // A login cannot be limited to a resource.
   return [
     ...allow('registry-login', ['ecr:GetAuthorizationToken'], read.length > 0 ? ['*'] : []),
@@ -38,7 +39,7 @@ export function allowRegistries({ registries }: Config): Permission[] {
       ['ecr-public:GetAuthorizationToken', 'sts:GetServiceBearerToken'],
       isForAll || privateHosts.length < hosts.length ? ['*'] : [],
     ),
-    ...allow('registry-read', ['ecr:BatchGetImage', 'ecr:GetDownloadUrlForLayer'], read),
+    ...allow('registry-read', audits ? [...reading, 'ecr:ListImages'] : reading, read),
     // Admission comes before the node's pull, so a function is the first to ask for a new image.
     ...allow(
       'registry-pull-through',

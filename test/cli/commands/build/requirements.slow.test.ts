@@ -300,6 +300,15 @@ describe('each function gets only what it uses', () => {
     expect(withSecret?.variables).toEqual(variables.toSorted())
   })
 
+  test.each<[FunctionName, object, boolean]>([
+    ['controller', { audit: true }, true],
+    ['controller', { replacements: true }, false],
+    ['validate', { audit: true }, false],
+  ])('%s beside a controller with %j may list tags: %s', async (name, tasks, mayList) => {
+    const [grant] = await listGrants(everything(tasks), /registry-read/, name)
+    expect(grant?.includes('ecr:ListImages')).toBe(mayList)
+  })
+
   test('the bundle is one object of the bucket', async () => {
     expect(await listGrants(everything({ sync: true }), /policy-bundle/)).toEqual([
       's3:GetObject arn:P:s3:::shop/a.json',
