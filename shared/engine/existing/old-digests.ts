@@ -119,9 +119,9 @@ function describeMoved(
     return `${fault}; ${current ? advise(tag, current) : 'the registry has no such tag'}`
   }
   if (current === undefined) return undefined
-  const effect = isRollout ? ', so this rollout runs the older build' : ''
+  const effect = isRollout ? ', so this rollout does not run what the tag points to' : ''
   const split =
-    'If a Job or a new workload of the same release names that tag, the release runs two builds of it'
+    'If a new Job, workload or container of the same release names that tag, the release runs two builds of it'
   return `tag ${tag} has moved, but the old digest is kept${effect}. ${split}; ${advise(tag, current)}`
 }
 

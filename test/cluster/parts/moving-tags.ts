@@ -65,7 +65,7 @@ export async function releaseTwoBuilds(program: string): Promise<void> {
     [second.pinned],
     [first.pinned],
   ])
-  expect(stderr).toContain('this rollout runs the older build')
+  expect(stderr).toContain('this rollout does not run what the tag points to')
   expect(stderr).toContain('the release runs two builds of it')
   expect(stderr).toContain(`set the image to ${second.pinned}`)
 }
@@ -76,7 +76,7 @@ export async function restartAndEdit(): Promise<void> {
   const second = await release()
   const restart = await ns.kubectl('rollout restart deployment/web')
   expect(restart.stderr).toMatch(
-    /^Warning: tag \S+ has moved.*this rollout runs the older build.*\n$/,
+    /^Warning: tag \S+ has moved.*this rollout does not run what the tag points to.*\n$/,
   )
   expect(restart.stderr).toContain(second.pinned)
 

@@ -41,8 +41,8 @@ describe('a rollout that keeps its digest', () => {
     expect(spec).toEqual(change(stored, image.pinned, RESTART).spec)
     // The API server shows equal warnings of several calls once.
     expect([...new Set(warnings)]).toEqual([
-      `tag ${image.tagged} has moved, but the old digest is kept, so this rollout runs the older build. ` +
-        'If a Job or a new workload of the same release names that tag, the release runs two builds of it; ' +
+      `tag ${image.tagged} has moved, but the old digest is kept, so this rollout does not run what the tag points to. ` +
+        'If a new Job, workload or container of the same release names that tag, the release runs two builds of it; ' +
         `to update, set the image to ${next.pinned}`,
     ])
   })
