@@ -19,7 +19,9 @@ export function findFieldManager(
   const owners = objectsAt(object, 'metadata', 'managedFields').filter((entry) =>
     ownsField(getOwn(entry, 'fieldsV1'), object, path),
   )
-  return (owners.length === 1 && stringAt(owners[0], 'manager')) || undefined
+  const manager = owners.length === 1 ? stringAt(owners[0], 'manager') : ''
+  // `kubectl rollout undo` names no manager, and must not pass for `kubectl apply --server-side`.
+  return manager === '' || manager === 'kubectl' ? undefined : manager
 }
 
 /** Follows the path through a value and through the `fieldsV1` that describe it. */

@@ -202,6 +202,14 @@ describe('a client that names no field manager', () => {
     const result = await apply('', withMetadata(deployment(images.tag), { managedFields: owners }))
     expect(result.spec).toEqual(deployment(images[row.stored].pinned).spec)
   })
+
+  test("is not taken for kubectl's server-side apply, as after kubectl rollout undo", async () => {
+    const { tag, first } = await pushTwice()
+    const apply = await openObject()
+    const managedFields = [owning('kubectl', 'app')]
+    await apply('', withMetadata(deployment(first.pinned), { managedFields }))
+    expect((await apply('kubectl', deployment(tag))).spec).toEqual(deployment(first.pinned).spec)
+  })
 })
 
 describe('the record', () => {
