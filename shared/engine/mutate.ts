@@ -53,7 +53,7 @@ import { selectMatching } from './policies-to-judge.ts'
 import { requireEvidence, selectExempting } from './required.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
-import { isManagedByTerraform, mustStayAsSent } from './unsealed-workloads.ts'
+import { isFromTerraform, mustStayAsSent } from './unsealed-workloads.ts'
 
 const loadMutating = lazy(() => import('./mutating/request.ts'))
 
@@ -113,7 +113,7 @@ async function recordManagers(
   const { request } = view
   if (request.object === null || request.subResource || !mayUnpin(request)) return []
   // Terraform reports each annotation that it has not written as a change.
-  if (isManagedByTerraform(request)) return []
+  if (isFromTerraform(request)) return []
   const pinned = applyPatch(request.object, patch)
   return recordDigestManagers(view, pinned, await ofAllWebhooks(request, run))
 }

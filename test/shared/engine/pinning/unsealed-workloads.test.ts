@@ -147,3 +147,17 @@ describe.each([
     expect(keysOf(stored)).toEqual([OUTCOMES_ANNOTATION, SEAL_ANNOTATION])
   })
 })
+
+test.each(['Terraform', 'HashiCorp'])(
+  "a workload with a label from the manager %s keeps its digest in another tool's apply",
+  async (manager) => {
+    const [old, sent] = [signed.pinned, signed.tagged].map((image) =>
+      withMetadata(deployment(image), { managedFields: [{ manager }] }),
+    )
+    const { spec } = await write(await world.engine([policy()]), sent!, old!, {
+      ...PODS,
+      by: 'flux',
+    })
+    expect(spec).toEqual(old!.spec)
+  },
+)
