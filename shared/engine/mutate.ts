@@ -27,6 +27,7 @@ import {
   keepDigests,
   mayUnpin,
   ofAllWebhooks,
+  renewTags,
   restoreDigests,
 } from './existing/unchanged.ts'
 import { CallCache } from './host-calls/call-cache.ts'
@@ -91,7 +92,7 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
   const restored = restoreDigests(kept)
   const view = patchView(sent, restored)
   const [decision, warnings] = await Promise.all([
-    pinAndSeal(view, run),
+    pinAndSeal(await renewTags(view, run), run),
     warnOfOldDigests(view, kept, run),
   ])
   const { calls } = run.resolver

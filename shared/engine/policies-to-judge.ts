@@ -7,8 +7,10 @@ import type { RequestView } from '../policy/request-view.ts'
 import { isPinnedOnTrial } from '../policy/trial.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import type { EngineRun } from './instance.ts'
+import { isUnderPinPods } from './unsealed-workloads.ts'
 
 const loadControlled = lazy(() => import('./existing/controlled.ts'))
+const loadUnchanged = lazy(() => import('./existing/unchanged.ts'))
 const loadDebug = lazy(() => import('../policy/update/debug.ts'))
 const loadAffected = lazy(() => import('../policy/update/affected.ts'))
 
@@ -41,7 +43,9 @@ export async function selectMatching(
 export async function selectImagePolicies(view: RequestView, run: EngineRun): Promise<Selection> {
   const { request } = view
   const selected = await selectMatching(view, run)
-  const isNew = await bringsImages(selected, view)
+  const isNew =
+    (await bringsImages(selected, view)) ||
+    (isUnderPinPods(request, run.call) && (await (await loadUnchanged()).rollsOutTags(view, run)))
   let concerned: readonly PreparedPolicy[] = selected
   if (isControllerOwned(request) || isEmptyReplicaSet(request)) {
     const { withoutJudgedPods } = await loadControlled()

@@ -3,15 +3,20 @@ import { getPodTemplate } from '../image/extract.ts'
 import { objectsAt, stringAt } from '../json/fields.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { EngineRun } from './instance.ts'
+import type { EngineCall } from './types.ts'
 
 // Under `pin: pods`, a workload belongs to the tool that writes it. Mutate adds no seal to a template
 // that it does not pin, and validate verifies the images itself.
 
 /** True for a workload under `pin: pods`, unless `onMissing: deny` demands a seal of everything. */
 export function needsNoSeal(request: AdmissionRequest, { call, instance }: EngineRun): boolean {
+  return instance.options.outcomes.onMissing !== 'deny' && isUnderPinPods(request, call)
+}
+
+/** True for a workload that has `pin: pods` from its cluster or its annotation, also in audit mode. */
+export function isUnderPinPods(request: AdmissionRequest, call: EngineCall): boolean {
   const isPods = call.pin === 'pods' || call.hasPinPods === true
   return (
-    instance.options.outcomes.onMissing !== 'deny' &&
     getPinScopeOf(request.object, isPods ? 'pods' : undefined) === 'pods' &&
     getPodTemplate(request) !== undefined
   )

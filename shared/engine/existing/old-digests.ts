@@ -1,9 +1,7 @@
 import { AdmissionError } from '../../errors.ts'
-import { getPodTemplate } from '../../image/extract.ts'
 import { pinnedDigest } from '../../image/pin.ts'
 import { isReference, parseReference } from '../../image/reference.ts'
 import type { ImagePlace } from '../../image/types.ts'
-import { isJsonEqual } from '../../json.ts'
 import { matchesImage } from '../../policy/images.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { findOldImage } from '../../policy/tags.ts'
@@ -11,7 +9,7 @@ import type { CompiledPolicy } from '../../policy/types.ts'
 import { cancelled, withTimeout } from '../../timeout.ts'
 import type { EngineRun } from '../instance.ts'
 import { isAddedByCountersign, isSuppliedByRequester } from './digest-managers.ts'
-import type { KeptDigest } from './unchanged.ts'
+import { changesTemplate, type KeptDigest } from './unchanged.ts'
 
 /**
  * How long an update waits to learn whether its tags have moved, milliseconds: enough for a login
@@ -64,14 +62,6 @@ export async function warnOfOldDigests(
   const giveUp = () => cancelled({ what })
   await withTimeout(signal, timeoutMs, what, checkAll, giveUp).catch(() => undefined)
   return [...distinct.keys()].flatMap((stored) => warnings.get(stored) ?? [])
-}
-
-/** True for an update that gives a workload another Pod template, and so other Pods. */
-function changesTemplate({ request }: RequestView): boolean {
-  const [now, before] = [request.object, request.oldObject].map((each) =>
-    getPodTemplate(request, each),
-  )
-  return now !== undefined && before !== undefined && !isJsonEqual(now, before)
 }
 
 /** Finds the containers that the request itself sends with their old digest, and may not mean to. */

@@ -1,5 +1,8 @@
+import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../../admission/types.ts'
+import { getPodTemplate } from '../../image/extract.ts'
 import type { ImagePlace } from '../../image/types.ts'
+import { isJsonEqual } from '../../json.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
@@ -10,7 +13,7 @@ import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 import { isPod } from '../pinning.ts'
-import { mustStayAsSent } from '../unsealed-workloads.ts'
+import { isUnderPinPods, mustStayAsSent } from '../unsealed-workloads.ts'
 import { isSuppliedByRequester } from './digest-managers.ts'
 
 /** A tag of an update that gets the old object's digest back. */
@@ -97,6 +100,33 @@ async function isExemptTag(
     if (status !== 'unmatched') return false
   }
   return true
+}
+
+/** True for an update that gives a workload another Pod template, and so other Pods. */
+export function changesTemplate({ request }: RequestView): boolean {
+  const [now, before] = [request.object, request.oldObject].map((each) =>
+    getPodTemplate(request, each),
+  )
+  return now !== undefined && before !== undefined && !isJsonEqual(now, before)
+}
+
+/**
+ * True for an update under `pin: pods` that gives a template with tags other Pods. They will run what
+ * the tags point to now, so those count as new images. A rollout onto an unsigned build is then
+ * denied before it deletes a healthy Pod.
+ */
+export async function rollsOutTags(view: RequestView, run: EngineRun): Promise<boolean> {
+  const { request } = view
+  const isRollout = view.update !== undefined && mayUnpin(request) && changesTemplate(view)
+  if (!isRollout || isControllerOwned(request) || !isUnderPinPods(request, run.call)) return false
+  return (await ofAllWebhooks(request, run)).some((each) => findTags(each, view).length > 0)
+}
+
+/** Returns the view in which every image is new, if the update rolls out tags. */
+export async function renewTags(view: RequestView, run: EngineRun): Promise<RequestView> {
+  if (!(await rollsOutTags(view, run))) return view
+  const { update: _, ...asCreation } = view
+  return asCreation
 }
 
 /** True for an UPDATE in which no policy of the cluster finds a new image. */

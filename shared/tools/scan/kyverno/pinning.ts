@@ -1,7 +1,12 @@
 import { isPatchable } from '../../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { applyPolicies } from '../../../engine/apply-policies.ts'
-import { keepDigests, ofAllWebhooks, restoreDigests } from '../../../engine/existing/unchanged.ts'
+import {
+  keepDigests,
+  ofAllWebhooks,
+  renewTags,
+  restoreDigests,
+} from '../../../engine/existing/unchanged.ts'
 import { planKeptTags } from '../../../engine/kept-tags.ts'
 import { describeUnpinned } from '../../../engine/messages/outage.ts'
 import { checkMirroredTags } from '../../../engine/mirrored-tags.ts'
@@ -41,7 +46,8 @@ export async function pinRequest(
 ): Promise<{ known: AdmissionRequest; judged: AdmissionRequest }> {
   if (!isPatchable(sent)) return { known: sent, judged: sent }
   const asSent = createView(sent)
-  const view = patchView(asSent, restoreDigests(await keepDigests(asSent, run)))
+  const restored = patchView(asSent, restoreDigests(await keepDigests(asSent, run)))
+  const view = await renewTags(restored, run)
   const pinning = (await ofAllWebhooks(view.request, run)).filter(
     (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
   )

@@ -146,6 +146,7 @@ export function getEngine(
     cluster: 'scan',
     signal,
     pin: getPinScope(cluster ?? {}),
+    hasPinPods: cluster?.pin === 'pods',
     trialUntilDeny: cluster?.trialUntilDeny,
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
