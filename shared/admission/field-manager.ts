@@ -4,6 +4,12 @@ import { unescapePointer } from './pointer.ts'
 import type { AdmissionRequest } from './types.ts'
 
 /**
+ * Stands for the only command of kubectl that changes an image and names no manager. It must not
+ * pass for `kubectl apply --server-side`, whose manager is `kubectl`.
+ */
+export const ROLLOUT_UNDO = 'kubectl-rollout-undo'
+
+/**
  * Returns the field manager of a request that changes the field at this pointer.
  *
  * A client that names no manager gets one from its User-Agent, which no webhook sees. The API server
@@ -20,8 +26,7 @@ export function findFieldManager(
     ownsField(getOwn(entry, 'fieldsV1'), object, path),
   )
   const manager = owners.length === 1 ? stringAt(owners[0], 'manager') : ''
-  // `kubectl rollout undo` names no manager, and must not pass for `kubectl apply --server-side`.
-  return manager === '' || manager === 'kubectl' ? undefined : manager
+  return manager === 'kubectl' ? ROLLOUT_UNDO : manager || undefined
 }
 
 /** Follows the path through a value and through the `fieldsV1` that describe it. */

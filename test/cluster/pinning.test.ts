@@ -5,7 +5,9 @@ import {
   releaseTwoBuilds,
   removeDigestUnnamed,
   restartAndEdit,
+  restartUnsigned,
   rollBackDigest,
+  undoDigest,
 } from './parts/moving-tags.ts'
 import { type KubeObject, type Workload, workload } from './parts/objects.ts'
 import { DENIED, exception, matching, UNSIGNED } from './parts/policies.ts'
@@ -181,6 +183,16 @@ describeCluster('pinning', () => {
       await ns.kubectl('apply -f -', workload('Deployment', images.signed.tag))
       expect(await ns.images('Deployment')).toEqual([images.signed.pinned])
     })
+  })
+
+  describe('with pin: pods and a moving tag', () => {
+    installed(() => ({ cluster: { pin: 'pods' }, registries: { tagCacheSeconds: 0 } }))
+
+    test('a restart onto an unsigned build is denied, and deletes no Pod', restartUnsigned)
+    test.each(['Deployment', 'StatefulSet'] as const)(
+      'kubectl rollout undo takes the digest of kubectl set image out of a %s',
+      undoDigest,
+    )
   })
 
   describe('on trial', () => {

@@ -1,4 +1,4 @@
-import { findFieldManager } from '../../admission/field-manager.ts'
+import { findFieldManager, ROLLOUT_UNDO } from '../../admission/field-manager.ts'
 import { toPointer } from '../../admission/pointer.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../../admission/types.ts'
 import { findOldText, toNamedPath } from '../../image/change.ts'
@@ -47,9 +47,23 @@ export function isAddedByCountersign(request: AdmissionRequest, stored: ImagePla
 
 /** True if the field manager of this update is the one that supplied the digest of the stored image. */
 export function isSuppliedByRequester(request: AdmissionRequest, stored: ImagePlace): boolean {
+  const manager = findSupplier(request, stored)
+  return manager !== undefined && manager === findFieldManager(request, stored.pointer)
+}
+
+/**
+ * True if this update may take back a digest that somebody has supplied. That is for the same field
+ * manager, and for `kubectl rollout undo`, which undoes a release of any tool.
+ */
+export function mayTakeBack(request: AdmissionRequest, stored: ImagePlace): boolean {
+  const manager = findSupplier(request, stored)
+  const requester = manager && findFieldManager(request, stored.pointer)
+  return manager !== undefined && (requester === manager || requester === ROLLOUT_UNDO)
+}
+
+function findSupplier(request: AdmissionRequest, stored: ImagePlace): string | undefined {
   const manager = findStoredManager(request, stored)
-  if (manager === undefined || manager === COUNTERSIGN) return false
-  return manager === findFieldManager(request, stored.pointer)
+  return manager === COUNTERSIGN ? undefined : manager
 }
 
 /**

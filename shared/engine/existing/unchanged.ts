@@ -14,7 +14,7 @@ import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 import { isPod } from '../pinning.ts'
 import { isUnderPinPods, mustStayAsSent } from '../unsealed-workloads.ts'
-import { isSuppliedByRequester } from './digest-managers.ts'
+import { mayTakeBack } from './digest-managers.ts'
 
 /** A tag of an update that gets the old object's digest back. */
 export interface KeptDigest extends ImagePlace {
@@ -59,7 +59,7 @@ export async function keepDigests(view: RequestView, run: EngineRun): Promise<Ke
     const isDropped =
       mayUnpin(view.request) &&
       (mustStayAsSent(view.request, run) ||
-        isSuppliedByRequester(view.request, { pointer: kept.pointer, image: kept.stored }) ||
+        mayTakeBack(view.request, { pointer: kept.pointer, image: kept.stored }) ||
         (await isExemptTag(kept.image, claims, run)))
     if (!isDropped) all.push(kept)
   }

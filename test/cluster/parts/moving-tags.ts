@@ -2,10 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { workload } from './objects.ts'
+import { UNSIGNED } from './policies.ts'
 import { ns, stage } from './suite.ts'
 import { succeeded } from './workspace.ts'
 
-// What tools do with a pinned workload after its tag has moved.
+// What tools do with a workload after its tag has moved.
 
 const release = () => stage.registry.push(ns.name, { key: 'team' })
 
@@ -112,4 +113,24 @@ export async function removeDigestUnnamed(): Promise<void> {
   const second = await release()
   await stage.plane.api('PUT', `${ns.pathOf('Deployment')}/web`, workload('Deployment', first.tag))
   expect(await ns.images('Deployment')).toEqual([second.pinned])
+}
+
+/** Under `pin: pods`, the earlier revision has the tag alone. */
+export async function undoDigest(kind: 'Deployment' | 'StatefulSet'): Promise<void> {
+  const { tag } = await release()
+  await ns.create(workload(kind, tag))
+  await expect.poll(() => ns.list('Pod')).toHaveLength(1)
+  await ns.kubectl(`set image ${kind}/web app=${(await release()).pinned}`)
+  await ns.atRest()
+  await ns.kubectl(`rollout undo ${kind}/web`)
+  expect(await ns.images(kind)).toEqual([tag])
+}
+
+export async function restartUnsigned(): Promise<void> {
+  const first = await release()
+  await ns.create(workload('Deployment', first.tag, {}, { strategy: { type: 'Recreate' } }))
+  await expect.poll(() => ns.images('Pod')).toEqual([first.pinned])
+  await stage.registry.push(ns.name)
+  expect(await ns.refusal('rollout restart deployment/web')).toContain(UNSIGNED)
+  expect(await ns.images('Pod')).toEqual([first.pinned])
 }

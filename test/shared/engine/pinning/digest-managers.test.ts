@@ -203,6 +203,19 @@ describe('a client that names no field manager', () => {
     expect(result.spec).toEqual(deployment(images[row.stored].pinned).spec)
   })
 
+  test.each([
+    { name: 'drops a digest that somebody has supplied', sent: 'pinned', stored: 'second' },
+    { name: 'keeps a digest of Countersign', sent: 'tagged', stored: 'first' },
+  ] as const)('$name if it is kubectl rollout undo', async ({ sent, stored }) => {
+    const first = await world.push(`shop/api-${nextNumber()}`, ['release'])
+    const apply = await openObject()
+    await apply('kubectl-set', deployment(first[sent]))
+    const images = { first, second: await releaseAgain(first) }
+    const managedFields = [owning('kubectl', 'app')]
+    const { spec } = await apply('', withMetadata(deployment(first.tagged), { managedFields }))
+    expect(spec).toEqual(deployment(images[stored].pinned).spec)
+  })
+
   test("is not taken for kubectl's server-side apply, as after kubectl rollout undo", async () => {
     const { tag, first } = await pushTwice()
     const apply = await openObject()
