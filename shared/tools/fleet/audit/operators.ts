@@ -142,9 +142,12 @@ function toWarning(
     ...(result.exempted?.keys() ?? []),
   ])
   // The functions may be able to resolve an exempt tag that the audit's login cannot.
-  const digest =
-    references.filter(isOfTag).map(pinnedDigest).find(Boolean) ??
-    pod.containers.find(({ image }) => image === tag)?.digest
+  const running = pod.containers.find(({ image }) => image === tag)?.digest
+  const digest = references.filter(isOfTag).map(pinnedDigest).find(Boolean) ?? running
+  const upgrade =
+    running === undefined || running === digest
+      ? ''
+      : `; this may be an upgrade, because the tag points to that digest now and the Pod runs ${running}`
   const exceptions = new Set(
     pinning
       .filter(({ pin }) => pin.isExemptByTag)
@@ -164,7 +167,7 @@ function toWarning(
     policy: pinning[0]?.result.policy,
     message: `the operator asks for ${tag}, and new Pods would get that tag with a digest; an operator that compares images replaces such Pods without end`,
     images: [{ image: tag, digest }],
-    fix: steps.join(', and '),
+    fix: steps.join(', and ') + upgrade,
     ...(names.length > 0 && { exceptions: names }),
   }
 }

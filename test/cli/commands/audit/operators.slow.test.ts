@@ -134,6 +134,14 @@ test.each(['text', 'yaml', 'csv', 'html', 'policyreport'])(
   },
 )
 
+test.each([false, true])('the advice says if the tag has moved: %s', async (hasMoved) => {
+  const image = await world.push(`moving-${hasMoved}`, [])
+  if (hasMoved) await pushImage(image.target, { text: 'next', tag: '1.0' })
+  const setup = whatIf(DENY, exception({ images: [`${image.reference}*`] }))
+  const [warning] = (await audit([db(image)], setup)).workloads[0]!.warnings!
+  expect(warning!.fix.endsWith(`the Pod runs ${image.digest}`)).toBe(hasMoved)
+})
+
 test('an exception for a digest shows that the operator asks for it, and needs no tag', async () => {
   const image = await world.push('retired', [])
   const stored = world.registry.repositories.get('retired')
