@@ -239,6 +239,14 @@ describe('the search for a tag', () => {
       untold(`compares at most ${MAX_COMPARED_TAGS}`),
     ],
     [
+      'finds the advised tag among too many',
+      (image) => {
+        addTags(image, MAX_COMPARED_TAGS, String)
+        getStored(image).tags.set(`keep-${image.digest.slice(7, 19)}`, image.digest)
+      },
+      undefined,
+    ],
+    [
       'cannot tell among too many indexes',
       (image) => {
         for (let at = 0; at <= MAX_READ_INDEXES; at++) addIndex(image, `i${at}`, [])

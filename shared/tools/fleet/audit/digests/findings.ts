@@ -3,9 +3,7 @@ import type { AuditedWorkload, AuditFinding, AuditWarning } from '../report.ts'
 import { withWarning } from '../warnings.ts'
 import { WorkloadIndex } from '../workloads.ts'
 import type { CheckedDigest } from './check.ts'
-
-/** The digits of a digest in the tag that is advised for it: twelve, as Docker shows. */
-const TAG_DIGITS = 12
+import { toKeepTag } from './state.ts'
 
 /** Adds a finding for each deleted digest, and a warning for each that is or may be without a tag. */
 export function addDigests(
@@ -62,8 +60,7 @@ function toWarning(
   { findings }: AuditedWorkload,
 ): AuditWarning | undefined {
   const images = [toRunningImage(image)]
-  const digest = images[0]?.digest ?? ''
-  const tag = `keep-${digest.slice('sha256:'.length).slice(0, TAG_DIGITS)}`
+  const tag = toKeepTag(images[0]?.digest ?? '')
   const addTag = `give the digest a tag, as with \`crane tag ${image.replace(/(:[^/@]*)?@/, '@')} ${tag}\``
   if (state.status !== 'unknown') {
     const condition = mayBeTag ? ' if the operator asks for that digest' : ''

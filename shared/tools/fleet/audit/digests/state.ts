@@ -20,6 +20,14 @@ export const MAX_READ_INDEXES = 20
 /** cosign and the referrers' fallback name these tags after the digest that they are about. */
 const SIGNATURE_TAG = /^sha256-[0-9a-f]{64}(\.|$)/
 
+/** The digits of a digest in the tag that is advised for it: twelve, as Docker shows. */
+const TAG_DIGITS = 12
+
+/** The tag that the audit advises for a digest that may have none. */
+export function toKeepTag(digest: string): string {
+  return `keep-${digest.slice('sha256:'.length).slice(0, TAG_DIGITS)}`
+}
+
 /** What a registry says about a pinned digest. */
 export type DigestState =
   | { status: 'tagged' | 'untagged' | 'deleted' }
@@ -44,6 +52,9 @@ export async function readDigestState(
     const manifest = await (session.searchSources?.(repository, read, false) ?? read(session))
     if (manifest === undefined) return { status: 'deleted' }
     exists = true
+    // Following the advice has to end the warning, also where the tags cannot be searched.
+    const kept = await resolveTag({ ...reference, tag: toKeepTag(digest) }, session)
+    if (kept?.digest === digest) return { status: 'tagged' }
     const search = { reference, wanted: manifest.descriptor, session }
     const isTagged = (own && (await isInIndex([own], search))) || (await searchTags(search))
     return { status: isTagged ? 'tagged' : 'untagged' }
