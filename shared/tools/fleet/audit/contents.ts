@@ -28,7 +28,7 @@ export interface Contents {
   findTopOwner: (pod: Owned) => Owner
 }
 
-/** Lists each resource once. Throws if Pods, Namespaces, ReplicaSets or Jobs cannot be listed. */
+/** Lists each object once. Throws if Pods, Namespaces, ReplicaSets or Jobs cannot be listed. */
 export async function listContents(
   cluster: AuditedCluster,
   given: ObjectSource,

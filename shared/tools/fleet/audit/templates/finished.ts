@@ -1,4 +1,5 @@
 import { findController } from '../../../../admission/owner.ts'
+import { isForbidden, type KubeClient, type ListOptions } from '../../../../cluster/kube-client.ts'
 import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../../seal/annotation.ts'
@@ -8,6 +9,11 @@ import type { PodFinding, RunningImage } from '../report.ts'
 // Between two runs of a CronJob, only its finished Pods show which containers other webhooks add.
 
 const LISTS = ['containers', 'initContainers'] as const
+
+const FINISHED_PODS_OF_JOBS: ListOptions = {
+  labelSelector: 'job-name',
+  fieldSelector: 'status.phase!=Pending,status.phase!=Running,status.phase!=Unknown',
+}
 
 /** What is kept of a Job's finished Pod. A cluster may have thousands. */
 export interface FinishedPod {
@@ -42,6 +48,17 @@ export function keepFinished(kept: FinishedPods, stored: JsonObject): void {
   const lists = LISTS.map((list) => [list, objectsAt(stored, 'spec', list).map(toSent)])
   const object = { spec: Object.fromEntries(lists) }
   kept.set(key, { name: stringAt(metadata, 'name'), created, object })
+}
+
+/** The first list of an API server's Pods leaves finished ones out, since a cluster may have thousands. */
+export async function listFinished(kept: FinishedPods, client: KubeClient): Promise<void> {
+  const pods = { apiVersion: 'v1', resource: 'pods', namespace: '' }
+  try {
+    await client.list(pods, (pod) => keepFinished(kept, pod), FINISHED_PODS_OF_JOBS)
+  } catch (thrown) {
+    // The audit then knows as much as of a CronJob that has never run.
+    if (!isForbidden(thrown)) throw thrown
+  }
 }
 
 export function findInjected(pod: FinishedPod, template: JsonObject): InjectedPod {

@@ -14,7 +14,7 @@ import type { ListedPod } from '../pod-groups.ts'
 import type { UnlistedResource } from '../report.ts'
 import { formatResource, WORKLOAD_RESOURCES } from '../resources.ts'
 import type { SharedSource } from '../shared-source.ts'
-import { type FinishedPods, findInjected, type InjectedPod } from './finished.ts'
+import { type FinishedPods, findInjected, type InjectedPod, listFinished } from './finished.ts'
 
 /** What a controller adds to the template that it copies from its owner. */
 const ADDED_LABELS = ['pod-template-hash', ...Object.keys(jobLabels('', ''))]
@@ -52,6 +52,7 @@ export function reserveTemplates(
   const paused = new Set<string>()
   const newest = new Map<string, InjectedPod>()
   const readers = WORKLOAD_RESOURCES.map(({ group, resource, kind }) => ({
+    kind,
     resource: formatResource(group, resource),
     read: source.reserve(kind, (item) => {
       const workload = readWorkload(item, toApiVersion(group), kind)
@@ -64,11 +65,14 @@ export function reserveTemplates(
   return async (pods) => {
     const listed: Omit<ListedTemplates, 'templates'> = { gaps: [], notInDump: [] }
     const workloads: Workload[][] = []
-    for (const { resource, read } of readers) {
+    for (const { kind, resource, read } of readers) {
       try {
         const found = await read()
         if (source.isDump && found.length === 0) listed.notInDump.push(resource)
         workloads.push(found.flat())
+        // Jobs are read after CronJobs, and look their finished Pods up as they arrive.
+        if (kind === 'CronJob' && found.length > 0 && source.client)
+          await listFinished(finishedPods, source.client)
       } catch (thrown) {
         listed.gaps.push({ resource, ...explainFailure(resource, thrown, options) })
       }
