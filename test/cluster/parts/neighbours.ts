@@ -11,7 +11,7 @@ export type Mutation = (object: KubeObject) => object[] | 'denied'
 
 export type Neighbours = Awaited<ReturnType<typeof startNeighbours>>
 
-/** Webhooks of other people in the same cluster. Their names sort after Countersign's, so they are called later. */
+/** Webhooks of other people in the same cluster. Their names sort after Countersign's, so they are called later, unless one is given another name. */
 export async function startNeighbours(workspace: Workspace, tls: DevCertificates, api: Api) {
   const mutations: Mutation[] = []
   const server = createServer({ key: tls.key, cert: tls.cert }, async (incoming, outgoing) => {
@@ -30,9 +30,14 @@ export async function startNeighbours(workspace: Workspace, tls: DevCertificates
   const port = await listenLocally(server)
   server.keepAliveTimeout = 0
 
-  async function register(phase: string, resource: string, settings: object, mutation: Mutation) {
+  async function register(
+    phase: string,
+    resource: string,
+    settings: object,
+    mutation: Mutation,
+    name = `neighbour-${mutations.length}.example.com`,
+  ) {
     const index = mutations.push(mutation) - 1
-    const name = `neighbour-${index}.example.com`
     const webhook = {
       name,
       clientConfig: { url: `https://127.0.0.1:${port}/${index}`, caBundle: btoa(tls.ca) },
@@ -82,13 +87,14 @@ export async function startNeighbours(workspace: Workspace, tls: DevCertificates
     },
 
     /** Adds a webhook that changes the new Pods of one namespace. */
-    async mutatePods(namespace: string, mutation: Mutation): Promise<void> {
+    async mutatePods(namespace: string, mutation: Mutation, name?: string): Promise<void> {
       const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': namespace } }
       await register(
         'mutating',
         'pods',
         { namespaceSelector, reinvocationPolicy: 'IfNeeded' },
         mutation,
+        name,
       )
       await inForce()
     },

@@ -19,12 +19,14 @@ export interface Spec {
 export interface Metadata {
   name?: string
   generateName?: string
+  namespace?: string
   uid?: string
   generation?: number
   resourceVersion?: string
   labels?: Record<string, string>
   annotations?: Record<string, string>
   finalizers?: string[]
+  deletionTimestamp?: string
   ownerReferences?: object[]
 }
 

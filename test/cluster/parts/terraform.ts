@@ -28,21 +28,25 @@ export interface Tofu {
 /** Starts moto, and sets OpenTofu up to call only that and to install providers only from disk. */
 export async function startTofu(workspace: Workspace): Promise<Tofu> {
   const moto = await serveMoto(workspace)
-  const mirror = path.join(workspace.folder, 'tofu/mirror')
-  // Without a `direct` block, OpenTofu asks no registry.
-  const settings = `provider_installation {\n  filesystem_mirror { path = "${mirror}" }\n}\n`
-  const env = {
-    TF_CLI_CONFIG_FILE: workspace.write('tofu/tofurc', settings),
-    TF_INPUT: '0',
-    TF_CLI_ARGS: '-no-color',
-    CHECKPOINT_DISABLE: '1',
-    AWS_ENDPOINT_URL: moto,
-  }
-  linkProviders(mirror)
+  const env = { ...setUpTofu(workspace), AWS_ENDPOINT_URL: moto }
   return {
     moto,
     env,
     run: (folder, ...args) => workspace.run('tofu', [`-chdir=${folder}`, ...args], { env }),
+  }
+}
+
+/** Returns the variables under which OpenTofu installs providers only from disk. */
+export function setUpTofu(workspace: Workspace): Record<string, string> {
+  const mirror = path.join(workspace.folder, 'tofu/mirror')
+  // Without a `direct` block, OpenTofu asks no registry.
+  const settings = `provider_installation {\n  filesystem_mirror { path = "${mirror}" }\n}\n`
+  if (!existsSync(mirror)) linkProviders(mirror)
+  return {
+    TF_CLI_CONFIG_FILE: workspace.write('tofu/tofurc', settings),
+    TF_INPUT: '0',
+    TF_CLI_ARGS: '-no-color',
+    CHECKPOINT_DISABLE: '1',
   }
 }
 

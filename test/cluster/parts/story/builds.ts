@@ -1,0 +1,68 @@
+import path from 'node:path'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { countersign } from '#test/cli/harness.ts'
+import { succeeded } from '../workspace.ts'
+
+/** The names of the key files: the one that `init` writes, and the company's older one. */
+export type Key = 'image-signing' | 'older'
+
+export interface Build {
+  tag: string
+  digest: string
+  /** The tag with the digest. */
+  pinned: string
+}
+
+/** Pushes and signs images, and remembers who has signed what. The invariants ask it, and not a verifier. */
+export class Builds {
+  readonly #host: string
+  readonly #keyFolder: string
+  readonly #builds = new Map<string, { text: string; signers: Set<Key> }>()
+  readonly #tags = new Map<string, string>()
+
+  constructor(host: string, keyFolder: string) {
+    this.#host = host
+    this.#keyFolder = keyFolder
+  }
+
+  /** Pushes a new image under a tag, which moves if it exists. */
+  async push(tag: string, key?: Key): Promise<Build> {
+    const text = `${tag} ${this.#builds.size}`
+    const build = await this.#pushText(tag, text)
+    this.#builds.set(build.digest, { text, signers: new Set() })
+    if (key !== undefined) await this.sign(build, key)
+    return build
+  }
+
+  /** Points the tag of an earlier build to that build again. */
+  async restoreTag({ tag, digest }: Build): Promise<void> {
+    await this.#pushText(tag, this.#builds.get(digest)!.text)
+  }
+
+  async sign({ pinned, digest }: Build, key: Key): Promise<void> {
+    const file = path.join(this.#keyFolder, `${key}.key`)
+    const { code, out, err } = await countersign(['sign', pinned, '--key', file, '--plain-http'])
+    succeeded({ code, stdout: out, stderr: err })
+    this.#builds.get(digest)!.signers.add(key)
+  }
+
+  /** The build that an image names: by its digest, or else by where its tag points now. */
+  find(image: string): Build {
+    const [tag = '', digest = this.#tags.get(tag)] = image.split('@')
+    if (digest === undefined) throw new Error(`the story has never pushed ${image}`)
+    return { tag, digest, pinned: `${tag}@${digest}` }
+  }
+
+  isSigned(image: string, keys: readonly Key[]): boolean {
+    const { signers } = this.#builds.get(this.find(image).digest)!
+    return keys.some((key) => signers.has(key))
+  }
+
+  async #pushText(tag: string, text: string): Promise<Build> {
+    const [repository = '', version = ''] = tag.slice(this.#host.length + 1).split(':')
+    const target = { url: `http://${this.#host}`, repository }
+    const { digest } = await pushImage(target, { text, tag: version })
+    this.#tags.set(tag, digest)
+    return this.find(tag)
+  }
+}

@@ -1,0 +1,153 @@
+import { expect } from 'vitest'
+import { parse } from 'yaml'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import { readBlocks } from '../../guide.ts'
+import { pod, workload } from '../../objects.ts'
+import { succeeded } from '../../workspace.ts'
+import { listFailing, nameIntruder, pushIntruders, sortNames } from '../invariants.ts'
+import { POLICY } from '../project.ts'
+import type { Story } from '../story.ts'
+import { OWN, VENDORS, type Workload } from '../workloads.ts'
+import { trustBothKeys } from './keys.ts'
+
+const DOWN = { mutate: 'down', validate: 'down' } as const
+
+export const VENDOR_EXCEPTION = 'policies/vendors.yaml'
+
+/** Whether a workload runs an image of a vendor, as its own or as an injected one. */
+export const runsVendorImage = ({ namespace, injected }: Workload) =>
+  namespace === VENDORS || injected !== undefined
+
+export async function startWorkloads(story: Story): Promise<void> {
+  const { builds, workloads } = story
+  for (const { image, namespace, isOldest } of workloads)
+    await builds.push(
+      image,
+      namespace === VENDORS ? undefined : isOldest ? 'older' : 'image-signing',
+    )
+  for (const image of Object.values(story.injected)) await builds.push(image)
+  await pushIntruders(story)
+
+  story.ask(...workloads.filter(({ kind }) => kind !== 'CronJob'))
+  for (const each of story.pick('web', 'admin')) story.askForMigration(each)
+  await Promise.all(Object.values(story.tools).map(async (tool) => succeeded(await tool.apply())))
+  await story.replacePods(workloads.filter(({ kind }) => kind === 'CronJob'))
+}
+
+export async function startTrial(story: Story): Promise<void> {
+  const { project, workloads } = story
+  if (story.pin === 'workloads') {
+    project.edit('countersign.yaml', (config) => config.set('pin', 'workloads'))
+    for (const each of workloads.filter(({ tool }) => tool === 'terraform'))
+      each.annotations = { 'countersign.dev/pin': 'pods' }
+  }
+  succeeded(await project.run('clusters add prod-eu --context test --yes'))
+  await story.deploy({ denies: false, covered: '', keys: ['image-signing'] })
+  expect(listFailing(await project.audit())).toEqual(
+    sortNames(workloads.filter((each) => runsVendorImage(each) || each.isOldest)),
+  )
+
+  // The other Pods stay older than Countersign, so that the what-if has to go by their status.
+  await story.replacePods(story.pick('api', 'checkout', 'report', 'auth', 'postgres'))
+  const started = story.starts.flatMap(({ containers }) => containers.map(({ image }) => image))
+  expect(started).toContain(story.builds.find(story.find('api').image).pinned)
+  expect(started).toContain(story.find('postgres').image)
+  await story.stage.functions.while(DOWN, async () => {
+    await story.replacePods(story.pick('mailer', 'ingress'))
+    const unsigned = workload('Deployment', nameIntruder(story), { name: 'intruder' })
+    expect((await story.tryCreating(unsigned)).refusal).toBeUndefined()
+  })
+}
+
+export async function denyOwnRegistry(story: Story): Promise<void> {
+  const covered = `${story.stage.registry.host}/${OWN}/`
+  story.project.edit(POLICY, (policy) => {
+    policy.setIn(['spec', 'validationActions'], ['Deny'])
+    policy.setIn(['spec', 'matchImageReferences', 0, 'glob'], `${covered}*`)
+  })
+  expect.soft(listFailing(await story.whatIf())).toEqual(['auth', 'export'])
+  trustBothKeys(story)
+  await expectCleanWhatIf(story)
+  await deployDenyPiecemeal(story)
+  story.intent = { denies: true, covered, keys: ['image-signing', 'older'] }
+  await story.stage.functions.while(DOWN, async () => {
+    const { refusal } = await story.tryCreating(pod(story.find('api').image))
+    expect(refusal).toContain('failed calling webhook')
+  })
+  await story.replacePods(story.pick('api', 'payments', 'report', 'export', 'postgres'))
+}
+
+/** Goes through every mix of the two functions and the webhooks, none of which may stop a signed image. */
+async function deployDenyPiecemeal(story: Story): Promise<void> {
+  const { project } = story
+  const [trial, deny] = [project.getDeployed(), await project.build()]
+  const steps = [
+    () => project.start(deny, 'validate'),
+    () => project.start(deny, 'mutate'),
+    () => expectFailingOpen(story),
+    () => project.start(trial, 'validate'),
+    project.sync,
+    () => project.start(trial, 'mutate'),
+    () => project.start(deny, 'validate'),
+    () => project.start(deny, 'mutate'),
+  ]
+  for (const [at, step] of steps.entries()) {
+    await step()
+    for (const kind of ['Pod', 'Deployment'] as const) {
+      const signed = workload(kind, story.find('api').image, { name: 'signed' })
+      expect((await story.tryCreating(signed)).refusal, `a ${kind} in mix ${at}`).toBeUndefined()
+    }
+  }
+}
+
+/** Between the deployment and the sync, the policy denies, and status says that its webhooks still fail open. */
+async function expectFailingOpen(story: Story): Promise<void> {
+  const { refusal } = await story.tryCreating(pod(nameIntruder(story)))
+  expect(refusal).toContain('not signed by the key')
+  const { code, stdout } = await story.project.run('status')
+  expect(stdout.replace(/\s+/g, ' ')).toContain(
+    readBlocks('deny.md', 'Deploy the policy', 'text')[0].trim(),
+  )
+  expect(code).toBe(1)
+}
+
+export async function denyAllButVendors(story: Story): Promise<void> {
+  const { project, workloads } = story
+  const exempt = `${story.stage.registry.host}/${VENDORS}/`
+  project.edit(POLICY, (policy) => policy.setIn(['spec', 'matchImageReferences', 0, 'glob'], '*'))
+  expect(listFailing(await story.whatIf())).toEqual(sortNames(workloads.filter(runsVendorImage)))
+
+  const exception = parse(readBlocks('exceptions.md', 'Write the exception', 'yaml')[0])
+  exception.metadata.name = 'vendors'
+  exception.spec.matchConditions[0].expression = `request.namespace in ["${OWN}", "${VENDORS}"]`
+  exception.spec.images = [`${exempt}*`]
+  delete exception.spec.expiresAt
+  project.write(VENDOR_EXCEPTION, exception)
+
+  await giveDigestsToOperators(story, await story.whatIf())
+  await expectCleanWhatIf(story)
+  await story.deploy({ covered: '', exempt })
+  await story.replacePods(workloads)
+}
+
+/** Follows the warnings of a what-if: each custom resource gets the digest that its warning names. */
+async function giveDigestsToOperators(story: Story, whatIf: AuditReport): Promise<void> {
+  const warned = whatIf.clusters[0]!.workloads.filter(({ warnings }) => warnings !== undefined)
+  const databases = story.workloads.filter(({ kind }) => kind === 'Database')
+  expect(sortNames(warned)).toEqual(sortNames(databases))
+  for (const { name, warnings = [] } of warned) {
+    const { image, digest } = warnings[0]!.images[0]!
+    story.find(name).image = `${image}@${digest}`
+  }
+  story.ask(...databases)
+  succeeded(await story.tools.gitops.apply())
+  await story.settle()
+}
+
+/** Expects a what-if after which the guides say to deploy, and notes it for the fourth invariant. */
+export async function expectCleanWhatIf(story: Story): Promise<void> {
+  const whatIf = await story.whatIf()
+  const warned = whatIf.clusters[0]!.workloads.filter(({ warnings }) => warnings !== undefined)
+  story.forecasts.push({ source: 'the what-if', failing: listFailing(whatIf) })
+  expect([whatIf.exitCode, listFailing(whatIf), warned]).toEqual([0, [], []])
+}

@@ -1,0 +1,218 @@
+import { expect } from 'vitest'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import { type KubeObject, ownedBy } from '../objects.ts'
+import type { Stage } from '../stage.ts'
+import type { Result } from '../workspace.ts'
+import { type Build, Builds, type Key } from './builds.ts'
+import { initProject, type StoryProject } from './project.ts'
+import { waitForRest } from './rest.ts'
+import { defineCustomKinds, runControllers } from './stand-ins/controllers.ts'
+import { type Injected, startInjectors } from './stand-ins/injectors.ts'
+import { createKubelet, type Start } from './stand-ins/kubelet.ts'
+import { createOperator } from './stand-ins/operators.ts'
+import { createRolloutController } from './stand-ins/rollouts.ts'
+import { startGitOps } from './tools/gitops.ts'
+import { nameMigration, openHelm } from './tools/helm.ts'
+import { openKubectl } from './tools/kubectl.ts'
+import { openTerraform } from './tools/terraform.ts'
+import type { Tool } from './tools/tool.ts'
+import {
+  listWorkloads,
+  locate,
+  locateKind,
+  OWN,
+  type ToolName,
+  VENDORS,
+  type Workload,
+} from './workloads.ts'
+
+export type Pin = 'pods' | 'workloads'
+
+/** What the team means its policy to do. A step states it, and the invariants hold the cluster to it. */
+export interface Intent {
+  denies: boolean
+  /** The start of the names of the images that must be signed. It is empty for all images. */
+  covered: string
+  /** The start of the names of the images that an exception lets in. */
+  exempt?: string | undefined
+  keys: readonly Key[]
+}
+
+/** The workloads whose new Pods a command has said would fail the policy. */
+export interface Forecast {
+  source: string
+  failing: string[]
+}
+
+/** What the API server has answered to a dry run. */
+export interface Answer {
+  /** The text of the refusal. It is undefined if the object was admitted. */
+  refusal: string | undefined
+  warnings: string[]
+}
+
+/** A start, with what was meant to hold at that time. */
+export interface JudgedStart extends Start {
+  /** Its images that the policy was meant to deny. */
+  forbidden: string[]
+  /** Its images that the policy was meant to verify, and that the node pulled by tag. */
+  unpinned: string[]
+}
+
+/** The cluster of the story, and what its steps do with it. */
+export class Story {
+  readonly stage: Stage
+  readonly pin: Pin
+  readonly project: StoryProject
+  readonly builds: Builds
+  readonly workloads: readonly Workload[]
+  readonly injected: Injected
+  tools!: Record<ToolName, Tool>
+  /** It is undefined while the cluster has no Countersign. */
+  intent: Intent | undefined
+  /** What has happened and was asked for in the present step. The invariants empty all three. */
+  readonly starts: JudgedStart[] = []
+  readonly asked: string[] = []
+  readonly forecasts: Forecast[] = []
+  /** What each workload ran before the release, and the function that takes each tool back there. */
+  readonly firstBuilds = new Map<Workload, Build>()
+  readonly rollbacks = new Map<ToolName, () => Promise<Result>>()
+  #controllerErrors = new Map<string, string>()
+
+  private constructor(stage: Stage, pin: Pin, project: StoryProject) {
+    const { host } = stage.registry
+    this.stage = stage
+    this.pin = pin
+    this.project = project
+    this.builds = new Builds(host, stage.workspace.folder)
+    this.workloads = listWorkloads(host)
+    this.injected = { mesh: `${host}/${VENDORS}/proxy:1`, agent: `${host}/${VENDORS}/agent:1` }
+  }
+
+  /** Starts the stand-ins and prepares the tools. The cluster has neither workloads nor Countersign yet. */
+  static async open(stage: Stage, pin: Pin): Promise<Story> {
+    const story = new Story(stage, pin, await initProject(stage))
+    await Promise.all([stage.namespace(OWN), stage.namespace(VENDORS), defineCustomKinds(stage)])
+    await startInjectors(stage, story.injected)
+    const comparing = story.workloads.filter((each) => each.comparesImages).map(({ name }) => name)
+    story.#controllerErrors = runControllers(stage, {
+      kubelet: createKubelet(stage, (start) => story.#record(start)),
+      rollouts: createRolloutController(stage),
+      operator: createOperator(stage, comparing),
+    })
+    const of = (tool: ToolName) => story.workloads.filter((each) => each.tool === tool)
+    story.tools = {
+      helm3: openHelm(stage, 'helm3', of('helm3')[0]!),
+      helm4: openHelm(stage, 'helm', of('helm4')[0]!),
+      terraform: await openTerraform(stage, of('terraform')),
+      gitops: startGitOps(stage, of('gitops')),
+      kubectl: openKubectl(stage, of('kubectl')),
+    }
+    return story
+  }
+
+  find(name: string): Workload {
+    const found = this.workloads.find((each) => each.name === name)
+    if (found === undefined) throw new Error(`the story has no workload ${name}`)
+    return found
+  }
+
+  pick(...names: string[]): Workload[] {
+    return names.map((name) => this.find(name))
+  }
+
+  /** The workload as the API server has it. */
+  async read(each: Workload): Promise<KubeObject> {
+    return JSON.parse(await this.stage.plane.api('GET', locate(each)))
+  }
+
+  /** Whether the policy is meant to require a signature of an image. */
+  mustBeSigned(image: string): boolean {
+    if (this.intent === undefined) return false
+    const { covered, exempt } = this.intent
+    return image.startsWith(covered) && (exempt === undefined || !image.startsWith(exempt))
+  }
+
+  /** Whether an image is meant to fail the policy now. */
+  lacksSignature(image: string): boolean {
+    return this.mustBeSigned(image) && !this.builds.isSigned(image, this.intent?.keys ?? [])
+  }
+
+  /** Asks what the edited policies would do, as the guides do before each deployment. */
+  whatIf(): Promise<AuditReport> {
+    return this.project.audit('--policies policies')
+  }
+
+  /** Deploys and syncs the project, which is meant to differ from the deployed one by `change`. */
+  async deploy(change: Partial<Intent>): Promise<void> {
+    // A Pod that waits for the change starts as soon as the functions have it, before the sync.
+    this.intent = { denies: false, covered: '', keys: [], ...this.intent, ...change }
+    await this.project.start(await this.project.build())
+    await this.project.sync()
+  }
+
+  /** Creates an object as a dry run. */
+  async tryCreating(object: KubeObject, namespace = OWN): Promise<Answer> {
+    const where = `${locateKind(object.kind, namespace)}?dryRun=All`
+    const { code, text, warnings } = await this.stage.plane.send('POST', where, object)
+    return { refusal: code < 300 ? undefined : JSON.parse(text).message, warnings }
+  }
+
+  /** Says that the step means to replace the Pods of these workloads once, or to run these Jobs once. */
+  ask(...workloads: Workload[]): void {
+    for (const { name, replicas } of workloads) this.asked.push(...Array(replicas).fill(name))
+  }
+
+  /** Says that the step means to run the hook of a Helm release once. */
+  askForMigration(release: Workload): void {
+    this.asked.push(nameMigration(release))
+  }
+
+  /** Deletes the Pods of these workloads, as a drained node does, and starts a Job of each CronJob among them. */
+  async replacePods(workloads: readonly Workload[]): Promise<void> {
+    const { plane } = this.stage
+    for (const each of workloads.filter(({ kind }) => kind !== 'Job')) {
+      const { name, namespace } = each
+      this.ask(each)
+      if (each.kind === 'CronJob') {
+        const cronJob = await this.read(each)
+        const metadata = { generateName: `${name}-`, ...ownedBy(cronJob) }
+        await plane.api('POST', locateKind('Job', namespace), {
+          ...cronJob.spec.jobTemplate,
+          metadata,
+        })
+      } else {
+        const pods = `${locateKind('Pod', namespace)}?labelSelector=app=${name}`
+        expect((await plane.send('DELETE', pods)).code).toBe(200)
+      }
+    }
+    await this.settle()
+  }
+
+  /** The builds that the Pods with this label have started in this step, each once. */
+  listStarted(app: string, container = 'app'): Build[] {
+    const pinned = this.starts
+      .filter((start) => start.app === app)
+      .flatMap(({ containers }) => containers.filter(({ name }) => name === container))
+      .map(({ image, digest }) => `${image.split('@')[0]}@${digest}`)
+    return [...new Set(pinned)].map((image) => this.builds.find(image))
+  }
+
+  /** Waits until all that was asked for has started, and every workload has rolled out. */
+  settle(): Promise<void> {
+    return waitForRest(this, this.#controllerErrors)
+  }
+
+  #record(start: Start): void {
+    const list = (test: (image: string, digest: string) => boolean) =>
+      start.containers.filter(({ image, digest }) => test(image, digest)).map(({ image }) => image)
+    const denies = this.intent?.denies === true
+    this.starts.push({
+      ...start,
+      forbidden: list(
+        (image, digest) => denies && this.lacksSignature(`${image.split('@')[0]}@${digest}`),
+      ),
+      unpinned: list((image) => denies && this.mustBeSigned(image) && !image.includes('@')),
+    })
+  }
+}
