@@ -15,7 +15,6 @@ import { underLoad } from './parts/load.ts'
 import { outcomesOf, pod } from './parts/objects.ts'
 import { matching, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
-import { goFromTrialToDeny } from './parts/trial.ts'
 import { validatingPolicy } from './parts/validating.ts'
 import { type Result, succeeded } from './parts/workspace.ts'
 
@@ -138,10 +137,23 @@ describeCluster('changes to a running installation', () => {
     expect(stage.functions.calls.at(-1)?.status).toBe(404)
   })
 
-  test(
-    'a new project stops no Pod during its trial, and no signed one on its way to Deny',
-    goFromTrialToDeny,
-  )
+  test('the first sync ends a trial whose webhooks were applied by hand', FULL_ONLY, async () => {
+    const setUp = (action: string) => ({
+      policies: [stage.policy('signed', { validationActions: [action] })],
+      staleWebhooks: 'evaluate' as const,
+      trialUntilDeny: true,
+      cluster: { context: 'test' },
+    })
+    await stage.install(setUp('Audit'))
+    stage.project.write(setUp('Deny'))
+    await stage.project.deploy()
+    // Sync must not take webhooks that all fail open for the work of --force-ignore.
+    await sync()
+    const refusal = await stage.functions.while({ mutate: 'down', validate: 'down' }, () =>
+      ns.refusal('create -f -', pod(images.signed.tag)),
+    )
+    expect(refusal).toContain('failed calling webhook')
+  })
 
   test('under evaluate, policies change and roll back under load in either order, without a wrong verdict', async () => {
     const { project } = stage

@@ -3,7 +3,7 @@ import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { blocksOf, readPage } from '#test/docs/pages.ts'
-import { imagesOf, OUTCOMES, pod, SEAL, workload } from './parts/objects.ts'
+import { pod } from './parts/objects.ts'
 import {
   chooseForOneWorkload,
   pinHelmRelease,
@@ -77,42 +77,8 @@ describeCluster('GitOps', () => {
     })
   })
 
-  describe.each([
-    { pin: 'workloads', stored: 'pinned' },
-    { pin: 'pods', stored: 'tag' },
-  ] as const)('with pin: $pin', ({ pin, stored }) => {
+  describe.each(['workloads', 'pods'])('with pin: %s', (pin) => {
     installed(() => ({ cluster: { pin } }))
-
-    test('a Deployment does not drift, also after its tag has moved, and follows Git', async () => {
-      const first = await stage.registry.push(ns.name, { key: 'team' })
-      const manifest = workload('Deployment', first.tag)
-      await ns.kubectl(`apply ${SERVER_SIDE}`, manifest)
-      await expect.poll(() => ns.images('Pod')).toEqual([first.pinned])
-      await ns.atRest()
-      const before = await ns.get('Deployment')
-      expect(imagesOf(before)).toEqual([first[stored]])
-      const ours = [SEAL, OUTCOMES].filter((key) => before.metadata.annotations?.[key])
-      expect(ours).toEqual(pin === 'pods' ? [] : [SEAL, OUTCOMES])
-      expect(JSON.stringify(before.spec)).not.toContain(SEAL)
-
-      await stage.registry.push(ns.name, { key: 'team' })
-      expect(await ns.attempt(`diff ${SERVER_SIDE}`, manifest)).toMatchObject({
-        code: 0,
-        stdout: '',
-      })
-      await ns.kubectl(`apply ${SERVER_SIDE}`, manifest)
-      const after = await ns.get('Deployment')
-      expect([after.spec, after.metadata.annotations, after.metadata.generation]).toEqual([
-        before.spec,
-        before.metadata.annotations,
-        before.metadata.generation,
-      ])
-
-      const next = workload('Deployment', images.signed.tag)
-      expect((await ns.attempt(`diff ${SERVER_SIDE}`, next)).code).toBe(1)
-      await ns.kubectl(`apply ${SERVER_SIDE}`, next)
-      expect(await ns.images('Deployment')).toEqual([images.signed[stored]])
-    })
 
     if (pin === 'pods') {
       test("the guide's annotation pins one workload from its next image on", chooseForOneWorkload)

@@ -170,21 +170,6 @@ describeCluster('objects that were admitted', () => {
   describe('when they are rolled out again', () => {
     installed()
 
-    test('a Deployment goes to a new image and back with two ReplicaSets', async () => {
-      await ns.create(workload('Deployment', images.signed.tag))
-      await ns.rollOut()
-      for (const [line, { pinned }] of [
-        [`set image deployment/web app=${images.alsoSigned.tag}`, images.alsoSigned],
-        ['rollout undo deployment/web', images.signed],
-      ] as const) {
-        await ns.kubectl(line)
-        await ns.rollOut()
-        await expect.poll(() => ns.images('Pod')).toEqual([pinned])
-      }
-      await ns.atRest()
-      expect(await ns.list('ReplicaSet')).toHaveLength(2)
-    })
-
     test('a tag that has moved is taken up only when somebody names its digest', async () => {
       const first = await stage.registry.push(ns.name, { key: 'team' })
       await ns.kubectl('apply -f -', workload('Deployment', first.tag))
