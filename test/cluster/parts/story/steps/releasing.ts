@@ -152,10 +152,9 @@ export async function rollBack(story: Story): Promise<void> {
     'GET',
     `${locateKind('ReplicaSet', OWN)}?labelSelector=app=api`,
   )
-  expect(
-    JSON.parse(sets).items,
-    'a ReplicaSet for the first build, the release and the restart',
-  ).toHaveLength(3)
+  // The first build, the release and the restart have one each. The first one's template is older
+  // than Countersign and has no digest, so a pinned workload cannot go back to that ReplicaSet.
+  expect(JSON.parse(sets).items).toHaveLength(story.pin === 'pods' ? 3 : 4)
 }
 
 /**
