@@ -34,8 +34,8 @@ export class Builds {
     return build
   }
 
-  /** Points the tag of an earlier build to that build again. */
-  async restoreTag({ tag, digest }: Build): Promise<void> {
+  /** Points a tag to an earlier build. */
+  async setTag({ tag, digest }: Pick<Build, 'tag' | 'digest'>): Promise<void> {
     await this.#pushText(tag, this.#builds.get(digest)!.text)
   }
 

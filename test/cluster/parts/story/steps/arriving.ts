@@ -65,7 +65,7 @@ export async function denyOwnRegistry(story: Story): Promise<void> {
     policy.setIn(['spec', 'validationActions'], ['Deny'])
     policy.setIn(['spec', 'matchImageReferences', 0, 'glob'], `${covered}*`)
   })
-  expect.soft(listFailing(await story.whatIf())).toEqual(['auth', 'export'])
+  expect(listFailing(await story.whatIf())).toEqual(['auth', 'export'])
   trustBothKeys(story)
   await expectCleanWhatIf(story)
   await deployDenyPiecemeal(story)

@@ -137,7 +137,7 @@ export async function restart(story: Story): Promise<void> {
 
 /** The moving tag is put back first, since nothing else tells its earlier build. */
 export async function rollBack(story: Story): Promise<void> {
-  await story.builds.restoreTag(story.firstBuilds.get(story.find('web'))!)
+  await story.builds.setTag(story.firstBuilds.get(story.find('web'))!)
   await story.project.recycle()
   const rolledBack: Workload[] = []
   await withEachTool(story, async (tool, workloads) => {
@@ -180,4 +180,17 @@ export async function upgradeMesh(story: Story): Promise<void> {
   await story.replacePods(meshed)
   for (const { name } of meshed) expect(story.listStarted(name, 'mesh'), name).toEqual([proxy])
   await expectRunning(story, catalog, isPinned(story, catalog) ? before : moved)
+  if (isPinned(story, catalog)) await keepUntaggedDigest(story, before)
+}
+
+/** The audit warns that a lifecycle rule may delete a pinned digest whose tag has moved, and advises another tag. */
+async function keepUntaggedDigest(
+  { project, builds }: Story,
+  { tag, digest }: Build,
+): Promise<void> {
+  const { clusters } = await project.audit()
+  expect(clusters[0]!.workloads.flatMap(({ warnings = [] }) => warnings)).toMatchObject([
+    { type: 'untagged-digest', images: [{ digest }] },
+  ])
+  await builds.setTag({ tag: tag.replace(/[^:]+$/, 'keep'), digest })
 }
