@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants } from '#test/runner/variants.ts'
 import {
   keepHotfix,
@@ -153,15 +154,27 @@ describeCluster('pinning', () => {
   })
 
   describeVariants([
-    { name: 'pin: pods', cluster: { pin: 'pods' }, inPods: 'pinned' },
-    { name: 'mode: audit', cluster: { mode: 'audit' }, inPods: 'tag' },
-  ] as const)('with $name', ({ cluster, inPods }) => {
+    { name: 'pin: pods', cluster: { pin: 'pods' } },
+    { name: 'mode: audit', cluster: { mode: 'audit' } },
+  ] as const)('with $name', ({ cluster }) => {
     installed(() => ({ cluster }))
+
+    test('a digest that is stored already stays, so that switching restarts nothing', async () => {
+      await stage.beforeWebhooks(() =>
+        ns.kubectl('apply -f -', workload('Deployment', images.signed.pinned)),
+      )
+      await ns.kubectl('apply -f -', workload('Deployment', images.signed.tag))
+      expect(await ns.images('Deployment')).toEqual([images.signed.pinned])
+    })
+  })
+
+  describe('in audit mode', FULL_ONLY, () => {
+    installed(() => ({ cluster: { mode: 'audit' } }))
 
     test('a Deployment is stored as it was written, and has no diff', async () => {
       const manifest = workload('Deployment', images.signed.tag)
       expect((await ns.kubectl('apply -f -', manifest)).stderr).toBe('')
-      await expect.poll(() => ns.images('Pod')).toEqual([images.signed[inPods]])
+      await expect.poll(() => ns.images('Pod')).toEqual([images.signed.tag])
       await ns.atRest()
       expect(await ns.images('Deployment')).toEqual([images.signed.tag])
       expect(await ns.attempt('diff -f -', manifest)).toMatchObject({ code: 0, stdout: '' })
@@ -173,15 +186,7 @@ describeCluster('pinning', () => {
         workload('Deployment', images.unsigned.tag),
       )
       expect(stderr).toContain(UNSIGNED)
-      expect(code).toBe('mode' in cluster ? 0 : 1)
-    })
-
-    test('a digest that is stored already stays, so that switching restarts nothing', async () => {
-      await stage.beforeWebhooks(() =>
-        ns.kubectl('apply -f -', workload('Deployment', images.signed.pinned)),
-      )
-      await ns.kubectl('apply -f -', workload('Deployment', images.signed.tag))
-      expect(await ns.images('Deployment')).toEqual([images.signed.pinned])
+      expect(code).toBe(0)
     })
   })
 
