@@ -45,10 +45,12 @@ export function isAddedByCountersign(request: AdmissionRequest, stored: ImagePla
   return findStoredManager(request, stored) === COUNTERSIGN
 }
 
-/** True if the field manager of this update is the one that supplied the digest of the stored image. */
+/**
+ * True if this update names the field manager that supplied the digest of the stored image. Where
+ * the image stays the same, `managedFields` do not tell who sends the update.
+ */
 export function isSuppliedByRequester(request: AdmissionRequest, stored: ImagePlace): boolean {
-  const manager = findSupplier(request, stored)
-  return manager !== undefined && manager === findFieldManager(request, stored.pointer)
+  return findSupplier(request, stored) === stringAt(request.options, 'fieldManager')
 }
 
 /**

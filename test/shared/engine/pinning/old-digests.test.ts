@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { objectAt } from '#shared/json/fields.ts'
+import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import {
   nextNumber,
@@ -59,6 +59,18 @@ describe('a rollout that keeps its digest', () => {
     world.registry.requests.length = 0
     const { warnings } = await write(engine, change(stored, text, metadata), stored, { by })
     expect([warnings, world.registry.requests]).toEqual([[], []])
+  })
+
+  test("warns a client without a field manager, though Helm owns the image's field", async () => {
+    const [image, engine] = [await push(), await world.engine([policy()])]
+    const { stored } = await write(engine, workload('Deployment', image.pinned), null, {
+      by: 'helm',
+    })
+    await releaseAgain(image)
+    const fieldsV1 = { 'f:spec': { 'f:template': { 'f:spec': { 'f:containers': {} } } } }
+    const managedFields = [{ manager: 'helm', fieldsV1 }]
+    const sent = withMetadata(change(stored, image.pinned, RESTART), { managedFields })
+    expect((await write(engine, sent, stored)).warnings.join()).toContain('has moved')
   })
 
   test('asks no registry about an image that no policy pins', async () => {
