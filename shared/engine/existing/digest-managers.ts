@@ -6,6 +6,7 @@ import { isPinned } from '../../image/pin.ts'
 import type { ImagePlace } from '../../image/types.ts'
 import { fieldAt, stringAt } from '../../json/fields.ts'
 import { type JsonObject, type JsonValue, mapStrings, parseJson } from '../../json.ts'
+import { MAX_IMAGES } from '../../limits/review.ts'
 import { getImages } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
@@ -105,12 +106,15 @@ export function recordDigestManagers(
   return setAnnotation(pinned, DIGEST_MANAGERS_ANNOTATION, text)
 }
 
-/** Finds every text that ends in a digest, since an extractor can take an image from any field. */
+/**
+ * Finds every text that ends in a digest, since an extractor can take an image from any field. An
+ * object with more of them than it may have images gets no record.
+ */
 function findDigests({ metadata, status, ...content }: JsonObject): ImagePlace[] {
   const places: ImagePlace[] = []
   mapStrings(content, (image, path) => {
     if (isPinned(image)) places.push({ image, pointer: toPointer(path) })
     return image
   })
-  return places
+  return places.length > MAX_IMAGES ? [] : places
 }

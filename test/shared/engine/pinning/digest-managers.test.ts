@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { MAX_IMAGES } from '#shared/limits/review.ts'
 import { MAX_ANNOTATIONS_BYTES } from '#shared/limits/seal.ts'
 import {
   moveTag,
@@ -233,6 +234,12 @@ describe('the record', () => {
       'spec.template.spec.containers[app].image': { image: signed.pinned, manager: 'countersign' },
       'spec.template.spec.volumes[data].image.reference': { image: signed.pinned, manager: 'helm' },
     })
+  })
+
+  test('is left out of an object with more digests than it may have images', async () => {
+    const sent = { ...deployment(signed.pinned), notes: Array(MAX_IMAGES).fill(signed.pinned) }
+    const { stored, said } = await (await openObject())('helm', sent)
+    expect([said, annotationsOf(stored)[RECORD]]).toEqual(['admitted', undefined])
   })
 
   test('is left out where the API server would refuse the annotations', async () => {
