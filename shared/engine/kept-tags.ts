@@ -1,4 +1,4 @@
-import { pinPatches } from '../image/pin.ts'
+import { pinPatches, withoutDigest } from '../image/pin.ts'
 import { withDigest } from '../image/reference.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
@@ -45,7 +45,7 @@ export function toTagFacts(pins: readonly Pin[], digests: ReadonlyMap<string, st
 /** Reads the digests that a seal gives for tags, whichever webhook's policy resolved them. */
 function readSealedDigests(facts: FactSet, isWanted = (_: Fact) => true): Map<string, string> {
   const tags = facts.outcomes().facts.filter((fact) => fact.function === TAG_CALL && isWanted(fact))
-  return new Map(tags.map(({ image, digest }) => [image.slice(0, image.indexOf('@')), digest]))
+  return new Map(tags.map(({ image, digest }) => [withoutDigest(image), digest]))
 }
 
 /**

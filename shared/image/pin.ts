@@ -15,6 +15,11 @@ export function pinnedDigest(image: string): string | undefined {
   return isDigest(digest) ? digest : undefined
 }
 
+/** The text in front of the digest, or all of it if there is none. */
+export function withoutDigest(image: string): string {
+  return image.replace(/@.*/, '')
+}
+
 /**
  * Patches that append the digest to every image that has none, in the order of the images; the rest
  * of the text stays as its author wrote it. Images without an entry in `digests` (keyed by the

@@ -1,5 +1,5 @@
 import { AdmissionError } from '../../errors.ts'
-import { pinnedDigest } from '../../image/pin.ts'
+import { pinnedDigest, withoutDigest } from '../../image/pin.ts'
 import { isReference, parseReference } from '../../image/reference.ts'
 import type { ImagePlace } from '../../image/types.ts'
 import { matchesImage } from '../../policy/images.ts'
@@ -73,8 +73,8 @@ async function findUnchangedDigests(view: RequestView, run: EngineRun): Promise<
     const digest = pinnedDigest(image)
     const old = digest && findOldImage(view, place)
     if (!old || pinnedDigest(old) !== digest || !namesTag(place, view)) return []
-    const unchanged = { tag: removeDigest(image), stored: image }
-    if (old !== image) return [{ ...unchanged, previous: removeDigest(old) }]
+    const unchanged = { tag: withoutDigest(image), stored: image }
+    if (old !== image) return [{ ...unchanged, previous: withoutDigest(old) }]
     return isRollout && !isSuppliedByRequester(request, place) ? [unchanged] : []
   })
   if (found.length === 0) return []
@@ -92,10 +92,6 @@ async function findUnchangedDigests(view: RequestView, run: EngineRun): Promise<
 function namesTag(place: ImagePlace, { request }: RequestView): boolean {
   if (!isReference(place.image)) return false
   return parseReference(place.image).tag !== undefined || isAddedByCountersign(request, place)
-}
-
-function removeDigest(image: string): string {
-  return image.slice(0, image.indexOf('@'))
 }
 
 /** Returns undefined for a tag that was deleted after it was pinned, which harms nobody. */

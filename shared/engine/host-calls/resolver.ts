@@ -1,7 +1,7 @@
 import { toHostFault } from '../../cel/fault.ts'
 import type { ContextSession } from '../../cluster/session.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import { pinnedDigest } from '../../image/pin.ts'
+import { pinnedDigest, withoutDigest } from '../../image/pin.ts'
 import { parseReference } from '../../image/reference.ts'
 import type { JsonValue } from '../../json.ts'
 import { BREAKER_OPEN_MS } from '../../limits/registry.ts'
@@ -216,7 +216,7 @@ export class Resolver {
     policy,
   }: Question & { kind: 'tag' }): Promise<boolean | AdmissionError> {
     try {
-      const { descriptor } = await this.resolve(image.slice(0, image.indexOf('@')), policy)
+      const { descriptor } = await this.resolve(withoutDigest(image), policy)
       return descriptor.digest === pinnedDigest(image)
     } catch (thrown) {
       return toAdmissionError(thrown, `resolving the tag of ${image}`)

@@ -1,5 +1,5 @@
 import type { Owner } from '../../../admission/owner.ts'
-import { isPinned } from '../../../image/pin.ts'
+import { isPinned, withoutDigest } from '../../../image/pin.ts'
 import { isReference, parseReference } from '../../../image/reference.ts'
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import { getPinScopeOf } from '../../../policy/pin-scope.ts'
@@ -87,6 +87,6 @@ function followsTag(
     .filter((each) => each.name === name)
     .map((each) => stringAt(each, 'image'))
   if (written.includes(image)) return false
-  if (written.includes(image.replace(/@.*/, ''))) return true
+  if (written.includes(withoutDigest(image))) return true
   return !written.some(isPinned) && pinsOnlyPods(templates, cluster)
 }

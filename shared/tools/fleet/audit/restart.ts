@@ -1,7 +1,7 @@
 import { adviseOnRefusal } from '../../../engine/messages/summary.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { toAdmissionError } from '../../../errors.ts'
-import { isPinned, pinnedDigest } from '../../../image/pin.ts'
+import { isPinned, pinnedDigest, withoutDigest } from '../../../image/pin.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Container, RunningPod } from './pod.ts'
 import { isJudgedAs, listJudged, selectContainers, toReasons, toRunningImages } from './replay.ts'
@@ -19,7 +19,7 @@ export interface Replacement {
 /** The images that a replacement of the Pod would be created with. */
 export function listRestartImages(pod: RunningPod, { followedTags }: Replacement): string[] {
   return pod.containers.map(({ image }) =>
-    followedTags.includes(image) ? image.replace(/@.*/, '') : image,
+    followedTags.includes(image) ? withoutDigest(image) : image,
   )
 }
 
@@ -59,7 +59,7 @@ export async function explainRestart(
   const { result } = restart
   const containers = running?.containers ?? pod.containers
   const judged = running ? selectContainers(containers, listJudged(running.result)) : []
-  const failing = result.reasons.map(({ image }) => image.replace(/@.*/, ''))
+  const failing = result.reasons.map(({ image }) => withoutDigest(image))
   const tagged: Container[] = []
   const gone: Change[] = []
   const moved: Change[] = []

@@ -1,5 +1,5 @@
 import { adviseOnRefusal } from '../../../engine/messages/summary.ts'
-import { isPinned } from '../../../image/pin.ts'
+import { isPinned, withoutDigest } from '../../../image/pin.ts'
 import { stringifyJson } from '../../../json.ts'
 import type { Container, RunningPod } from './pod.ts'
 import {
@@ -67,7 +67,7 @@ function listUndetermined({ result, containers }: RunningResult, pod: RunningPod
     .filter((image) => !containers.some((each) => isJudgedAs(each, image)))
     .filter((image) => !isPinned(image) || !stringifyJson(pod.object).includes(image))
     .map((reference) => ({
-      image: reference.replace(/@.*/, ''),
+      image: withoutDigest(reference),
       why: "the image is not a container's, so the Pod's status has no digest for it",
     }))
   return [...ofContainers, ...others]

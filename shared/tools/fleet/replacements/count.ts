@@ -2,6 +2,7 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { Deployment } from '../../../deployment/deployment.ts'
 import { toAdmissionError } from '../../../errors.ts'
+import { withoutDigest } from '../../../image/pin.ts'
 import { objectAt } from '../../../json/fields.ts'
 import { type CompiledPolicy, compareTexts, policyKey } from '../../../policy/types.ts'
 import { creatorsOf } from '../../../policy/workload-pod.ts'
@@ -170,7 +171,7 @@ async function checkEntry(
   }
   if (pod.maybeTags.length > 0 && list.policies.some(({ mutateDigest }) => mutateDigest)) {
     const dropDigest = (image: string) =>
-      pod.maybeTags.includes(image) ? image.replace(/@.*/, '') : image
+      pod.maybeTags.includes(image) ? withoutDigest(image) : image
     const asSent = await list.judge(getName(mapImages(pod.object, dropDigest)) ?? '')
     if (asSent.status === 'rejected' && asSent.tag !== undefined)
       return block('foreign-tag', { policy: asSent.policy, detail: asSent.tag })

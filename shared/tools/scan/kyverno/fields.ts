@@ -1,5 +1,6 @@
 import { unescapePointer } from '../../../admission/pointer.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
+import { withoutDigest } from '../../../image/pin.ts'
 import { type JsonObject, mapStrings } from '../../../json.ts'
 import { createView } from '../../../policy/request-view.ts'
 import type { FailingField, FieldSteps } from '../report.ts'
@@ -19,7 +20,7 @@ export function findImageFields(
   const known = new Set(containers.map(({ image }) => image))
   const isWritten = (image: string) =>
     known.has(image) || findPaths(new Set([image]), object).length > 0
-  const images = judged.map((image) => (isWritten(image) ? image : image.replace(/@.*/, '')))
+  const images = judged.map((image) => (isWritten(image) ? image : withoutDigest(image)))
   const others = new Set(images.filter((image) => !known.has(image)))
   return [
     ...containers

@@ -1,3 +1,4 @@
+import { withoutDigest } from '../../../../image/pin.ts'
 import { toRunningImage } from '../replay.ts'
 import type { AuditedWorkload, AuditFinding, AuditWarning } from '../report.ts'
 import { withWarning } from '../warnings.ts'
@@ -29,7 +30,7 @@ function withDeleted(
   { image, template, mayBeTag, pods }: CheckedDigest,
   isWhatIf: boolean,
 ): AuditedWorkload {
-  const gone = `the pinned digest of ${image.replace(/@.*/, '')} is no longer in the registry`
+  const gone = `the pinned digest of ${withoutDigest(image)} is no longer in the registry`
   const advice = 'push that image again, or set another'
   const deleted = {
     type: mayBeTag ? ('unknown' as const) : ('cannot-restart' as const),

@@ -1,3 +1,4 @@
+import { withoutDigest } from '../../../../image/pin.ts'
 import { isMutatingKind } from '../../../../policy/types.ts'
 import type { PodVerdict } from '../judge.ts'
 import type { AuditedWorkload, AuditFinding, PodFinding } from '../report.ts'
@@ -78,7 +79,6 @@ function attribute(
 function covers(known: AuditFinding, finding: PodFinding): boolean {
   const identify = ({ type, policy, policyKind, exceptions }: PodFinding) =>
     JSON.stringify([type === 'cannot-restart' ? 'fail' : type, policy, policyKind, exceptions])
-  const withoutDigest = (image: string) => image.replace(/@.*/, '')
   const images = known.images.map(({ image }) => withoutDigest(image))
   return (
     identify(known) === identify(finding) &&
