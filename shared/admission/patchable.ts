@@ -1,6 +1,7 @@
 import { fieldAt } from '../json/fields.ts'
 import { isControllerOwned } from './owner.ts'
 import type { AdmissionRequest } from './types.ts'
+import { isPod } from './workloads.ts'
 
 /**
  * TokenReviews and SubjectAccessReviews are never stored, and the latter are rejected if they have
@@ -26,8 +27,8 @@ export function isPatchableIfUnowned(request: AdmissionRequest): boolean {
  * True for a kubelet's mirror of a static Pod. That Pod runs from a file on the node, so a digest
  * pinned here would be a lie. Anyone can set the annotation, so it is trusted from nodes only.
  */
-export function isMirrorPod({ object, kind, userInfo }: AdmissionRequest): boolean {
-  const isPod = kind.group === '' && kind.kind === 'Pod'
-  if (object === null || !isPod || !userInfo.groups?.includes('system:nodes')) return false
+export function isMirrorPod(request: AdmissionRequest): boolean {
+  const { object, userInfo } = request
+  if (object === null || !isPod(request) || !userInfo.groups?.includes('system:nodes')) return false
   return fieldAt(object, 'metadata', 'annotations', 'kubernetes.io/config.mirror') !== undefined
 }

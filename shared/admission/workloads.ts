@@ -1,3 +1,5 @@
+import type { AdmissionRequest } from './types.ts'
+
 /** A built-in kind that is a Pod or holds the template of one. All are namespaced, in version `v1`. */
 export interface PodKind {
   group: string
@@ -47,4 +49,8 @@ export function toApiVersion(group: string): string {
 
 export function findPodKind(group: string, resource: string): PodKind | undefined {
   return POD_KINDS.find((each) => each.group === group && each.resource === resource)
+}
+
+export function isPod({ kind }: AdmissionRequest): boolean {
+  return kind.group === '' && kind.kind === 'Pod'
 }

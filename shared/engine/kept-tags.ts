@@ -1,3 +1,4 @@
+import { isPod } from '../admission/workloads.ts'
 import { pinPatches, withoutDigest } from '../image/pin.ts'
 import { withDigest } from '../image/reference.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
@@ -19,7 +20,6 @@ import { checkMirroredTags } from './mirrored-tags.ts'
 import { canCarrySeal } from './on-missing.ts'
 import {
   groupByTag,
-  isPod,
   type Pin,
   type Pinning,
   patchView,

@@ -1,6 +1,7 @@
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
 import { applyPatch } from '../admission/patch.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../admission/types.ts'
+import { isPod } from '../admission/workloads.ts'
 import { type AdmissionError, toAdmissionError } from '../errors.ts'
 import { getPodTemplate } from '../image/extract.ts'
 import { pinPatches } from '../image/pin.ts'
@@ -121,10 +122,6 @@ export function planPins(
         return { image, pointer, policy, isWritten, staysTag, isExemptByTag }
       })
   })
-}
-
-export function isPod({ kind }: AdmissionRequest): boolean {
-  return kind.group === '' && kind.kind === 'Pod'
 }
 
 /** Groups the policies with `mutateDigest` by the tags that they pin, in the order of the pins. */

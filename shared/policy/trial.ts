@@ -1,5 +1,6 @@
 import { hasCustomController } from '../admission/owner.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
+import { isPod } from '../admission/workloads.ts'
 import { type CompiledPolicy, isMutatingKind } from './types.ts'
 
 /** The setting of a cluster, as its config, its calls and its webhook options have it. */
@@ -23,6 +24,6 @@ export function isOnTrial(
  * True for the only objects that a policy on trial pins: Pods without a custom controller. Some
  * operators replace each Pod whose image differs from the one that they asked for.
  */
-export function isPinnedOnTrial({ kind, object }: AdmissionRequest): boolean {
-  return kind.group === '' && kind.kind === 'Pod' && !hasCustomController(object)
+export function isPinnedOnTrial(request: AdmissionRequest): boolean {
+  return isPod(request) && !hasCustomController(request.object)
 }

@@ -1,8 +1,9 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
+import { isPod } from '../../admission/workloads.ts'
 import { getPodTemplate } from '../../image/extract.ts'
 import { PIN_ANNOTATION } from '../../policy/pin-scope.ts'
 import { getAnnotation } from '../../seal/annotation.ts'
-import { isPod, type Pin } from '../pinning.ts'
+import type { Pin } from '../pinning.ts'
 
 /** Warns of a workload's annotation that has an unknown value, or that is in its Pod template. */
 export function warnOfIgnoredAnnotation(request: AdmissionRequest): string[] {

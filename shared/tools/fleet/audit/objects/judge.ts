@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
+import { isPod } from '../../../../admission/workloads.ts'
 import { createInstanceState } from '../../../../engine/instance.ts'
-import { isPod } from '../../../../engine/pinning.ts'
 import type { AppliedPolicy } from '../../../../engine/types.ts'
 import { createValidate } from '../../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
