@@ -249,10 +249,7 @@ function respond(
     patch: [...written, ...annotationsOn(pinned.view.request, sealed.annotations)],
     warnings: [
       ...unpinnedWarnings(pinned.failures, findings),
-      ...warnOfUnwantedPins(
-        pinned.view.request,
-        pinned.pins.filter(({ image, isWritten }) => isWritten && pinned.digests.has(image)),
-      ),
+      ...warnOfUnwantedPins(pinned.view.request, pinned.pins, pinned.digests),
       // Deny policies are reported by validate, their warnings included.
       ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
         .warnings,

@@ -38,7 +38,7 @@ export interface EngineCall extends TrialSetting {
   exceptions?: ReadonlySet<string>
   /** What the cluster pins. `getPinScopeOf` tells what holds for one object. */
   pin?: PinScope
-  /** The cluster has `pin: pods`, which `pin` does not tell in audit mode. */
+  /** The cluster's config has `pin: pods`. In audit mode, `pin` above is `nothing` either way. */
   hasPinPods?: boolean
   /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */
   standsInForMutate?: boolean

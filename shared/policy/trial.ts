@@ -10,8 +10,9 @@ export interface TrialSetting {
 }
 
 /**
- * True for a policy that must stop nothing: it pins little, its webhooks fail open, and its
- * failures are warnings. A MutatingPolicy has no actions, and is never on trial.
+ * True for a policy that must stop nothing: it pins only Pods that no operator controls, its
+ * webhooks fail open, and its failures are warnings. A MutatingPolicy has no actions, and is never
+ * on trial.
  */
 export function isOnTrial(
   { kind, validationActions }: CompiledPolicy,

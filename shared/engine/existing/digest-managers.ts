@@ -55,8 +55,8 @@ export function isSuppliedByRequester(request: AdmissionRequest, stored: ImagePl
 }
 
 /**
- * True if this update may take back a digest that somebody has supplied. That is for the same field
- * manager, and for `kubectl rollout undo`, which undoes a release of any tool.
+ * True if this update may remove a digest that somebody has supplied. The same field manager may,
+ * and so may `kubectl rollout undo`, which undoes a release of any tool.
  */
 export function mayTakeBack(request: AdmissionRequest, stored: ImagePlace): boolean {
   const manager = findSupplier(request, stored)

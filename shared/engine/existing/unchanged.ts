@@ -111,9 +111,9 @@ export function changesTemplate({ request }: RequestView): boolean {
 }
 
 /**
- * True for an update under `pin: pods` that gives a template with tags other Pods. They will run what
- * the tags point to now, so those count as new images. A rollout onto an unsigned build is then
- * denied before it deletes a healthy Pod.
+ * True for an update under `pin: pods` that changes a Pod template which has tags. The new Pods will
+ * run what the tags point to now, so the tags count as new images. A rollout onto an unsigned build
+ * is then denied before it deletes a healthy Pod.
  */
 export async function rollsOutTags(view: RequestView, run: EngineRun): Promise<boolean> {
   const { request } = view

@@ -21,8 +21,13 @@ export function warnOfIgnoredAnnotation(request: AdmissionRequest): string[] {
 }
 
 /** Warns of each digest that is written although the annotation asks for none. */
-export function warnOfUnwantedPins(request: AdmissionRequest, written: readonly Pin[]): string[] {
+export function warnOfUnwantedPins(
+  request: AdmissionRequest,
+  pins: readonly Pin[],
+  digests: ReadonlyMap<string, string>,
+): string[] {
   if (isPod(request) || getAnnotation(request.object, PIN_ANNOTATION) !== 'pods') return []
+  const written = pins.filter(({ image, isWritten }) => isWritten && digests.has(image))
   return written.map(
     ({ policy, image }) =>
       `policy ${policy.name} has pinned ${image} despite ${PIN_ANNOTATION}: pods, because it does not verify that image in every Pod of this object`,
