@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { Command, Option } from 'commander'
+import { DEPLOYING_VARIABLE } from '#cli/common/build/deploying.ts'
 import {
   type BundleReport,
   bundleFunctions,
@@ -178,6 +179,7 @@ interface BuildData {
 function text(io: Io, { deployment, policies, clusters, bundles, cel = [] }: BuildData): string {
   const { bold, dim } = io.colors
   const head = `deployment ${deployment.slice(0, 12)}: ${countAndList(policies, 'policy', 'policies')}, ${countAndList(clusters, 'cluster')}`
+  if (io.env[DEPLOYING_VARIABLE] && cel.length === 0) return `${bold(head)}\n`
   const rows = bundles.map((bundle) => row(io, bundle))
   const size = kilobytes(bundles[0]?.deploymentBytes ?? 0)
   const legend = `start: loaded at the start; ahead: loaded with it; all: with the chunks that are loaded when first needed; the deployment adds ${size}`

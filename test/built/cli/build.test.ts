@@ -31,6 +31,17 @@ test('build says in which order to deploy and to apply webhooks', async () => {
   expect(out).toMatch(/policy removed +run .* then deploy this/)
 })
 
+test.each([
+  ['by itself', {}, true],
+  ['under deploy', { COUNTERSIGN_DEPLOYING: 'true' }, false],
+])('build prints its notes, and sizes only when run by itself: %s', async (_, env, hasSizes) => {
+  const args = ['--config', path.join(folder, 'countersign.yaml'), '--out', `${folder}/out`]
+  const { out, err } = await countersign(['build', '--target=cloudflare', ...args], { env })
+  expect(err).toContain('placeholder')
+  expect(out).toMatch(/^deployment \w+: /)
+  expect(out.includes(' KB')).toBe(hasSizes)
+})
+
 test("build --target writes that target's bundles, and removes those of an older build", async () => {
   const out = path.join(folder, 'out')
   const build = async (target: string) => {
