@@ -18,7 +18,7 @@ export async function deployCloudflare(job: Job): Promise<Deployed> {
     )
   }
   const { webhooks, controller } = await readVariableFiles(job)
-  await tools.run('npm', ['run', '--silent', 'build'])
+  await tools.build()
   const endpoint = await deployWorker(job, openWrangler(job, 'dist/wrangler.json', webhooks))
   if (hasController) await openWrangler(job, 'dist/wrangler.controller.json', controller).deploy()
   return { endpoint, isDryRun: isDryRun(args) }

@@ -1,6 +1,14 @@
-import { type ChildProcessWithoutNullStreams, type StdioOptions, spawn } from 'node:child_process'
+import {
+  type ChildProcess,
+  type ChildProcessWithoutNullStreams,
+  type StdioOptions,
+  spawn,
+} from 'node:child_process'
 import { existsSync } from 'node:fs'
 import path from 'node:path'
+import { createInterface } from 'node:readline'
+import { stripVTControlCharacters } from 'node:util'
+import { DEPLOYING_VARIABLE } from '#cli/common/build/deploying.ts'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
@@ -15,6 +23,26 @@ interface RunOptions {
   env?: Readonly<Record<string, string>>
   /** It removes what the command has made, so it runs after an interruption too. */
   cleansUp?: boolean
+}
+
+interface QuietOptions extends RunOptions {
+  /** The lines of either stream that are shown. With it, a terminal also shows the latest line. */
+  summary?: RegExp
+  /** Matches the standard error of a failure that the caller deals with, which is then not shown. */
+  expected?: RegExp
+}
+
+/** How many of its last lines a failed program shows. Its errors come last, after a plan or a table. */
+const SHOWN_LINES = { stdout: 20, stderr: 200 }
+
+/** A program that ran quietly has failed. */
+export class ToolFailed extends CommandError {
+  readonly stderr: string
+
+  constructor(message: string, stderr: string) {
+    super(message)
+    this.stderr = stderr
+  }
 }
 
 /** Runs the user's deployment tools in the project, with the user's terminal and credentials. */
@@ -37,7 +65,14 @@ export class Tools {
       .find(existsSync)
   }
 
-  /** Runs a program and shows its output. Throws `CommandError` if it fails. */
+  /** Runs the project's build, which then prints its notes and errors, but no sizes. */
+  build(env: RunOptions['env'] = {}): Promise<void> {
+    return this.run('npm', ['run', '--silent', 'build'], {
+      env: { ...env, [DEPLOYING_VARIABLE]: 'true' },
+    })
+  }
+
+  /** Gives a program the terminal, so that it can ask the user. Throws `CommandError` if it fails. */
   async run(name: string, args: readonly string[], options: RunOptions = {}): Promise<void> {
     await this.#spawn(name, args, 'inherit', options)
   }
@@ -45,6 +80,40 @@ export class Tools {
   /** Like `run`, but returns the standard output instead of showing it. */
   read(name: string, args: readonly string[], options: RunOptions = {}): Promise<string> {
     return this.#spawn(name, args, 'pipe', options)
+  }
+
+  /**
+   * Runs a program that cannot ask the user, and returns its standard output without colours. Only the
+   * summary is shown, and the errors if it fails. Throws `ToolFailed`.
+   */
+  async runQuietly(
+    name: string,
+    args: readonly string[],
+    options: QuietOptions = {},
+  ): Promise<string> {
+    const { out, err, status } = this.#io
+    const child = this.#start(name, args, 'pipe', options) as ChildProcessWithoutNullStreams
+    child.stdin.on('error', () => undefined).end(options.input)
+    const keepLines = (input: NodeJS.ReadableStream) => {
+      const lines: string[] = []
+      createInterface({ input }).on('line', (text) => {
+        const line = stripVTControlCharacters(text)
+        lines.push(line)
+        if (options.summary === undefined || line.trim() === '') return
+        const isShown = options.summary.test(line)
+        status?.(isShown ? '' : `${name}: ${line.trim()}`)
+        if (isShown) out(`${line}\n`)
+      })
+      return lines
+    }
+    const [stdout, stderr] = [keepLines(child.stdout), keepLines(child.stderr)]
+    const failure = await waitForEnd(child, name, args)
+    status?.('')
+    if (failure === undefined) return stdout.join('\n')
+    const errors = stderr.join('\n')
+    const last = [...stdout.slice(-SHOWN_LINES.stdout), ...stderr.slice(-SHOWN_LINES.stderr)]
+    if (last.length > 0 && !options.expected?.test(errors)) err(`${last.join('\n')}\n`)
+    throw new ToolFailed(failure, errors)
   }
 
   /** Starts a program whose three streams are the caller's. */
@@ -81,16 +150,22 @@ export class Tools {
     child.stdin?.on('error', () => undefined).end(input)
     const chunks: Buffer[] = []
     child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk))
-    const failure = await new Promise<string | undefined>((resolve) => {
-      child.on('error', (thrown) => resolve(`could not be run: ${fileReason(thrown)}`))
-      child.on('close', (code, signal) =>
-        resolve(code === 0 ? undefined : `ended with ${signal ?? `exit code ${code}`}`),
-      )
-    })
-    // Later arguments may be secrets, such as `-var=password=…`.
-    if (failure !== undefined) throw new CommandError(`${name} ${args[0]} ${failure}`)
+    const failure = await waitForEnd(child, name, args)
+    if (failure !== undefined) throw new CommandError(failure)
     return Buffer.concat(chunks).toString()
   }
+}
+
+/** Says how the program has failed, if it has. */
+function waitForEnd(child: ChildProcess, name: string, args: readonly string[]) {
+  // Later arguments may be secrets, such as `-var=password=…`.
+  const command = `${name} ${args[0]}`
+  return new Promise<string | undefined>((resolve) => {
+    child.on('error', (thrown) => resolve(`${command} could not be run: ${fileReason(thrown)}`))
+    child.on('close', (code, signal) =>
+      resolve(code === 0 ? undefined : `${command} ended with ${signal ?? `exit code ${code}`}`),
+    )
+  })
 }
 
 function describeMissing(name: string): string {
