@@ -1,43 +1,72 @@
-import { SignatureV4 } from '@smithy/signature-v4'
-import { type AwsPlatform, getAwsClient } from '#functions/adapters/aws/client.ts'
-import { loadCredentials } from '#functions/adapters/aws/errors.ts'
-import { getServiceUrl } from '#functions/adapters/aws/service-url.ts'
-import { createRequestHandler } from '#functions/adapters/aws/transport.ts'
-import { KMS } from '#functions/adapters/kms/aws.ts'
-import { nodeFetch } from '#functions/adapters/network-node.ts'
-import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import * as z from 'zod'
+import { CommandError } from '#cli/common/errors.ts'
+import type { Io } from '#cli/common/io.ts'
+import { getErrorName, getStatus } from '#functions/adapters/aws/errors.ts'
+import { LambdaClient } from './lambda-client.ts'
+import { cannotStart } from './lambda-errors.ts'
+import {
+  type AtVersion,
+  LATEST,
+  type LambdaFunction,
+  parseArn,
+  toName,
+} from './lambda-functions.ts'
+import { VersionDown } from './rollout.ts'
 
-/** A call of Lambda's REST API. */
-export interface LambdaCall {
-  region: string
-  method: 'GET' | 'POST' | 'PUT'
-  /** Escaped already. */
-  path: string
-  body?: object
-}
+/** What Lambda returns for a function that has thrown, exited or timed out. */
+const FAILED = z.object({ errorMessage: z.string() })
 
-/** Returns the status, and the JSON of a successful response. Throws what `describeAwsError` explains. */
-export async function callLambda(
-  platform: AwsPlatform,
-  { region, method, path, body }: LambdaCall,
-  abortSignal: AbortSignal,
-): Promise<{ status: number; json: unknown }> {
-  // This client only lends its credentials and its SHA-256.
-  const client = getAwsClient(platform, KMS, { region })
-  await loadCredentials(client)
-  const { credentials, sha256 } = client.config
-  const { protocol, hostname, host, port } = getServiceUrl('Lambda', region, platform)
-  const request = await new SignatureV4({ service: 'lambda', region, credentials, sha256 }).sign({
-    method,
-    protocol,
-    hostname,
-    ...(port !== '' && { port: Number(port) }),
-    path,
-    headers: { host, ...(body && { 'content-type': 'application/json' }) },
-    ...(body && { body: JSON.stringify(body) }),
-  })
-  const handler = createRequestHandler(nodeFetch, { maxResponseBytes: LAMBDA_MAX_BODY_BYTES })
-  const { response } = await handler.handle(request, { abortSignal })
-  const { statusCode: status } = response
-  return { status, json: status < 300 ? await new Response(response.body).json() : undefined }
+/** The calls to Lambda that a deployment makes. They throw `CommandError`. */
+export class LambdaApi {
+  readonly #client: LambdaClient
+  readonly #signal: AbortSignal
+
+  constructor(io: Io, profile: string | undefined) {
+    this.#client = new LambdaClient(io, profile)
+    this.#signal = io.signal
+  }
+
+  /** The version behind the function's alias. There is none if either was deleted. */
+  async readAlias({ arn, alias }: LambdaFunction): Promise<string | undefined> {
+    const call = this.#describe('GetAlias', arn)
+    const found = await this.#client
+      .call(call, (lambda, options) => lambda.getAlias({ FunctionName: arn, Name: alias }, options))
+      .catch((thrown: Error) => {
+        if (getStatus(thrown.cause) !== 404) throw thrown
+      })
+    if (found === undefined) return undefined
+    if (found.FunctionVersion !== undefined) return found.FunctionVersion
+    throw new CommandError(`${call.what}: the response names no version`)
+  }
+
+  async moveAlias({ arn, alias, version }: AtVersion): Promise<void> {
+    const input = { FunctionName: arn, Name: alias, FunctionVersion: version }
+    await this.#client.call(this.#describe('UpdateAlias', arn), (lambda, options) =>
+      lambda.updateAlias(input, options),
+    )
+  }
+
+  /** Throws `VersionDown` if the version itself crashes or cannot start. */
+  async invoke(invoked: AtVersion, body: object): Promise<unknown> {
+    const { arn, version } = invoked
+    const FunctionName = version === LATEST ? arn : `${arn}:${version}`
+    const input = { FunctionName, Payload: JSON.stringify(body) }
+    const result = await this.#client
+      .call(this.#describe('InvokeFunction', FunctionName), async (lambda, options) => {
+        const { Payload } = await lambda.invoke(input, options)
+        return JSON.parse(Payload?.transformToString() || 'null')
+      })
+      .catch((thrown: Error) => {
+        if (!cannotStart(thrown.cause)) throw thrown
+        const name = getErrorName(thrown.cause)
+        throw new VersionDown(`Lambda cannot start ${toName(invoked)}, and answered ${name}`)
+      })
+    if (!FAILED.safeParse(result).success) return result
+    throw new VersionDown(`${toName(invoked)} has crashed or timed out: its log has the error`)
+  }
+
+  #describe(action: string, arn: string) {
+    const { region } = parseArn(arn)
+    return { what: `lambda:${action} on ${arn}`, region, signal: this.#signal }
+  }
 }

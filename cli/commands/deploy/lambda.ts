@@ -1,12 +1,7 @@
 import * as z from 'zod'
 import type { Job } from './job.ts'
-import {
-  type AtVersion,
-  LATEST,
-  LambdaApi,
-  type LambdaFunction,
-  toName,
-} from './lambda-functions.ts'
+import { LambdaApi } from './lambda-api.ts'
+import { type AtVersion, LATEST, type LambdaFunction, toName } from './lambda-functions.ts'
 import { CHECKED, type Rollout, TRUSTED, type Version } from './rollout.ts'
 
 /** IAM takes a few seconds to apply a changed policy. Milliseconds. */
@@ -27,7 +22,7 @@ export function openLambdaRollout<Deployed extends LambdaFunction>(
   template: LambdaTemplate<Deployed>,
   profile?: string,
 ): Rollout {
-  const api = new LambdaApi(job, profile)
+  const api = new LambdaApi(job.io, profile)
   let serving: AtVersion<Deployed>[] = []
   let kept: AtVersion<Deployed>[] = []
 

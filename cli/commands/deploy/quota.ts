@@ -1,12 +1,11 @@
 import * as z from 'zod'
+import { refuseInterrupted } from '#cli/common/errors.ts'
+import type { Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
-import { type AwsPlatform, getRegion } from '#functions/adapters/aws/client.ts'
-import { describeAwsError } from '#functions/adapters/aws/errors.ts'
-import { nodeFetch } from '#functions/adapters/network-node.ts'
-import { withTimeout } from '#shared/timeout.ts'
+import { getRegion } from '#functions/adapters/aws/client.ts'
 import type { AwsChoices } from './aws-choices.ts'
 import type { Job } from './job.ts'
-import { callLambda } from './lambda-api.ts'
+import { LambdaClient } from './lambda-client.ts'
 
 /** Lambda lets no function reserve the last 100 concurrent executions of an account's region. */
 const ALWAYS_UNRESERVED = 100
@@ -41,11 +40,7 @@ export async function warnOfLowQuota(
 ): Promise<void> {
   if (isRepeat) return
   const limit =
-    region === undefined
-      ? 'the config has no kms.region'
-      : await withTimeout(io.signal, TIMEOUT_MS, 'Lambda', (signal) =>
-          readLimit({ env: io.env, fetch: nodeFetch, profile }, region, signal),
-        ).catch((thrown) => describeAwsError(thrown).reason)
+    region === undefined ? 'the config has no kms.region' : await readLimit(io, profile, region)
   if (typeof limit === 'string') {
     io.err(`note: the account's Lambda concurrency was not checked: ${limit}\n`)
     return
@@ -70,10 +65,13 @@ export async function warnOfLowQuota(
 }
 
 /** Calls GetAccountSettings, and returns the limits or why it could not read them. */
-async function readLimit(platform: AwsPlatform, region: string, signal: AbortSignal) {
-  const call = { region, method: 'GET', path: '/2016-08-19/account-settings' } as const
-  const { status, json } = await callLambda(platform, call, signal)
-  if (status === 403) return 'Lambda answered 403; the check needs lambda:GetAccountSettings'
-  if (status !== 200) return `Lambda answered ${status}`
-  return SETTINGS.parse(json).AccountLimit
+async function readLimit(io: Io, profile: string | undefined, region: string) {
+  const what = 'lambda:GetAccountSettings'
+  const call = { what, region, signal: io.signal, attempts: 2, timeoutMs: TIMEOUT_MS }
+  const settings = await new LambdaClient(io, profile)
+    .call(call, (lambda, options) => lambda.getAccountSettings({}, options))
+    .catch((thrown: Error) => thrown.message)
+  refuseInterrupted(io.signal)
+  if (typeof settings === 'string') return settings
+  return SETTINGS.safeParse(settings).data?.AccountLimit ?? `${what}: the response has no limits`
 }

@@ -7,8 +7,8 @@ import type { LoginCodes } from '../login/codes.ts'
 import { getFetch } from '../ports.ts'
 import type { AwsPlatform } from './client.ts'
 import { THROTTLING } from './errors.ts'
-import { getServiceUrl } from './service-url.ts'
 import { signStsForm } from './sts-form.ts'
+import { getStsUrl } from './sts-url.ts'
 
 export interface StsCall<Result> {
   action: string
@@ -29,7 +29,7 @@ export async function callSts<Result>(
 ): Promise<Result> {
   const { action, form, region } = call
   // Not every call exists at the global endpoint of STS.
-  const url = getServiceUrl('STS', region, platform)
+  const url = getStsUrl(region, platform)
   const body = new URLSearchParams({ Action: action, Version: '2011-06-15', ...form }).toString()
   const headers = await signStsForm({ url, body, region }, platform, codes)
   const fetch = createGuardedFetch({

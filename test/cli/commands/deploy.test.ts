@@ -233,14 +233,14 @@ describe("deploy reads the account's Lambda concurrency once, and goes on", () =
       URLS,
       /not checked.*lambda:GetAccountSettings/,
     ],
-    ['an outage', 'aws', { status: 503 }, URLS, /not checked: Lambda answered 503/],
+    ['an outage', 'aws', { status: 503 }, URLS, /not checked: .*Lambda answered 503/],
   ])('with %s, for %s', async (_, target, settings, endpoint, advice) => {
     const scripts = { cdk: '', osls, tofu: printOutputs(URLS) }
     const { deploy, account, set } = await createProject(`--target ${target}`, scripts)
     Object.assign(account, settings)
     await set(endpoint, 'endpoint')
     const { code, err } = await deploy()
-    expect([code, account.askedBy.length]).toEqual([0, 1])
+    expect([code, account.askedBy.length]).toEqual([0, account.status === 503 ? 2 : 1])
     if (advice === undefined) expect(err).not.toMatch(/concurren/i)
     else expect(err).toMatch(advice)
   })
