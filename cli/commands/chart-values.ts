@@ -16,12 +16,18 @@ export function chartValuesCommand(cli: Cli): Command {
 async function run(io: Io, configFile: string): Promise<ExitCode> {
   const values = await renderChartValues(io, 'chart-values', configFile)
   io.out(`# Written by \`countersign chart-values\`.\n${values}`)
+  // The note stays out of the values, which a pipeline compares with the committed ones.
+  io.err(UNCHECKED)
   return 0
 }
 
+const UNCHECKED =
+  'Helm, Argo CD and Flux do not check a new version before it gets traffic: run `countersign audit --policies policies` before you apply these values, and `countersign status` after.\n'
+
 const HELP = `
 It loads the project as the server does, and prints nothing if that fails. The values have no
-secrets, so they can be committed for Argo CD or Flux.
+secrets, so they can be committed for Argo CD or Flux. Only \`countersign deploy\` checks a new
+version before it gets traffic.
 
 Examples:
   $ countersign chart-values | helm upgrade --install countersign CHART -n countersign -f values.yaml -f -

@@ -83,8 +83,12 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   if (verdict.verdict === 'refused') throw new CommandError(verdict.reason)
   await writeWhole([{ file: out, content: text }])
   report(io, options.output, verdict)
-  if (options.output === 'text') io.out(describeRolloutOrder(deployment))
+  if (options.output === 'text') io.out(describeRolloutOrder(deployment) + adviseChecks(policies))
   return 0
+}
+
+function adviseChecks(policyFolder: string): string {
+  return `Nothing checks these policies before they get traffic: run \`countersign audit --policies ${policyFolder}\` before you upload the bundle, and \`countersign status\` after.\n`
 }
 
 async function check(

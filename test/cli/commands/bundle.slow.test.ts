@@ -66,6 +66,13 @@ describe('bundle', () => {
     expect(out).toContain(data.bundle)
   })
 
+  test('says that nothing checks the policies, and what to run before and after', async () => {
+    const { out } = await make()
+    expect(out.trimEnd().split('\n').at(-1)).toBe(
+      `Nothing checks these policies before they get traffic: run \`countersign audit --policies ${at('policies.json')}\` before you upload the bundle, and \`countersign status\` after.`,
+    )
+  })
+
   test.each([
     ['is carried apart from the others for a controller that audits', { audit: true }, ['later']],
     [

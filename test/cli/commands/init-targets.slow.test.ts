@@ -82,6 +82,13 @@ describe('init --target', () => {
     expect(await read('COUNTERSIGN.md')).toContain(upgrade)
   })
 
+  test('says that nothing checks a server that is restarted by hand', async () => {
+    await init('--target server --endpoint https://admission.shop.test')
+    expect(await read('COUNTERSIGN.md')).toMatch(
+      /audit --policies policies.*# Nothing checks a restarted server.* serve .*countersign status/s,
+    )
+  })
+
   test('keeps a given packed file in the project', async () => {
     await writeFile(inside('given.tgz'), 'packed')
     const options = ['--target', 'cloudflare', '--package', inside('given.tgz')]
