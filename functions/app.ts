@@ -14,6 +14,7 @@ import type { AuthenticateOptions } from './middleware/authenticate.ts'
 import type { CheckOptions } from './middleware/check.ts'
 import { type ConcurrencyOptions, InFlightReviews } from './middleware/concurrency.ts'
 import type { DeadlineOptions } from './middleware/deadline.ts'
+import type { TryLogins } from './middleware/dry-run.ts'
 import {
   type App,
   type Env,
@@ -24,7 +25,6 @@ import {
   toApp,
 } from './middleware/http.ts'
 import type { LogOptions } from './middleware/log.ts'
-import type { TryLogins } from './middleware/probe.ts'
 import type { ReviewOptions } from './middleware/review.ts'
 import type { FollowOptions, RefreshableApp } from './policy-bundle/refresher.ts'
 

@@ -9,8 +9,11 @@ import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import { type AuditFinding, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
 import { describeFirstWarnings } from '#shared/tools/fleet/audit/warnings.ts'
-import { judgeLogin } from '#shared/tools/fleet/inspect/logins.ts'
-import { type AppliedWebhooks, checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
+import {
+  type AppliedWebhooks,
+  checkWebhooks,
+} from '#shared/tools/fleet/inspect/cluster/other-cluster.ts'
+import { judgeLogin } from '#shared/tools/fleet/inspect/functions/logins.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
 import type { ListResult } from '#shared/tools/fleet/replacements/result.ts'

@@ -1,5 +1,5 @@
 import { Hono } from 'hono/tiny'
-import { reportSeenImage } from '#shared/admission/probe-image.ts'
+import { reportSeenImage } from '#shared/admission/dry-run/image.ts'
 import { admitted, errorDecision } from '#shared/admission/response.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { createMutate } from '#shared/engine/mutate.ts'

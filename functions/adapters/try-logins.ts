@@ -1,4 +1,4 @@
-import type { LoginResult } from '#shared/admission/probe-logins.ts'
+import type { LoginResult } from '#shared/admission/dry-run/logins.ts'
 import { hasRight, type Right } from '#shared/cluster/access-review.ts'
 import type { ClusterApi, ClusterConfig, Config, VaultConfig } from '#shared/deployment/config.ts'
 import { type LoginName, listLogins } from '#shared/deployment/logins.ts'

@@ -6,8 +6,8 @@ import {
   type CheckQuestion,
   formatCheckResults,
   parseCheckQuestion,
-} from '#shared/admission/probe-checks.ts'
-import { hashCaller } from '#shared/admission/probe-report.ts'
+} from '#shared/admission/dry-run/checks.ts'
+import { hashCaller } from '#shared/admission/dry-run/report.ts'
 import { admitted, denied, toReview } from '#shared/admission/response.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'

@@ -1,5 +1,5 @@
 import type { App, Bindings } from '#functions/middleware/http.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import type { AdmissionResponse } from '#shared/admission/types.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
@@ -32,10 +32,10 @@ export async function checkDirectly(
     uid: 'check',
     kind: { group: '', version: 'v1', kind: 'Pod' },
     resource: { group: '', version: 'v1', resource: 'pods' },
-    name: PROBE_POD,
+    name: DRY_RUN_POD,
     namespace: stringAt(pod, 'metadata', 'namespace'),
     operation: 'CREATE',
-    userInfo: { username: PROBE_POD, groups: ['system:authenticated'] },
+    userInfo: { username: DRY_RUN_POD, groups: ['system:authenticated'] },
     object: pod,
     dryRun: true,
   }

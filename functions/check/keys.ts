@@ -8,8 +8,8 @@ import {
 } from '#functions/adapters/ports.ts'
 import { SecretError } from '#functions/adapters/secrets/source.ts'
 import { readVariable } from '#functions/adapters/variables.ts'
-import { hashProbePath } from '#shared/admission/probe.ts'
-import type { CheckResult } from '#shared/admission/probe-checks.ts'
+import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
+import { hashPath } from '#shared/admission/dry-run/pod.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { toAdmissionError, toPublicError } from '#shared/errors.ts'
@@ -81,9 +81,7 @@ export function trySecrets({ config, platform, signal, permit }: KeyOptions): Pr
   }
   return [...new Set(listAdmissionVariables(config))]
     .filter((name) => isStored(config, name))
-    .map((name) =>
-      toResult({ type: 'secret', name: hashProbePath(name, platform.hash) }, read(name)),
-    )
+    .map((name) => toResult({ type: 'secret', name: hashPath(name, platform.hash) }, read(name)))
 }
 
 /** Only the message about a policy's key is passed on, as a denial would pass it on. */

@@ -1,4 +1,4 @@
-import type { CheckQuestion } from '#shared/admission/probe-checks.ts'
+import type { CheckQuestion } from '#shared/admission/dry-run/checks.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'

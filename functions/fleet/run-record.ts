@@ -1,6 +1,6 @@
 import { METRICS_NAMESPACE } from '#functions/middleware/metrics.ts'
 import type { ImageCoverage } from '#shared/tools/fleet/audit/report.ts'
-import type { FunctionsState } from '#shared/tools/fleet/inspect/functions.ts'
+import type { FunctionsState } from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
 
 /** What one run of the controller found and did in one cluster. What it did not get to is absent. */

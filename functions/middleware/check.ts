@@ -1,5 +1,5 @@
 import type { MiddlewareHandler } from 'hono'
-import { CHECK_ANNOTATION, isProbe } from '#shared/admission/probe.ts'
+import { CHECK_ANNOTATION, isDryRunPod } from '#shared/admission/dry-run/pod.ts'
 import type { InstanceState } from '#shared/engine/instance.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import { stringAt } from '#shared/json/fields.ts'
@@ -21,7 +21,7 @@ export function check(
   return async (c, next) => {
     const request = c.get('request')
     const question =
-      isProbe(request) && stringAt(request.object, 'metadata', 'annotations', CHECK_ANNOTATION)
+      isDryRunPod(request) && stringAt(request.object, 'metadata', 'annotations', CHECK_ANNOTATION)
     // Without valid policies, the handler says so.
     return question && answerCheck && !c.env.refused ? answerCheck(c, question, create) : next()
   }

@@ -7,10 +7,10 @@ import { type AdmissionError, toAdmissionError, toPublicError } from '#shared/er
 import { lazy } from '#shared/lazy.ts'
 import { AUDIT_POLICY_SET, admitInAuditMode } from '#shared/policy/decide.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
+import type { AnswerDryRun } from './dry-run.ts'
 import { formatResponse } from './explanation.ts'
 import { type Env, jsonReply, respond } from './http.ts'
 import type { LogVariables, Outcome } from './log.ts'
-import type { AnswerProbe } from './probe.ts'
 
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
 
@@ -24,7 +24,7 @@ export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
   policySet: string
   phase: Phase
   /** Set for the dry run with which `countersign sync` tests the webhooks. */
-  answerProbe?: AnswerProbe
+  answerDryRun?: AnswerDryRun
   /** Set under `trialUntilDeny`. It admits what no denying policy stands behind. */
   onDenied?: (denial: EngineDecision) => EngineDecision
 }
@@ -96,7 +96,7 @@ export function respondWithReview(
   reached: EngineDecision,
   error: AdmissionError | undefined,
 ): Response {
-  const decision = withProbeAnswer(c, reached, error)
+  const decision = withDryRunAnswer(c, reached, error)
   const request = c.get('request')
   const { uid, operation, userInfo } = request
   const username = userInfo.username ?? ''
@@ -104,8 +104,8 @@ export function respondWithReview(
 }
 
 /** The answer comes first, where no limit on warnings cuts it, and says what kept the policies from running. */
-function withProbeAnswer(c: ReviewContext, decision: EngineDecision, error?: AdmissionError) {
-  const answer = c.get('answerProbe')
+function withDryRunAnswer(c: ReviewContext, decision: EngineDecision, error?: AdmissionError) {
+  const answer = c.get('answerDryRun')
   if (answer === undefined) return decision
   const unknown = c.get('call').stale ? undefined : c.get('unknownPolicies')[0]
   const problem = error?.code ?? (unknown && `policy ${unknown} is not deployed`)

@@ -1,6 +1,6 @@
 import type { MiddlewareHandler } from 'hono'
 import type { EmitEvents } from '#functions/events/emit.ts'
-import { isProbe } from '#shared/admission/probe.ts'
+import { isDryRunPod } from '#shared/admission/dry-run/pod.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
@@ -143,7 +143,7 @@ function getCause(
   if (denial === undefined) return undefined
   if (error !== undefined) return 'inconclusive'
   // Its image is in no registry, so each `status` or `sync` would raise the alarm.
-  if (request !== undefined && isProbe(request)) return 'rejected'
+  if (request !== undefined && isDryRunPod(request)) return 'rejected'
   if (denial.code === 503) return 'inconclusive'
   const errors = denial.details?.causes.filter(({ reason }) => ERROR_CAUSES.includes(reason)) ?? []
   if (errors.length === 0) return 'rejected'

@@ -1,5 +1,5 @@
 import type { Context, MiddlewareHandler } from 'hono'
-import { isProbe } from '#shared/admission/probe.ts'
+import { isDryRunPod } from '#shared/admission/dry-run/pod.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
@@ -18,11 +18,11 @@ import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
 import { type ReviewContext, type ReviewVariables, respondToUid } from './decision.ts'
+import type { TryLogins } from './dry-run.ts'
 import { type Bindings, type Env, respond, textReply } from './http.ts'
-import type { TryLogins } from './probe.ts'
 import type { StaleUrl } from './stale-webhook.ts'
 
-const loadProbe = lazy(() => import('./probe.ts'))
+const loadDryRun = lazy(() => import('./dry-run.ts'))
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
 const loadTrial = lazy(() => import('./trial.ts'))
 
@@ -73,9 +73,9 @@ export function review(
     }
     if ('request' in parsed) {
       c.set('request', parsed.request)
-      if (isProbe(parsed.request)) {
-        const { prepareProbeAnswer } = await loadProbe()
-        c.set('answerProbe', await prepareProbeAnswer(c.req.path, c.var, c.env, options))
+      if (isDryRunPod(parsed.request)) {
+        const { prepareDryRunAnswer } = await loadDryRun()
+        c.set('answerDryRun', await prepareDryRunAnswer(c.req.path, c.var, c.env, options))
       }
       c.set('unknownPolicies', unknown)
       if (isStale) {

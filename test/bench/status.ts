@@ -8,12 +8,12 @@ import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
-import { listUrls } from '#shared/tools/fleet/inspect/installation.ts'
-import { getKind, RESOURCES } from '#shared/tools/fleet/inspect/objects.ts'
+import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { getKind, RESOURCES } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { closedPort } from '#test/cluster/parts/ports.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
@@ -125,7 +125,7 @@ async function startApiServers(
     for (const url of listUrls(wanted)) {
       const response = await ask(app, url.path, {
         ...init,
-        body: createDryRunReview(pod, PROBE_POD).body,
+        body: createDryRunReview(pod, DRY_RUN_POD).body,
       })
       warnings.push(...JSON.parse(await response.text()).response.warnings)
     }

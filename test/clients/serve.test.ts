@@ -7,7 +7,7 @@ import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vi
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { writeProject } from '#test/cli/commands/bundle-project.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { BUILT, SOON, serverFile, startServe } from '#test/cluster/parts/serve.ts'
@@ -63,8 +63,8 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
 
   test('it reports the build that the functions of this checkout have', async () => {
     const server = await start('--workers=2')
-    const object = { ...pod('pause:1'), metadata: { name: PROBE_POD } }
-    const body = review({ object, name: PROBE_POD, dryRun: true })
+    const object = { ...pod('pause:1'), metadata: { name: DRY_RUN_POD } }
+    const body = review({ object, name: DRY_RUN_POD, dryRun: true })
     const url = `${server.origin}/v1/prod/${TOKEN}/ivpol/validate`
     const { text } = await call(url, { ca: TLS.ca }, body)
     expect(text).toContain(` version=${packageVersion()} build=${packageBuild()} `)

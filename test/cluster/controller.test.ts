@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { ControllerMetrics } from '#cli/commands/controller/metrics.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { blocksOf, patternOf, readPage } from '#test/docs/pages.ts'
 import { startObjects } from '#test/fakes/object-store.ts'
 import { hashOf } from '#test/fakes/review.ts'
@@ -268,7 +268,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     await publish(2, validatingPolicy({ name: 'a' }, ['true', 'a'], {}, { resources }))
     await stage.project.deploy()
     expect(await runOnce()).toMatchObject({ code: 0, sequence: 2, errors: [] })
-    const probe = pod(images.signed.pinned, { name: PROBE_POD })
+    const probe = pod(images.signed.pinned, { name: DRY_RUN_POD })
     const { stderr } = await ns.kubectl('create --dry-run=server -f -', probe)
     expect(stderr.match(/countersign answered/g)).toHaveLength(3)
     expect(stderr.match(/phase=\w+(?=.* sequence=2)/g)).toEqual(['phase=mutate', 'phase=validate'])

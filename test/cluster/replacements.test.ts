@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest'
-import { createProbePod } from '#shared/tools/fleet/inspect/probe-pod.ts'
+import { createDryRunPod } from '#shared/tools/fleet/inspect/dry-run/pod.ts'
 import { whileAsking } from './parts/load.ts'
 import { testChanges } from './parts/replacements/changes.ts'
 import { testConditions } from './parts/replacements/conditions.ts'
@@ -47,7 +47,7 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
   })
 
   test("the libraries let sync's Pod pass only as a dry run", async () => {
-    const probe = createProbePod('shop', {}, [pushed.web.pinned])
+    const probe = createDryRunPod('shop', {}, [pushed.web.pinned])
     expect((await stage.plane.kubectl('create --dry-run=server -f -', probe)).code).toBe(0)
     expect((await stage.plane.kubectl('create -f -', probe)).stderr).toContain('good-practices')
   })

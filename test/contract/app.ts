@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
+import { listFunctionReports } from '#shared/admission/dry-run/report.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
-import { listProbeReports } from '#shared/admission/probe-report.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
@@ -42,9 +42,12 @@ export function contract(
     })
 
     test.each(PHASES)('%s tells the dry-run Pod its version and build', async (phase) => {
-      const object = { ...pod('pause:1'), metadata: { name: PROBE_POD } }
-      const { text } = await postReview(phase, { object, name: PROBE_POD, dryRun: true })
-      const [report] = listProbeReports(JSON.parse(text).response.warnings.join('\n'), () => true)
+      const object = { ...pod('pause:1'), metadata: { name: DRY_RUN_POD } }
+      const { text } = await postReview(phase, { object, name: DRY_RUN_POD, dryRun: true })
+      const [report] = listFunctionReports(
+        JSON.parse(text).response.warnings.join('\n'),
+        () => true,
+      )
       // This suite runs the Node server from the sources. The clients suite asks the built one.
       const build = name.startsWith('Node server') ? undefined : packageBuild()
       expect([report?.version, report?.build]).toEqual([packageVersion(), build])

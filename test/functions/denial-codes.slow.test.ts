@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
@@ -99,7 +99,7 @@ test.each<[string, Scene]>([
 })
 
 test('the dry-run Pod of status and sync gets its answer with 403, also in an outage', async () => {
-  const request = { name: PROBE_POD, dryRun: true }
+  const request = { name: DRY_RUN_POD, dryRun: true }
   const { status, warnings } = await decide({ ...validating(`${CONFIG_MAP} == 'a'`), request }, 503)
   expect(status.code).toBe(403)
   expect(warnings[0]).toMatch(/^countersign answered \w+$/)

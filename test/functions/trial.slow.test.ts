@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { PROBE_POD } from '#shared/admission/probe.ts'
-import { listProbeReports } from '#shared/admission/probe-report.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
+import { listFunctionReports } from '#shared/admission/dry-run/report.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -388,11 +388,11 @@ describe('status', () => {
     async (deployed, applied, expected) => {
       const admit = await startApiServer(world, pair(releases[deployed], releases[applied]))
       const { warnings } = await admit(
-        create('Pod', signed.tag, { name: PROBE_POD }),
+        create('Pod', signed.tag, { name: DRY_RUN_POD }),
         undefined,
         true,
       )
-      const reports = listProbeReports(warnings.join('\n'), () => true)
+      const reports = listFunctionReports(warnings.join('\n'), () => true)
       expect(reports).toHaveLength(2)
       const problems = judgeStaticWebhooks(reports, releases[deployed].config.clusters[0]!)
       expect(problems.map(({ level, type }) => `${level} ${type}`)).toEqual(expected)

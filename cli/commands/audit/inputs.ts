@@ -27,7 +27,10 @@ import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
 import type { AuditTarget } from '#shared/tools/fleet/audit/fleet.ts'
 import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
-import { type AppliedWebhooks, checkWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
+import {
+  type AppliedWebhooks,
+  checkWebhooks,
+} from '#shared/tools/fleet/inspect/cluster/other-cluster.ts'
 import { listNeeds, needsPods } from '#shared/tools/fleet/needs.ts'
 
 export interface InputOptions {

@@ -6,11 +6,15 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { listTrusted, type Trusted } from '#shared/deployment/trusted.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { withTimeout } from '#shared/timeout.ts'
-import { askForChecks, type PodAnswer } from '#shared/tools/fleet/inspect/checks.ts'
-import { findLostPolicies } from '#shared/tools/fleet/inspect/lost-policies.ts'
-import { listNamespaces } from '#shared/tools/fleet/inspect/probe-pods.ts'
-import { NO_SAMPLE, type Sample, sampleRunningPods } from '#shared/tools/fleet/inspect/sample.ts'
-import { listPodPolicies } from '#shared/tools/fleet/inspect/sampled-pod.ts'
+import { askForChecks, type PodAnswer } from '#shared/tools/fleet/inspect/check/ask.ts'
+import {
+  NO_SAMPLE,
+  type Sample,
+  sampleRunningPods,
+} from '#shared/tools/fleet/inspect/check/sample.ts'
+import { listPodPolicies } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
+import { findLostPolicies } from '#shared/tools/fleet/inspect/cluster/lost-policies.ts'
+import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
 import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from './job.ts'
 import { type Rollout, type Version, VersionDown } from './rollout.ts'

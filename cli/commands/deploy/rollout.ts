@@ -2,7 +2,7 @@ import * as z from 'zod'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Trusted } from '#shared/deployment/trusted.ts'
 import type { JsonObject } from '#shared/json.ts'
-import type { CheckReply } from '#shared/tools/fleet/inspect/checks.ts'
+import type { CheckReply } from '#shared/tools/fleet/inspect/check/ask.ts'
 
 /** What a target implements, so that `deployChecked` can check its new version. */
 export interface Rollout {

@@ -1,8 +1,8 @@
 import { counted } from '#shared/numbers.ts'
 import { policyKey } from '#shared/policy/types.ts'
-import { listFindings } from '#shared/tools/fleet/inspect/check-findings.ts'
-import { isRunning } from '#shared/tools/fleet/inspect/check-pod.ts'
-import { isLimited } from '#shared/tools/fleet/inspect/checks.ts'
+import { isLimited } from '#shared/tools/fleet/inspect/check/ask.ts'
+import { listFindings } from '#shared/tools/fleet/inspect/check/findings.ts'
+import { isRunning } from '#shared/tools/fleet/inspect/check/question.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { ClusterAnswers } from './questions.ts'
 

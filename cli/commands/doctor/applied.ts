@@ -14,7 +14,7 @@ import {
   getWebhooks,
   isWebhookConfiguration,
   MUTATING,
-} from '#shared/tools/fleet/inspect/objects.ts'
+} from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { readReach } from '#shared/tools/webhook/reach.ts'
 import { hasSafeSelector } from '#shared/tools/webhook/selectors.ts'
 import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'

@@ -20,7 +20,7 @@ import { toImageReviewCluster } from '#shared/deployment/image-review-policies.t
 import { counted } from '#shared/numbers.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
-import type { NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
+import type { NamedPolicies } from '#shared/tools/fleet/inspect/functions/routes.ts'
 import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import { describeApplied, loadAppliedWebhooks } from './applied.ts'

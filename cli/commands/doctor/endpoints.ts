@@ -1,5 +1,5 @@
 import type { Endpoints } from '#shared/deployment/endpoints.ts'
-import { getWebhookPath, type NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
+import { getWebhookPath, type NamedPolicies } from '#shared/tools/fleet/inspect/functions/routes.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import type { ProbeTarget } from './types.ts'
 

@@ -6,7 +6,7 @@ import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { createView } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
-import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
+import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
 import { createTestPod, getOutcomes } from './pods.ts'
 
 /** Reports that registries and keys were not tested, because there was no image. */

@@ -8,8 +8,8 @@ import {
   listLaterWebhooks,
   noteLaterWebhooks,
   noteNotLast,
-} from '#shared/tools/fleet/inspect/later-webhooks.ts'
-import { listNamespaces } from '#shared/tools/fleet/inspect/probe-pods.ts'
+} from '#shared/tools/fleet/inspect/dry-run/later-webhooks.ts'
+import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
 import { lastConfigurationName } from '#shared/tools/webhook/names.ts'
 import { findNotListed } from '#shared/tools/webhook/replacements/conditions.ts'
 import type { ProbeTarget } from './types.ts'

@@ -1,13 +1,13 @@
 import { type Diagnosis, ok } from '#cli/common/webhooks/diagnosis.ts'
-import { listLoginResults } from '#shared/admission/probe-logins.ts'
+import { listLoginResults } from '#shared/admission/dry-run/logins.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { createDryRunPod } from '#shared/tools/fleet/inspect/dry-run/pod.ts'
+import { askForLogins } from '#shared/tools/fleet/inspect/dry-run/send.ts'
 import {
   type JudgedLogin,
   judgeFunctionLogins,
   listFunctionLogins,
-} from '#shared/tools/fleet/inspect/logins.ts'
-import { askForLogins } from '#shared/tools/fleet/inspect/probe.ts'
-import { createProbePod } from '#shared/tools/fleet/inspect/probe-pod.ts'
+} from '#shared/tools/fleet/inspect/functions/logins.ts'
 import type { Probe } from './probe.ts'
 import { review } from './reviews.ts'
 
@@ -15,7 +15,7 @@ import { review } from './reviews.ts'
 export async function checkLogins(probe: Probe, phases: readonly Phase[]): Promise<Diagnosis[]> {
   const { config, cluster, now } = probe.target
   if (listFunctionLogins(config, cluster).length === 0) return []
-  const pod = askForLogins(createProbePod('default', {}))
+  const pod = askForLogins(createDryRunPod('default', {}))
   const warnings: string[] = []
   for (const phase of phases) {
     const reviewed = await review(probe, phase, pod)

@@ -9,7 +9,7 @@ import {
   type NamedPolicies,
   POLICIES_UNKNOWN,
   tryRoutes,
-} from '#shared/tools/fleet/inspect/names.ts'
+} from '#shared/tools/fleet/inspect/functions/routes.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { review, withLocalHashes } from './reviews.ts'

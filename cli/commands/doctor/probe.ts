@@ -1,7 +1,7 @@
 import type { MutateErrors } from '#cli/common/explanation.ts'
 import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
-import { explainRefusal } from '#shared/tools/fleet/inspect/front-door.ts'
+import { explainRefusal } from '#shared/tools/fleet/inspect/functions/gateway-errors.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { truncate } from '#shared/truncate.ts'
 import type { Caller, TimedResponse } from './caller.ts'

@@ -10,9 +10,12 @@ import { AUDIT_MODE, AUDIT_POLICY_SET } from '#shared/policy/decide.ts'
 import { POLICY_SCOPES } from '#shared/policy/types.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { CallFailure } from '#shared/tools/apiserver/webhooks/failure.ts'
-import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
-import { type Deployed, judgeReports } from '#shared/tools/fleet/inspect/functions.ts'
-import { type NamedPolicies, withHashes } from '#shared/tools/fleet/inspect/names.ts'
+import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
+import { type NamedPolicies, withHashes } from '#shared/tools/fleet/inspect/functions/routes.ts'
+import {
+  type Deployed,
+  judgeReports,
+} from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
 import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
 import type { TimedResponse } from './caller.ts'

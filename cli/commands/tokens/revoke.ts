@@ -12,7 +12,7 @@ import { parseYaml, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
-import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/installation.ts'
+import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import {
   formatCommand,
   invalid,

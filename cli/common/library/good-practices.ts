@@ -1,4 +1,4 @@
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { VERIFIED_GROUP } from '#shared/tools/webhook/replacements/names.ts'
 import type { Control, ControlTarget } from './control.ts'
 import { LINUX_ONLY, PODS, PODS_AND_DEBUGGING, requireOfContainers, SERVERS } from './pods.ts'
@@ -247,7 +247,7 @@ const CONTROLS: readonly Control[] = [
  * policies come before validating webhooks. A dry run stores nothing.
  */
 const NOT_THE_PROBE = {
-  'not-the-dry-run-of-countersign': `request.?name.orValue('') != '${PROBE_POD}' || !request.?dryRun.orValue(false)`,
+  'not-the-dry-run-of-countersign': `request.?name.orValue('') != '${DRY_RUN_POD}' || !request.?dryRun.orValue(false)`,
 }
 
 export const GOOD_PRACTICES: readonly Control[] = CONTROLS.map((control) =>

@@ -5,7 +5,7 @@ import { CONTROLLER_FILE, readVariableFile } from '#cli/common/variable-files.ts
 import { tryClusterLogin } from '#functions/adapters/try-logins.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
-import { type JudgedLogin, judgeLogin } from '#shared/tools/fleet/inspect/logins.ts'
+import { type JudgedLogin, judgeLogin } from '#shared/tools/fleet/inspect/functions/logins.ts'
 import { note } from '#shared/tools/fleet/inspect/problems.ts'
 
 /** For reading the token and one request, milliseconds. */

@@ -1,4 +1,4 @@
-import { LOGIN_NOTICE_MS } from '#shared/admission/probe-logins.ts'
+import { LOGIN_NOTICE_MS } from '#shared/admission/dry-run/logins.ts'
 import { fromBase64Url, fromUtf8 } from '#shared/bytes.ts'
 import type { ClusterApi } from '#shared/deployment/config.ts'
 

@@ -6,8 +6,8 @@ import type { PlatformName } from '../webhook/platforms.ts'
 import type { WebhookReach } from '../webhook/reach.ts'
 import { getSafeSelector } from '../webhook/selectors.ts'
 import { parseWebhookUrl } from '../webhook/url.ts'
-import { listNamespaces, selectForPods } from './inspect/probe-pods.ts'
-import { getServiceNamespace, listAllWebhooks } from './inspect/refusing-webhooks.ts'
+import { listNamespaces, selectForPods } from './inspect/dry-run/namespaces.ts'
+import { getServiceNamespace, listAllWebhooks } from './inspect/dry-run/refusing-webhooks.ts'
 
 export interface ControllerNamespace {
   namespace: string

@@ -5,7 +5,7 @@ import { labelsIn, matchesLabels } from '../../policy/selector.ts'
 import { compareTexts } from '../../policy/types.ts'
 import type { PlatformName } from '../webhook/platforms.ts'
 import { getSafeSelector } from '../webhook/selectors.ts'
-import { listNamespaces } from './inspect/probe-pods.ts'
+import { listNamespaces } from './inspect/dry-run/namespaces.ts'
 
 export interface PluginNamespace {
   namespace: string

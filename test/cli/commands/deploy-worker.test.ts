@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { sendPastLimit } from '#cli/commands/deploy/workers/calls.ts'
 import { CHECK_BURST, type CheckDebts, takeCheck } from '#functions/check/rate-limit.ts'
-import { formatCheckResults } from '#shared/admission/probe-checks.ts'
+import { formatCheckResults } from '#shared/admission/dry-run/checks.ts'
 
 // The suite `infra` runs wrangler and workerd.
 

@@ -3,12 +3,12 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { denied } from '#shared/admission/response.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { askDirectly } from '#shared/tools/fleet/inspect/direct.ts'
+import { askDirectly } from '#shared/tools/fleet/inspect/functions/direct.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { appWithEngine } from '#test/fakes/app.ts'
 import { ask, type Told } from '#test/fakes/ask.ts'
@@ -102,7 +102,7 @@ describe('the answer of the functions to the test Pod', () => {
     ['is not given to other Pods', 'signed', { dryRun: true, name: 'web' }, /^none$/],
   ])('%s', async (_, name, changes, warning) => {
     const { post } = await deploy()
-    const body = JSON.stringify(review({ name: PROBE_POD, ...changes }))
+    const body = JSON.stringify(review({ name: DRY_RUN_POD, ...changes }))
     const answer = await post(`/v1/prod-eu/${TOKEN}/ivpol/validate/${name}`, body)
     const { allowed, warnings = ['none'] } = JSON.parse(await answer.text()).response
     expect([allowed, warnings[0]]).toEqual([false, expect.stringMatching(warning)])
@@ -113,7 +113,7 @@ describe('the answer of the functions to the test Pod', () => {
     ['none', { refused: new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', ''), isFallback: true }],
   ])('can report the source of the policies as %s', async (source, told) => {
     const { post } = await deploy()
-    const body = JSON.stringify(review({ name: PROBE_POD, dryRun: true }))
+    const body = JSON.stringify(review({ name: DRY_RUN_POD, dryRun: true }))
     const answer = await post(`/v1/prod-eu/${TOKEN}/ivpol/validate`, body, told)
     expect(JSON.parse(await answer.text()).response.warnings[1]).toMatch(
       new RegExp(

@@ -6,7 +6,7 @@ import {
   formatCheckResults,
   listCheckResults,
   parseCheckQuestion,
-} from '#shared/admission/probe-checks.ts'
+} from '#shared/admission/dry-run/checks.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { sampleRunningPods } from '#shared/tools/fleet/inspect/sample.ts'
+import { sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
 import { noteCoverage } from '#shared/tools/fleet/status/coverage.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { podWith } from '#test/fakes/world.ts'

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { checkDirectly } from '#functions/check/direct.ts'
 import { CHECK_BURST, CHECK_INTERVAL_MS } from '#functions/check/rate-limit.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
-import { listCheckResults } from '#shared/admission/probe-checks.ts'
+import { listCheckResults } from '#shared/admission/dry-run/checks.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
 import { objectAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { createCheckPod } from '#shared/tools/fleet/inspect/check-pod.ts'
-import type { ProbeOutcome } from '#shared/tools/fleet/inspect/probe.ts'
-import { sampleRunningPods } from '#shared/tools/fleet/inspect/sample.ts'
+import { createCheckPod } from '#shared/tools/fleet/inspect/check/question.ts'
+import { sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
+import type { DryRunOutcome } from '#shared/tools/fleet/inspect/dry-run/send.ts'
 import { askForVerdicts } from '#shared/tools/fleet/status/verdicts.ts'
 import { review } from '#test/fakes/review.ts'
 import { podWith } from '#test/fakes/world.ts'
@@ -59,7 +59,7 @@ describe('what a check may use and conclude', () => {
       isOwnReport: isOwn,
       isOurWebhook: isOwn,
     }
-    const outcome: ProbeOutcome = { group, result: 'answered', text: '', reports: [] }
+    const outcome: DryRunOutcome = { group, result: 'answered', text: '', reports: [] }
     const { problems } = await askForVerdicts({ ...subject, client }, sample, [outcome])
     expect(problems).toMatchObject([
       { level: 'note', type: 'policy-not-tried', message: expect.stringMatching(message) },
@@ -137,7 +137,7 @@ describe('what a check may use and conclude', () => {
     const askFrom = async (namespace: string) => {
       calls.length = 0
       const request = {
-        name: PROBE_POD,
+        name: DRY_RUN_POD,
         namespace,
         dryRun: true,
         object: createCheckPod(asked, namespace),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { toDecisionRecord } from '#functions/middleware/log.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { admitted, denied } from '#shared/admission/response.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
@@ -55,7 +55,7 @@ test.each([
     new AdmissionError('INTERNAL', 'x'),
   ],
 ])('the cause is %s for %s', (cause, _, dryRun, error) => {
-  const request = parseReview(parseJson(JSON.stringify(review({ name: PROBE_POD, dryRun }))))
+  const request = parseReview(parseJson(JSON.stringify(review({ name: DRY_RUN_POD, dryRun }))))
   const outcome = { policySet: '', request, error, decision: ruled([result('error', 'a')]) }
   expect(toDecisionRecord({ name: 'prod' }, 'validate', outcome, nodeHash).cause).toBe(cause)
 })

@@ -8,7 +8,7 @@ import type { PlatformName } from '#shared/cluster/types.ts'
 import type { EksCluster } from '#shared/deployment/config.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { withOwnListeners, withTimeout } from '#shared/timeout.ts'
-import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/installation.ts'
+import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { recognizeCluster } from '#shared/tools/fleet/recognize.ts'
 
 /** For a cluster's first answer, milliseconds. A kubeconfig often has contexts of clusters that are gone. */

@@ -6,7 +6,7 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import {
   getCollection as getWebhookCollection,
   MUTATING,
-} from '#shared/tools/fleet/inspect/objects.ts'
+} from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import {
   applyAccount,
   describeWrite,

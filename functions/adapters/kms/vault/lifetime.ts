@@ -1,4 +1,4 @@
-import { LOGIN_NOTICE_MS } from '#shared/admission/probe-logins.ts'
+import { LOGIN_NOTICE_MS } from '#shared/admission/dry-run/logins.ts'
 import type { VaultConfig } from '#shared/deployment/config.ts'
 import { getOwn, type JsonObject } from '#shared/json.ts'
 import { type ConnectedPlatform, useStoredToken } from './open.ts'

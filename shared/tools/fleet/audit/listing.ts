@@ -1,5 +1,5 @@
 import { withOwnListeners } from '../../../timeout.ts'
-import type { AppliedWebhooks } from '../inspect/other-cluster.ts'
+import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
 import { type Contents, listContents } from './contents.ts'
 import type { JudgePorts } from './judge.ts'
 import type { SharedPlan } from './plans.ts'

@@ -1,5 +1,5 @@
 import { isMutatingKind, isValidatingKind } from '../../../policy/types.ts'
-import type { AppliedWebhooks } from '../inspect/other-cluster.ts'
+import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
 
 /** What `countersign audit -o json` prints. Every other format is written from it. */
 export interface AuditReport {

@@ -15,7 +15,7 @@ import { findNotListed } from '../../webhook/replacements/conditions.ts'
 import { resolveTarget } from '../../webhook/target.ts'
 import type { GeneratedWebhooks, WebhookOptions } from '../../webhook/types.ts'
 import { parseMinor } from '../../webhook/version.ts'
-import { noteNotLast } from './later-webhooks.ts'
+import { noteNotLast } from './dry-run/later-webhooks.ts'
 import { formatProblem, type Problem } from './problems.ts'
 
 /** One cluster of a deployment. */

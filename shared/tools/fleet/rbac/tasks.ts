@@ -3,7 +3,13 @@ import { grouped } from '../../grouped.ts'
 import { configurationName, DEFAULT_BASE_NAME, lastConfigurationName } from '../../webhook/names.ts'
 import { whySkipped } from '../audit/policies.ts'
 import { AUDIT_RESOURCES } from '../audit/resources.ts'
-import { getCollection, MUTATING, RESOURCES, SYNC_RULES, VALIDATING } from '../inspect/objects.ts'
+import {
+  getCollection,
+  MUTATING,
+  RESOURCES,
+  SYNC_RULES,
+  VALIDATING,
+} from '../inspect/cluster/objects.ts'
 import { isTooWide, listNeeds, listParentNeeds, type ResourceNeed } from '../needs.ts'
 import {
   type RbacRule,
@@ -49,10 +55,15 @@ export function getTaskRights(options: RbacOptions): Rights {
     if (namespace === undefined || missing.length === 0) return []
     return [{ namespace, suffix: '-policies', rules: missing }]
   })
-  const forProbe = { namespace: testNamespace, rules: SYNC_RULES.filter(isForPods) }
-  const probes = tasks.includes('sync') || tasks.includes('replacements')
+  const forDryRun = { namespace: testNamespace, rules: SYNC_RULES.filter(isForPods) }
+  const sendsDryRun = tasks.includes('sync') || tasks.includes('replacements')
   return {
-    grants: [{ rules }, ...getSecondRole(options), ...(probes ? [forProbe] : []), ...inNamespaces],
+    grants: [
+      { rules },
+      ...getSecondRole(options),
+      ...(sendsDryRun ? [forDryRun] : []),
+      ...inNamespaces,
+    ],
     notes: describeNotGranted(options),
   }
 }

@@ -1,7 +1,7 @@
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { VERIFIED_GROUP } from '../../webhook/replacements/names.ts'
-import { getWebhooks } from '../inspect/objects.ts'
+import { getWebhooks } from '../inspect/cluster/objects.ts'
 
 /** The match conditions of these objects that ask the list. */
 export function listQuestions(objects: readonly JsonObject[]): string[] {

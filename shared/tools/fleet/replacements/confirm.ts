@@ -4,7 +4,10 @@ import { agreesWithPinned, describePinnedKeys } from '../../../deployment/key-ha
 import { hashSettings } from '../../../deployment/settings-hash.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
-import { askDirectly, type Caller } from '../inspect/direct.ts'
+import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
+import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
+import { groupStaticWebhooks } from '../inspect/dry-run/webhook-groups.ts'
+import { askDirectly, type Caller } from '../inspect/functions/direct.ts'
 import {
   askThroughCluster,
   type Deployed,
@@ -13,13 +16,10 @@ import {
   type FunctionsState,
   getFunctionsState,
   judgeReports,
-} from '../inspect/functions.ts'
+} from '../inspect/functions/through-cluster.ts'
+import { type CodeVersion, formatVersion, isOtherBuild } from '../inspect/functions/version.ts'
 import { hideUrlTokens, UNKNOWN_TOKEN } from '../inspect/mask.ts'
-import type { ProbeOutcome } from '../inspect/probe.ts'
-import { groupStaticWebhooks } from '../inspect/probe-groups.ts'
-import { listNamespaces } from '../inspect/probe-pods.ts'
 import { DEPLOY, formatProblem, PUBLISH } from '../inspect/problems.ts'
-import { type CodeVersion, formatVersion, isOtherBuild } from '../inspect/version.ts'
 import { generateObjects, type Subject } from '../inspect/wanted.ts'
 
 // Whether the functions run the policies and settings that a refresh has verified with.
@@ -99,19 +99,19 @@ async function ask(asker: Asker): Promise<Fit> {
   const { wanted } = await generateObjects(asker, UNKNOWN_TOKEN, caBundle)
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: [], baseName }, hash)
-  const probed = await askThroughCluster(asker, groups, await listNamespaces(client))
-  const has = (...results: ProbeOutcome['result'][]) =>
-    probed.outcomes.some((each) => results.includes(each.result))
-  if (has('call-failed', 'not-evaluated') || hasValidate(probed.reports)) return probed
+  const dryRun = await askThroughCluster(asker, groups, await listNamespaces(client))
+  const has = (...results: DryRunOutcome['result'][]) =>
+    dryRun.outcomes.some((each) => results.includes(each.result))
+  if (has('call-failed', 'not-evaluated') || hasValidate(dryRun.reports)) return dryRun
   const direct = token === undefined ? undefined : await askDirectly(asker, { token, caBundle })
   if (direct?.state !== undefined)
-    return { ...direct, reports: [...probed.reports, ...direct.reports] }
-  const message = `they cannot be called from here, and ${explainSilence(probed.outcomes)}`
-  return { reports: probed.reports, problems: [{ level: 'unknown', type: 'not-tested', message }] }
+    return { ...direct, reports: [...dryRun.reports, ...direct.reports] }
+  const message = `they cannot be called from here, and ${explainSilence(dryRun.outcomes)}`
+  return { reports: dryRun.reports, problems: [{ level: 'unknown', type: 'not-tested', message }] }
 }
 
 /** Without the stored webhooks, a Pod that nobody has answered does not tell why. */
-function explainSilence(outcomes: readonly ProbeOutcome[]): string {
+function explainSilence(outcomes: readonly DryRunOutcome[]): string {
   const { result = 'unmarked', text } = outcomes.find((each) => each.result !== 'answered') ?? {}
   if (result === 'unmarked')
     return 'no dry-run Pod reached them, so the cluster has no webhooks of this config, or they failed open: run `countersign status`'

@@ -1,6 +1,6 @@
 import { counted } from '../../../numbers.ts'
 import { groupsOf } from '../../grouped.ts'
-import type { FunctionsState } from '../inspect/functions.ts'
+import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import { type Entry, getEntryKey } from './role.ts'
 import type { JudgedEntries, JudgedEntry } from './verdicts.ts'
 

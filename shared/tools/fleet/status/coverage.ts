@@ -7,9 +7,9 @@ import {
   policyId,
   policyKey,
 } from '../../../policy/types.ts'
+import type { Sample } from '../inspect/check/sample.ts'
+import { listPodPolicies } from '../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../inspect/problems.ts'
-import type { Sample } from '../inspect/sample.ts'
-import { listPodPolicies } from '../inspect/sampled-pod.ts'
 import type { Subject } from '../inspect/wanted.ts'
 
 /** What the sample of running Pods shows of the policies and exceptions. `now` is epoch milliseconds. */

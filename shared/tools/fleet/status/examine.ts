@@ -5,30 +5,34 @@ import type { JsonObject } from '../../../json.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
-import { type Applied, compareObjects, readApplied } from '../inspect/applied.ts'
-import { askDirectly, type Caller, type Credentials } from '../inspect/direct.ts'
-import { explainRefusal } from '../inspect/front-door.ts'
-import {
-  askThroughCluster,
-  describeTooOld,
-  type Fit,
-  type ProbedFit,
-} from '../inspect/functions.ts'
-import { noteLaterWebhooks } from '../inspect/later-webhooks.ts'
-import { judgeFunctionLogins, listFunctionLogins } from '../inspect/logins.ts'
-import type { TokenMask } from '../inspect/mask.ts'
+import { sampleRunningPods } from '../inspect/check/sample.ts'
+import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
+import { notePlatform, noteVersion } from '../inspect/cluster/platform.ts'
 import {
   describeBreakGlass,
   listBreakGlass,
   notePlatformExclusions,
-} from '../inspect/namespaces.ts'
-import { notePlatform, noteVersion } from '../inspect/platform.ts'
-import type { ProbeOutcome } from '../inspect/probe.ts'
-import { groupStaticWebhooks, groupWebhooks, type WebhookGroup } from '../inspect/probe-groups.ts'
-import { listNamespaces, type Namespace } from '../inspect/probe-pods.ts'
+} from '../inspect/cluster/uncovered-namespaces.ts'
+import { noteLaterWebhooks } from '../inspect/dry-run/later-webhooks.ts'
+import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
+import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
+import {
+  groupStaticWebhooks,
+  groupWebhooks,
+  type WebhookGroup,
+} from '../inspect/dry-run/webhook-groups.ts'
+import { askDirectly, type Caller, type Credentials } from '../inspect/functions/direct.ts'
+import { explainRefusal } from '../inspect/functions/gateway-errors.ts'
+import { judgeFunctionLogins, listFunctionLogins } from '../inspect/functions/logins.ts'
+import {
+  askThroughCluster,
+  type DryRunFit,
+  describeTooOld,
+  type Fit,
+} from '../inspect/functions/through-cluster.ts'
+import type { CodeVersion } from '../inspect/functions/version.ts'
+import type { TokenMask } from '../inspect/mask.ts'
 import { type Commands, fail, type Problem, unknown } from '../inspect/problems.ts'
-import { sampleRunningPods } from '../inspect/sample.ts'
-import type { CodeVersion } from '../inspect/version.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import { noteCoverage } from './coverage.ts'
@@ -100,7 +104,7 @@ export async function examine(run: Run): Promise<void> {
   const breakGlass = result.breakGlass.map((name) => describeBreakGlass(name, commands))
   if (applied.own.length === 0) {
     result.problems.push(...breakGlass)
-    return probeStatic(run, applied, wanted, namespaces)
+    return testStaticWebhooks(run, applied, wanted, namespaces)
   }
   const differences = compareObjects(applied, wanted, cluster)
   const { state, problems } = judgeWebhooks(applied, wanted, differences, commands)
@@ -110,7 +114,7 @@ export async function examine(run: Run): Promise<void> {
     ...breakGlass,
     ...notePlatformExclusions(namespaces, applied.own, { platform, wanted }),
   )
-  const fit = await probe(run, groupWebhooks(applied.own, hash), namespaces)
+  const fit = await sendDryRun(run, groupWebhooks(applied.own, hash), namespaces)
   const direct =
     token && fit.outcomes.some(isUnmarked) ? await askWhy(run, { token, caBundle }) : undefined
   const isTooOld = direct?.obstacle?.type === 'functions-too-old'
@@ -138,7 +142,7 @@ async function recordList(run: Run, { own }: Applied): Promise<void> {
 /** Functions that are down, too old or those of another cluster are asked nothing more. */
 async function recordVerdicts(
   run: Run,
-  { outcomes }: ProbedFit,
+  { outcomes }: DryRunFit,
   namespaces: readonly Namespace[],
 ): Promise<void> {
   const { result } = run
@@ -151,13 +155,13 @@ async function recordVerdicts(
   result.problems.push(...problems, ...noteCoverage(run, sample))
 }
 
-function probe(run: Run, groups: readonly WebhookGroup[], namespaces: readonly Namespace[]) {
+function sendDryRun(run: Run, groups: readonly WebhookGroup[], namespaces: readonly Namespace[]) {
   const triesLogins = listFunctionLogins(run.deployment.config, run.cluster).length > 0
   return askThroughCluster(run, groups, namespaces, { triesLogins })
 }
 
 /** A cluster that stores no webhooks may have static ones, which only a Pod can show. */
-async function probeStatic(
+async function testStaticWebhooks(
   run: Run,
   applied: Applied,
   wanted: readonly JsonObject[],
@@ -166,8 +170,8 @@ async function probeStatic(
   const { cluster, client, hash, result, commands } = run
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: applied.all, baseName }, hash)
-  const fit = await probe(run, groups, namespaces)
-  const has = (...results: ProbeOutcome['result'][]) =>
+  const fit = await sendDryRun(run, groups, namespaces)
+  const has = (...results: DryRunOutcome['result'][]) =>
     fit.outcomes.some((each) => results.includes(each.result))
   if (has('answered', 'call-failed', 'not-evaluated')) {
     result.webhooks = 'static'
@@ -206,7 +210,7 @@ async function mayHaveStatic(client: KubeClient): Promise<boolean> {
   return !(Number.parseInt(stringAt(body, 'minor'), 10) < FIRST_STATIC_MINOR)
 }
 
-function isUnmarked({ result }: ProbeOutcome): boolean {
+function isUnmarked({ result }: DryRunOutcome): boolean {
   return result === 'unmarked'
 }
 
@@ -216,7 +220,7 @@ function askWhy(run: Run, credentials: Credentials): Promise<Fit | undefined> {
   return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).catch(() => undefined)
 }
 
-function recordFit(run: Run, { state, reports, problems, outcomes }: ProbedFit): void {
+function recordFit(run: Run, { state, reports, problems, outcomes }: DryRunFit): void {
   const { deployment, cluster, now, result } = run
   result.functions = reports
   result.problems.push(...problems, ...compareBuilds(reports, run), ...judgeSettings(reports, run))

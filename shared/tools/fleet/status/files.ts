@@ -1,10 +1,10 @@
-import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { hashAccess, hashSettings } from '../../../deployment/settings-hash.ts'
 import { isOnTrial } from '../../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
+import { type CodeVersion, formatVersion, isOtherBuild } from '../inspect/functions/version.ts'
 import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
-import { type CodeVersion, formatVersion, isOtherBuild } from '../inspect/version.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import { findUnverifiedRewrites } from '../rewrites.ts'
 import type { ClusterStatus } from './report.ts'
@@ -106,7 +106,7 @@ const SAME_CODE =
   'deploy with this command (on a server, from a new image), or run the Countersign that was deployed'
 
 /** Another build protects the cluster all the same, but may lack a fix that this one has. */
-export function compareBuilds(reports: readonly ProbeReport[], own: CodeVersion): Problem[] {
+export function compareBuilds(reports: readonly FunctionReport[], own: CodeVersion): Problem[] {
   const others = new Set(reports.filter((each) => isOtherBuild(each, own)).map(formatVersion))
   if (others.size === 0) return []
   const message = `the functions are build ${[...others].join(' and ')} of Countersign, and this command is ${formatVersion(own)}`
@@ -115,11 +115,11 @@ export function compareBuilds(reports: readonly ProbeReport[], own: CodeVersion)
 
 /** Compares the settings that the functions report with the files', and notes a bundle that ends soon. */
 export function judgeSettings(
-  reports: readonly ProbeReport[],
+  reports: readonly FunctionReport[],
   { deployment, cluster, hash, version, now }: Subject & { version: string; now: number },
 ): Problem[] {
   const comparable = reports.filter((each) => each.version === version && each.config)
-  const isOther = ({ config, settings }: ProbeReport) =>
+  const isOther = ({ config, settings }: FunctionReport) =>
     settings === undefined
       ? config !== hashAccess(deployment.config, cluster, hash)
       : settings !== hashSettings(deployment.config, cluster, hash)

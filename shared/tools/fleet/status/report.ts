@@ -1,7 +1,7 @@
-import type { LoginResult } from '../../../admission/probe-logins.ts'
-import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { LoginResult } from '../../../admission/dry-run/logins.ts'
+import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import type { ObstacleReason } from '../../webhook/replacements/obstacles.ts'
-import type { CheckFinding } from '../inspect/check-findings.ts'
+import type { CheckFinding } from '../inspect/check/findings.ts'
 import type { Problem } from '../inspect/problems.ts'
 
 /** What `countersign status -o json` prints. */
@@ -20,7 +20,7 @@ export interface ClusterStatus {
   /** What came of the dry-run Pod. */
   dryRun: 'answered' | 'failed' | 'unknown'
   /** What each function that answered says it runs. Instances that differ have one entry each. */
-  functions: ProbeReport[]
+  functions: FunctionReport[]
   /** What the files say. The functions run the same if their `policySet` and `mode` are equal. */
   files: { policySet: string; mode: string; deny: string[]; audit: string[] }
   /** The namespaces that the break-glass label takes out of the webhooks. */

@@ -1,4 +1,4 @@
-import { formatVersion } from '../inspect/version.ts'
+import { formatVersion } from '../inspect/functions/version.ts'
 import type { ClusterStatus } from './report.ts'
 
 const COLUMNS = [

@@ -2,13 +2,13 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { stringAt } from '../../../json/fields.ts'
 import { type CompiledPolicy, isImagePolicy, policyId, policyKeys } from '../../../policy/types.ts'
 import { explainForbiddenNamespace } from '../../webhook/platforms.ts'
-import { type CheckFinding, listFindings } from '../inspect/check-findings.ts'
-import { describeFindings } from '../inspect/check-problems.ts'
-import { askForChecks, isLimited, type PodAnswer, type SendPod } from '../inspect/checks.ts'
-import { createAsDryRun, type ProbeOutcome } from '../inspect/probe.ts'
+import { askForChecks, isLimited, type PodAnswer, type SendPod } from '../inspect/check/ask.ts'
+import { type CheckFinding, listFindings } from '../inspect/check/findings.ts'
+import { describeFindings } from '../inspect/check/problems.ts'
+import type { Sample } from '../inspect/check/sample.ts'
+import { listPodPolicies } from '../inspect/check/sampled-pod.ts'
+import { createAsDryRun, type DryRunOutcome } from '../inspect/dry-run/send.ts'
 import { DEPLOY, note, type Problem } from '../inspect/problems.ts'
-import type { Sample } from '../inspect/sample.ts'
-import { listPodPolicies } from '../inspect/sampled-pod.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import type { ClusterStatus } from './report.ts'
 
@@ -16,7 +16,7 @@ import type { ClusterStatus } from './report.ts'
 export async function askForVerdicts(
   subject: Subject & { client: KubeClient },
   sample: Sample,
-  outcomes: readonly ProbeOutcome[],
+  outcomes: readonly DryRunOutcome[],
 ): Promise<Pick<ClusterStatus, 'checks' | 'problems'>> {
   const { client, cluster } = subject
   const send: SendPod = async (pod) => {

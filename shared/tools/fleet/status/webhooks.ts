@@ -1,18 +1,18 @@
-import type { ProbeReport } from '../../../admission/probe-report.ts'
+import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { getRoute } from '../../webhook/url.ts'
-import type { Applied, Change, Differences } from '../inspect/applied.ts'
+import type { Applied, Change, Differences } from '../inspect/cluster/applied.ts'
 import {
   describeObject,
   getKind,
   isPaused,
   listDenyingWebhooks,
   PAUSED_ANNOTATION,
-} from '../inspect/objects.ts'
+} from '../inspect/cluster/objects.ts'
 import { type Commands, fail, note, type Problem, type ProblemType } from '../inspect/problems.ts'
 import type { WebhooksState } from './report.ts'
 
@@ -60,7 +60,7 @@ export function judgeWebhooks(
 
 /** Static webhooks cannot be read, but the functions see from their URLs that a trial has opened them. */
 export function judgeStaticWebhooks(
-  reports: readonly ProbeReport[],
+  reports: readonly FunctionReport[],
   { name, webhooks }: ClusterConfig,
 ): Problem[] {
   if (webhooks?.forceIgnore || !reports.some(({ trial }) => trial === 'ended')) return []

@@ -3,11 +3,15 @@ import { hashAccess } from '../../../deployment/settings-hash.ts'
 import { AdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
-import { askDirectly, type Credentials } from '../inspect/direct.ts'
-import { askThroughCluster, type Deployed, isAboutOtherFiles } from '../inspect/functions.ts'
-import { runsMutations } from '../inspect/objects.ts'
-import { groupWebhooks } from '../inspect/probe-groups.ts'
-import { listNamespaces, type Namespace } from '../inspect/probe-pods.ts'
+import { runsMutations } from '../inspect/cluster/objects.ts'
+import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
+import { groupWebhooks } from '../inspect/dry-run/webhook-groups.ts'
+import { askDirectly, type Credentials } from '../inspect/functions/direct.ts'
+import {
+  askThroughCluster,
+  type Deployed,
+  isAboutOtherFiles,
+} from '../inspect/functions/through-cluster.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import type { SyncRun } from './types.ts'
 

@@ -2,7 +2,7 @@ import { getName, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { fromLastName } from '../../webhook/names.ts'
 import { getRoute } from '../../webhook/url.ts'
-import { listChanges } from '../inspect/applied.ts'
+import { listChanges } from '../inspect/cluster/applied.ts'
 import {
   BINDING,
   getKind,
@@ -12,7 +12,7 @@ import {
   POLICY,
   runsMutations,
   VALIDATING,
-} from '../inspect/objects.ts'
+} from '../inspect/cluster/objects.ts'
 
 export interface Write {
   action: 'apply' | 'delete'

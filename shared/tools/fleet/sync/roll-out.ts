@@ -1,11 +1,11 @@
 import { toAdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
-import { describeObject, getContent } from '../inspect/objects.ts'
-import { type ProbeOptions, probeWebhooks } from '../inspect/probe.ts'
+import { describeObject, getContent } from '../inspect/cluster/objects.ts'
+import { type DryRunOptions, testWebhooks } from '../inspect/dry-run/send.ts'
 import { planWrites } from './plan.ts'
 import { ConcurrentWriteError, Writer } from './writer.ts'
 
-export interface RollOutOptions extends ProbeOptions {
+export interface RollOutOptions extends DryRunOptions {
   /** Reads our objects as they are now. */
   read: () => Promise<JsonObject[]>
 }
@@ -26,12 +26,12 @@ export async function rollOut(
   try {
     await writer.run(stages, settle)
     if (wanted.length === 0) return { untested: [] }
-    if (stages.length === 0) return { untested: await probeWebhooks(stored, options) }
+    if (stages.length === 0) return { untested: await testWebhooks(stored, options) }
     await settle()
     const current = await read()
     const overwritten = writer.findOverwritten(current)
     if (overwritten !== undefined) throw new ConcurrentWriteError(overwritten)
-    return { untested: await probeWebhooks(current, options) }
+    return { untested: await testWebhooks(current, options) }
   } catch (thrown) {
     const error = toAdmissionError(thrown, 'syncing').message
     if (stages.length === 0) return { error, rollback: 'none' }

@@ -3,8 +3,8 @@ import { objectPath } from '../../../cluster/path.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { recordLastApplied, recordSelector } from '../inspect/last-applied.ts'
-import { takeOverFields } from '../inspect/managed-fields.ts'
+import { recordLastApplied, recordSelector } from '../inspect/cluster/last-applied.ts'
+import { takeOverFields } from '../inspect/cluster/managed-fields.ts'
 import {
   describeObject,
   findObject,
@@ -15,8 +15,8 @@ import {
   isPaused,
   isSameContent,
   isWebhookConfiguration,
-} from '../inspect/objects.ts'
-import { type Expected, withPlatformTerms } from '../inspect/platform-terms.ts'
+} from '../inspect/cluster/objects.ts'
+import { type Expected, withPlatformTerms } from '../inspect/cluster/platform-terms.ts'
 import type { Write } from './plan.ts'
 
 /** Tries of a write while only the status or a platform's selectors change under it. */

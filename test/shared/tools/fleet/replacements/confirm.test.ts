@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { hashSettings } from '#shared/deployment/settings-hash.ts'
-import { type Deployed, describeFiles } from '#shared/tools/fleet/inspect/functions.ts'
+import {
+  type Deployed,
+  describeFiles,
+} from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
 import { judgeFit } from '#shared/tools/fleet/replacements/confirm.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'

@@ -4,13 +4,13 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { createController } from '#functions/controller.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { PinnedKeys } from '#shared/deployment/config.ts'
 import { objectsAt, stringsAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { FetchInit, FetchPort } from '#shared/ports.ts'
-import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
+import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
 import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { HOUR_MS } from '#shared/tools/fleet/replacements/role.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
@@ -115,7 +115,7 @@ export async function start(images: Record<string, string>) {
     }
     const headers = new Headers()
     for (const path of urls.length > 0 ? urls : paths) {
-      const { response } = await review(path, createDryRunReview(JSON.parse(pod), PROBE_POD).body)
+      const { response } = await review(path, createDryRunReview(JSON.parse(pod), DRY_RUN_POD).body)
       for (const each of response.warnings) headers.append('warning', `299 - "${each}"`)
     }
     return Response.json({}, { headers })

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
-import { describeBreakGlass, listBreakGlass } from '#shared/tools/fleet/inspect/namespaces.ts'
+import {
+  describeBreakGlass,
+  listBreakGlass,
+} from '#shared/tools/fleet/inspect/cluster/uncovered-namespaces.ts'
 import { compareBuilds, judgeSettings } from '#shared/tools/fleet/status/files.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'

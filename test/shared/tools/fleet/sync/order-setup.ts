@@ -5,10 +5,10 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { createController } from '#functions/controller.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
+import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
 import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import { ask } from '#test/fakes/ask.ts'
@@ -75,7 +75,10 @@ export async function start({ running = 'pods secrets', isPrivate, isOld, fallsB
     const headers = new Headers()
     for (const { clientConfig } of listWebhooks().filter(isForPods)) {
       const path = clientConfig.url ?? clientConfig.service!.path
-      const { response } = await review(path, createDryRunReview(JSON.parse(body), PROBE_POD).body)
+      const { response } = await review(
+        path,
+        createDryRunReview(JSON.parse(body), DRY_RUN_POD).body,
+      )
       for (const each of response.warnings) headers.append('warning', `299 - "${each}"`)
     }
     return Response.json({}, { headers })
@@ -122,7 +125,7 @@ export async function start({ running = 'pods secrets', isPrivate, isOld, fallsB
     getPolicySet: async (resources: string) =>
       getClusterPolicies(await deploy(resources), {}, nodeHash).policySet,
     getWarnings: async (path: string): Promise<string[]> =>
-      (await review(path, createDryRunReview({}, PROBE_POD).body)).response.warnings,
+      (await review(path, createDryRunReview({}, DRY_RUN_POD).body)).response.warnings,
     runNewController: () => createController(embedded, platform)('prod', signal),
     listSent: () =>
       listWebhooks()

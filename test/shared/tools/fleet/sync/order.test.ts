@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { packageVersion } from '#cli/common/package.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { findProbeReports } from '#shared/admission/probe-report.ts'
+import { findFunctionReports } from '#shared/admission/dry-run/report.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { TOKEN } from '#test/functions/policy-bundle/setup.ts'
 import { type Setup, start, useFunctions } from './order-setup.ts'
@@ -97,7 +97,7 @@ test.each([
   ['only if the sequence is a number', `${HASH} ${FIELDS} sequence=soon`, []],
 ])('the fields of a report are read %s', (_, text, sequences) => {
   const paths = [PATH, `${PATH}/another-policy`]
-  expect(findProbeReports(paths, nodeHash, `299 - "countersign reports ${text}"`)).toEqual(
+  expect(findFunctionReports(paths, nodeHash, `299 - "countersign reports ${text}"`)).toEqual(
     sequences.map((sequence) => ({ ...READ, sequence })),
   )
 })

@@ -2,9 +2,8 @@ import { describe, expect, test } from 'vitest'
 import type { PlatformName } from '#shared/cluster/types.ts'
 import { getName } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { findUnstatedChoices } from '#shared/tools/fleet/inspect/choices.ts'
-import { findInstallation } from '#shared/tools/fleet/inspect/installation.ts'
-import { TokenMask } from '#shared/tools/fleet/inspect/mask.ts'
+import { findUnstatedChoices } from '#shared/tools/fleet/inspect/cluster/flag-choices.ts'
+import { findInstallation } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import {
   BINDING,
   getContent,
@@ -12,7 +11,8 @@ import {
   MUTATING,
   POLICY,
   VALIDATING,
-} from '#shared/tools/fleet/inspect/objects.ts'
+} from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { TokenMask } from '#shared/tools/fleet/inspect/mask.ts'
 import { planWrites, type Write } from '#shared/tools/fleet/sync/plan.ts'
 
 const SAFE = { key: 'countersign.dev/break-glass', operator: 'DoesNotExist' }

@@ -1,0 +1,78 @@
+import {
+  formatLoginResult,
+  type LoginResult,
+  TRY_LOGINS_ANNOTATION,
+} from '#shared/admission/dry-run/logins.ts'
+import { formatDryRunAnswer } from '#shared/admission/dry-run/pod.ts'
+import { type FunctionReport, formatFunctionReport } from '#shared/admission/dry-run/report.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { describePinnedKeys } from '#shared/deployment/key-hashes.ts'
+import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
+import type { EngineCall } from '#shared/engine/types.ts'
+import { stringAt } from '#shared/json/fields.ts'
+import type { HashPort } from '#shared/ports.ts'
+import manifest from '../../package.json' with { type: 'json' }
+import { BUILD } from '../adapters/build.ts'
+import type { DeadlineVariables } from './deadline.ts'
+import type { Bindings } from './http.ts'
+import { hasTrialEnded } from './trial.ts'
+
+/** Gives the warnings for the dry-run Pod. `problem` is what kept the policies from running. */
+export type AnswerDryRun = (problem: string | undefined) => string[]
+
+/** Tries the logins that the webhooks use for this cluster. It never rejects. */
+export type TryLogins = (
+  cluster: ClusterConfig,
+  signal: AbortSignal,
+  timeoutMs: number,
+) => Promise<LoginResult[]>
+
+interface DryRunRequest extends Pick<FunctionReport, 'phase' | 'policySet'>, DeadlineVariables {
+  request: AdmissionRequest
+  call: EngineCall
+}
+
+/** Prepares the answer to the dry-run Pod. Older commands compare the first warning exactly. */
+export async function prepareDryRunAnswer(
+  path: string,
+  { phase, policySet, cluster, request, deadline, call }: DryRunRequest,
+  bindings: Bindings,
+  {
+    deployment,
+    hash,
+    tryLogins,
+  }: { deployment: Deployment; hash: HashPort; tryLogins?: TryLogins },
+): Promise<AnswerDryRun> {
+  const { config } = deployment
+  const answer = formatDryRunAnswer(path, hash)
+  const report = formatFunctionReport(path, hash, {
+    phase,
+    version: manifest.version,
+    build: BUILD,
+    policySet,
+    source: getSource(bindings),
+    sequence: bindings.sequence,
+    cluster: cluster.name,
+    mode: cluster.mode ?? 'enforce',
+    config: hashAccess(config, cluster, hash),
+    settings: hashSettings(config, cluster, hash),
+    expires:
+      bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
+    trial: hasTrialEnded(path, call, deployment) ? 'ended' : undefined,
+    keys: phase === 'validate' ? describePinnedKeys(config, hash) : undefined,
+  })
+  const isAsked =
+    stringAt(request.object, 'metadata', 'annotations', TRY_LOGINS_ANNOTATION) === 'true'
+  // The policies get the other half of the time.
+  const tried = isAsked ? await tryLogins?.(cluster, deadline.signal, deadline.timeMs / 2) : []
+  const logins = (tried ?? []).map((result) => formatLoginResult(path, hash, result))
+  return (problem) => [problem ? `${answer}: ${problem}` : answer, report, ...logins]
+}
+
+function getSource({ refused, isFallback, sequence }: Bindings): string {
+  if (refused !== undefined) return 'none'
+  if (isFallback) return 'fallback'
+  return sequence === undefined ? 'build' : 'bundle'
+}

@@ -1,0 +1,112 @@
+import type { Config } from '../../../../deployment/config.ts'
+import { parseReference } from '../../../../image/reference.ts'
+import { type CompiledPolicy, getDraft } from '../../../../policy/types.ts'
+import type { Subject } from '../wanted.ts'
+import type { Evidence } from './findings.ts'
+import { getRegistry } from './sampled-pod.ts'
+
+// Says what to do about a failed check, from the fields of its result.
+
+const ECR_HOST = /^(\d{12})\.dkr[.-]ecr(?:-fips)?\.([a-z0-9-]+)\./
+
+/** By the scheme of a key's reference. */
+const KEY_RIGHTS: Readonly<Record<string, string>> = {
+  awskms:
+    "allow the functions' roles kms:GetPublicKey on it, in its key policy too if it is in another account",
+  hashivault: "give the functions' Vault policy read on the transit key",
+  openbao: "give the functions' OpenBao policy read on the transit key",
+  azurekms: "give the functions' identity the role Key Vault Crypto User on it",
+  gcpkms:
+    "give the functions' service account the roles cloudkms.viewer and cloudkms.verifier on it",
+}
+
+export function adviseOnError(result: Evidence, policy: CompiledPolicy, subject: Subject): string {
+  const { code, host = 'it' } = result
+  switch (code) {
+    case undefined:
+      return `correct the policy in ${policy.source}, and deploy`
+    case 'REGISTRY_UNAUTHORIZED':
+    case 'REGISTRY_NOT_FOUND':
+      return adviseOnLogin(result, policy, subject)
+    case 'REGISTRY_FORBIDDEN_ADDRESS':
+      return result.host === undefined
+        ? 'correct registries.mirrors or registries.allow as the message says, and deploy'
+        : `add ${host} to registries.allow, and deploy`
+    case 'REGISTRY_REFUSED':
+      return `replace the image, or have the administrator of ${host} release it`
+    case 'SIGNATURE_UNSUPPORTED':
+      return `run \`countersign audit --cluster ${subject.cluster.name}\`, which lists the images to sign again`
+    case 'REGISTRY_THROTTLED':
+      return `give the functions a login for ${host} in registries.credentials, or a mirror`
+    case 'REGISTRY_UNREACHABLE':
+    case 'DEADLINE_EXCEEDED':
+      return `check that ${host} is up, that the functions have a route to it, and that they trust its certificate (registries.tls) or, if it has none, that registries.plainHttp lists it`
+    case 'KMS_REFUSED':
+    case 'KMS_REFERENCE_INVALID':
+    case 'KEY_INVALID':
+      return adviseOnKey(result, policy)
+    case 'KMS_UNAVAILABLE':
+      return 'check that the functions have credentials for the key service, and a route to it'
+    case 'CONFIG_INVALID':
+    case 'SECRET_UNAVAILABLE':
+      return 'give the functions the variable or setting that the message names, and deploy'
+    case 'SIGNATURE_LOG_UNKNOWN':
+      return 'run `countersign trust`, and deploy'
+    case 'REVOCATION_UNKNOWN':
+      return `check that the functions have a route to ${host}, and that revocation.allow lists it if it is private`
+    case 'CLUSTER_REFUSED':
+      return `run \`countersign clusters add ${subject.cluster.name} --with api\`, and deploy`
+    default:
+      return `run \`countersign doctor --cluster ${subject.cluster.name}\``
+  }
+}
+
+function adviseOnKey({ attestor }: Evidence, policy: CompiledPolicy): string {
+  const [reference = ''] = policy.attestors
+    .map(getDraft)
+    .filter(({ name }) => name === (attestor ?? name))
+    .flatMap((each) => (each.kind === 'cosign-key' && 'kms' in each.key ? each.key.kms : []))
+  const rights = KEY_RIGHTS[reference.split(':')[0] ?? ''] ?? 'let the functions read it'
+  return `check that ${reference || 'the key'} exists and is enabled, and ${rights}`
+}
+
+function adviseOnLogin(
+  { host = '', answer: { pod } }: Evidence,
+  policy: CompiledPolicy,
+  { deployment: { config }, cluster }: Subject,
+): string {
+  const [, account, region] = ECR_HOST.exec(host) ?? []
+  const hasAmazon = config.registries.credentials.some(({ kind }) => kind === 'amazon')
+  if (account !== undefined && hasAmazon) {
+    const image = pod.images.find((each) => getRegistry(each) === host)
+    const repository = image ? parseReference(image).repository : 'REPOSITORY'
+    const statement = JSON.stringify({
+      Effect: 'Allow',
+      Principal: { AWS: ['MUTATE_ROLE_ARN', 'VALIDATE_ROLE_ARN'] },
+      Action: ['ecr:BatchGetImage', 'ecr:GetDownloadUrlForLayer'],
+    })
+    return `if the functions are not in account ${account}, add this statement to the repository policy of ${repository} in ${region}, with the ARNs of their roles: ${statement}; the roles' own policies must allow the same`
+  }
+  if (policy.credentials !== undefined)
+    return `correct the login for ${host} that the policy's credentials name, and deploy`
+  const own = `give the functions a login that may pull from ${host}: correct its password, or add it to registries.credentials, and deploy`
+  return cluster.pullSecrets?.namespaces.includes(pod.namespace.name)
+    ? `correct the Pod's imagePullSecrets, or ${own}`
+    : own
+}
+
+export function adviseOnSeal({ outcomes: { key } }: Config): string {
+  return key.kind === 'kms'
+    ? `check that the KMS key ${key.key.keyId} is enabled, and allow the functions' roles kms:GenerateMac on it`
+    : `give the functions ${key.secrets.map(({ env }) => env).join(' and ')}, with at least 32 bytes in base64`
+}
+
+export function adviseOnSecret({ name, cause }: Evidence, { secrets }: Config): string {
+  const { service, id = 'its secret' } = secrets?.variables.find((each) => each.name === name) ?? {}
+  const action = service === 'ssm' ? 'ssm:GetParameter' : 'secretsmanager:GetSecretValue'
+  if (cause === 'denied')
+    return `allow the functions' roles ${action} on ${id}, and kms:Decrypt if it has a key of its own`
+  return cause === 'invalid'
+    ? `store a valid value in ${id}`
+    : `check that the functions have a route to the service that holds ${id}`
+}

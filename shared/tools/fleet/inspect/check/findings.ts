@@ -1,0 +1,220 @@
+import type { CheckResult } from '../../../../admission/dry-run/checks.ts'
+import {
+  findUnknownReads,
+  findUnknownWrites,
+  listMatchedResources,
+} from '../../../../policy/analysis/unknown-fields.ts'
+import { everyExpression } from '../../../../policy/prepare.ts'
+import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { readsRequest } from '../../audit/reads.ts'
+import type { Subject } from '../wanted.ts'
+import { type AskedResult, isLimited, listResults, type PodAnswer } from './ask.ts'
+import { isRunning } from './question.ts'
+import type { Sample } from './sample.ts'
+import { getRegistry, listPodPolicies } from './sampled-pod.ts'
+
+/** What the answers say about one thing. Findings of two versions are comparable by their `id`. */
+export interface CheckFinding {
+  id: string
+  /** A `registry` is that of one policy's running images. */
+  type: 'key' | 'seal' | 'secret' | 'registry' | 'policy'
+  /** A `policyId`, or the variable of a secret. */
+  name: string
+  registry?: string
+  attestor?: string
+  /**
+   * `fails`: it cannot be used, or ends in an error for every Pod. `rejects-all`: it rejects all
+   * that it covers. `rejects-some`: it rejects Pods that it has verified before, and passes others.
+   * `doubtful`: it failed, but may work for other Pods.
+   */
+  state: 'ok' | 'fails' | 'rejects-all' | 'rejects-some' | 'doubtful' | 'not-tried'
+  /** It is only `doubtful` because the functions have had too many checks. */
+  isLimited?: boolean
+  /** The results that led to a state other than `ok`, each with its Pod. */
+  evidence: Evidence[]
+}
+
+export interface Evidence extends AskedResult {
+  answer: PodAnswer
+}
+
+/** Sums the answers up, for each key, stored secret, registry and policy. */
+export function listFindings(
+  subject: Subject,
+  sample: Sample,
+  answers: readonly PodAnswer[],
+): CheckFinding[] {
+  const all = answers.flatMap((answer) => answer.results.map((each) => ({ ...each, answer })))
+  const ofKeys = groupsOf(all, ({ type, name, attestor }) => `${type} ${name} ${attestor}`).flatMap(
+    (same): CheckFinding[] => {
+      const [{ type, name, attestor }] = same
+      if (type === 'call' || type === 'policy') return []
+      const id = [type, name, attestor].join(' ').trim()
+      const errors = same.filter(({ state }) => state === 'error')
+      const evidence = errors.length > 0 ? errors : listOtherKeys(same)
+      const state = evidence.length > 0 ? 'fails' : 'ok'
+      return [{ id, type, name, ...(attestor && { attestor }), state, evidence }]
+    },
+  )
+  const ofPolicies = listPodPolicies(subject).flatMap((policy) => {
+    const name = policyId(policy)
+    const own = all.filter(
+      (each) => each.type === 'policy' && each.name === name && isTelling(each, policy, subject),
+    )
+    const groups = sample.groups.filter((group) => group.policy === name)
+    // A Pod that got no verdict, as past the rate limit, might have passed.
+    const sampled = new Set(groups.flatMap(({ pods }) => pods.map((pod) => pod.name)))
+    const isCutShort = answers.some(
+      (answer) => sampled.has(answer.pod.name) && lacksVerdict(answer, name),
+    )
+    const registries = groups.flatMap(({ registry, pods }) => {
+      const asked = own.filter(({ answer }) => pods.some((pod) => pod.name === answer.pod.name))
+      return registry ? judgeRegistry(name, registry, asked, isCutShort) : []
+    })
+    const found = judgePolicy(
+      policy,
+      own,
+      groups.some(({ hasMore }) => hasMore),
+    )
+    const isUntried = groups.length > 0 && !own.some(({ answer }) => isRunning(answer.pod))
+    const isCertain = found.state === 'fails' || found.state === 'rejects-all'
+    const lesser = isCutShort && isCertain ? 'doubtful' : found.state
+    const state = isUntried && found.state === 'ok' ? 'not-tried' : lesser
+    const limited = lesser !== found.state && answers.some(isLimited) && { isLimited: true }
+    const about = { id: `policy ${name}`, type: 'policy' as const, name }
+    return [...registries, { ...found, ...about, ...limited, state }]
+  })
+  return [...ofKeys, ...ofPolicies]
+}
+
+/** The results of functions or replicas that seal with different keys under one ID. */
+function listOtherKeys(results: readonly Evidence[]): Evidence[] {
+  const getId = ({ fingerprint }: Evidence) => fingerprint?.split('.')[0]
+  return results.filter((a) =>
+    results.some((b) => getId(a) === getId(b) && a.fingerprint !== b.fingerprint),
+  )
+}
+
+/** A Pod that the policy does not match has no result either, and lacks nothing. */
+function lacksVerdict(answer: PodAnswer, policy: string): boolean {
+  const { results } = answer
+  const isWithheld = results.some(({ name, state }) => name === policy && state === 'withheld')
+  const isUnasked = results.length === 0 || isLimited(answer) || isWithheld
+  return isUnasked && listResults(answer, policy).length === 0
+}
+
+/** False for a result that says nothing about the policy, since it is due to how it was asked. */
+function isTelling(result: Evidence, policy: CompiledPolicy, { cluster }: Subject): boolean {
+  const { state, code, cause, phase, answer } = result
+  if (state === 'withheld' || state === 'exempt' || cause === 'image-not-found') return false
+  // The test Pod's image is in no registry.
+  if (isImagePolicy(policy) && !isRunning(answer.pod)) return state === 'error' && !code
+  // Validate has less time than mutate, and as a rule needs none of it.
+  const isJudgedByMutate = answer.results.some(
+    (each) => each.phase === 'mutate' && each.type === 'policy' && each.name === result.name,
+  )
+  if (code === 'DEADLINE_EXCEEDED' && phase === 'validate' && isJudgedByMutate) return false
+  // An extractor may read the variables and arguments that were left out.
+  if (result.isRelayed && policy.images.length > 0 && state !== 'ok') return false
+  const lacksPullSecrets =
+    result.isRelayed && cluster.pullSecrets?.namespaces.includes(answer.pod.namespace.name)
+  return !(lacksPullSecrets && isRegistryError(result))
+}
+
+function isRegistryError({ code }: CheckResult): boolean {
+  return code?.startsWith('REGISTRY_') === true || code === 'DEADLINE_EXCEEDED'
+}
+
+/** The worst result for each Pod, since each function has its own rights. */
+function byPod(results: readonly Evidence[]): Evidence[] {
+  return groupsOf(results, ({ answer }) => answer).map(
+    (same) =>
+      same.find(({ state }) => state === 'error') ??
+      same.find(({ state }) => state === 'rejected') ??
+      same[0],
+  )
+}
+
+function judgeRegistry(
+  name: string,
+  registry: string,
+  results: readonly Evidence[],
+  isCutShort: boolean,
+): CheckFinding {
+  const about = { id: `registry ${name} ${registry}`, type: 'registry' as const, name, registry }
+  const evidence = results.filter(isRegistryError)
+  if (evidence.length === 0)
+    return { ...about, state: results.length > 0 ? 'ok' : 'not-tried', evidence }
+  const pods = evidence.map(({ answer }) => answer.pod)
+  const isAll = !isCutShort && results.every(({ answer }) => pods.includes(answer.pod))
+  // A registry may refuse a repository that has never existed as it refuses a wrong password.
+  // An image that it withholds on purpose says nothing about the others.
+  const isLost = evidence.some(
+    ({ code, answer: { pod } }) =>
+      (code !== 'REGISTRY_REFUSED' &&
+        pod.sealedImages?.some((image) => getRegistry(image) === registry)) ||
+      (isAll && pod.hasDigests),
+  )
+  return { ...about, state: isLost ? 'fails' : 'doubtful', evidence }
+}
+
+function judgePolicy(
+  policy: CompiledPolicy,
+  results: readonly Evidence[],
+  hasMore: boolean,
+): Pick<CheckFinding, 'state' | 'evidence'> {
+  const wasVerified = ({ answer }: Evidence) => answer.pod.verifiedBy?.has(policyId(policy))
+  const judged = byPod(results).filter((each) => !isRegistryError(each) || !isImagePolicy(policy))
+  const running = judged.filter(({ answer }) => isRunning(answer.pod))
+  const evidence = running.length > 0 ? running : judged
+  const [first] = evidence
+  if (first === undefined || evidence.some(({ state }) => state === 'ok')) {
+    const lost = evidence.filter(
+      (each) => isImagePolicy(policy) && each.state === 'rejected' && wasVerified(each),
+    )
+    return { state: lost.length > 0 ? 'rejects-some' : 'ok', evidence: lost }
+  }
+  const errors = evidence.filter(({ state }) => state === 'error')
+  if (errors.length === evidence.length) {
+    const isSpared = judged.some(({ state }) => state === 'ok')
+    const isCertain = running.length > 1 || isIndependentOfPod(first, policy)
+    return { state: isCertain && !isSpared ? 'fails' : 'doubtful', evidence }
+  }
+  if (!isImagePolicy(policy)) {
+    // One old workload is for the audit. The question has another creator, and may lack values.
+    const isAsCreated = !readsCreator(policy) && !evidence.some(({ isRelayed }) => isRelayed)
+    const isAll = running.length > 1 && isAsCreated
+    return isAll ? { state: 'rejects-all', evidence } : { state: 'ok', evidence: [] }
+  }
+  const areOld = evidence.every((each) => each.cause === 'unsigned' && !wasVerified(each))
+  // Among workloads that were not tried, there may be a signed one.
+  const isWeak = areOld && (evidence.length === 1 || hasMore)
+  return { state: isWeak ? 'doubtful' : 'rejects-all', evidence }
+}
+
+function readsCreator(policy: CompiledPolicy): boolean {
+  return everyExpression(policy).some((each) => readsRequest(each, 'userInfo'))
+}
+
+/** An error about one Pod may come from what only that Pod lacks, such as a label. */
+function isIndependentOfPod({ cause, code, status, answer }: Evidence, policy: CompiledPolicy) {
+  if (code !== undefined) return isRunning(answer.pod) || status === 401 || status === 403
+  if (namesUnknownField(policy)) return true
+  // A patch may rightly count on a list that real Pods have.
+  const isAboutShape = cause === 'missing-field' || policy.mutations !== undefined
+  return (
+    !isAboutShape ||
+    (isImagePolicy(policy) && answer.pod.verifiedBy?.has(policyId(policy)) === true)
+  )
+}
+
+function namesUnknownField(policy: CompiledPolicy): boolean {
+  const pods = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
+  const resources = listMatchedResources([pods]) ?? []
+  const asts = everyExpression(policy).map(({ ast }) => ast)
+  const written = (policy.mutations ?? []).flatMap(({ patchType, expression }) =>
+    patchType === 'ApplyConfiguration' ? findUnknownWrites(expression.ast, resources) : [],
+  )
+  return [...findUnknownReads(asts, policy.variables, resources).flat(), ...written].length > 0
+}

@@ -1,0 +1,135 @@
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  policyId,
+  policyKey,
+} from '../../../../policy/types.ts'
+import { selectPolicies } from '../../../webhook/cluster-options.ts'
+import { fail, note, type Problem, type ProblemType, unknown } from '../problems.ts'
+import type { Subject } from '../wanted.ts'
+import { adviseOnError, adviseOnSeal, adviseOnSecret } from './advice.ts'
+import type { CheckFinding, Evidence } from './findings.ts'
+import { isRunning } from './question.ts'
+
+/** The problems of these findings, which are some of `all`, with their fixes. One that was not tried has none. */
+export function describeFindings(
+  findings: readonly CheckFinding[],
+  subject: Subject,
+  all = findings,
+): Problem[] {
+  const { deployment, cluster, hash } = subject
+  const policies = selectPolicies(deployment, cluster, hash).filter(({ autogen }) => !autogen)
+  const problems = findings.flatMap((finding) => {
+    const [first] = finding.evidence
+    if (first === undefined || isExplainedByKey(finding, all)) return []
+    if (finding.type === 'seal' || finding.type === 'secret')
+      return describeShared(finding, first, policies, subject)
+    const policy = policies.find((each) => policyId(each) === finding.name)
+    if (policy === undefined) return []
+    const level = denies(policy, subject) ? getLevel(finding) : note
+    return level(...describeOfPolicy(finding, first, policy, subject))
+  })
+  // A Pod with images of two registries is in the findings of both.
+  return [...new Map(problems.map((each) => [each.level + each.message, each])).values()]
+}
+
+function getLevel({ state, isLimited }: CheckFinding): typeof note {
+  if (isLimited) return unknown
+  return state === 'fails' || state === 'rejects-all' ? fail : note
+}
+
+function denies({ validationActions }: CompiledPolicy, { cluster }: Subject): boolean {
+  return cluster.mode !== 'audit' && validationActions.includes('Deny')
+}
+
+/** A policy whose key cannot be read has that one problem. */
+function isExplainedByKey({ type, name, evidence }: CheckFinding, all: readonly CheckFinding[]) {
+  const codes = all
+    .filter((each) => each.type === 'key' && each.name === name)
+    .flatMap((each) => each.evidence.map(({ code }) => code))
+  return type === 'policy' && evidence.every(({ code }) => codes.includes(code))
+}
+
+/** Names the function if the other one has not failed. */
+function nameFunctions({ evidence }: CheckFinding): string {
+  const [phase, other] = new Set(evidence.map((each) => each.phase))
+  return other === undefined ? `the ${phase} function` : 'the functions'
+}
+
+function describeShared(
+  finding: CheckFinding,
+  first: Evidence,
+  policies: readonly CompiledPolicy[],
+  subject: Subject,
+): Problem {
+  const { config } = subject.deployment
+  const isSeal = finding.type === 'seal'
+  const affected = isSeal ? policies.filter(isImagePolicy) : policies
+  const level = affected.some((policy) => denies(policy, subject)) ? fail : note
+  // Validate verifies again what it cannot open, unless it has to deny that.
+  if (isSeal && first.state === 'ok')
+    return (config.outcomes.onMissing === 'deny' ? level : note)(
+      'key-fails',
+      'the functions or their replicas have different sealing keys, so validate refuses seals',
+      'give all of them the same value for each secret of outcomes.key, and restart them',
+    )
+  const who = nameFunctions(finding)
+  return isSeal
+    ? level('key-fails', `${who} cannot use the sealing key`, adviseOnSeal(config))
+    : level(
+        'secret-fails',
+        `${who} cannot read the stored variable ${finding.name}`,
+        adviseOnSecret(first, config),
+      )
+}
+
+function describeOfPolicy(
+  finding: CheckFinding,
+  first: Evidence,
+  policy: CompiledPolicy,
+  subject: Subject,
+): [type: ProblemType, message: string, fix: string] {
+  const { type, state, registry, evidence } = finding
+  const name = `${isImagePolicy(policy) ? 'policy' : policy.kind} ${policyKey(policy)}`
+  const why = first.message ?? first.code ?? '`countersign audit` shows the error'
+  const pod = isRunning(first.answer.pod) ? `Pod ${first.answer.pod.name}` : 'the test Pod'
+  const advice = adviseOnError(first, policy, subject)
+  const who = nameFunctions(finding)
+  if (type === 'key')
+    return [
+      'key-fails',
+      `${name} cannot verify, because ${who} cannot use the key of attestor ${first.attestor}: ${why}`,
+      advice,
+    ]
+  if (first.code === 'REGISTRY_REFUSED')
+    return ['registry-fails', `${name} cannot verify ${pod}: ${why}`, advice]
+  if (type === 'registry')
+    return [
+      'registry-fails',
+      `${name} cannot verify ${pod}, because ${who} cannot read from ${first.host ?? registry}: ${why}`,
+      advice,
+    ]
+  const tried =
+    evidence.length === 1
+      ? `${pod}, the only one that was tried`
+      : `all ${evidence.length} workloads that were tried, such as ${pod}`
+  if (evidence.every((each) => each.state === 'error')) {
+    const doubt = state === 'doubtful' ? 'if your Pods get this error too, ' : ''
+    return ['policy-fails', `${name} ends in an error for ${tried}: ${why}`, doubt + advice]
+  }
+  const audit = `\`countersign audit --cluster ${subject.cluster.name}\``
+  const correct = `correct ${isImagePolicy(policy) ? 'the attestors or attestations' : 'the policy'} in ${policy.source} and deploy`
+  if (state === 'rejects-some')
+    return [
+      'policy-rejects',
+      `${name} rejects ${pod}, which was verified when it was created: ${why}`,
+      `if that is not meant, ${correct}; ${audit} lists all such workloads`,
+    ]
+  return [
+    'policy-rejects',
+    `${name} rejects ${tried}: ${why}`,
+    state === 'doubtful'
+      ? `run ${audit}, which lists what fails`
+      : `${correct}, or ${isImagePolicy(policy) ? 'sign the images' : 'fix the workloads'} that ${audit} lists`,
+  ]
+}

@@ -1,0 +1,173 @@
+import { fromBase64Url } from '../../../../bytes.ts'
+import { applyConditions } from '../../../../engine/evaluation.ts'
+import { listEndedExceptions } from '../../../../engine/messages/ended-exceptions.ts'
+import { apiHost, isReference, parseReference } from '../../../../image/reference.ts'
+import { objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
+import { type JsonObject, stringifyJson } from '../../../../json.ts'
+import { KIB } from '../../../../limits/units.ts'
+import { getImages } from '../../../../policy/images.ts'
+import { matchesConstraints, matchesPodCreation } from '../../../../policy/match.ts'
+import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
+import { createView } from '../../../../policy/request-view.ts'
+import { matchesLabels } from '../../../../policy/selector.ts'
+import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
+import { selectPolicies } from '../../../webhook/cluster-options.ts'
+import { dropDebugContainers, readPod, toCreation } from '../../audit/pod.ts'
+import type { Namespace } from '../dry-run/namespaces.ts'
+import type { Subject } from '../wanted.ts'
+
+/** A Pod that is asked about, characters: all annotations of the dry-run Pod may have 256 KiB. */
+const MAX_POD_CHARS = 128 * KIB
+
+const DROPPED_ANNOTATIONS = [
+  SEAL_ANNOTATION,
+  OUTCOMES_ANNOTATION,
+  'kubectl.kubernetes.io/last-applied-configuration',
+]
+
+/** A Pod as it would be created again. */
+export interface SampledPod {
+  /** `namespace/name`. */
+  name: string
+  namespace: Namespace
+  object: JsonObject
+  /** As its spec has them. */
+  images: string[]
+  /** Equal for the Pods of one workload, whatever their images. */
+  workload: string
+  /** The images that its seal names, if no policy has failed it. */
+  sealedImages: string[]
+  /** The `policyId` of each policy whose images are all among those. */
+  verifiedBy: Set<string>
+  /** Each image was pinned or pulled, and so has existed. */
+  hasDigests: boolean
+  created: string
+}
+
+/** The cluster's policies that judge the creation of a Pod, without their variants. */
+export function listPodPolicies({ deployment, cluster, hash }: Subject): CompiledPolicy[] {
+  return selectPolicies(deployment, cluster, hash).filter(
+    ({ autogen, matchConstraints }) => !autogen && matchesPodCreation(matchConstraints),
+  )
+}
+
+/** Undefined for a Pod that has finished, mirrors a node's, or is in none of these namespaces. */
+export function toSampledPod(
+  stored: JsonObject,
+  namespaces: ReadonlyMap<string, Namespace>,
+): SampledPod | undefined {
+  const read = readPod(stored)
+  const namespace = read && namespaces.get(read.namespace)
+  if (!read || !namespace || getAnnotation(stored, 'kubernetes.io/config.mirror')) return undefined
+  const { name, object, containers } = dropDebugContainers(read)
+  const annotations = Object.entries(objectAt(object, 'metadata', 'annotations')).filter(
+    ([key]) => !DROPPED_ANNOTATIONS.includes(key),
+  )
+  const kept = withMetadata(object, {
+    annotations: annotations.length > 0 ? Object.fromEntries(annotations) : undefined,
+  })
+  if (stringifyJson(kept).length > MAX_POD_CHARS) return undefined
+  const images = [...new Set(containers.map(({ image }) => image))]
+  const [owner] = objectsAt(object, 'metadata', 'ownerReferences')
+  return {
+    name: `${namespace.name}/${name}`,
+    namespace,
+    object: kept,
+    images,
+    workload: `${namespace.name}/${getWorkloadName(owner) ?? images}`,
+    sealedImages: selectSealed(images, stored),
+    verifiedBy: new Set(),
+    hasDigests: containers.every(({ digest, configDigest }) => digest ?? configDigest),
+    created: stringAt(object, 'metadata', 'creationTimestamp'),
+  }
+}
+
+/** The seal is read without its key. A Pod of which no policy covered an image has one too. */
+function selectSealed(images: readonly string[], pod: JsonObject): string[] {
+  if (/"status":"(fail|error)"/.test(getAnnotation(pod, OUTCOMES_ANNOTATION) ?? '')) return []
+  const [, , body = ''] = getAnnotation(pod, SEAL_ANNOTATION)?.split('.') ?? []
+  const text = new TextDecoder().decode(fromBase64Url(body))
+  return images.filter((image) => text.includes(JSON.stringify(image)))
+}
+
+/** The ReplicaSets of a Deployment, and the Jobs of a CronJob, differ in the end of their names. */
+function getWorkloadName(owner: JsonObject | undefined): string | undefined {
+  if (owner === undefined) return undefined
+  const [kind, name] = [stringAt(owner, 'kind'), stringAt(owner, 'name')]
+  const suffix = { ReplicaSet: /-[a-z0-9]{6,10}$/, Job: /-\d{8,}$/ }[kind]
+  return `${kind}/${suffix ? name.replace(suffix, '') : name}`
+}
+
+export interface Covered {
+  /** A `policyId`. */
+  policy: string
+  registry: string
+  isExempt: boolean
+  /** The Pod's seal has each image that the policy covers. */
+  wasVerified: boolean
+  /** The exceptions that would exempt the Pod, had they not ended. */
+  ended: readonly string[]
+}
+
+/** Returns the function that tells which policies cover a Pod, and by the images of which registries. */
+export async function createCoverage(
+  policies: readonly CompiledPolicy[],
+  { now, exceptions }: { now: number; exceptions: ReadonlySet<string> | undefined },
+): Promise<(pod: SampledPod) => Covered[]> {
+  const prepare = async (policy: CompiledPolicy) => {
+    const { namespaceSelector = {}, ...matchConstraints } = policy.matchConstraints
+    const prepared = preparePolicy({ ...policy, matchConstraints }, await loadRuntime(policy))
+    return { prepared, namespaceSelector }
+  }
+  const all = await Promise.all(policies.map(prepare))
+  // A condition that needs a lookup ends in an error, and its policy counts as covering the Pod.
+  const lookups = () => () => ({ kind: 'error' as const, message: 'not looked up' })
+  return ({ namespace: { name: namespace, labels }, object, sealedImages }) => {
+    const request = toCreation(
+      { group: '', version: 'v1', kind: 'Pod' },
+      { group: '', version: 'v1', resource: 'pods' },
+      { name: stringAt(object, 'metadata', 'name'), namespace, object },
+    )
+    const view = createView(request)
+    const matching = all.flatMap(({ prepared, namespaceSelector }) =>
+      (prepared.policy.namespace ?? namespace) === namespace &&
+      matchesLabels(namespaceSelector, labels) &&
+      matchesConstraints(prepared.policy.matchConstraints, request)
+        ? prepared
+        : [],
+    )
+    const applied = applyConditions(matching, view, {
+      now: () => now,
+      enabled: exceptions,
+      lookups,
+    })
+    const judging = [
+      ...applied.policies.map((prepared) => ({ prepared, isExempt: false })),
+      ...applied.findings.map(({ prepared, exempt }) => ({ prepared, isExempt: !!exempt })),
+    ]
+    return judging.flatMap(({ prepared, isExempt }) => {
+      const ended = isExempt
+        ? []
+        : listEndedExceptions({ prepared, reasons: [] }, view, now, exceptions).map(
+            ({ name }) => name,
+          )
+      const policy = policyId(prepared.policy)
+      const found = isImagePolicy(prepared.policy) ? getImages(prepared, view) : undefined
+      const images = found?.status === 'ok' ? found.all : undefined
+      const wasVerified =
+        sealedImages.length > 0 && (images ?? []).every((each) => sealedImages.includes(each))
+      return [...new Set(images?.map(getRegistry) ?? [''])].map((registry) => ({
+        wasVerified,
+        policy,
+        registry,
+        isExempt,
+        ended,
+      }))
+    })
+  }
+}
+
+export function getRegistry(image: string): string {
+  return isReference(image) ? apiHost(parseReference(image)) : ''
+}

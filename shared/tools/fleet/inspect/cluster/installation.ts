@@ -1,0 +1,147 @@
+import { type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
+import { AdmissionError } from '../../../../errors.ts'
+import { getName, objectAt, stringAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { CLUSTER_LABEL, fromLastName, KYVERNO_LABEL } from '../../../webhook/names.ts'
+import { parseWebhookUrl, type WebhookUrl } from '../../../webhook/url.ts'
+import {
+  describeObject,
+  getCollection,
+  getWebhooks,
+  isWebhookConfiguration,
+  RESOURCES,
+} from './objects.ts'
+
+/** All objects of the kinds that a sync writes, whoever made them. */
+export async function listAdmissionObjects(client: KubeClient): Promise<JsonObject[]> {
+  const lists = Object.keys(RESOURCES).map(async (kind) => {
+    const collection = getCollection(kind)
+    try {
+      return await client.list(collection, (item) => ({
+        ...item,
+        apiVersion: collection.apiVersion,
+        kind,
+      }))
+    } catch (thrown) {
+      // Admission policies are served from Kubernetes 1.30 on.
+      const isUnserved = thrown instanceof KubeStatusError && thrown.status === 404
+      if (isUnserved && !isWebhookConfiguration({ kind })) return []
+      throw thrown
+    }
+  })
+  return (await Promise.all(lists)).flat()
+}
+
+/** What tells our objects from those of others. */
+export interface Identity {
+  cluster: string
+  /** The names of all clusters in the config. */
+  clusters: readonly string[]
+  /** The names that the config gives the webhook configurations. */
+  names: readonly string[]
+  /** True if the config asks for companion policies. */
+  hasCompanion: boolean
+  /** True if the webhook has a token of this cluster, or calls its endpoint. */
+  isOwnDeployment: (webhook: JsonObject) => boolean
+}
+
+export interface Installation {
+  own: JsonObject[]
+  /** Configurations of another deployment that has a cluster of the same name. */
+  others: JsonObject[]
+}
+
+/**
+ * Finds the objects of one cluster's installation, under any base name. Throws `CLUSTER_REFUSED` if
+ * this is another cluster, or somebody else's configuration has one of our names.
+ */
+export function findInstallation(objects: readonly JsonObject[], identity: Identity): Installation {
+  const { cluster, names, isOwnDeployment } = identity
+  const configurations = objects.filter(isWebhookConfiguration)
+  // The configurations of a base name are judged together, since one may have no webhooks.
+  const pairOf = (object: JsonObject) =>
+    configurations.filter((each) => getPairName(each) === getPairName(object))
+  const clusterOf = (object: JsonObject) =>
+    getCluster(object) ??
+    (getWebhooks(object).length === 0 ? pairOf(object).map(getCluster).find(Boolean) : undefined)
+  const named = configurations.filter((each) => clusterOf(each) === cluster)
+  const own = named.filter(
+    (each) =>
+      names.includes(getName(each)) || pairOf(each).flatMap(getWebhooks).some(isOwnDeployment),
+  )
+  for (const object of configurations.filter((each) => !named.includes(each))) {
+    const other = clusterOf(object)
+    const isInTheWay = names.includes(getName(object))
+    if (
+      other !== undefined &&
+      (isInTheWay || (own.length === 0 && identity.clusters.includes(other)))
+    )
+      throw refusal(
+        `${describeObject(object)} belongs to cluster ${other}, so the kubeconfig context points at another cluster than ${cluster}: correct clusters[].context. If the cluster was renamed, delete its webhook configurations first`,
+      )
+    if (isInTheWay) throw nameTaken(object)
+  }
+  const stranger = own.find((each) => callsOtherDeployment(pairOf(each), identity))
+  if (stranger !== undefined)
+    throw refusal(
+      `${describeObject(stranger)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it`,
+    )
+  const others = named.filter((each) => !own.includes(each))
+  // Some companions have the same name under every base name, so only the config tells whose they are.
+  const isOthers = (name: string) =>
+    others.some((other) => name.endsWith(`.${getName(other)}`)) ||
+    (others.length > 0 &&
+      !identity.hasCompanion &&
+      !own.some((each) => name.endsWith(`.${getName(each)}`)))
+  const companions = objects.filter(
+    (each) =>
+      !isWebhookConfiguration(each) && isCompanion(each, cluster) && !isOthers(getName(each)),
+  )
+  return { own: [...own, ...companions], others }
+}
+
+/** The error for an object that has one of our names and is not ours. */
+export function nameTaken(object: JsonObject): AdmissionError {
+  return refusal(
+    `${describeObject(object)} exists and was not made by Countersign for this cluster: delete it, or set webhooks.baseName`,
+  )
+}
+
+/** The URLs of those webhooks in the objects that call Countersign. */
+export function listUrls(objects: readonly JsonObject[]): WebhookUrl[] {
+  return objects.flatMap(getWebhooks).flatMap((webhook) => parseWebhookUrl(webhook) ?? [])
+}
+
+/** A Service names no endpoint, so only a URL can show another deployment. */
+function callsOtherDeployment(pair: readonly JsonObject[], { isOwnDeployment }: Identity): boolean {
+  const webhooks = pair.flatMap(getWebhooks).filter((each) => parseWebhookUrl(each) !== undefined)
+  return (
+    webhooks.some((each) => stringAt(each, 'clientConfig', 'url') !== '') &&
+    !webhooks.some(isOwnDeployment)
+  )
+}
+
+function getPairName(object: JsonObject): string {
+  return fromLastName(getName(object)).replace(/mutat|validat/, '')
+}
+
+/** By the label, or else by the URLs: under Kyverno's names, `countersign webhooks` sets none. */
+function getCluster(configuration: JsonObject): string | undefined {
+  const label = stringAt(configuration, 'metadata', 'labels', CLUSTER_LABEL)
+  if (label !== '') return label
+  const [first, ...rest] = getWebhooks(configuration).map((each) => parseWebhookUrl(each)?.cluster)
+  return rest.every((each) => each === first) ? first : undefined
+}
+
+const COMPANION_NAME = /^(annotations(-[0-9a-f]+)?\.countersign\.dev$|failed-open[.-])/
+
+function isCompanion(object: JsonObject, cluster: string): boolean {
+  const labels = objectAt(object, 'metadata', 'labels')
+  const label = labels[CLUSTER_LABEL]
+  const isLabelled = label === undefined ? labels[KYVERNO_LABEL] !== undefined : label === cluster
+  return isLabelled && COMPANION_NAME.test(getName(object))
+}
+
+function refusal(message: string): AdmissionError {
+  return new AdmissionError('CLUSTER_REFUSED', message)
+}

@@ -1,0 +1,49 @@
+import { objectAt, objectsAt, stringAt, withFields } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+
+const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
+
+/** Characters of that annotation: all annotations of an object may have 256 KiB together. */
+const MAX_LAST_APPLIED_CHARS = 200_000
+
+/**
+ * kubectl's record of what was applied. A later `kubectl apply`, as in an emergency, removes only
+ * the webhooks and fields that it lists. Their values do not matter for that, so the token and the
+ * long ones are left out.
+ */
+export function recordLastApplied(webhooks: readonly JsonObject[]): JsonObject {
+  const outline = webhooks.map((webhook) =>
+    withFields(webhook, {
+      rules: undefined,
+      clientConfig: Object.fromEntries(
+        Object.keys(objectAt(webhook, 'clientConfig')).map((key) => [
+          key,
+          key === 'service' ? {} : '',
+        ]),
+      ),
+      matchConditions:
+        webhook.matchConditions &&
+        objectsAt(webhook, 'matchConditions').map((each) => ({ name: stringAt(each, 'name') })),
+    }),
+  )
+  const whole = JSON.stringify({ webhooks: outline })
+  if (whole.length <= MAX_LAST_APPLIED_CHARS) return { [LAST_APPLIED]: whole }
+  return { [LAST_APPLIED]: JSON.stringify({ webhooks: outline.map(({ name }) => ({ name })) }) }
+}
+
+/** The same record for a companion policy, of which only the namespace selector is read again. */
+export function recordSelector(policy: JsonObject): JsonObject {
+  const { namespaceSelector } = objectAt(policy, 'spec', 'matchConstraints')
+  if (namespaceSelector === undefined) return {}
+  return { [LAST_APPLIED]: JSON.stringify({ spec: { matchConstraints: { namespaceSelector } } }) }
+}
+
+/** The object as kubectl or a sync last applied it. Empty if there is no such record. */
+export function readLastApplied(stored: JsonObject): JsonObject {
+  try {
+    const text = stringAt(stored, 'metadata', 'annotations', LAST_APPLIED)
+    return objectAt(JSON.parse(text))
+  } catch {
+    return {}
+  }
+}

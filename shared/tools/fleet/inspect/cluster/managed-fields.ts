@@ -1,0 +1,62 @@
+import { FIELD_MANAGER } from '../../../../cluster/kube-client.ts'
+import { objectAt, objectsAt, withFields } from '../../../../json/fields.ts'
+import { isJsonObject, type JsonObject } from '../../../../json.ts'
+
+/** The members of `fieldsV1` that a sync decides alone. Metadata is shared with others. */
+const BODY = ['f:webhooks', 'f:spec']
+
+function isOwn({ manager, operation }: JsonObject): boolean {
+  return manager === FIELD_MANAGER && operation === 'Apply'
+}
+
+function getEntries(stored: JsonObject): JsonObject[] {
+  return objectsAt(stored, 'metadata', 'managedFields')
+}
+
+/** True if a sync wrote the object, and nobody has changed more than namespace selectors since. */
+export function isWrittenBySync(stored: JsonObject): boolean {
+  const entries = getEntries(stored)
+  const setsMore = (entry: JsonObject) =>
+    objectAt(entry, 'fieldsV1')['f:spec'] !== undefined ||
+    Object.values(objectAt(entry, 'fieldsV1', 'f:webhooks')).some((fields) =>
+      Object.keys(objectAt(fields)).some((field) => field !== 'f:namespaceSelector'),
+    )
+  return entries.some(isOwn) && !entries.some((entry) => !isOwn(entry) && setsMore(entry))
+}
+
+/**
+ * The `managedFields` that make the whole body ours; undefined if it is already. Server-side apply
+ * removes only what its own manager had set, so a webhook from an earlier `kubectl apply` would
+ * stay for ever. kubectl does the same when it moves an object to server-side apply.
+ */
+export function takeOverFields(stored: JsonObject): JsonObject[] | undefined {
+  const entries = getEntries(stored)
+  const others = entries.filter((entry) => !isOwn(entry))
+  const bodies = others.flatMap((entry) =>
+    Object.entries(objectAt(entry, 'fieldsV1')).filter(([key]) => BODY.includes(key)),
+  )
+  if (bodies.length === 0) return undefined
+  const own = entries.find(isOwn) ?? {
+    manager: FIELD_MANAGER,
+    operation: 'Apply',
+    apiVersion: stored.apiVersion ?? '',
+    fieldsType: 'FieldsV1',
+  }
+  const fieldsV1 = bodies.reduce(
+    (all, [key, fields]) => unite(all, { [key]: fields }),
+    objectAt(own, 'fieldsV1'),
+  )
+  const withoutBody = Object.fromEntries(BODY.map((key) => [key, undefined]))
+  const rest = others
+    .map((entry) => ({ ...entry, fieldsV1: withFields(objectAt(entry, 'fieldsV1'), withoutBody) }))
+    .filter((entry) => Object.keys(entry.fieldsV1).length > 0)
+  return [{ ...own, fieldsV1 }, ...rest]
+}
+
+function unite(a: JsonObject, b: JsonObject): JsonObject {
+  const united = Object.entries(b).map(([key, fields]) => {
+    const known = a[key]
+    return [key, isJsonObject(known) && isJsonObject(fields) ? unite(known, fields) : fields]
+  })
+  return { ...a, ...Object.fromEntries(united) }
+}

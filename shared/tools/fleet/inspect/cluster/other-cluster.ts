@@ -1,0 +1,86 @@
+import { isForbidden, type KubeClient } from '../../../../cluster/kube-client.ts'
+import type { ClusterConfig, Config } from '../../../../deployment/config.ts'
+import { AdmissionError } from '../../../../errors.ts'
+import { objectsAt, stringAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { NOT_LISTED } from '../../../apiserver/verified-list.ts'
+import type { Term } from '../../../webhook/platforms.ts'
+import { parseWebhookUrl } from '../../../webhook/url.ts'
+import { runsMutations } from './objects.ts'
+import { listAddedTerms } from './platform-terms.ts'
+
+const WEBHOOKS = {
+  apiVersion: 'admissionregistration.k8s.io/v1',
+  resource: 'validatingwebhookconfigurations',
+  namespace: '',
+}
+
+export interface AppliedWebhooks {
+  state?: 'present' | 'missing' | 'unknown' | undefined
+  /** For each validating webhook, the terms that a platform has added to its namespace selector. */
+  addedTerms?: readonly (readonly Term[])[] | undefined
+  /** The expressions by which they ask a list of verified Pods. Absent if they could not be read. */
+  listConditions?: readonly string[] | undefined
+}
+
+/**
+ * Tells whether the cluster stores validating webhooks that call the functions as this cluster.
+ *
+ * Throws `CLUSTER_REFUSED` if the webhooks show that the client reaches another cluster of the config,
+ * whose Pods would be judged by the wrong policies. `key` is the config key that led there.
+ */
+export async function checkWebhooks(
+  client: KubeClient,
+  cluster: ClusterConfig,
+  { clusters }: Config,
+  key: 'context' | 'controller.server',
+): Promise<AppliedWebhooks> {
+  const applied = await listWebhooks(client, cluster)
+  if (applied === undefined) return { state: 'unknown' }
+  const own = applied.filter((each) => each.cluster === cluster.name)
+  const ofList = cluster.replacements && { listConditions: own.flatMap(({ asks }) => asks) }
+  if (own.length > 0)
+    return { state: 'present', addedTerms: own.map(({ added }) => added), ...ofList }
+  const called = applied.map((each) => each.cluster)
+  const other = clusters.find(({ name }) => called.includes(name))
+  if (other === undefined) return { state: 'missing', ...ofList }
+  const where =
+    key === 'context'
+      ? `in kubeconfig context ${cluster.context ?? cluster.name}`
+      : `at ${cluster.controller?.server}`
+  const isInherited =
+    key !== 'context' && cluster.server?.replace(/\/$/, '') === cluster.controller?.server
+  throw new AdmissionError(
+    'CLUSTER_REFUSED',
+    `the webhooks ${where} belong to cluster ${other.name}: correct clusters[].${isInherited ? 'server' : key}`,
+  )
+}
+
+async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
+  const read = (configuration: JsonObject) => {
+    const terms = listAddedTerms(configuration, { platform })
+    return objectsAt(configuration, 'webhooks').map((each, index) => ({
+      cluster: parseWebhookUrl(each)?.cluster,
+      added: terms[index] ?? [],
+      asks: objectsAt(each, 'matchConditions')
+        .filter(({ name }) => name === NOT_LISTED)
+        .map((condition) => stringAt(condition, 'expression')),
+    }))
+  }
+  try {
+    const webhooks = await client.list(WEBHOOKS, read)
+    const validating = webhooks.flat()
+    // With only MutatingPolicies, our validating configuration is empty.
+    if (validating.some(({ cluster }) => cluster) || webhooks.every((each) => each.length > 0))
+      return validating
+    const mutating = { ...WEBHOOKS, resource: 'mutatingwebhookconfigurations' }
+    const found = await client.list(mutating, (configuration) =>
+      objectsAt(configuration, 'webhooks').every(runsMutations) ? read(configuration) : [],
+    )
+    return found.flat()
+  } catch (thrown) {
+    // Webhook URLs hold tokens, so an auditor need not have the right to read them.
+    if (isForbidden(thrown)) return undefined
+    throw thrown
+  }
+}

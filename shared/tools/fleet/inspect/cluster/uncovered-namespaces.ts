@@ -1,0 +1,93 @@
+import type { JsonObject } from '../../../../json.ts'
+import { type Labels, matchesLabels } from '../../../../policy/selector.ts'
+import { hasStrayLabel } from '../../../webhook/platforms.ts'
+import { readReach } from '../../../webhook/reach.ts'
+import { BREAK_GLASS_LABEL } from '../../../webhook/selectors.ts'
+import type { Namespace } from '../dry-run/namespaces.ts'
+import { type Commands, fail, note, type Problem } from '../problems.ts'
+import { getContent, getKind, listDenyingWebhooks, MUTATING } from './objects.ts'
+import { type Expected, listAddedTerms } from './platform-terms.ts'
+
+/** Returns a function that counts the webhooks that may deny, and select a namespace with these labels. */
+function createCounter(objects: readonly JsonObject[]): (labels: Labels) => number {
+  const selectors = listDenyingWebhooks(objects).map(
+    (webhook) => readReach(webhook).namespaceSelector,
+  )
+  return (labels) => selectors.filter((selector) => matchesLabels(selector, labels)).length
+}
+
+/** The namespaces that the wanted webhooks would cover without their break-glass label. */
+export function listBreakGlass(
+  namespaces: readonly Namespace[],
+  wanted: readonly JsonObject[],
+): string[] {
+  const count = createCounter(wanted)
+  return namespaces.flatMap(({ name, labels }) => {
+    const { [BREAK_GLASS_LABEL]: _, ...others } = labels
+    return count(others) > count(labels) ? name : []
+  })
+}
+
+/** The chart's namespace has the label for good, so that the server can start while it is down. */
+const SERVER_NAMESPACE = 'countersign'
+
+export function describeBreakGlass(namespace: string, { kubectl, sync }: Commands): Problem {
+  const remove = `run \`${kubectl} label namespace ${namespace} ${BREAK_GLASS_LABEL}-\``
+  return fail(
+    'break-glass',
+    `namespace ${namespace} is under break-glass, so nothing in it is checked`,
+    namespace === SERVER_NAMESPACE
+      ? `if Countersign runs there, keep the label, leave the namespace out with clusters[].webhooks.namespaceSelector, and run \`${sync}\`; otherwise ${remove}`
+      : remove,
+  )
+}
+
+/** The namespaces that the stored webhooks cover, and the wanted ones do not. */
+export function listUncovered(
+  namespaces: readonly Namespace[],
+  stored: readonly JsonObject[],
+  wanted: readonly JsonObject[],
+): string[] {
+  const [before, after] = [createCounter(stored), createCounter(wanted)]
+  return namespaces
+    .flatMap(({ name, labels }) => (before(labels) > 0 && after(labels) === 0 ? name : []))
+    .sort()
+}
+
+/** Names the namespaces that a platform's terms leave out, unless the config asks for just that. */
+export function notePlatformExclusions(
+  namespaces: readonly Namespace[],
+  stored: readonly JsonObject[],
+  expected: Expected,
+): Problem[] {
+  const count = createCounter(stored)
+  const countWithout = createCounter(stored.map((each) => getContent(each, expected)))
+  const unpinned = stored
+    .filter((each) => getKind(each) === MUTATING)
+    .flatMap((each) => listAddedTerms(each, expected).flat())
+  const { platform } = expected
+  const relabel = "if one is not the platform's own, remove the label by which it is left out"
+  const rows: [isMeant: (namespace: Namespace) => boolean, message: string, fix: string][] = [
+    [
+      ({ labels }) => countWithout(labels) > count(labels),
+      'terms that the platform has added to the selectors leave these namespaces unchecked',
+      `${relabel}, or delete it if that is its name`,
+    ],
+    [
+      ({ name, labels }) => hasStrayLabel(platform, name, labels) && count(labels) === 0,
+      "these namespaces are unchecked because they have the platform's label, but are not known as its own",
+      relabel,
+    ],
+    [
+      ({ labels }) => count(labels) > 0 && !matchesLabels({ matchExpressions: unpinned }, labels),
+      'the platform keeps only the mutating webhooks out of these namespaces, so their tags are judged without being pinned',
+      "if they are the platform's own, leave them out with the cluster's platform or webhooks.namespaceSelector",
+    ],
+  ]
+  return rows.flatMap(([isMeant, message, fix]) => {
+    const names = namespaces.filter(isMeant).map(({ name }) => name)
+    return names.length === 0
+      ? []
+      : note('platform-excludes', `${message}: ${names.join(', ')}`, fix)
+  })
+}

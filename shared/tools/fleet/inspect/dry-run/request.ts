@@ -1,0 +1,37 @@
+import type { JsonObject } from '../../../../json.ts'
+
+/** The request that an API server makes of a dry run of this Pod, without its uid. */
+export function createDryRunRequest<Pod>(
+  object: Pod,
+  { name, namespace }: { name: string; namespace: string },
+  userInfo: JsonObject = { username: name, groups: ['system:authenticated'] },
+) {
+  const kind = { group: '', version: 'v1', kind: 'Pod' }
+  const resource = { group: '', version: 'v1', resource: 'pods' }
+  return {
+    kind,
+    resource,
+    requestKind: kind,
+    requestResource: resource,
+    name,
+    namespace,
+    operation: 'CREATE',
+    userInfo,
+    object,
+    oldObject: null,
+    dryRun: true,
+    options: { kind: 'CreateOptions', apiVersion: 'meta.k8s.io/v1', dryRun: ['All'] },
+  }
+}
+
+/** An AdmissionReview as an API server sends it for a dry run of this Pod. */
+export function createDryRunReview(
+  object: Readonly<Record<string, unknown>>,
+  name = 'countersign-doctor',
+  namespace = 'default',
+): { uid: string; body: string } {
+  const uid = crypto.randomUUID()
+  const request = { uid, ...createDryRunRequest(object, { name, namespace }) }
+  const body = { kind: 'AdmissionReview', apiVersion: 'admission.k8s.io/v1', request }
+  return { uid, body: JSON.stringify(body) }
+}

@@ -1,0 +1,76 @@
+import { hashPath } from '../../../../admission/dry-run/pod.ts'
+import { hashCaller } from '../../../../admission/dry-run/report.ts'
+import { stringAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { compareTexts, POLICY_KINDS, toClusterScope } from '../../../../policy/types.ts'
+import type { HashPort } from '../../../../ports.ts'
+import { parseWebhookUrl, type WebhookUrl } from '../../../webhook/url.ts'
+import { listUrls } from '../cluster/installation.ts'
+import { getWebhooks } from '../cluster/objects.ts'
+
+/** Webhooks of which one has to answer. A gateway can route one group and lack the other. */
+export interface WebhookGroup extends Pick<WebhookUrl, 'phase'> {
+  name: string
+  webhooks: readonly JsonObject[]
+  isStatic?: true
+  /** Tells the group's answers from those of other webhooks, by the hash in their warning. */
+  isOwnAnswer: (hash: string) => boolean
+  /** The same for the reports of the functions. */
+  isOwnReport: (hash: string) => boolean
+  /** True for the name of any of our webhooks, since one that fails ends the request. */
+  isOurWebhook: (name: string) => boolean
+}
+
+/** In the order of their calls: what denies in the mutate phase comes before images are pinned. */
+const GROUPS = Object.entries(POLICY_KINDS)
+  .toSorted(([, a], [, b]) => compareTexts(a.decidingPhase, b.decidingPhase))
+  .flatMap(([scope, { kind, phases }]) =>
+    phases.map((phase) => ({ name: phases.length > 1 ? phase : kind, phase, scope })),
+  )
+
+/** Groups the webhooks of a cluster's stored configurations. */
+export function groupWebhooks(stored: readonly JsonObject[], hash: HashPort): WebhookGroup[] {
+  const callers = new Set(listUrls(stored).map(({ path }) => hashCaller(path, hash)))
+  const names = listNames(stored)
+  return GROUPS.flatMap(({ name, phase, scope }) => {
+    const webhooks = stored.flatMap(getWebhooks).filter((webhook) => {
+      const url = parseWebhookUrl(webhook)
+      return url?.phase === phase && toClusterScope(url.scope) === scope
+    })
+    const answers = new Set(listUrls([{ webhooks }]).map(({ path }) => hashPath(path, hash)))
+    if (webhooks.length === 0) return []
+    return {
+      name,
+      phase,
+      webhooks,
+      isOwnAnswer: (each: string) => answers.has(each),
+      isOwnReport: (each: string) => callers.has(each),
+      isOurWebhook: (each: string) => names.has(each),
+    }
+  })
+}
+
+/**
+ * Groups the webhooks that a cluster with manifest-based admission would have. Those are no objects,
+ * and their token is unknown, so whatever answers counts unless it is one of the `stored` webhooks.
+ */
+export function groupStaticWebhooks(
+  wanted: readonly JsonObject[],
+  { stored, baseName }: { stored: readonly JsonObject[]; baseName: string },
+  hash: HashPort,
+): WebhookGroup[] {
+  const paths = listUrls(stored).map(({ path }) => path)
+  const others = new Set(paths.flatMap((path) => [hashPath(path, hash), hashCaller(path, hash)]))
+  const names = listNames(stored)
+  return groupWebhooks(wanted, hash).map((group) => ({
+    ...group,
+    isStatic: true,
+    isOwnAnswer: (each) => !others.has(each),
+    isOwnReport: (each) => !others.has(each),
+    isOurWebhook: (each) => each.includes(`.${baseName}`) && !names.has(each),
+  }))
+}
+
+function listNames(objects: readonly JsonObject[]): Set<string> {
+  return new Set(objects.flatMap(getWebhooks).map((webhook) => stringAt(webhook, 'name')))
+}

@@ -1,0 +1,273 @@
+import { DRY_RUN_POD, formatDryRunAnswer } from '../../../../admission/dry-run/pod.ts'
+import { findFunctionReports } from '../../../../admission/dry-run/report.ts'
+import type { Phase } from '../../../../admission/response.ts'
+import { fromBase64, fromUtf8 } from '../../../../bytes.ts'
+import type { ClusterConfig } from '../../../../deployment/config.ts'
+import { type ClusterPolicies, getClusterPolicies } from '../../../../deployment/deployment.ts'
+import { expandEndpoint, getClusterEndpoint } from '../../../../deployment/endpoints.ts'
+import { AdmissionError } from '../../../../errors.ts'
+import { readResponseBody } from '../../../../http/body.ts'
+import { stringAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { MAX_TIMEOUT_SECONDS } from '../../../../limits/review.ts'
+import { MAX_WEBHOOK_REPLY_BYTES } from '../../../../limits/webhook.ts'
+import { AUDIT_POLICY_SET } from '../../../../policy/decide.ts'
+import { getPhases, isMutatingScope } from '../../../../policy/types.ts'
+import { formatUrlHashes } from '../../../../policy/url-hashes.ts'
+import type { FetchPort, TrustingFetch } from '../../../../ports.ts'
+import { withTimeout } from '../../../../timeout.ts'
+import {
+  type AcceptedResponse,
+  readAcceptedResponse,
+} from '../../../apiserver/webhooks/accepted.ts'
+import type { SendPod } from '../check/ask.ts'
+import { createDryRunReview } from '../dry-run/request.ts'
+import { fail, formatProblem, note, type Problem, unknown } from '../problems.ts'
+import type { Subject } from '../wanted.ts'
+import { explainRefusal } from './gateway-errors.ts'
+import {
+  type Ask,
+  findUndeployed,
+  getWebhookPath,
+  listNamedPolicies,
+  type NamedPolicies,
+  POLICIES_UNKNOWN,
+  tryRoutes,
+  withHashes,
+} from './routes.ts'
+import {
+  type Deployed,
+  describeDeployed,
+  describeFiles,
+  type Fit,
+  type FunctionsState,
+  getFunctionsState,
+  judgeReports,
+} from './through-cluster.ts'
+
+/** How to call the functions of a cluster from this machine. */
+export interface Caller extends Subject {
+  fetch: FetchPort
+  trustingFetch?: TrustingFetch | undefined
+  signal: AbortSignal
+}
+
+/** What the webhooks call with. `caBundle` is base64 of PEM. */
+export interface Credentials {
+  token: string
+  caBundle: string | undefined
+}
+
+type Call = Caller & Pick<Credentials, 'token'>
+
+/** Without an image, so that no registry is asked. */
+const POD = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: DRY_RUN_POD, namespace: 'default' },
+  spec: { containers: [] },
+}
+
+/** Cloudflare's error 1042 comes with status 404, which from the functions means a refused token. */
+const NO_WORKER =
+  "Cloudflare reaches no Worker there (error 1042), and a controller's Worker needs a service binding for it"
+
+/** Sends a dry-run Pod to the route of each kind of policy that the cluster has, as its webhooks would. */
+export async function connectDirectly(caller: Caller, credentials: Credentials): Promise<SendPod> {
+  const call = await toCall(caller, credentials)
+  const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
+  // Without names, a route has all policies of its kind, also those that only an older version has.
+  const routes = listNamedPolicies(names)
+    .filter((each) => each.names.length > 0)
+    .flatMap(({ scope }) => getPhases(scope).map((phase) => ({ scope, phase })))
+  return async (pod) => {
+    const responses = await Promise.all(
+      routes.map(({ scope, phase }) => review(call, phase, { scope, names: [] }, pod)),
+    )
+    return {
+      allowed: responses.every(({ allowed }) => allowed),
+      message: stringAt(responses.find(({ allowed }) => !allowed)?.status, 'message'),
+      warnings: [...new Set(responses.flatMap(({ warnings }) => warnings))].join('\n'),
+    }
+  }
+}
+
+async function toCall(caller: Caller, { token, caBundle }: Credentials): Promise<Call> {
+  const ca = caBundle === undefined ? undefined : fromBase64(caBundle)
+  const fetch = (ca && (await caller.trustingFetch?.(fromUtf8(ca)))) ?? caller.fetch
+  return { ...caller, token, fetch }
+}
+
+/** Asks the functions at the configured endpoint whether they answer, and have the cluster's policies. */
+export async function askDirectly(caller: Caller, credentials: Credentials): Promise<Fit> {
+  const { bearer, mtls, cidrs, webhooks } = caller.cluster
+  if (bearer !== undefined || mtls !== undefined)
+    return skip('it answers none but the API server, which has the bearer token or certificate')
+  const call = await toCall(caller, credentials)
+  const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
+  const reports: Deployed[] = []
+  try {
+    for (const phase of listPhases(names)) {
+      const report = await readReport(call, phase)
+      if ('problems' in report) return report
+      reports.push(report)
+    }
+    const groups = listNamedPolicies(names)
+    for await (const { problem } of tryRoutes(groups, (...route) => reviewRoute(call, ...route)))
+      if (problem !== undefined) return stop('down', problem, reports)
+    return await comparePolicies(call, groups, reports)
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError && thrown.code === 'HTTP_UNAVAILABLE')) throw thrown
+    // Such a deployment may rightly be out of this machine's reach.
+    if (cidrs !== undefined || webhooks?.service) return skip(thrown.message)
+    const type = thrown.status === 404 ? 'token' : 'functions-down'
+    return { ...stop('down', fail(type, thrown.message), reports), httpStatus: thrown.status }
+  }
+}
+
+function skip(why: string): Fit {
+  const message = `only the dry-run Pod can test the deployment: ${why}`
+  return { reports: [], problems: [note('not-tested', message)] }
+}
+
+function stop(state: FunctionsState, obstacle: Problem, reports: Deployed[] = []): Fit {
+  return { state, reports, problems: [], obstacle }
+}
+
+function listPhases({ ivpol, nivpol, mpol, nmpol }: ClusterPolicies['names']): Phase[] {
+  const mutates = [ivpol, nivpol, mpol, nmpol].some(({ size }) => size > 0)
+  return mutates ? ['validate', 'mutate'] : ['validate']
+}
+
+/** What one function runs, or else why nothing more is asked. */
+async function readReport(call: Call, phase: Phase): Promise<Deployed | Fit> {
+  const { warnings, auditAnnotations } = await review(call, phase)
+  const path = getWebhookPath(call.cluster.name, call.token, phase)
+  const start = formatDryRunAnswer(path, call.hash)
+  const answer = warnings.find((warning) => warning.startsWith(start))
+  if (answer === undefined) {
+    const message = `the ${phase} function is older than this command, so its webhooks cannot be tested`
+    return stop('unknown', unknown('functions-too-old', message, 'build and deploy'))
+  }
+  if (answer !== start) {
+    const message = `the ${phase} function cannot evaluate${answer.slice(start.length)}`
+    return stop('down', fail('functions-down', message, 'see its log'))
+  }
+  const [report] = findFunctionReports([path], call.hash, warnings.join('\n'))
+  return report ?? { policySet: String(auditAnnotations[AUDIT_POLICY_SET]) }
+}
+
+/** Other policies are an obstacle only if the functions would deny for a name that they lack. */
+async function comparePolicies(
+  call: Call,
+  groups: readonly NamedPolicies[],
+  reports: Deployed[],
+): Promise<Fit> {
+  const files = describeFiles(call)
+  const { policySet } = files
+  const judged = judgeReports(reports, files)
+  const withProblems = (...own: Problem[]): Fit => ({
+    state: getFunctionsState(judged),
+    reports,
+    problems: [...own, ...judged.filter(({ type }) => type === 'other-mode')],
+  })
+  const other = reports.find((each) => each.policySet !== policySet)
+  if (other === undefined) return withProblems()
+  // The files may say `evaluate` while the deployed config still denies, so the functions are asked.
+  // Without hashes, they never evaluate a URL of MutatingPolicies as stale.
+  const hashes = formatUrlHashes({ policySet, selector: '0', labelWebhooks: '0' })
+  const hasHashes = call.deployment.config.staleWebhooks === 'evaluate'
+  const { lacking, isEvaluated } = await findUndeployed(
+    groups.map((each) =>
+      hasHashes && isMutatingScope(each.scope) ? withHashes(each, hashes) : each,
+    ),
+    (phase, named) => review(call, phase, named),
+  )
+  if (lacking?.length === 0) {
+    const message = `${describeDeployed(other)} is deployed, but these policies are ${policySet}`
+    const fix =
+      other.source === 'bundle'
+        ? 'publish them, or wait for the functions to refresh'
+        : 'deploy them'
+    return withProblems(fail('other-policies', message, fix))
+  }
+  const found = lacking ? `not deployed: ${lacking.toSorted().join(', ')}` : POLICIES_UNKNOWN
+  if (isEvaluated)
+    return withProblems(
+      fail('other-policies', `${found}; the deployed policies decide until you deploy these`),
+    )
+  const message = `${found}; webhooks that name a missing policy deny everything`
+  const fix = 'deploy first, or deploy staleWebhooks: evaluate'
+  return stop('other-policies', fail('other-policies', message, fix), reports)
+}
+
+/** The endpoint has answered on another route, so an HTTP error other than throttling is about the route. */
+function reviewRoute(call: Call, phase: Phase, named: NamedPolicies): ReturnType<Ask> {
+  return review(call, phase, named).catch((thrown: unknown) => {
+    if (thrown instanceof AdmissionError && thrown.status && thrown.status !== 429)
+      return `HTTP ${thrown.status}`
+    throw thrown
+  })
+}
+
+/** Throws `HTTP_UNAVAILABLE`, with the `status` if the endpoint has sent another than 200. */
+async function review(
+  { deployment, cluster, token, fetch, signal: outer }: Call,
+  phase: Phase,
+  named?: NamedPolicies,
+  pod: JsonObject = POD,
+): Promise<AcceptedResponse> {
+  const endpoint = expandEndpoint(getClusterEndpoint(deployment.config, cluster))[phase]
+  const what = `the ${phase} function at ${endpoint}`
+  const { uid, body } = createDryRunReview(pod, DRY_RUN_POD, stringAt(pod, 'metadata', 'namespace'))
+  let status: number | undefined
+  const send = async (signal: AbortSignal) => {
+    const response = await fetch(endpoint + getWebhookPath(cluster.name, token, phase, named), {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+      // A redirect would take the token elsewhere.
+      redirect: 'manual',
+      signal,
+    })
+    const reader = { signal, onBytes: () => undefined }
+    const bytes = await readResponseBody(response, MAX_WEBHOOK_REPLY_BYTES, reader, {
+      what,
+      code: 'HTTP_UNAVAILABLE',
+    })
+    const text = new TextDecoder().decode(bytes)
+    if (response.status === 200) return readAcceptedResponse(text, uid, phase)
+    if (text.trim() === 'error code: 1042') throw new Error(NO_WORKER)
+    status = response.status
+    throw new Error(status === 404 ? 'it does not accept the token (404)' : `HTTP ${status}`)
+  }
+  try {
+    const timedOut = () => new Error(`no response in ${MAX_TIMEOUT_SECONDS} s`)
+    return await withTimeout(outer, MAX_TIMEOUT_SECONDS * 1000, what, send, timedOut)
+  } catch (thrown) {
+    if (outer.aborted) throw thrown
+    const cause = thrown instanceof Error && thrown.cause instanceof Error ? thrown.cause : thrown
+    const refusal = explainRefusal(status, `the ${phase} endpoint ${endpoint}`)
+    const message = refusal ? formatProblem(refusal) : `${what} ${describeFailure(cause, cluster)}`
+    throw new AdmissionError('HTTP_UNAVAILABLE', message, { status })
+  }
+}
+
+/** Node's codes for a certificate whose issuer is unknown, and for any other fault of a certificate. */
+const UNKNOWN_ISSUER = /^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|SELF_SIGNED|^CERT_SIGNATURE_FAILURE$/
+const BAD_CERTIFICATE = /CERT/
+
+function describeFailure(cause: unknown, { name, webhooks }: ClusterConfig): string {
+  const reason = cause instanceof Error ? cause.message : String(cause)
+  const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
+  const doctor = `run \`countersign doctor --cluster ${name}\``
+  if (UNKNOWN_ISSUER.test(code)) {
+    const fix = webhooks?.caFile
+      ? 'put the CA that issued it into the file of webhooks.caFile'
+      : `if a private CA issued it, name that CA's file in webhooks.caFile of cluster ${name}`
+    return `has a certificate that is not trusted: ${reason}; ${fix}, and run \`countersign sync\``
+  }
+  if (BAD_CERTIFICATE.test(code))
+    return `has a certificate that is not valid: ${reason}; replace it, or ${doctor}`
+  return `does not answer: ${reason}; deploy this config, or ${doctor}`
+}

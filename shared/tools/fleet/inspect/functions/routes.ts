@@ -1,0 +1,117 @@
+import type { Phase } from '../../../../admission/response.ts'
+import type { ClusterPolicies } from '../../../../deployment/deployment.ts'
+import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '../../../../policy/decide.ts'
+import { withUrlRange } from '../../../../policy/mutation/url-range.ts'
+import {
+  isImageScope,
+  isMutatingScope,
+  POLICY_KINDS,
+  POLICY_SCOPES,
+  toClusterScope,
+} from '../../../../policy/types.ts'
+import type { AcceptedResponse } from '../../../apiserver/webhooks/accepted.ts'
+import { fail, type Problem } from '../problems.ts'
+
+/** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
+const NAMES_AT_ONCE = 16
+
+export interface NamedPolicies {
+  scope: keyof ClusterPolicies['names']
+  names: readonly string[]
+  /** The URL's last segment under `staleWebhooks: evaluate`. */
+  hashes?: string | undefined
+}
+
+/** Sends a Pod without an image to the URL with these names. A string says why there is no usable response. */
+export type Ask = (phase: Phase, named: NamedPolicies) => Promise<AcceptedResponse | string>
+
+export function listNamedPolicies(names: ClusterPolicies['names']): NamedPolicies[] {
+  return Object.values(POLICY_SCOPES).map((scope) => ({ scope, names: [...names[scope]] }))
+}
+
+/** The function that denies for the policies of a scope, and so tells which of them it lacks. */
+export function getDecidingPhase(scope: NamedPolicies['scope']): Phase {
+  return POLICY_KINDS[toClusterScope(scope)].decidingPhase
+}
+
+/** Adds the URL's last segment. MutatingPolicies get the range of a webhook that is their only one. */
+export function withHashes(named: NamedPolicies, hashes: string): NamedPolicies {
+  const range = { isFirst: true, next: undefined, isReinvoked: false, others: '0' }
+  return { ...named, hashes: isMutatingScope(named.scope) ? withUrlRange(hashes, range) : hashes }
+}
+
+/**
+ * Tries one URL for each scope of the cluster's ValidatingPolicies and MutatingPolicies. A gateway
+ * or a deployment from before that kind lacks these routes, although it answers those of image policies.
+ */
+export async function* tryRoutes(
+  groups: readonly NamedPolicies[],
+  ask: Ask,
+): AsyncIterable<{ route: string; problem?: Problem }> {
+  for (const { scope, names } of groups) {
+    if (isImageScope(scope) || names.length === 0) continue
+    const phase = getDecidingPhase(scope)
+    const route = `/${scope}/${phase}`
+    const response = await ask(phase, { scope, names: names.slice(0, 1) })
+    if (typeof response !== 'string') yield { route }
+    else {
+      const message = `${route} is not served (${response}), so every call of its webhooks would fail`
+      const fix = `deploy this version, and have a gateway route POST /v1/{cluster}/{token}${route} and all below it to the ${phase} function (docs/reference/formats.md#routes)`
+      yield { route, problem: fail('functions-down', message, fix) }
+    }
+  }
+}
+
+/** The path of a webhook below the endpoint. It contains the token. */
+export function getWebhookPath(
+  cluster: string,
+  token: string,
+  phase: string,
+  { scope, names, hashes }: NamedPolicies = { scope: 'ivpol', names: [] },
+): string {
+  return [
+    '/v1',
+    cluster,
+    token,
+    scope,
+    phase,
+    ...names.concat(hashes ?? []).map(encodeURIComponent),
+  ].join('/')
+}
+
+export const POLICIES_UNKNOWN = 'the validate function did not report its policies'
+
+export interface Undeployed {
+  /** Absent if a response did not tell. */
+  lacking?: string[]
+  /** The functions took a URL for a stale webhook's, and evaluated all their policies instead of denying. */
+  isEvaluated: boolean
+}
+
+/** Finds the policies that the functions lack. They only signal that some name is missing, so failing groups are bisected. */
+export async function findUndeployed(
+  groups: readonly NamedPolicies[],
+  ask: Ask,
+): Promise<Undeployed> {
+  const lacking: string[] = []
+  let isEvaluated = false
+  const open = groups.filter(({ names }) => names.length > 0)
+  for (const named of open) {
+    const { scope, names } = named
+    if (names.length <= NAMES_AT_ONCE) {
+      const response = await ask(getDecidingPhase(scope), named)
+      if (typeof response === 'string') return { isEvaluated }
+      const { auditAnnotations, status } = response
+      const hasFailed = Number(status?.code ?? 0) >= 429
+      isEvaluated ||= !hasFailed && auditAnnotations[AUDIT_STALE_WEBHOOK] !== undefined
+      const hasAll = auditAnnotations[AUDIT_NOT_LOADED] === undefined
+      if (hasAll && hasFailed) return { isEvaluated }
+      if (hasAll) continue
+    }
+    const half = names.length >> 1
+    if (half === 0) lacking.push(...names)
+    else
+      open.push({ ...named, names: names.slice(0, half) }, { ...named, names: names.slice(half) })
+  }
+  return { lacking, isEvaluated }
+}

@@ -1,0 +1,175 @@
+import { DRY_RUN_POD } from '../../../../admission/dry-run/pod.ts'
+import type { FunctionReport } from '../../../../admission/dry-run/report.ts'
+import type { KubeClient } from '../../../../cluster/kube-client.ts'
+import { getClusterPolicies } from '../../../../deployment/deployment.ts'
+import { grouped } from '../../../grouped.ts'
+import type { Namespace } from '../dry-run/namespaces.ts'
+import { DRY_RUN_IMAGE } from '../dry-run/pod.ts'
+import { type DryRunOutcome, listReports, testGroups } from '../dry-run/send.ts'
+import type { WebhookGroup } from '../dry-run/webhook-groups.ts'
+import { type Commands, DEPLOY, fail, note, type Problem, PUBLISH, unknown } from '../problems.ts'
+import type { Subject } from '../wanted.ts'
+
+/** `other-policies` stands for another mode too. */
+export type FunctionsState = 'current' | 'other-policies' | 'down' | 'unknown'
+
+/** What one function runs. One from before the report tells only its policy set. */
+export type Deployed = Pick<FunctionReport, 'policySet'> & Partial<FunctionReport>
+
+/** Whether the functions fit the files, whichever way they were asked. */
+export interface Fit {
+  /** Absent if they cannot be asked this way. */
+  state?: FunctionsState
+  /** What they say that they run. */
+  reports: Deployed[]
+  problems: Problem[]
+  /** Why the webhooks of the files would not work. Only a direct call can tell before they are applied. */
+  obstacle?: Problem
+  /** The status of the direct call that failed. */
+  httpStatus?: number | undefined
+}
+
+export interface DryRunFit extends Fit {
+  state: FunctionsState
+  reports: FunctionReport[]
+  outcomes: DryRunOutcome[]
+}
+
+/** What the functions have to run for one cluster. */
+interface Files {
+  cluster: string
+  policySet: string
+  mode: string
+}
+
+export function describeFiles({ deployment, cluster, hash }: Subject): Files {
+  const { policySet } = getClusterPolicies(deployment, cluster, hash)
+  return { cluster: cluster.name, policySet, mode: cluster.mode ?? 'enforce' }
+}
+
+/** Asks the functions by a dry-run Pod, which the API server sends to these webhooks. */
+export async function askThroughCluster(
+  subject: Subject & { client: KubeClient; commands?: Commands },
+  groups: readonly WebhookGroup[],
+  namespaces: readonly Namespace[],
+  { triesLogins = false } = {},
+): Promise<DryRunFit> {
+  const { client, cluster, commands } = subject
+  const { name, platform } = cluster
+  const outcomes = await testGroups(groups, { client, namespaces, platform }, { triesLogins })
+  const doctor = `run \`${commands?.doctor ?? `countersign doctor --cluster ${name}`}\``
+  const failures = outcomes.flatMap(
+    (outcome) => judgeOutcome(outcome, outcomes, { cluster: name, doctor }) ?? [],
+  )
+  // The groups mostly share one Pod, and so its failure.
+  const distinct = new Map(failures.map((problem) => [problem.message, problem]))
+  const reports = listReports(outcomes)
+  const problems = [...distinct.values(), ...judgeReports(reports, describeFiles(subject))]
+  return { state: getFunctionsState(problems), reports, problems, outcomes }
+}
+
+function judgeOutcome(
+  { group, result, text, reports, namespace }: DryRunOutcome,
+  all: readonly DryRunOutcome[],
+  { cluster, doctor }: { cluster: string; doctor: string },
+): Problem | undefined {
+  switch (result) {
+    case 'answered':
+      if (reports.length > 0) return undefined
+      // Static webhooks are not told apart, so the answer may be that of the other phase.
+      return all.some((each) => each.reports.length > 0) && group.isStatic
+        ? fail('functions-down', `the ${group.phase} function gave a dry-run Pod no answer`, doctor)
+        : describeTooOld()
+    case 'call-failed':
+      return fail('functions-down', text, doctor)
+    case 'not-evaluated':
+      return fail(
+        'functions-down',
+        text,
+        `read the log of the ${group.phase} function, and ${doctor}`,
+      )
+    case 'unmarked':
+      // Without an answer, a webhook that fails closed would have failed the request.
+      return group.webhooks.some(({ failurePolicy }) => failurePolicy === 'Ignore')
+        ? fail(
+            'functions-down',
+            `the ${group.name} webhooks failed open: the functions gave a dry-run Pod no answer`,
+            doctor,
+          )
+        : describeTooOld()
+    case 'not-allowed':
+      return unknown(
+        'not-tested',
+        'this login may not create a dry-run Pod in any namespace that the webhooks cover',
+        `use one that may, such as that of \`countersign rbac --cluster ${cluster} --for sync --test-namespace ${namespace}\``,
+      )
+    case 'refused':
+      return unknown('not-tested', text)
+    case 'not-sent':
+      // The same function has answered through other webhooks.
+      return all.some((each) => each.group.phase === group.phase && each.result === 'answered')
+        ? note('not-tested', text)
+        : unknown(
+            'not-tested',
+            text,
+            `check the policies' selectors and rules, and let a policy match the Pod ${DRY_RUN_POD}, whose image is ${DRY_RUN_IMAGE}, in one namespace`,
+          )
+  }
+}
+
+export function describeTooOld(): Problem {
+  return unknown('functions-too-old', 'the functions are too old to say what they run', DEPLOY)
+}
+
+/** Compares what the functions run with the files. */
+export function judgeReports(reports: readonly Deployed[], files: Files): Problem[] {
+  const judged = reports.flatMap((report) =>
+    judgeReport(report, files).map((problem) => ({ problem, phase: report.phase })),
+  )
+  return [...grouped(judged, ({ problem }) => problem.message).values()].map((same) => {
+    const [{ problem, phase }] = same
+    const isOne = same.length === 1 && reports.length > 1 && phase !== undefined
+    return isOne
+      ? { ...problem, message: `${problem.message} (only in the ${phase} phase)` }
+      : problem
+  })
+}
+
+function judgeReport(report: Deployed, files: Files): Problem[] {
+  const { policySet, source, cluster, mode } = report
+  if (cluster !== undefined && cluster !== files.cluster) {
+    const message = `the API server calls the functions as cluster ${cluster}`
+    return [unknown('other-cluster', message, 'correct clusters[].context in the config')]
+  }
+  const problems = mode === undefined ? [describeTooOld()] : []
+  if (mode !== undefined && mode !== files.mode) {
+    const message = `the functions have mode: ${mode} for this cluster, and the files have mode: ${files.mode}`
+    problems.push(fail('other-mode', message, DEPLOY))
+  }
+  if (source === 'fallback') {
+    const message =
+      'the functions have no policy bundle, and use the policies that they were built with'
+    problems.push(note('bundle-not-loaded', message, `read their log, or ${PUBLISH}`))
+  }
+  if (policySet !== files.policySet && source !== 'none') {
+    const message = `the functions run ${describeDeployed(report)}, and the files have ${files.policySet}`
+    const isPublished = source === 'bundle' || source === 'fallback'
+    problems.push(fail('other-policies', message, isPublished ? PUBLISH : DEPLOY))
+  }
+  return problems
+}
+
+/** `policy set 0123456789ab of bundle 7`. */
+export function describeDeployed({ policySet, sequence }: Deployed): string {
+  return `policy set ${policySet}${sequence === undefined ? '' : ` of bundle ${sequence}`}`
+}
+
+export function isAboutOtherFiles({ type }: Problem): boolean {
+  return type === 'other-policies' || type === 'other-mode'
+}
+
+export function getFunctionsState(problems: readonly Problem[]): FunctionsState {
+  if (problems.some(({ type }) => type === 'functions-down')) return 'down'
+  if (problems.some(isAboutOtherFiles)) return 'other-policies'
+  return problems.every(({ level }) => level === 'note') ? 'current' : 'unknown'
+}
