@@ -43,6 +43,24 @@ export function hashSettings(config: Config, cluster: ClusterConfig, hash: HashP
   return hashJson(selectCompared({ ...config, clusters: [cluster] }, '', UNCOMPARED), hash)
 }
 
+/** The keys that `hashAdmissionSettings` leaves out. Every other key counts, a new one too. */
+const WITHOUT_ADMISSION: ReadonlySet<string> = new Set([
+  ...UNCOMPARED,
+  // These say who may call, which `deploy` compares one by one.
+  ...['clusters.tokens', 'clusters.bearer', 'clusters.mtls', 'clusters.cidrs', 'clusters.notAfter'],
+  // These say how a decision is reported.
+  ...['events', 'metrics', 'clusters.events'],
+])
+
+/** A hash of the settings that can change whether a request of this cluster is admitted. */
+export function hashAdmissionSettings(
+  config: Config,
+  cluster: ClusterConfig,
+  hash: HashPort,
+): string {
+  return hashJson(selectCompared({ ...config, clusters: [cluster] }, '', WITHOUT_ADMISSION), hash)
+}
+
 /** The keys that `hashVerdictSettings` leaves out. Every other key counts, a new one too. */
 const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   ...UNCOMPARED,

@@ -1,8 +1,7 @@
-import * as z from 'zod'
 import type { Job } from './job.ts'
 import { LambdaApi } from './lambda-api.ts'
 import { type AtVersion, LATEST, type LambdaFunction, toName } from './lambda-functions.ts'
-import { CHECKED, type Rollout, TRUSTED, type Version } from './rollout.ts'
+import { CHECKED, type Rollout, type Version } from './rollout.ts'
 
 /** IAM takes a few seconds to apply a changed policy. Milliseconds. */
 const IAM_DELAY_MS = 10_000
@@ -69,15 +68,7 @@ function toVersion(api: LambdaApi, functions: readonly AtVersion[]): Version {
   const called = functions.filter(({ kind }) => kind !== 'controller')
   return {
     name: called.map(toName).join(', '),
-    async listTrusted() {
-      const results = await Promise.all(
-        called.map((each) => api.invoke(each, { countersign: 'trusted' })),
-      )
-      return z
-        .array(TRUSTED)
-        .safeParse(results)
-        .data?.flatMap(({ trusted }) => trusted)
-    },
+    describe: () => Promise.all(called.map((each) => api.invoke(each, { countersign: 'trusted' }))),
     async send({ name: cluster }, pod) {
       const ask = async (each: AtVersion) =>
         CHECKED.parse(await api.invoke(each, { countersign: 'check', cluster, pod }))

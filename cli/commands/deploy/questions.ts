@@ -1,4 +1,5 @@
 import pLimit from 'p-limit'
+import * as z from 'zod'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
@@ -25,6 +26,10 @@ const CLUSTERS_READ_AT_ONCE = 20
 const CLUSTERS_ASKED_AT_ONCE = 2
 /** For reading one cluster, milliseconds. */
 const READ_TIMEOUT_MS = 30_000
+
+const TRUSTED = z.array(
+  z.object({ trusted: z.array(z.object({ id: z.string(), name: z.string() })) }),
+)
 
 /** What both versions are asked. The running Pods are chosen once, so that the answers compare. */
 export interface Questions {
@@ -100,7 +105,9 @@ export async function prepareQuestions(
 export async function askVersion(version: Version, questions: Questions): Promise<Reply> {
   const limit = pLimit(CLUSTERS_ASKED_AT_ONCE)
   try {
-    const trusted = await version.listTrusted?.()
+    const trusted = TRUSTED.safeParse(await version.describe?.()).data?.flatMap(
+      (each) => each.trusted,
+    )
     const ask = ({ subject, sample }: ClusterQuestions) =>
       askForChecks(subject, sample, {
         send: (pod) => version.send(subject.cluster, pod),

@@ -1,6 +1,5 @@
 import * as z from 'zod'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
-import type { Trusted } from '#shared/deployment/trusted.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { CheckReply } from '#shared/tools/fleet/inspect/check/ask.ts'
 
@@ -8,12 +7,19 @@ import type { CheckReply } from '#shared/tools/fleet/inspect/check/ask.ts'
 export interface Rollout {
   /** The version that clusters call at this moment. There is none before the first deployment. */
   findServing(): Promise<Version | undefined>
+  /** Reads the name of what gets traffic now. It changes nothing, and works after an interruption. */
+  readServing?(): Promise<string | undefined>
   /** Deploys. With `keepsServing`, the serving version keeps its traffic if the platform allows that. */
   deploy(keepsServing: boolean): Promise<void>
   /** What `deploy` has made. There is none if the tool has made no function that can be asked. */
   findNew(): Promise<NewVersion | undefined>
-  /** Why no version can be asked about this cluster. It is called before any question. */
+  /** Why the serving version cannot be asked about this cluster. It is called after `findServing`. */
   findObstacle?(cluster: ClusterConfig): Promise<string | undefined>
+  /**
+   * Makes sure that no later command of the platform's tool gives the new version traffic by accident.
+   * It is called whenever that version does not serve in the end, even if `deploy` was never called.
+   */
+  discard?(): Promise<void>
 }
 
 /** Its calls throw `VersionDown`, or else `AdmissionError` if this machine cannot ask. */
@@ -22,15 +28,21 @@ export interface Version {
   name: string
   /** Has it review a dry-run Pod. A version of an earlier release replies without a warning. */
   send(cluster: ClusterConfig, pod: JsonObject): Promise<CheckReply>
-  /** What it accepts. If that is not known, `goBack` is never used to bring this version back. */
-  listTrusted?(): Promise<Trusted[] | undefined>
+  /**
+   * Asks each function the question `trusted`, and returns the answers as they are. If they do not
+   * say what the version accepts, `goBack` is never used to bring it back.
+   */
+  describe?(): Promise<unknown[]>
 }
 
 /** The version was reached, and has crashed or could not start. */
 export class VersionDown extends Error {}
 
 export interface NewVersion extends Version {
-  /** Gives it the traffic. Absent if it has that already. */
+  /**
+   * Gives it all traffic, and returns once no other version gets any. It throws if somebody else has
+   * deployed since `findServing`. Absent if the version has the traffic already.
+   */
   promote?(): Promise<void>
   /** Gives the traffic back to the version that served before. Absent if the platform cannot. */
   goBack?(): Promise<void>
@@ -40,10 +52,7 @@ export interface NewVersion extends Version {
   settleMs?: number
 }
 
-/** The answers to a caller whom the platform has authenticated. An earlier release gives neither. */
-export const TRUSTED = z.object({
-  trusted: z.array(z.object({ id: z.string(), name: z.string() })),
-})
+/** The answer to the question `check`. An earlier release does not give it. */
 export const CHECKED = z
   .object({ allowed: z.boolean(), message: z.string(), warnings: z.string() })
   .catch({ allowed: false, message: '', warnings: '' })

@@ -4,12 +4,11 @@ import type { ExitCode, Io } from '#cli/common/io.ts'
 import { readLines } from '#cli/common/lines.ts'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import { createApp } from '#functions/app.ts'
+import { describeVersion } from '#functions/check/describe.ts'
 import { checkDirectly } from '#functions/check/direct.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import { listTrusted } from '#shared/deployment/trusted.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { objectAt, stringAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
@@ -45,8 +44,11 @@ export function answerQuestions(io: Io, options: ServeOptions): Promise<ExitCode
 
 async function load(io: Io, options: ServeOptions) {
   const { deployment } = await readDeployment(options.config)
-  const platform = serverPlatform(io.env, () => undefined)
-  const app = createApp(deployment, withSecrets(deployment.config, platform), ALL_PHASES)
+  const platform = withSecrets(
+    deployment.config,
+    serverPlatform(io.env, () => undefined),
+  )
+  const app = createApp(deployment, platform, ALL_PHASES)
   return async (question: JsonObject): Promise<object> => {
     switch (question.countersign) {
       case 'start': {
@@ -56,7 +58,7 @@ async function load(io: Io, options: ServeOptions) {
         return { version: packageVersion(), code: packageBuild() }
       }
       case 'trusted':
-        return { trusted: listTrusted(deployment, nodeHash) }
+        return describeVersion(deployment, platform)
       case 'check':
         return checkDirectly(app, {
           cluster: stringAt(question, 'cluster'),

@@ -23,7 +23,7 @@ export async function start(phases: Phases, live?: LiveLoader): Promise<Handler>
     logError(platform.log, thrown, 'starting')
   }
   const handleHttp = toLambdaHandler(renewOnRequests(app, deployment.config, shared))
-  const instance = { app, deployment, hash: platform.hash }
+  const instance = { app, deployment, platform: shared }
   return async (event, context) =>
     isDirect(event)
       ? (await import('./direct.ts')).answerDirectly(instance, event, context)

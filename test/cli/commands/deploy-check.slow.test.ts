@@ -46,7 +46,7 @@ const EXCEPTION = {
 
 const TOO_OLD: Partial<Version> = {
   send: async () => ({ allowed: false, message: '', warnings: '' }),
-  listTrusted: async () => undefined,
+  describe: async () => [{ statusCode: 400 }],
 }
 const failWith = (error: Error): Partial<Version> => ({ send: () => Promise.reject(error) })
 

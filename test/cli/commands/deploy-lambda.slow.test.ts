@@ -87,7 +87,7 @@ async function deploy(setup: Setup) {
     if (serving && version === '3') return reply(serving.status, serving.json)
     const asked = ((version ?? readAlias()) === '3' ? old : next).version
     const { countersign: question, cluster, pod } = JSON.parse(body)
-    if (question === 'trusted') return reply(200, { trusted: await asked.listTrusted() })
+    if (question === 'trusted') return reply(200, (await asked.describe())[0])
     return reply(200, await asked.send({ name: cluster }, pod))
   })
   const alias = setup.isLatest ? undefined : 'provisioned'

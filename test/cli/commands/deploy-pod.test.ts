@@ -50,7 +50,7 @@ describe('the image of a new version', () => {
   ])('fails if it %s', async (_, script, type, message) => {
     const { ask } = await connect(script)
     const thrown = await toNewCalls(ask)
-      .listTrusted()
+      .describe()
       .catch((error) => error)
     expect(thrown).toBeInstanceOf(type)
     expect(thrown.message).toContain(message)
@@ -61,12 +61,12 @@ describe('the image of a new version', () => {
     ['the pinned version and no build', { ...PINNED, code: '' }],
   ])('passes with %s', async (_, answer) => {
     const { ask } = await connect(answering(answer))
-    expect(await toNewCalls(ask).listTrusted()).toEqual([])
+    expect(await toNewCalls(ask).describe()).toMatchObject([{ trusted: [] }])
   })
 })
 
 test('a serving Pod of an earlier release cannot say what it accepts', async () => {
-  expect(await toCalls((await connect('exit 2')).ask).listTrusted()).toBeUndefined()
+  expect(await toCalls((await connect('exit 2')).ask).describe()).toEqual([undefined])
 })
 
 test('questions that come together share one process', async () => {

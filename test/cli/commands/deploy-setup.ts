@@ -8,9 +8,9 @@ import { loadDeployment } from '#cli/common/deployment.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
+import { describeVersion } from '#functions/check/describe.ts'
 import { checkDirectly } from '#functions/check/direct.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import { listTrusted } from '#shared/deployment/trusted.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { hashOf } from '#test/fakes/review.ts'
@@ -91,7 +91,9 @@ export async function createProject(
       name,
       send: ({ name: cluster }: { name: string }, pod: JsonObject) =>
         checkDirectly(app, { cluster, pod }),
-      listTrusted: async () => listTrusted(deployment, nodeHash),
+      describe: async () => [
+        JSON.parse(JSON.stringify(await describeVersion(deployment, platform))),
+      ],
     } satisfies Version
     return { version, config: deployment.config }
   }

@@ -4,7 +4,7 @@ import { getName, objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { formatVersion, isOtherBuild } from '#shared/tools/fleet/inspect/functions/version.ts'
 import type { Job } from '../job.ts'
-import { CHECKED, TRUSTED, type Version, VersionDown } from '../rollout.ts'
+import { CHECKED, type Version, VersionDown } from '../rollout.ts'
 import { type Place, RELEASE, readObjects } from './place.ts'
 import type { AskPod } from './session.ts'
 
@@ -55,7 +55,7 @@ function getOwner(pod: JsonObject): string {
 /** The calls of a version that runs in a Pod. */
 export function toCalls(ask: AskPod): Required<Omit<Version, 'name'>> {
   return {
-    listTrusted: async () => TRUSTED.safeParse(await ask({ countersign: 'trusted' })).data?.trusted,
+    describe: async () => [await ask({ countersign: 'trusted' })],
     send: async ({ name: cluster }, pod) =>
       CHECKED.parse(await ask({ countersign: 'check', cluster, pod })),
   }
@@ -66,12 +66,11 @@ export function toNewCalls(ask: AskPod): ReturnType<typeof toCalls> {
   const calls = toCalls(ask)
   return {
     ...calls,
-    async listTrusted() {
+    async describe() {
       const started = STARTED.safeParse(await ask({ countersign: 'start' })).data
       const found = started && { version: started.version, build: started.code || undefined }
       const pinned = { version: packageVersion(), build: packageBuild() }
-      if (found?.version === pinned.version && !isOtherBuild(found, pinned))
-        return calls.listTrusted()
+      if (found?.version === pinned.version && !isOtherBuild(found, pinned)) return calls.describe()
       const name = found ? `version ${formatVersion(found)}` : 'an earlier release'
       throw new VersionDown(
         `the image has ${name} of Countersign, and the project pins ${formatVersion(pinned)}: ${NEW_IMAGE}`,
