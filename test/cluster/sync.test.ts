@@ -255,6 +255,33 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     await install()
   })
 
+  test('the Pod may pass in any one namespace, although no selector of the verifier shows which', async () => {
+    const { api, send } = fleet.one
+    const names = Array.from({ length: 30 }, (_, at) => `team-${at + 10}`)
+    for (const name of names) await api('POST', '/api/v1/namespaces', { metadata: { name } })
+    onTestFinished(async () => {
+      for (const name of names) await send('DELETE', `/api/v1/namespaces/${name}`)
+    })
+    let open = ''
+    const neighbours = await startNeighbours(workspace, fleet.tls, api)
+    await neighbours.denyPods({}, ({ metadata }) => metadata.namespace !== open)
+    fleet.write()
+    expect((await fleet.sync()).error).toMatch(/pass in one namespace .* such as default/)
+
+    open = 'team-37'
+    await install()
+    const status = await fleet.project.shell('countersign status --cluster one -o json')
+    expect(JSON.parse(status.stdout).clusters[0].dryRun).toBe('answered')
+
+    open = 'default'
+    const tried = new Set<string>()
+    fleet.write({ webhooks: { forceIgnore: true } })
+    const synced = await fleet.sync({}, ({ method, path }) => {
+      if (method === 'POST' && path.includes('/pods')) tried.add(path.split('/')[4]!)
+    })
+    expect([synced.tested, ...tried]).toEqual([true, 'default'])
+  })
+
   test('a sync that is cut off after any write leaves right verdicts, and the next one finishes', async () => {
     await fleet.applyByHand()
     const once = policy('once', {

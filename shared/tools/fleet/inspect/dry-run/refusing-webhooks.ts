@@ -32,6 +32,7 @@ export class RefusingWebhooks {
   readonly #namespaces: ReadonlyMap<string, Namespace>
   readonly #names = new Set<string>()
   #all: Promise<JsonObject[]> | undefined
+  #hasFailedCall = false
 
   constructor(client: KubeClient, namespaces: readonly Namespace[]) {
     this.#client = client
@@ -42,9 +43,15 @@ export class RefusingWebhooks {
     return this.#names.size === 0
   }
 
+  /** True if the API server could not call one of them. */
+  get hasFailedCall(): boolean {
+    return this.#hasFailedCall
+  }
+
   /** The API server names the webhook only in its message. */
   add(refusal = ''): void {
-    const name = /(?:admission|failed calling) webhook "([^"]+)"/.exec(refusal)?.[1]
+    const [, how, name] = /(admission|failed calling) webhook "([^"]+)"/.exec(refusal) ?? []
+    if (how === 'failed calling') this.#hasFailedCall = true
     if (name !== undefined) this.#names.add(name)
   }
 

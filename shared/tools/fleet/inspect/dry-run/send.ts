@@ -29,8 +29,11 @@ import { groupWebhooks, type WebhookGroup } from './webhook-groups.ts'
 /** Rounds of dry runs, a pause apart. A broken webhook blocks Pods meanwhile, so they are few. */
 const MAX_ROUNDS = 4
 
-/** Namespaces in which other admission rules may refuse the Pod before a round gives up. */
-const MAX_REFUSALS = 5
+/** After this many namespaces have refused the Pod, running images are tried before the other namespaces. */
+const FIRST_REFUSALS = 5
+
+/** The dry runs that are under way at once when all remaining namespaces are tried. */
+const NAMESPACES_AT_ONCE = 8
 
 /** How RBAC refuses. That is quick and not counted, since a role may allow a single namespace. */
 const NOT_ALLOWED = 'cannot create resource "pods"'
@@ -84,8 +87,11 @@ export async function testWebhooks(
 ): Promise<string[]> {
   const untested: string[] = []
   let open = groupWebhooks(stored, options.hash)
+  let { namespaces } = options
   for (let round = 1; ; round++) {
-    const outcomes = await testGroups(open, options)
+    // The rounds between these two only wait for the API servers to see the new webhooks.
+    const triesAll = round === 1 || round === MAX_ROUNDS
+    const outcomes = await testGroups(open, { ...options, namespaces }, { triesAll })
     untested.push(...outcomes.filter(({ result }) => result === 'not-sent').map(({ text }) => text))
     const failed = outcomes.filter(({ result }) => result !== 'answered' && result !== 'not-sent')
     const [first] = failed
@@ -95,6 +101,9 @@ export async function testWebhooks(
       throw new AdmissionError('CLUSTER_REFUSED', message)
     }
     open = failed.map(({ group }) => group)
+    const isReached = ({ name }: Namespace) =>
+      outcomes.some((each) => each.namespace === name && hasGotThrough(each))
+    namespaces = namespaces.toSorted((a, b) => Number(isReached(b)) - Number(isReached(a)))
     await options.settle()
   }
 }
@@ -109,7 +118,7 @@ export function listReports(outcomes: readonly DryRunOutcome[]): FunctionReport[
 export async function testGroups(
   groups: readonly WebhookGroup[],
   { client, namespaces: all, platform }: Pick<DryRunOptions, 'client' | 'namespaces' | 'platform'>,
-  { triesLogins = false } = {},
+  { triesLogins = false, triesAll = true } = {},
 ): Promise<DryRunOutcome[]> {
   const namespaces = all.filter(({ name }) => !explainForbiddenNamespace(platform, name))
   const getUser = readUserOnce(client)
@@ -122,7 +131,7 @@ export async function testGroups(
   }
   const outcomes: DryRunOutcome[] = []
   for (const group of groups)
-    outcomes.push(await testGroup(group, { client, all, namespaces, getUser, send }))
+    outcomes.push(await testGroup(group, { client, all, namespaces, getUser, send, triesAll }))
   return outcomes
 }
 
@@ -132,12 +141,15 @@ interface Sender {
   /** Those in which the platform allows writes. */
   namespaces: readonly Namespace[]
   getUser: () => Promise<JsonObject | undefined>
+  /** It sends each Pod only once, and remembers the result. */
   send: (pod: JsonObject) => Promise<DryRun>
+  /** If the first namespaces refuse the Pod, all others are tried. */
+  triesAll: boolean
 }
 
 async function testGroup(
   group: WebhookGroup,
-  { client, all, namespaces, getUser, send }: Sender,
+  { client, all, namespaces, getUser, send, triesAll }: Sender,
 ): Promise<DryRunOutcome> {
   const forPods = selectForPods(group.webhooks)
   const refusing = new RefusingWebhooks(client, namespaces)
@@ -149,7 +161,7 @@ async function testGroup(
     return run
   }
   const pods = refusing.putSkippedFirst(generate(namespaces))
-  let tried = await tryPods(group, pods, sendAndLearn, isMatched)
+  let tried = await tryPods(group, pods, sendAndLearn, isMatched, FIRST_REFUSALS)
   // The only namespace that the other webhook skips may be one that ours leave out.
   if (tried?.result === 'refused' && !refusing.isEmpty) {
     const uncovered = all
@@ -160,11 +172,36 @@ async function testGroup(
     const running = generateWithRunningImages(client, uncovered, (namespace) =>
       generate(namespaces.filter(({ name }) => name === namespace)),
     )
-    const again = await tryPods(group, running, send, isMatched)
-    if (again && again.result !== 'refused' && again.result !== 'not-allowed') tried = again
+    const again = await tryPods(group, running, send, isMatched, FIRST_REFUSALS)
+    if (again && hasGotThrough(again)) tried = again
+  }
+  // An exception in another controller's own policies shows in no selector. But a webhook that is
+  // down is down for every namespace, and each call to it could last until its timeout.
+  if (tried?.result === 'refused' && triesAll && !refusing.hasFailedCall) {
+    const rest = sendAhead(generate(namespaces), send)
+    const again = await tryPods(group, rest, send, isMatched, Number.POSITIVE_INFINITY)
+    if (again && hasGotThrough(again)) tried = again
   }
   const text = `the ${group.name} webhooks were not tested: ${explainNoPod(forPods, namespaces)}`
   return tried ?? { group, result: 'not-sent', text, reports: [] }
+}
+
+function hasGotThrough({ result }: DryRunOutcome): boolean {
+  return result !== 'refused' && result !== 'not-allowed'
+}
+
+/** Sends the Pods in batches, and yields each Pod once `send` has its result. */
+async function* sendAhead(
+  pods: AsyncIterable<JsonObject>,
+  send: Sender['send'],
+): AsyncGenerator<JsonObject> {
+  const batch: JsonObject[] = []
+  for await (const pod of pods) {
+    if (batch.push(pod) < NAMESPACES_AT_ONCE) continue
+    await Promise.all(batch.map(send))
+    yield* batch.splice(0)
+  }
+  yield* batch
 }
 
 export function askForLogins(pod: JsonObject): JsonObject {
@@ -177,15 +214,16 @@ async function tryPods(
   pods: AsyncIterable<JsonObject>,
   send: (pod: JsonObject) => Promise<DryRun>,
   isMatched: (stored: JsonObject) => Promise<boolean>,
+  maxRefusals: number,
 ): Promise<DryRunOutcome | undefined> {
   let found: DryRunOutcome | undefined
   let refusals = 0
   for await (const pod of pods) {
     const run = await send(pod)
-    const [result, what] = readDryRun(run, group)
+    const namespace = stringAt(pod, 'metadata', 'namespace')
+    const [result, what] = readDryRun(run, group, namespace)
     // Match conditions see the Pod with the API server's defaults, and may rightly skip it then.
     if (result === 'unmarked' && run.body?.spec && !(await isMatched(run.body))) return found
-    const namespace = stringAt(pod, 'metadata', 'namespace')
     const text = `a dry-run Pod in namespace ${namespace} ${what}`
     const reports = listFunctionReports(run.warnings, group.isOwnReport)
     const outcome = {
@@ -196,8 +234,10 @@ async function tryPods(
       reports: reports.filter(({ phase }) => phase === group.phase),
       logins: listLoginResults(run.warnings, group.isOwnReport),
     }
-    found = result === 'not-allowed' ? (found ?? outcome) : outcome
-    if (result !== 'not-allowed' && (result !== 'refused' || ++refusals === MAX_REFUSALS)) break
+    if (hasGotThrough(outcome)) return outcome
+    // The advice names the first namespace that refused, because the next run tries that one first.
+    if (found === undefined || (result === 'refused' && refusals === 0)) found = outcome
+    if (result === 'refused' && ++refusals === maxRefusals) break
   }
   return found
 }
@@ -211,7 +251,11 @@ function explainFailedCall(refusal = ''): string {
   return problem === undefined ? '' : `; ${formatProblem(problem)}`
 }
 
-function readDryRun({ warnings, refusal }: DryRun, group: WebhookGroup): [DryRunResult, string] {
+function readDryRun(
+  { warnings, refusal }: DryRun,
+  group: WebhookGroup,
+  namespace: string,
+): [DryRunResult, string] {
   // The API server names the webhook only in its message.
   const unreached = /failed calling webhook "([^"]+)"/.exec(refusal ?? '')?.[1] ?? ''
   if (group.isOurWebhook(unreached)) {
@@ -233,7 +277,7 @@ function readDryRun({ warnings, refusal }: DryRun, group: WebhookGroup): [DryRun
     return ['unmarked', `was denied by functions that are older than this command: ${refusal}`]
   return [
     refusal.includes(NOT_ALLOWED) ? 'not-allowed' : 'refused',
-    `was refused before it reached them: ${refusal}; let the Pod ${DRY_RUN_POD}, whose image is ${DRY_RUN_IMAGE}, pass in one namespace that Countersign's webhooks cover`,
+    `was refused before it reached them: ${refusal}; let the Pod ${DRY_RUN_POD}, whose image is ${DRY_RUN_IMAGE}, pass in one namespace that Countersign's webhooks cover, such as ${namespace}`,
   ]
 }
 
