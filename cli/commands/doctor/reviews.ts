@@ -11,11 +11,9 @@ import { POLICY_SCOPES } from '#shared/policy/types.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { CallFailure } from '#shared/tools/apiserver/webhooks/failure.ts'
 import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
+import type { Deployed } from '#shared/tools/fleet/inspect/functions/compare.ts'
 import { type NamedPolicies, withHashes } from '#shared/tools/fleet/inspect/functions/routes.ts'
-import {
-  type Deployed,
-  judgeReports,
-} from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
+import { listPolicyProblems } from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
 import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
 import type { TimedResponse } from './caller.ts'
@@ -140,7 +138,7 @@ function judgeAnnotations(
     // Only a response that audit mode has changed says so.
     mode: annotations[AUDIT_MODE] === undefined ? mode : 'audit',
   }
-  return judgeReports([deployed], { cluster: cluster.name, policySet, mode })
+  return listPolicyProblems([deployed], { cluster: cluster.name, policySet, mode })
 }
 
 /** Compares the policy set in a response's audit annotations with that of the local files. */

@@ -1,23 +1,26 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { PinnedKeys } from '../../../deployment/config.ts'
-import { agreesWithPinned, describePinnedKeys } from '../../../deployment/key-hashes.ts'
-import { hashSettings } from '../../../deployment/settings-hash.ts'
+import { agreesWithPinned } from '../../../deployment/key-hashes.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
 import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
 import { groupStaticWebhooks } from '../inspect/dry-run/webhook-groups.ts'
+import {
+  compareWithFiles,
+  type Deployed,
+  describeFiles,
+  differsIn,
+} from '../inspect/functions/compare.ts'
 import { askDirectly, type Caller } from '../inspect/functions/direct.ts'
 import {
   askThroughCluster,
-  type Deployed,
-  describeFiles,
   type Fit,
   type FunctionsState,
   getFunctionsState,
-  judgeReports,
+  listPolicyProblems,
 } from '../inspect/functions/through-cluster.ts'
-import { type CodeVersion, formatVersion, isOtherBuild } from '../inspect/functions/version.ts'
+import { type CodeVersion, formatVersion } from '../inspect/functions/version.ts'
 import { hideUrlTokens, UNKNOWN_TOKEN } from '../inspect/mask.ts'
 import { DEPLOY, formatProblem, PUBLISH } from '../inspect/problems.ts'
 import { generateObjects, type Subject } from '../inspect/wanted.ts'
@@ -46,9 +49,7 @@ export interface Confirmation {
 
 /** The policy set and the settings of the files, as `running` has them. */
 export function describeRunning(subject: Subject): string {
-  const { deployment, cluster, hash } = subject
-  const settings = hashSettings(deployment.config, cluster, hash)
-  return formatRunning({ ...describeFiles(subject), settings })
+  return formatRunning(describeFiles(subject))
 }
 
 function formatRunning({ policySet, settings }: Pick<Deployed, 'policySet' | 'settings'>): string {
@@ -61,7 +62,7 @@ export async function confirmFiles(asker: Asker): Promise<Confirmation> {
     const fit = await ask(asker)
     const judged = judgeFit(fit, asker)
     const { refusal, ...rest } =
-      judged.refusal === undefined ? { ...judged, ...(await compareKeys(fit, asker)) } : judged
+      judged.refusal === undefined ? { ...judged, ...(await checkPinnedKeys(fit, asker)) } : judged
     return { ...rest, ...(refusal !== undefined && { refusal: hideUrlTokens(refusal) }) }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'asking the functions')
@@ -70,17 +71,15 @@ export async function confirmFiles(asker: Asker): Promise<Confirmation> {
 }
 
 /** After a rotation, the service has a key that functions with a pinned one do not trust yet. */
-async function compareKeys(
-  { reports }: Fit,
-  { deployment, cluster, hash, fetchKeys }: Asker,
-): Promise<Partial<Confirmation>> {
-  const own = describePinnedKeys(deployment.config, hash)
+async function checkPinnedKeys({ reports }: Fit, asker: Asker): Promise<Partial<Confirmation>> {
+  const { hash, fetchKeys } = asker
+  const files = describeFiles(asker)
   const others = reports.filter(
-    (each) => each.phase === 'validate' && each.cluster === cluster.name && each.keys !== own,
+    (each) => each.cluster === files.cluster && differsIn(each, files, 'pinned-keys'),
   )
   if (others.length === 0) return {}
   try {
-    const live = own === undefined ? await fetchKeys?.() : undefined
+    const live = files.keys === '' ? await fetchKeys?.() : undefined
     if (live && others.every(({ keys = '' }) => agreesWithPinned(keys, live, hash))) return {}
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'fetching the keys')
@@ -130,7 +129,7 @@ export function judgeFit(
 ): Confirmation {
   const files = describeFiles(subject)
   // Another deployment may answer the same Pod.
-  const own = all.filter(({ cluster = files.cluster }) => cluster === files.cluster)
+  const own = all.filter((each) => !differsIn(each, files, 'cluster'))
   // An instance without its policy bundle is in an outage, and has replaced nothing.
   const reports = own.filter(({ source }) => source !== 'fallback' && source !== 'none')
   const running = reports.map(formatRunning)
@@ -149,7 +148,7 @@ export function judgeFit(
   }
   const refusal = explainDifference(reports, subject)
   if (refusal !== undefined) {
-    const other = getFunctionsState(judgeReports(reports, files))
+    const other = getFunctionsState(listPolicyProblems(reports, files))
     return { state: other, running, refusal, hasOtherFiles: true }
   }
   return hasValidate(reports)
@@ -165,20 +164,20 @@ function explainDifference(
   reports: readonly Deployed[],
   subject: Subject & CodeVersion,
 ): string | undefined {
-  const { policySet, mode } = describeFiles(subject)
-  const running = describeRunning(subject)
+  const files = describeFiles(subject)
   const hasBundle = reports.some(({ source }) => source === 'bundle')
   const sameFiles = `update these files if they are outdated, or else ${hasBundle ? 'deploy and publish them' : DEPLOY}`
-  const differences = reports.map((report) => {
-    if (report.policySet !== policySet)
-      return `the functions run policy set ${report.policySet}, and the files have ${policySet}: ${sameFiles}`
-    if (report.version !== subject.version)
+  const explanations = reports.map((report) => {
+    const differences = compareWithFiles(report, files)
+    if (differences.includes('policy-set'))
+      return `the functions run policy set ${report.policySet}, and the files have ${files.policySet}: ${sameFiles}`
+    if (differences.includes('version'))
       return `the functions are not of version ${subject.version} of Countersign: ${SAME_CODE}`
-    if (isOtherBuild(report, subject))
+    if (differences.includes('build'))
       return `the functions are build ${formatVersion({ ...report, version: subject.version })} of Countersign, and this refresh is ${formatVersion(subject)}: ${SAME_CODE}`
-    if (report.mode !== mode || formatRunning(report) !== running)
+    if (differences.includes('mode') || differences.includes('settings'))
       return `the functions have other settings than the files: ${sameFiles}`
     return undefined
   })
-  return differences.find(Boolean)
+  return explanations.find(Boolean)
 }

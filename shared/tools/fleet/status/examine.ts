@@ -36,7 +36,7 @@ import { type Commands, fail, type Problem, unknown } from '../inspect/problems.
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import { noteCoverage } from './coverage.ts'
-import { compareBuilds, judgeSettings } from './files.ts'
+import { listSettingsProblems } from './differences.ts'
 import { judgeList, STATIC_SKIP_NOTHING } from './replacements.ts'
 import type { ClusterStatus } from './report.ts'
 import { askForVerdicts } from './verdicts.ts'
@@ -223,7 +223,7 @@ function askWhy(run: Run, credentials: Credentials): Promise<Fit | undefined> {
 function recordFit(run: Run, { state, reports, problems, outcomes }: DryRunFit): void {
   const { deployment, cluster, now, result } = run
   result.functions = reports
-  result.problems.push(...problems, ...compareBuilds(reports, run), ...judgeSettings(reports, run))
+  result.problems.push(...problems, ...listSettingsProblems(reports, run))
   // Where no function has answered, that is the problem.
   if (result.functions.length > 0) {
     const tried = outcomes.flatMap(({ logins = [] }) => logins)

@@ -1,16 +1,12 @@
-import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
-import { hashAccess, hashSettings } from '../../../deployment/settings-hash.ts'
 import { isOnTrial } from '../../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
-import { type CodeVersion, formatVersion, isOtherBuild } from '../inspect/functions/version.ts'
-import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import { fail, note, type Problem } from '../inspect/problems.ts'
 import { findUnverifiedRewrites } from '../rewrites.ts'
 import type { ClusterStatus } from './report.ts'
 
 /** What ends within this time gets a note: long enough to act in, short enough to matter. Milliseconds. */
-const ENDS_SOON_MS = 14 * 86_400_000
+export const ENDS_SOON_MS = 14 * 86_400_000
 
 /** Sorts a cluster's policies into those that deny, and those that only audit or warn. */
 export function listActions(policies: readonly CompiledPolicy[], { mode }: ClusterConfig) {
@@ -100,51 +96,4 @@ export async function noteRewrites(
   return found.map(({ policy, message }) =>
     note('rewrite-not-verified', `MutatingPolicy ${policy.name}: ${message}`),
   )
-}
-
-const SAME_CODE =
-  'deploy with this command (on a server, from a new image), or run the Countersign that was deployed'
-
-/** Another build protects the cluster all the same, but may lack a fix that this one has. */
-export function compareBuilds(reports: readonly FunctionReport[], own: CodeVersion): Problem[] {
-  const others = new Set(reports.filter((each) => isOtherBuild(each, own)).map(formatVersion))
-  if (others.size === 0) return []
-  const message = `the functions are build ${[...others].join(' and ')} of Countersign, and this command is ${formatVersion(own)}`
-  return [note('other-build', message, SAME_CODE)]
-}
-
-/** Compares the settings that the functions report with the files', and notes a bundle that ends soon. */
-export function judgeSettings(
-  reports: readonly FunctionReport[],
-  { deployment, cluster, hash, version, now }: Subject & { version: string; now: number },
-): Problem[] {
-  const comparable = reports.filter((each) => each.version === version && each.config)
-  const isOther = ({ config, settings }: FunctionReport) =>
-    settings === undefined
-      ? config !== hashAccess(deployment.config, cluster, hash)
-      : settings !== hashSettings(deployment.config, cluster, hash)
-  const [expires] = reports.flatMap((each) => each.expires ?? []).sort()
-  return [
-    comparable.some(isOther) &&
-      fail(
-        'other-config',
-        'the functions have other settings than the files, such as tokens, cidrs, pin or registries',
-        DEPLOY,
-      ),
-    comparable.length < reports.length &&
-      note(
-        'other-config',
-        `the functions are not of version ${version}, so only their policies and mode were compared with the files`,
-        SAME_CODE,
-      ),
-    comparable.some((each) => each.settings === undefined && !isOther(each)) &&
-      note(
-        'other-config',
-        'the functions are an earlier build, so settings such as their sealing key and logins were not compared with the files',
-        DEPLOY,
-      ),
-    expires !== undefined &&
-      Date.parse(expires) - now <= ENDS_SOON_MS &&
-      note('bundle-ends', `the policy bundle expires at ${expires}`, PUBLISH),
-  ].filter((problem) => problem !== false)
 }

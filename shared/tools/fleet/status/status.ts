@@ -1,7 +1,7 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
-import { describeFiles } from '../inspect/functions/through-cluster.ts'
+import { describeFiles } from '../inspect/functions/compare.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
 import { examine, type StatusOptions } from './examine.ts'

@@ -1,3 +1,4 @@
+import { differsIn } from '../inspect/functions/compare.ts'
 import { formatVersion } from '../inspect/functions/version.ts'
 import type { ClusterStatus } from './report.ts'
 
@@ -22,11 +23,11 @@ export function listStatusColumns(clusters: readonly ClusterStatus[]): readonly 
 export function listStatusCells(cluster: ClusterStatus): string[] {
   const { name, status, webhooks, dryRun, functions, files, certificates } = cluster
   const distinct = (texts: readonly string[]) => [...new Set(texts)].join(',') || '-'
+  const wanted = { cluster: name, policySet: files.policySet, mode: files.mode }
   const isCurrent =
-    functions.length > 0 &&
-    functions.every(({ policySet, mode }) => policySet === files.policySet && mode === files.mode)
+    functions.length > 0 && !functions.some((each) => differsIn(each, wanted, 'policy-set', 'mode'))
   const sets = functions.map(
-    ({ policySet }) => policySet + (policySet === files.policySet ? '' : ' (other)'),
+    (each) => each.policySet + (differsIn(each, wanted, 'policy-set') ? ' (other)' : ''),
   )
   // Only the files say what a policy does, so other policies cannot be counted.
   const counts = [files.deny, files.audit].map(({ length }) => (isCurrent ? `${length}` : '-'))

@@ -1,17 +1,13 @@
 import { isForbidden } from '../../../cluster/kube-client.ts'
-import { hashAccess } from '../../../deployment/settings-hash.ts'
 import { AdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import { runsMutations } from '../inspect/cluster/objects.ts'
 import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
 import { groupWebhooks } from '../inspect/dry-run/webhook-groups.ts'
+import { type Deployed, describeFiles, differsIn } from '../inspect/functions/compare.ts'
 import { askDirectly, type Credentials } from '../inspect/functions/direct.ts'
-import {
-  askThroughCluster,
-  type Deployed,
-  isAboutOtherFiles,
-} from '../inspect/functions/through-cluster.ts'
+import { askThroughCluster, isAboutOtherFiles } from '../inspect/functions/through-cluster.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import type { SyncRun } from './types.ts'
 
@@ -64,9 +60,9 @@ export async function areTokensDeployed(
   // The check that follows, with the token that is chosen, reports any other obstacle.
   if (direct.obstacle?.type === 'token') return false
   const { reports } = direct.reports.length > 0 ? direct : await askStored(run, stored)
-  const told = reports.flatMap(({ config }) => config ?? [])
-  const wanted = hashAccess(run.deployment.config, run.cluster, run.hash)
-  return told.length === 0 ? undefined : told.every((each) => each === wanted)
+  const files = describeFiles(run)
+  const known = reports.filter(({ config }) => config !== undefined)
+  return known.length === 0 ? undefined : !known.some((each) => differsIn(each, files, 'access'))
 }
 
 async function askStored(

@@ -1,5 +1,4 @@
 import { isForbidden } from '../../../cluster/kube-client.ts'
-import { getClusterPolicies } from '../../../deployment/deployment.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
 import { findGaps } from '../../webhook/gaps.ts'
 import { keepsDigestsOnly } from '../../webhook/keep-digests.ts'
@@ -8,7 +7,12 @@ import { getRoute } from '../../webhook/url.ts'
 import { getContent, getWebhooks, listDenyingWebhooks } from '../inspect/cluster/objects.ts'
 import { listUncovered } from '../inspect/cluster/uncovered-namespaces.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
-import { type Deployed, describeDeployed } from '../inspect/functions/through-cluster.ts'
+import {
+  type Deployed,
+  describeDeployed,
+  describeFiles,
+  differsIn,
+} from '../inspect/functions/compare.ts'
 import type { Plan, SyncRun } from './types.ts'
 
 // What the new webhooks take from the stored ones.
@@ -18,31 +22,30 @@ const ALL = '*'
 
 /** Says what the wanted webhooks take from policies that the functions may enforce, if anything. */
 export function describeLoss(
-  { deployment, cluster, hash, sequence }: SyncRun,
+  run: SyncRun,
   { stored, wanted }: Plan,
   deployed: readonly Deployed[],
 ): string | undefined {
-  const { policySet } = getClusterPolicies(deployment, cluster, hash)
-  const why = explainMayBeNewer({ policySet, sequence }, deployed)
-  const applied = stored.map((each) => getContent(each, { platform: cluster.platform, wanted }))
+  const { platform } = run.cluster
+  const why = explainMayBeNewer(run, deployed)
+  const applied = stored.map((each) => getContent(each, { platform, wanted }))
   const losing = why === undefined ? [] : findLosingPolicies(applied, wanted)
   if (losing.length === 0) return undefined
   return `the new webhooks enforce less for ${losing.join(', ')}, and ${why}`
 }
 
 /** Why the functions may run newer policies than the synced ones. Undefined if they do not. */
-function explainMayBeNewer(
-  { policySet, sequence }: Deployed,
-  deployed: readonly Deployed[],
-): string | undefined {
+function explainMayBeNewer(run: SyncRun, deployed: readonly Deployed[]): string | undefined {
   if (deployed.length === 0)
     return 'the functions did not say which policies they run, directly or to a dry-run Pod'
   // Such an instance says nothing of the others, which may have any bundle.
   if (deployed.some(({ source }) => source === 'fallback' || source === 'none'))
     return 'a function has not loaded its policy bundle'
+  const { sequence } = run
+  const files = describeFiles(run)
   const isOlder = (each: Deployed) =>
     sequence !== undefined && each.sequence !== undefined && each.sequence < sequence
-  const other = deployed.find((each) => each.policySet !== policySet && !isOlder(each))
+  const other = deployed.find((each) => differsIn(each, files, 'policy-set') && !isOlder(each))
   return other && `the functions run ${describeDeployed(other)}, which may be newer`
 }
 

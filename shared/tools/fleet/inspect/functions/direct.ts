@@ -24,6 +24,7 @@ import type { SendPod } from '../check/ask.ts'
 import { createDryRunReview } from '../dry-run/request.ts'
 import { fail, formatProblem, note, type Problem, unknown } from '../problems.ts'
 import type { Subject } from '../wanted.ts'
+import { type Deployed, describeDeployed, describeFiles, differsIn } from './compare.ts'
 import { explainRefusal } from './gateway-errors.ts'
 import {
   type Ask,
@@ -36,13 +37,10 @@ import {
   withHashes,
 } from './routes.ts'
 import {
-  type Deployed,
-  describeDeployed,
-  describeFiles,
   type Fit,
   type FunctionsState,
   getFunctionsState,
-  judgeReports,
+  listPolicyProblems,
 } from './through-cluster.ts'
 
 /** How to call the functions of a cluster from this machine. */
@@ -165,13 +163,13 @@ async function comparePolicies(
 ): Promise<Fit> {
   const files = describeFiles(call)
   const { policySet } = files
-  const judged = judgeReports(reports, files)
+  const problems = listPolicyProblems(reports, files)
   const withProblems = (...own: Problem[]): Fit => ({
-    state: getFunctionsState(judged),
+    state: getFunctionsState(problems),
     reports,
-    problems: [...own, ...judged.filter(({ type }) => type === 'other-mode')],
+    problems: [...own, ...problems.filter(({ type }) => type === 'other-mode')],
   })
-  const other = reports.find((each) => each.policySet !== policySet)
+  const other = reports.find((each) => differsIn(each, files, 'policy-set'))
   if (other === undefined) return withProblems()
   // The files may say `evaluate` while the deployed config still denies, so the functions are asked.
   // Without hashes, they never evaluate a URL of MutatingPolicies as stale.

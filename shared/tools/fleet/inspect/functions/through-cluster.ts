@@ -1,7 +1,6 @@
 import { DRY_RUN_POD } from '../../../../admission/dry-run/pod.ts'
 import type { FunctionReport } from '../../../../admission/dry-run/report.ts'
 import type { KubeClient } from '../../../../cluster/kube-client.ts'
-import { getClusterPolicies } from '../../../../deployment/deployment.ts'
 import { grouped } from '../../../grouped.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
 import { DRY_RUN_IMAGE } from '../dry-run/pod.ts'
@@ -9,12 +8,16 @@ import { type DryRunOutcome, listReports, testGroups } from '../dry-run/send.ts'
 import type { WebhookGroup } from '../dry-run/webhook-groups.ts'
 import { type Commands, DEPLOY, fail, note, type Problem, PUBLISH, unknown } from '../problems.ts'
 import type { Subject } from '../wanted.ts'
+import {
+  compareWithFiles,
+  type Deployed,
+  describeDeployed,
+  describeFiles,
+  type Files,
+} from './compare.ts'
 
 /** `other-policies` stands for another mode too. */
 export type FunctionsState = 'current' | 'other-policies' | 'down' | 'unknown'
-
-/** What one function runs. One from before the report tells only its policy set. */
-export type Deployed = Pick<FunctionReport, 'policySet'> & Partial<FunctionReport>
 
 /** Whether the functions fit the files, whichever way they were asked. */
 export interface Fit {
@@ -35,18 +38,6 @@ export interface DryRunFit extends Fit {
   outcomes: DryRunOutcome[]
 }
 
-/** What the functions have to run for one cluster. */
-interface Files {
-  cluster: string
-  policySet: string
-  mode: string
-}
-
-export function describeFiles({ deployment, cluster, hash }: Subject): Files {
-  const { policySet } = getClusterPolicies(deployment, cluster, hash)
-  return { cluster: cluster.name, policySet, mode: cluster.mode ?? 'enforce' }
-}
-
 /** Asks the functions by a dry-run Pod, which the API server sends to these webhooks. */
 export async function askThroughCluster(
   subject: Subject & { client: KubeClient; commands?: Commands },
@@ -64,7 +55,7 @@ export async function askThroughCluster(
   // The groups mostly share one Pod, and so its failure.
   const distinct = new Map(failures.map((problem) => [problem.message, problem]))
   const reports = listReports(outcomes)
-  const problems = [...distinct.values(), ...judgeReports(reports, describeFiles(subject))]
+  const problems = [...distinct.values(), ...listPolicyProblems(reports, describeFiles(subject))]
   return { state: getFunctionsState(problems), reports, problems, outcomes }
 }
 
@@ -121,12 +112,12 @@ export function describeTooOld(): Problem {
   return unknown('functions-too-old', 'the functions are too old to say what they run', DEPLOY)
 }
 
-/** Compares what the functions run with the files. */
-export function judgeReports(reports: readonly Deployed[], files: Files): Problem[] {
-  const judged = reports.flatMap((report) =>
-    judgeReport(report, files).map((problem) => ({ problem, phase: report.phase })),
+/** The problems of functions whose cluster, mode or policy set differs from the files. */
+export function listPolicyProblems(reports: readonly Deployed[], files: Files): Problem[] {
+  const found = reports.flatMap((report) =>
+    describeDifferences(report, files).map((problem) => ({ problem, phase: report.phase })),
   )
-  return [...grouped(judged, ({ problem }) => problem.message).values()].map((same) => {
+  return [...grouped(found, ({ problem }) => problem.message).values()].map((same) => {
     const [{ problem, phase }] = same
     const isOne = same.length === 1 && reports.length > 1 && phase !== undefined
     return isOne
@@ -135,14 +126,15 @@ export function judgeReports(reports: readonly Deployed[], files: Files): Proble
   })
 }
 
-function judgeReport(report: Deployed, files: Files): Problem[] {
-  const { policySet, source, cluster, mode } = report
-  if (cluster !== undefined && cluster !== files.cluster) {
+function describeDifferences(report: Deployed, files: Files): Problem[] {
+  const { source, cluster, mode } = report
+  const differences = compareWithFiles(report, files)
+  if (differences.includes('cluster')) {
     const message = `the API server calls the functions as cluster ${cluster}`
     return [unknown('other-cluster', message, 'correct clusters[].context in the config')]
   }
   const problems = mode === undefined ? [describeTooOld()] : []
-  if (mode !== undefined && mode !== files.mode) {
+  if (mode !== undefined && differences.includes('mode')) {
     const message = `the functions have mode: ${mode} for this cluster, and the files have mode: ${files.mode}`
     problems.push(fail('other-mode', message, DEPLOY))
   }
@@ -151,17 +143,12 @@ function judgeReport(report: Deployed, files: Files): Problem[] {
       'the functions have no policy bundle, and use the policies that they were built with'
     problems.push(note('bundle-not-loaded', message, `read their log, or ${PUBLISH}`))
   }
-  if (policySet !== files.policySet && source !== 'none') {
+  if (differences.includes('policy-set') && source !== 'none') {
     const message = `the functions run ${describeDeployed(report)}, and the files have ${files.policySet}`
     const isPublished = source === 'bundle' || source === 'fallback'
     problems.push(fail('other-policies', message, isPublished ? PUBLISH : DEPLOY))
   }
   return problems
-}
-
-/** `policy set 0123456789ab of bundle 7`. */
-export function describeDeployed({ policySet, sequence }: Deployed): string {
-  return `policy set ${policySet}${sequence === undefined ? '' : ` of bundle ${sequence}`}`
 }
 
 export function isAboutOtherFiles({ type }: Problem): boolean {

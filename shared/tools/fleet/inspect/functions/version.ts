@@ -11,7 +11,7 @@ export function formatVersion({ version, build }: CodeVersion): string {
 }
 
 /** True if both have the same version and other code. A build that is not known is no difference. */
-export function isOtherBuild(found: Partial<CodeVersion>, own: CodeVersion): boolean {
+export function isOtherBuild(found: Partial<CodeVersion>, own: Partial<CodeVersion>): boolean {
   if (found.version !== own.version) return false
   return found.build !== undefined && own.build !== undefined && found.build !== own.build
 }

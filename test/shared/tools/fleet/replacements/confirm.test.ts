@@ -1,10 +1,6 @@
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { hashSettings } from '#shared/deployment/settings-hash.ts'
-import {
-  type Deployed,
-  describeFiles,
-} from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
+import { type Deployed, describeFiles } from '#shared/tools/fleet/inspect/functions/compare.ts'
 import { judgeFit } from '#shared/tools/fleet/replacements/confirm.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
@@ -34,9 +30,8 @@ test.each<[string, Partial<Deployed>[], RegExp | undefined, number]>([
   const deployment = await deploymentOf([policyDocument()])
   const cluster = deployment.config.clusters[0]!
   const subject = { deployment, cluster, hash: nodeHash, version: '1.0.0', build: 'aa' }
-  const settings = hashSettings(deployment.config, cluster, nodeHash)
   const same = { ...describeFiles(subject), phase: 'validate', source: 'build', version: '1.0.0' }
-  const reports = changes.map((change) => ({ ...same, settings, ...change }))
+  const reports = changes.map((change) => ({ ...same, ...change }))
   const confirmation = judgeFit({ reports, problems: [] }, subject)
   expect([confirmation.refusal, confirmation.running.length]).toEqual([
     refusal && expect.stringMatching(refusal),

@@ -6,7 +6,7 @@ import {
   describeBreakGlass,
   listBreakGlass,
 } from '#shared/tools/fleet/inspect/cluster/uncovered-namespaces.ts'
-import { compareBuilds, judgeSettings } from '#shared/tools/fleet/status/files.ts'
+import { listSettingsProblems } from '#shared/tools/fleet/status/differences.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
 
@@ -54,9 +54,9 @@ test.each([
   ['a build of another version', { version: '1.1.0', build: 'bb' }, ['note other-config']],
   ['a bundle that ends within 14 days', { expires: '2027-01-15T00:00:00Z' }, ['note bundle-ends']],
   ['a bundle that ends later', { expires: '2027-01-15T00:00:01Z' }, []],
-])('status judges functions with %s', (_, change, expected) => {
+])('status reports functions with %s', (_, change, expected) => {
   const reports = [{ ...REPORT, ...change }]
-  const problems = [...compareBuilds(reports, FILES), ...judgeSettings(reports, FILES)]
+  const problems = listSettingsProblems(reports, FILES)
   expect(problems.map(({ level, type }) => `${level} ${type}`)).toEqual(expected)
 })
 

@@ -1,0 +1,56 @@
+import type { FunctionReport } from '../../../admission/dry-run/report.ts'
+import { describeFiles, differsIn } from '../inspect/functions/compare.ts'
+import { type CodeVersion, formatVersion } from '../inspect/functions/version.ts'
+import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
+import type { Subject } from '../inspect/wanted.ts'
+import { ENDS_SOON_MS } from './files.ts'
+
+const SAME_CODE =
+  'deploy with this command (on a server, from a new image), or run the Countersign that was deployed'
+
+/**
+ * The problems of the functions' version, build and settings, and of a policy bundle that expires
+ * soon. The dry run has already returned those of the policy set and the mode.
+ */
+export function listSettingsProblems(
+  reports: readonly FunctionReport[],
+  subject: Subject & CodeVersion & { now: number },
+): Problem[] {
+  const files = describeFiles(subject)
+  const builds = reports.filter((each) => differsIn(each, files, 'build')).map(formatVersion)
+  // Hashes of settings can be compared only within one version.
+  const comparable = reports.filter((each) => each.config && !differsIn(each, files, 'version'))
+  const hasOtherSettings = (report: FunctionReport) =>
+    differsIn(report, files, report.settings === undefined ? 'access' : 'settings')
+  const [expires] = reports.flatMap((each) => each.expires ?? []).sort()
+  return [
+    // Another build protects the cluster all the same, but it may lack a fix that this one has.
+    builds.length > 0 &&
+      note(
+        'other-build',
+        `the functions are build ${[...new Set(builds)].join(' and ')} of Countersign, and this command is ${formatVersion(subject)}`,
+        SAME_CODE,
+      ),
+    comparable.some(hasOtherSettings) &&
+      fail(
+        'other-config',
+        'the functions have other settings than the files, such as tokens, cidrs, pin or registries',
+        DEPLOY,
+      ),
+    comparable.length < reports.length &&
+      note(
+        'other-config',
+        `the functions are not of version ${subject.version}, so only their policies and mode were compared with the files`,
+        SAME_CODE,
+      ),
+    comparable.some((each) => each.settings === undefined && !hasOtherSettings(each)) &&
+      note(
+        'other-config',
+        'the functions are an earlier build, so settings such as their sealing key and logins were not compared with the files',
+        DEPLOY,
+      ),
+    expires !== undefined &&
+      Date.parse(expires) - subject.now <= ENDS_SOON_MS &&
+      note('bundle-ends', `the policy bundle expires at ${expires}`, PUBLISH),
+  ].filter((problem) => problem !== false)
+}
