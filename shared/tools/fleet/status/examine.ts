@@ -38,7 +38,7 @@ import { pickTestImage } from '../test-image.ts'
 import { noteCoverage } from './coverage.ts'
 import { listSettingsProblems } from './differences.ts'
 import { judgeList, STATIC_SKIP_NOTHING } from './replacements.ts'
-import type { ClusterStatus } from './report.ts'
+import type { ClusterStatus, ListStatus } from './report.ts'
 import { askForVerdicts } from './verdicts.ts'
 import { judgeStaticWebhooks, judgeWebhooks } from './webhooks.ts'
 
@@ -63,30 +63,21 @@ export interface StatusOptions extends Caller, CodeVersion {
 interface Run extends StatusOptions {
   client: KubeClient
   mask: TokenMask
-  /** Filled in step by step, so that a timeout keeps what was found before it. */
-  result: ClusterStatus
+  /** The policies that stop listed Pods during an outage. The files alone tell that. */
+  obstacles: ListStatus['obstacles']
 }
 
-/** Goes on with the applied CA if the file is unusable: it may have expired together with the endpoint's certificate. */
-async function getCaBundle(
-  { readCaBundle, result, commands }: Run,
-  applied: Applied,
-): Promise<string | undefined> {
-  try {
-    return await readCaBundle()
-  } catch (thrown) {
-    const { message, errors } = toAdmissionError(thrown, 'reading webhooks.caFile')
-    const why = [message, ...errors.map((each) => each.message)].join(': ')
-    result.problems.push(
-      unknown('ca-file', why, `put a valid CA into webhooks.caFile, and run \`${commands.sync}\``),
-    )
-    return applied.caBundle
-  }
-}
+/** What one step has found. Its problems are added to the earlier ones, and its other fields replace theirs. */
+export type Findings = Partial<ClusterStatus>
 
-/** Reads the cluster and tries its webhooks, and puts what it finds into `result`. */
-export async function examine(run: Run): Promise<void> {
-  const { deployment, cluster, client, hash, mask, result, commands } = run
+type Recorder = (found: Findings) => void
+
+/**
+ * Reads the cluster and tries its webhooks. It passes on the findings of each step at once, so that
+ * a timeout keeps what was found before it.
+ */
+export async function examine(run: Run, record: Recorder): Promise<void> {
+  const { deployment, cluster, client, hash, mask, commands } = run
   const { platform } = cluster
   const [applied, namespaces, ...notes] = await Promise.all([
     readApplied(run, client, mask),
@@ -94,65 +85,88 @@ export async function examine(run: Run): Promise<void> {
     notePlatform(client, cluster),
     noteVersion(client, cluster),
   ])
-  result.problems.push(...notes.flat())
-  await recordList(run, applied)
+  record({ problems: notes.flat() })
+  record(await checkVerifiedList(run, applied))
   const token = applied.listed?.token
-  const caBundle = await getCaBundle(run, applied)
+  const { caBundle, ...ofCaFile } = await getCaBundle(run, applied)
+  record(ofCaFile)
   const { wanted, notLast } = await generateObjects(run, mask.use(token), caBundle, applied.all)
-  if (notLast) result.problems.push(notLast)
-  result.breakGlass = listBreakGlass(namespaces, wanted)
-  const breakGlass = result.breakGlass.map((name) => describeBreakGlass(name, commands))
+  const breakGlass = listBreakGlass(namespaces, wanted)
+  record({ breakGlass, problems: notLast ? [notLast] : [] })
+  const ofBreakGlass = breakGlass.map((name) => describeBreakGlass(name, commands))
   if (applied.own.length === 0) {
-    result.problems.push(...breakGlass)
-    return testStaticWebhooks(run, applied, wanted, namespaces)
+    record({ problems: ofBreakGlass })
+    const { fit, ...found } = await testStaticWebhooks(run, applied, wanted, namespaces)
+    record(found)
+    return fit && record(await checkRunningPods(run, fit, namespaces))
   }
   const differences = compareObjects(applied, wanted, cluster)
   const { state, problems } = judgeWebhooks(applied, wanted, differences, commands)
-  result.webhooks = state
-  result.problems.push(
-    ...problems,
-    ...breakGlass,
-    ...notePlatformExclusions(namespaces, applied.own, { platform, wanted }),
-  )
-  const fit = await sendDryRun(run, groupWebhooks(applied.own, hash), namespaces)
-  const direct =
-    token && fit.outcomes.some(isUnmarked) ? await askWhy(run, { token, caBundle }) : undefined
-  const isTooOld = direct?.obstacle?.type === 'functions-too-old'
-  const refusal = explainRefusal(direct?.httpStatus)
-  if (refusal !== undefined && fit.state === 'down') result.problems.push(refusal)
-  recordFit(run, isTooOld ? { ...fit, state: 'unknown', problems: [describeTooOld()] } : fit)
-  if (result.dryRun === 'failed') return
+  const ofPlatform = notePlatformExclusions(namespaces, applied.own, { platform, wanted })
+  record({ webhooks: state, problems: [...problems, ...ofBreakGlass, ...ofPlatform] })
+  const fit = await testStoredWebhooks(run, applied, namespaces, caBundle)
+  record(describeFit(run, fit))
+  if (fit.state === 'down') return
   const image = pickTestImage(selectPolicies(deployment, cluster, hash))
   const search = { ...run, cluster: cluster.name, namespaces, platform, image }
   const [later] = await Promise.all([
     noteLaterWebhooks(applied.all, search),
-    recordVerdicts(run, fit, namespaces),
+    checkRunningPods(run, fit, namespaces).then(record),
   ])
-  result.problems.push(...later)
+  record({ problems: later })
 }
 
-async function recordList(run: Run, { own }: Applied): Promise<void> {
-  const { cluster, result } = run
-  if (cluster.replacements === undefined) return
+/** Goes on with the applied CA if the file is unusable: it may have expired together with the endpoint's certificate. */
+async function getCaBundle(
+  { readCaBundle, commands }: Run,
+  applied: Applied,
+): Promise<Findings & { caBundle: string | undefined }> {
+  try {
+    return { caBundle: await readCaBundle() }
+  } catch (thrown) {
+    const { message, errors } = toAdmissionError(thrown, 'reading webhooks.caFile')
+    const why = [message, ...errors.map((each) => each.message)].join(': ')
+    const fix = `put a valid CA into webhooks.caFile, and run \`${commands.sync}\``
+    return { caBundle: applied.caBundle, problems: [unknown('ca-file', why, fix)] }
+  }
+}
+
+async function checkVerifiedList(run: Run, { own }: Applied): Promise<Findings> {
+  const { cluster, obstacles } = run
+  if (cluster.replacements === undefined) return {}
   const { list, problems } = await judgeList(run, cluster.replacements, own)
-  result.replacements = { ...list, obstacles: result.replacements?.obstacles ?? [] }
-  result.problems.push(...problems)
+  return { replacements: { ...list, obstacles }, problems }
 }
 
 /** Functions that are down, too old or those of another cluster are asked nothing more. */
-async function recordVerdicts(
+async function checkRunningPods(
   run: Run,
-  { outcomes }: DryRunFit,
+  fit: DryRunFit,
   namespaces: readonly Namespace[],
-): Promise<void> {
-  const { result } = run
+): Promise<Findings> {
   const isPointless = ({ type }: Problem) =>
     type === 'functions-down' || type === 'functions-too-old' || type === 'other-cluster'
-  if (result.problems.some(isPointless)) return
+  if (fit.problems.some(isPointless)) return {}
   const sample = await sampleRunningPods(run, namespaces)
-  const { checks, problems } = await askForVerdicts(run, sample, outcomes)
-  result.checks = checks
-  result.problems.push(...problems, ...noteCoverage(run, sample))
+  const { checks, problems } = await askForVerdicts(run, sample, fit.outcomes)
+  return { checks, problems: [...problems, ...noteCoverage(run, sample)] }
+}
+
+/** Sends the dry-run Pod. If a webhook fails open, a direct call finds out why. */
+async function testStoredWebhooks(
+  run: Run,
+  { own, listed }: Applied,
+  namespaces: readonly Namespace[],
+  caBundle: string | undefined,
+): Promise<DryRunFit> {
+  const fit = await sendDryRun(run, groupWebhooks(own, run.hash), namespaces)
+  const token = listed?.token
+  const direct =
+    token && fit.outcomes.some(isUnmarked) ? await askWhy(run, { token, caBundle }) : undefined
+  if (direct?.obstacle?.type === 'functions-too-old')
+    return { ...fit, state: 'unknown', problems: [describeTooOld()] }
+  const refusal = fit.state === 'down' ? explainRefusal(direct?.httpStatus) : undefined
+  return refusal ? { ...fit, problems: [refusal, ...fit.problems] } : fit
 }
 
 function sendDryRun(run: Run, groups: readonly WebhookGroup[], namespaces: readonly Namespace[]) {
@@ -160,48 +174,36 @@ function sendDryRun(run: Run, groups: readonly WebhookGroup[], namespaces: reado
   return askThroughCluster(run, groups, namespaces, { triesLogins })
 }
 
-/** A cluster that stores no webhooks may have static ones, which only a Pod can show. */
+/** A cluster that stores no webhooks may have static ones, which only a Pod can show. Returns `fit` if it has. */
 async function testStaticWebhooks(
   run: Run,
   applied: Applied,
   wanted: readonly JsonObject[],
   namespaces: readonly Namespace[],
-): Promise<void> {
-  const { cluster, client, hash, result, commands } = run
+): Promise<Findings & { fit?: DryRunFit }> {
+  const { cluster, client, hash, commands } = run
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: applied.all, baseName }, hash)
   const fit = await sendDryRun(run, groups, namespaces)
   const has = (...results: DryRunOutcome['result'][]) =>
     fit.outcomes.some((each) => results.includes(each.result))
   if (has('answered', 'call-failed', 'not-evaluated')) {
-    result.webhooks = 'static'
-    result.problems.push(...judgeStaticWebhooks(fit.reports, cluster))
-    if (cluster.replacements) result.problems.push(STATIC_SKIP_NOTHING)
-    recordFit(run, fit)
-    return recordVerdicts(run, fit, namespaces)
+    const { problems, ...ofFit } = describeFit(run, fit)
+    const ofStatic = judgeStaticWebhooks(fit.reports, cluster)
+    const ofList = cluster.replacements ? [STATIC_SKIP_NOTHING] : []
+    return { ...ofFit, webhooks: 'static', problems: [...ofStatic, ...ofList, ...problems], fit }
   }
   const found = 'the cluster has no webhooks of this config'
   const fix = `run \`${commands.sync}\``
   if (cluster.imageReview === undefined && (has('unmarked') || !(await mayHaveStatic(client)))) {
-    Object.assign(result, { webhooks: 'missing', dryRun: 'failed' })
-    result.problems.push(
-      fail(
-        'webhooks-missing',
-        has('unmarked') ? `${found}, and no static ones answered a dry-run Pod` : found,
-        fix,
-      ),
-    )
-    return
+    const message = has('unmarked') ? `${found}, and no static ones answered a dry-run Pod` : found
+    const problems = [fail('webhooks-missing', message, fix)]
+    return { webhooks: 'missing', dryRun: 'failed', problems }
   }
   const why =
     fit.outcomes.find((each) => !isUnmarked(each))?.text ?? 'image reviews cannot be tested'
-  result.problems.push(
-    unknown(
-      'not-tested',
-      `${found}, and it may be protected in another way, but ${why}`,
-      `if it is not, ${fix}`,
-    ),
-  )
+  const message = `${found}, and it may be protected in another way, but ${why}`
+  return { problems: [unknown('not-tested', message, `if it is not, ${fix}`)] }
 }
 
 async function mayHaveStatic(client: KubeClient): Promise<boolean> {
@@ -220,19 +222,29 @@ function askWhy(run: Run, credentials: Credentials): Promise<Fit | undefined> {
   return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).catch(() => undefined)
 }
 
-function recordFit(run: Run, { state, reports, problems, outcomes }: DryRunFit): void {
-  const { deployment, cluster, now, result } = run
-  result.functions = reports
-  result.problems.push(...problems, ...listSettingsProblems(reports, run))
-  // Where no function has answered, that is the problem.
-  if (result.functions.length > 0) {
-    const tried = outcomes.flatMap(({ logins = [] }) => logins)
-    const judged = judgeFunctionLogins(tried, { config: deployment.config, cluster, now })
-    result.logins = judged.flatMap((each) => each.result ?? [])
-    result.problems.push(...judged.flatMap(({ problem }) => problem ?? []))
-  }
+function describeFit(
+  run: Run,
+  { state, reports, problems, outcomes }: DryRunFit,
+): Pick<ClusterStatus, 'dryRun' | 'functions' | 'logins' | 'problems'> {
+  const { deployment, cluster, now } = run
+  const tried = outcomes.flatMap(({ logins = [] }) => logins)
+  // If no function has answered, that is the problem, and not the logins that were not tried.
+  const logins =
+    reports.length > 0
+      ? judgeFunctionLogins(tried, { config: deployment.config, cluster, now })
+      : []
   const isUntested = ({ type, level }: Problem) => type === 'not-tested' && level === 'unknown'
-  if (state === 'down') result.dryRun = 'failed'
-  else if (outcomes.some((each) => each.result === 'answered') && !problems.some(isUntested))
-    result.dryRun = 'answered'
+  const isAnswered =
+    outcomes.some(({ result }) => result === 'answered') && !problems.some(isUntested)
+  const unlessDown = isAnswered ? 'answered' : 'unknown'
+  return {
+    dryRun: state === 'down' ? 'failed' : unlessDown,
+    functions: reports,
+    logins: logins.flatMap(({ result }) => result ?? []),
+    problems: [
+      ...problems,
+      ...listSettingsProblems(reports, run),
+      ...logins.flatMap(({ problem }) => problem ?? []),
+    ],
+  }
 }

@@ -4,7 +4,7 @@ import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { describeFiles } from '../inspect/functions/compare.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
-import { examine, type StatusOptions } from './examine.ts'
+import { examine, type Findings, type StatusOptions } from './examine.ts'
 import { judgeFiles, listActions, listEndingExceptions, noteRewrites } from './files.ts'
 import { judgeObstacles } from './replacements.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
@@ -15,7 +15,7 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
   const policies = selectPolicies(deployment, cluster, hash)
   const { policySet, mode } = describeFiles(options)
   const mask = new TokenMask()
-  const result: ClusterStatus = {
+  let result: ClusterStatus = {
     name: cluster.name,
     status: 'unknown',
     webhooks: 'unknown',
@@ -29,19 +29,23 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
     checks: [],
     problems: [],
   }
+  const record = ({ problems = [], ...found }: Findings) => {
+    result = { ...result, ...found, problems: [...result.problems, ...problems] }
+  }
   try {
-    result.problems.push(...(await noteRewrites(policies, now)))
+    record({ problems: await noteRewrites(policies, now) })
     if (cluster.replacements !== undefined) {
       const { obstacles, problems } = await judgeObstacles(options)
-      result.replacements = { state: 'unknown', obstacles }
-      result.problems.push(...problems)
+      record({ replacements: { state: 'unknown', obstacles }, problems })
     }
+    const obstacles = result.replacements?.obstacles ?? []
     const call = { what: 'the cluster', code: 'CLUSTER_UNAVAILABLE' } as const
-    await withTimeout(options.signal, timeoutMs, call, async (signal) =>
-      examine({ ...options, client: await options.connect(signal), signal, mask, result }),
-    )
+    await withTimeout(options.signal, timeoutMs, call, async (signal) => {
+      const client = await options.connect(signal)
+      return examine({ ...options, client, signal, mask, obstacles }, record)
+    })
   } catch (thrown) {
-    result.problems.push(describeError(thrown, result, commands))
+    record({ problems: [describeError(thrown, result, commands)] })
   }
   const problems = [...result.problems, ...judgeFiles(result, policies, cluster, now)].map(
     (problem) => ({ ...problem, message: mask.apply(problem.message) }),
