@@ -40,7 +40,19 @@ export interface RefreshOptions extends Asker, RefreshPorts {
 
 interface Run extends RefreshOptions {
   store: ListStore
-  result: ListResult
+}
+
+interface RefreshProblem {
+  /** An `excusable` problem is only a warning in a sync by hand, and otherwise an error. */
+  level: 'warning' | 'excusable' | 'error'
+  message: string
+}
+
+/** What the last round has left in the list, and what went wrong in it. */
+interface Outcome {
+  entries: readonly Entry[] | undefined
+  summary?: Partial<ListResult>
+  problems: RefreshProblem[]
 }
 
 /** What one verification has found, and the entries that follow from it. */
@@ -60,58 +72,67 @@ interface Round {
  */
 export async function refreshList(options: RefreshOptions): Promise<ListResult> {
   const store = new ListStore(options)
-  const result: ListResult = { status: 'skipped', written: false, warnings: [], errors: [] }
-  const run = { ...options, store, result }
-  let entries: readonly Entry[] | undefined
-  try {
-    entries = run.mode === 'check' ? (await readTrusted(run)).entries : await refresh(run)
-  } catch (thrown) {
-    const { message } = toAdmissionError(thrown, 'refreshing the list')
-    report(run, message, { isExcusable: thrown instanceof NoRightError })
-    entries = store.known === null ? [] : store.known?.entries
-  }
-  if (store.known) await checkBinding(run)
+  const run = { ...options, store }
+  // These warnings come before the steps that can throw, and must outlast their failure.
+  const early: RefreshProblem[] = []
+  const warn = (message: string) => early.push({ level: 'warning', message })
+  const { entries, summary, problems } = await refresh(run, warn).catch((thrown: unknown) =>
+    describeFailure(thrown, store),
+  )
+  const isBound = store.known ? await isListBound(run.client).catch(() => undefined) : undefined
+  const all = [...early, ...problems, ...(isBound === false ? [describeUnbound(run)] : [])]
+  const isWarning = ({ level }: RefreshProblem) =>
+    level === 'warning' || run.mode === 'check' || (level === 'excusable' && run.isOptional)
+  const errors = all.filter((each) => !isWarning(each)).map(({ message }) => message)
   const end = findFirstEnd(entries ?? [])
   return {
-    ...result,
-    ...(result.errors.length > 0 && { status: 'failed' }),
+    status: 'skipped',
     written: store.hasWritten,
+    warnings: all.filter(isWarning).map(({ message }) => message),
+    errors,
+    ...summary,
+    ...(errors.length > 0 && { status: 'failed' }),
+    ...(isBound !== undefined && { isBound }),
     ...(entries && { entries: entries.length }),
     ...(end !== undefined && { until: new Date(end).toISOString().replace('.000', '') }),
   }
 }
 
-/** Returns the entries that the list has afterwards. */
-async function refresh(run: Run): Promise<Entry[]> {
-  const { store, result, mode } = run
+async function refresh(run: Run, warn: (message: string) => void): Promise<Outcome> {
+  const { store, mode } = run
+  const read = async () => {
+    const stored = await store.read()
+    if (stored.edited !== undefined)
+      warn(`${THE_ROLE} was found with ${stored.edited}, which a refresh removes`)
+    return stored
+  }
+  if (mode === 'check') return { entries: (await read()).entries, problems: [] }
   const { lists } = await findReplacementLists(run)
   if (lists.length === 0)
-    result.warnings.push(
-      'no webhook of these policies can skip Pods: `countersign status` says why',
-    )
+    warn('no webhook of these policies can skip Pods: `countersign status` says why')
   for (let count = 1; ; count++) {
     // The role is read first, so that a removal after any of the verdicts makes the write fail.
-    const stored = await readTrusted(run)
+    const stored = await read()
     if (mode !== 'dry-run') await store.checkRight()
     const round = await judgeRound(run, lists, stored)
     const isConfirmed = round.functions.refusal === undefined
     const running = isConfirmed ? describeRunning(run) : stored.running
     if (mode === 'dry-run' || (await store.write(stored, round.entries, running)))
-      return reportRound(run, round, round.entries)
+      return describeRound(round, round.entries)
     // A pass may be older than the other writer's rejection. A removal is always safe.
     const current = await store.remove((each) => dropRevoked(each, round))
-    const isDone = !isConfirmed || covers(current, round.entries)
-    if (!isDone && count < MAX_ROUNDS) continue
-    if (!isDone) report(run, `nothing was added or renewed, because ${KEEPS_CHANGING}`)
-    return reportRound(run, round, current)
+    const outcome = describeRound(round, current)
+    if (!isConfirmed || covers(current, round.entries)) return outcome
+    if (count < MAX_ROUNDS) continue
+    const message = `nothing was added or renewed, because ${KEEPS_CHANGING}`
+    return { ...outcome, problems: [{ level: 'error', message }, ...outcome.problems] }
   }
 }
 
-async function readTrusted({ store, result }: Run): Promise<StoredList> {
-  const stored = await store.read()
-  if (stored.edited !== undefined)
-    result.warnings.push(`${THE_ROLE} was found with ${stored.edited}, which a refresh removes`)
-  return stored
+function describeFailure(thrown: unknown, { known }: ListStore): Outcome {
+  const { message } = toAdmissionError(thrown, 'refreshing the list')
+  const level = thrown instanceof NoRightError ? 'excusable' : 'error'
+  return { entries: known === null ? [] : known?.entries, problems: [{ level, message }] }
 }
 
 async function judgeRound(
@@ -177,18 +198,23 @@ function covers(current: readonly Entry[], wanted: readonly Entry[]): boolean {
   return wanted.every((entry) => (ends.get(getEntryKey(entry)) ?? 0) >= entry.until)
 }
 
-function reportRound(run: Run, round: Round, entries: Entry[]): Entry[] {
+function describeRound(round: Round, entries: readonly Entry[]): Outcome {
   const { stored, judged, functions } = round
-  const { result } = run
+  const { state, refusal, hasOtherFiles } = functions
   const changes = listChanges(stored.entries, entries, round)
-  Object.assign(result, changes, { functions: functions.state })
-  if (functions.refusal === undefined)
-    result.status = changes.unverified.length + changes.leftOut.length > 0 ? 'partial' : 'refreshed'
-  else
-    report(run, `nothing was added or renewed, because ${functions.refusal}`, {
-      isExcusable: functions.hasOtherFiles === true,
-    })
-  for (const gap of judged.gaps) report(run, `not every workload was verified: ${gap}`)
+  const status = changes.unverified.length + changes.leftOut.length > 0 ? 'partial' : 'refreshed'
+  const summary: Partial<ListResult> = {
+    ...changes,
+    functions: state,
+    ...(refusal === undefined && { status }),
+  }
+  const problems: RefreshProblem[] = []
+  if (refusal !== undefined) {
+    const message = `nothing was added or renewed, because ${refusal}`
+    problems.push({ level: hasOtherFiles ? 'excusable' : 'error', message })
+  }
+  for (const gap of judged.gaps)
+    problems.push({ level: 'error', message: `not every workload was verified: ${gap}` })
   const listed = new Set(stored.entries.map(getEntryKey))
   const unverified = judged.entries.filter(isUnverified)
   const lost = unverified.filter((entry) => listed.has(getEntryKey(entry)))
@@ -197,23 +223,14 @@ function reportRound(run: Run, round: Round, entries: Entry[]): Entry[] {
   )
   // One workload whose registry is always out of reach must not fail every refresh.
   const failed = hasPass ? lost : unverified
-  if (failed.length > 0)
-    report(
-      run,
-      `${counted(failed.length, 'entry', 'entries')} could not be verified: unless a service is down or a key was disabled, give this login the access to registries and keys that the functions have`,
-    )
-  return entries
+  if (failed.length > 0) {
+    const message = `${counted(failed.length, 'entry', 'entries')} could not be verified: unless a service is down or a key was disabled, give this login the access to registries and keys that the functions have`
+    problems.push({ level: 'error', message })
+  }
+  return { entries, summary, problems }
 }
 
-async function checkBinding(run: Run): Promise<void> {
-  const isBound = await isListBound(run.client).catch(() => undefined)
-  if (isBound !== undefined) run.result.isBound = isBound
-  if (isBound !== false) return
-  const message = `ClusterRoleBinding ${VERIFIED_BINDING} is missing or changed, so no Pod is skipped: unless that is meant, ${describeSetup(run.cluster)}`
-  report(run, message, { isExcusable: true })
-}
-
-function report({ result, mode, isOptional }: Run, message: string, { isExcusable = false } = {}) {
-  const isWarning = mode === 'check' || (isOptional && isExcusable)
-  result[isWarning ? 'warnings' : 'errors'].push(message)
+function describeUnbound({ cluster }: Run): RefreshProblem {
+  const message = `ClusterRoleBinding ${VERIFIED_BINDING} is missing or changed, so no Pod is skipped: unless that is meant, ${describeSetup(cluster)}`
+  return { level: 'excusable', message }
 }

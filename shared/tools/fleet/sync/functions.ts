@@ -9,42 +9,50 @@ import { type Deployed, describeFiles, differsIn } from '../inspect/functions/co
 import { askDirectly, type Credentials } from '../inspect/functions/direct.ts'
 import { askThroughCluster, isAboutOtherFiles } from '../inspect/functions/through-cluster.ts'
 import { formatProblem } from '../inspect/problems.ts'
-import type { SyncRun } from './types.ts'
+import type { Findings, SyncRun } from './types.ts'
 
 // How a sync learns what the functions run, and what it says about that.
 
-/** Calls the functions directly. Under `apply`, throws if the webhooks must not be written. */
-export async function checkFunctions(run: SyncRun, credentials: Credentials): Promise<Deployed[]> {
-  const { result, sequence, mode = 'apply' } = run
-  const { state, reports, problems, obstacle } = await askDirectly(run, credentials)
-  refuseOlderBundle(sequence, reports)
-  if (state !== undefined) result.functions = state
-  result.warnings.push(...problems.map(formatProblem))
-  if (obstacle === undefined) return reports
-  const message = formatProblem(obstacle)
-  if (mode === 'apply') throw new AdmissionError('CONFIG_INVALID', message)
-  // A change is previewed before it is deployed.
-  result.warnings.push(mode === 'check' ? message : `a sync would stop: ${message}`)
-  return []
+interface Answer extends Findings {
+  /** What the functions run. It is empty if the sync must not rely on their answer. */
+  deployed: Deployed[]
 }
 
-/** Asks functions that cannot be called from here. Empty if validate has webhooks and does not report. */
+/** Calls the functions directly. `refusal` says why the webhooks must not be written. */
+export async function checkFunctions(
+  run: SyncRun,
+  credentials: Credentials,
+): Promise<Answer & { refusal?: string }> {
+  const { state, reports, problems, obstacle } = await askDirectly(run, credentials)
+  refuseOlderBundle(run.sequence, reports)
+  return {
+    ...(state !== undefined && { functions: state }),
+    warnings: problems.map(formatProblem),
+    deployed: obstacle ? [] : reports,
+    ...(obstacle && { refusal: formatProblem(obstacle) }),
+  }
+}
+
+/** Asks functions that cannot be called from here. `deployed` is empty if validate has webhooks and does not report. */
 export async function checkThroughCluster(
   run: SyncRun,
   stored: readonly JsonObject[],
   namespaces?: readonly Namespace[],
-): Promise<Deployed[]> {
-  const { result, mode = 'apply' } = run
-  if (stored.length === 0) return []
+): Promise<Answer> {
+  const { mode = 'apply' } = run
+  if (stored.length === 0) return { deployed: [] }
   const { state, reports, problems, outcomes } = await askStored(run, stored, namespaces)
-  result.functions = state
   // A rollout reports what its own Pod meets.
   const told = problems.filter(
     mode === 'apply' ? isAboutOtherFiles : ({ level }) => level !== 'note',
   )
-  result.warnings.push(...told.map(formatProblem))
   const onlyMutates = outcomes.every(({ group }) => group.webhooks.every(runsMutations))
-  return onlyMutates || reports.some(({ phase }) => phase === 'validate') ? reports : []
+  const isComplete = onlyMutates || reports.some(({ phase }) => phase === 'validate')
+  return {
+    functions: state,
+    warnings: told.map(formatProblem),
+    deployed: isComplete ? reports : [],
+  }
 }
 
 /**

@@ -8,9 +8,10 @@ import { chooseToken } from '../inspect/wanted.ts'
 import { asksFor, listQuestions } from '../replacements/asked.ts'
 import { judgeFit } from '../replacements/confirm.ts'
 import { type RefreshOptions, refreshList } from '../replacements/refresh.ts'
+import type { ListResult } from '../replacements/result.ts'
 import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../replacements/role.ts'
 import { isOwn, ListStore, THE_ROLE } from '../replacements/store.ts'
-import type { Run, SyncRun } from './types.ts'
+import type { Findings, Run, SyncResult, SyncRun } from './types.ts'
 
 // What a sync and a removal do to the list of verified Pods.
 
@@ -25,9 +26,9 @@ export async function refresh(
   run: SyncRun,
   mode: NonNullable<RefreshOptions['mode']>,
   applied?: Applied,
-): Promise<void> {
-  const { cluster, refresher, savedTokens = [], mask, result } = run
-  if (cluster.replacements === undefined || refresher === undefined) return
+): Promise<Findings> {
+  const { cluster, refresher, savedTokens = [], mask } = run
+  if (cluster.replacements === undefined || refresher === undefined) return {}
   const known = [run.token, applied?.listed?.token, ...savedTokens.map(({ token }) => token)]
   const token = chooseToken(
     run,
@@ -35,7 +36,7 @@ export async function refresh(
   )?.token
   if (token !== undefined) mask.add(token)
   const caBundle = run.caBundle ?? applied?.caBundle
-  result.replacements = await refreshList({ ...run, ...refresher, token, caBundle, mode })
+  return { replacements: await refreshList({ ...run, ...refresher, token, caBundle, mode }) }
 }
 
 /**
@@ -46,45 +47,49 @@ export async function prepareList(
   run: SyncRun,
   applied: Applied,
   reports: readonly Deployed[],
-): Promise<void> {
+): Promise<Findings> {
   const { cluster, refresher } = run
   if (cluster.replacements === undefined)
-    return listQuestions(applied.own).length > 0 ? emptyList(run) : undefined
-  if (refresher === undefined) return
+    return listQuestions(applied.own).length > 0 ? { warnings: await emptyList(run) } : {}
+  if (refresher === undefined) return {}
   const { refusal } = judgeFit({ reports: [...reports], problems: [] }, { ...run, ...refresher })
   const { lists } = await findReplacementLists(run)
   const isNew = lists.some(({ hash }) => !asksFor(applied.own, hash))
-  if (isNew && refusal === undefined) await refresh(run, 'apply', applied)
+  return isNew && refusal === undefined ? refresh(run, 'apply', applied) : {}
 }
 
 /** Refreshes after the webhooks, whatever came of them, unless `prepareList` has. */
-export async function finishList(run: SyncRun, applied: Applied): Promise<void> {
-  const { mode = 'apply', result, signal } = run
+export async function finishList(
+  run: SyncRun,
+  applied: Applied,
+  prepared: ListResult | undefined,
+): Promise<Findings> {
+  const { mode = 'apply', signal } = run
   // The old webhooks may have kept the functions from answering.
-  const isDone = result.replacements && result.replacements.functions !== 'down'
-  if (!isDone && !signal.aborted) await refresh(run, mode === 'apply' ? mode : 'check', applied)
+  const isDone = prepared && prepared.functions !== 'down'
+  return isDone || signal.aborted ? {} : refresh(run, mode === 'apply' ? mode : 'check', applied)
 }
 
 /** Nothing revokes the entries once the key is off, and they would count again if it is set. */
-async function emptyList(run: SyncRun): Promise<void> {
+async function emptyList(run: SyncRun): Promise<string[]> {
   const store = new ListStore({ ...run, now: () => 0 })
   try {
     await store.remove(() => [])
-    run.result.warnings.push(
-      `replacements is not set, so ${THE_ROLE} was emptied: to delete it, ${DELETE}`,
-    )
+    return [`replacements is not set, so ${THE_ROLE} was emptied: to delete it, ${DELETE}`]
   } catch {
-    if (store.known === null) return
-    run.result.warnings.push(`replacements is not set, and ${THE_ROLE} was not emptied: ${DELETE}`)
+    if (store.known === null) return []
+    return [`replacements is not set, and ${THE_ROLE} was not emptied: ${DELETE}`]
   }
 }
 
 const DELETE = `run \`kubectl delete clusterrolebinding/${VERIFIED_BINDING} clusterrole/${VERIFIED_ROLE}\` in that cluster`
 
+type Deletions = Pick<SyncResult, 'changes' | 'warnings'>
+
 /** The deletions of the role and its binding, unless they are another deployment's. */
-export async function planListRemoval(run: Run, { all, own }: Applied): Promise<Change[]> {
-  const { client, cluster, result } = run
-  if (listQuestions(all).length > listQuestions(own).length) return []
+export async function planListRemoval(run: Run, { all, own }: Applied): Promise<Deletions> {
+  const { client, cluster } = run
+  if (listQuestions(all).length > listQuestions(own).length) return { changes: [], warnings: [] }
   const changes: Change[] = []
   try {
     for (const { kind, collection, name } of LIST_OBJECTS) {
@@ -94,13 +99,13 @@ export async function planListRemoval(run: Run, { all, own }: Applied): Promise<
     }
   } catch (thrown) {
     // Without the key, a login rightly has no right on them.
-    if (cluster.replacements !== undefined) result.warnings.push(describeKept(thrown))
+    if (cluster.replacements !== undefined) return { changes, warnings: [describeKept(thrown)] }
   }
-  return changes
+  return { changes, warnings: [] }
 }
 
 /** Returns the deletions that were made. Without webhooks, what stays has no effect. */
-export async function removeList(run: Run, changes: readonly Change[]): Promise<Change[]> {
+export async function removeList(run: Run, changes: readonly Change[]): Promise<Deletions> {
   const done: Change[] = []
   try {
     for (const { kind, collection, name } of LIST_OBJECTS) {
@@ -110,9 +115,9 @@ export async function removeList(run: Run, changes: readonly Change[]): Promise<
       done.push(change)
     }
   } catch (thrown) {
-    run.result.warnings.push(describeKept(thrown))
+    return { changes: done, warnings: [describeKept(thrown)] }
   }
-  return done
+  return { changes: done, warnings: [] }
 }
 
 function describeKept(thrown: unknown): string {

@@ -79,24 +79,23 @@ function readWebhooks(objects: readonly JsonObject[]) {
   })
 }
 
-/** Names the namespaces that the change takes out of the webhooks. */
+/** Returns a warning that names the namespaces that the change takes out of the webhooks, if there are any. */
 export async function warnOfUncovered(
-  { client, result }: SyncRun,
+  { client }: SyncRun,
   { stored, wanted }: Plan,
-): Promise<void> {
+): Promise<string[]> {
   const kept = listSelectors(wanted)
-  if (result.changes.length === 0 || listSelectors(stored).every((each) => kept.includes(each)))
-    return
+  if (listSelectors(stored).every((each) => kept.includes(each))) return []
   try {
     const names = listUncovered(await listNamespaces(client), stored, wanted)
-    if (names.length > 0)
-      result.warnings.push(`the change stops covering these namespaces: ${names.join(', ')}`)
+    if (names.length === 0) return []
+    return [`the change stops covering these namespaces: ${names.join(', ')}`]
   } catch (thrown) {
     // A login for `--check` alone need not have the right to list namespaces.
     if (!isForbidden(thrown)) throw thrown
-    result.warnings.push(
+    return [
       'the namespace selectors change, and this login may not list namespaces to see which that stops covering',
-    )
+    ]
   }
 }
 

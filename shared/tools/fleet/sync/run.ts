@@ -7,7 +7,7 @@ import { describeObject, isPaused, PAUSED_ANNOTATION } from '../inspect/cluster/
 import type { Namespace } from '../inspect/dry-run/namespaces.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { rollOut } from './roll-out.ts'
-import type { Plan, Run, SyncResult } from './types.ts'
+import type { Findings, Plan, Run, SyncResult } from './types.ts'
 
 // The steps that a sync and a removal share.
 
@@ -26,19 +26,29 @@ export function createResult({ name }: ClusterConfig): SyncResult {
   }
 }
 
-/** Runs the steps, and returns their result without tokens. It reports failures and never throws. */
+/** Adds what a step has found to the result. */
+export function record(result: SyncResult, { warnings = [], ...found }: Findings): void {
+  Object.assign(result, found, { warnings: [...result.warnings, ...warnings] })
+}
+
+/**
+ * Runs the steps, and returns their result without tokens. It never throws: if a step fails, the
+ * result has the error and everything that was recorded before.
+ */
 export async function runSteps(
   cluster: ClusterConfig,
-  steps: (state: Pick<Run, 'mask' | 'result'>) => Promise<SyncResult['status']>,
+  steps: (mask: TokenMask, result: SyncResult) => Promise<SyncResult['status']>,
 ): Promise<SyncResult> {
   const mask = new TokenMask()
   const result = createResult(cluster)
   try {
-    result.status = await steps({ mask, result })
+    record(result, { status: await steps(mask, result) })
   } catch (thrown) {
     const { code, message } = toAdmissionError(thrown, 'syncing')
-    result.error = message
-    if (code === 'POLICY_BUNDLE_REFUSED') result.isOutdated = true
+    record(result, {
+      error: message,
+      ...(code === 'POLICY_BUNDLE_REFUSED' && { isOutdated: true }),
+    })
   }
   const { changes, warnings, error, replacements } = result
   return {
@@ -60,24 +70,24 @@ export async function runSteps(
   }
 }
 
-export async function readCluster(run: Run): Promise<Applied> {
-  const { client, mask, result } = run
-  const applied = await readApplied(run, client, mask)
-  for (const other of applied.others)
-    result.warnings.push(`${describeObject(other)} calls another deployment, and is left alone`)
-  result.paused = applied.own.some(isPaused)
-  if (result.paused)
-    result.warnings.push(`${PAUSED_ANNOTATION} is set, so the controller leaves this cluster alone`)
-  return applied
+/** Tells whether the cluster is paused, and names the objects of other deployments. */
+export function describeApplied({ own, others }: Applied): Findings {
+  const paused = own.some(isPaused)
+  const warnings = others.map(
+    (other) => `${describeObject(other)} calls another deployment, and is left alone`,
+  )
+  if (paused)
+    warnings.push(`${PAUSED_ANNOTATION} is set, so the controller leaves this cluster alone`)
+  return { paused, warnings }
 }
 
-/** Writes what differs, and tests it in these namespaces. If either fails, it puts the cluster back. */
+/** Writes what differs, and tests it in these namespaces. If either fails, it puts the cluster back, and returns the `error`. */
 export async function write(
   run: Run,
   { stored, wanted }: Plan,
   namespaces: readonly Namespace[],
-): Promise<SyncResult['status']> {
-  const { client, cluster, mask, result, hash, signal, settleMs = SETTLE_MS } = run
+): Promise<Findings> {
+  const { client, cluster, mask, hash, signal, settleMs = SETTLE_MS } = run
   const outcome = await rollOut(stored, wanted, {
     client,
     hash,
@@ -86,11 +96,6 @@ export async function write(
     settle: () => wait(settleMs, signal),
     read: async () => (await readApplied(run, client, mask)).own,
   })
-  if ('error' in outcome) {
-    Object.assign(result, outcome)
-    return 'failed'
-  }
-  result.warnings.push(...outcome.untested)
-  result.tested = wanted.length > 0 && outcome.untested.length === 0
-  return result.changes.length > 0 ? 'synced' : 'unchanged'
+  if ('error' in outcome) return outcome
+  return { warnings: outcome.untested, tested: wanted.length > 0 && outcome.untested.length === 0 }
 }

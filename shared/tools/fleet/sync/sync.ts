@@ -2,7 +2,7 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { Deployment } from '../../../deployment/deployment.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { type Applied, compareObjects } from '../inspect/cluster/applied.ts'
+import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
 import { notePlatform } from '../inspect/cluster/platform.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
 import type { Deployed } from '../inspect/functions/compare.ts'
@@ -11,9 +11,9 @@ import { generateObjects } from '../inspect/wanted.ts'
 import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
 import { finishList, planListRemoval, prepareList, refresh, removeList } from './list.ts'
 import { describeLoss, warnOfUncovered } from './losses.ts'
-import { readCluster, runSteps, write } from './run.ts'
+import { describeApplied, record, runSteps, write } from './run.ts'
 import { chooseSyncToken } from './token.ts'
-import type { Plan, RemovalOptions, SyncOptions, SyncResult, SyncRun } from './types.ts'
+import type { Findings, Plan, RemovalOptions, SyncOptions, SyncResult, SyncRun } from './types.ts'
 
 interface SyncPlan extends Plan {
   /** False while a rotation waits for another sync. */
@@ -29,11 +29,16 @@ export function syncCluster(
   client: KubeClient,
   options: SyncOptions,
 ): Promise<SyncResult> {
-  return runSteps(cluster, async (state) => {
-    const run = { ...options, ...state, deployment, cluster, client }
-    const applied = await readCluster(run)
-    // A sync that fails, or is paused, must not keep a revocation from the list.
-    return syncWebhooks(run, applied).finally(() => finishList(run, applied))
+  return runSteps(cluster, async (mask, result) => {
+    const run = { ...options, mask, deployment, cluster, client }
+    const applied = await readApplied(run, client, mask)
+    record(result, describeApplied(applied))
+    try {
+      return await syncWebhooks(run, applied, result)
+    } finally {
+      // A sync that fails, or is paused, must not keep a revocation from the list.
+      record(result, await finishList(run, applied, result.replacements))
+    }
   })
 }
 
@@ -44,9 +49,10 @@ export function refreshCluster(
   client: KubeClient,
   options: SyncOptions,
 ): Promise<SyncResult> {
-  return runSteps(cluster, async (state) => {
-    await refresh({ ...options, ...state, deployment, cluster, client }, options.mode ?? 'apply')
-    const { status, written } = state.result.replacements ?? {}
+  return runSteps(cluster, async (mask, result) => {
+    const run = { ...options, mask, deployment, cluster, client }
+    record(result, await refresh(run, options.mode ?? 'apply'))
+    const { status, written } = result.replacements ?? {}
     if (status === 'failed') return 'failed'
     return written ? 'synced' : 'unchanged'
   })
@@ -59,44 +65,63 @@ export function removeWebhooks(
   client: KubeClient,
   options: RemovalOptions,
 ): Promise<SyncResult> {
-  return runSteps(cluster, async (state) => {
-    const run = { ...options, ...state, deployment, cluster, client }
-    const { mode = 'apply', result } = run
-    const applied = await readCluster(run)
+  return runSteps(cluster, async (mask, result) => {
+    const run = { ...options, mask, deployment, cluster, client }
+    const applied = await readApplied(run, client, mask)
+    record(result, describeApplied(applied))
     const ofList = await planListRemoval(run, applied)
-    result.changes = compareObjects(applied, [], cluster).changes
-    if (mode !== 'apply') result.changes.push(...ofList)
-    else if ((await write(run, { stored: applied.own, wanted: [] }, [])) === 'failed')
-      return 'failed'
-    else result.changes.push(...(await removeList(run, ofList)))
-    if (result.changes.length === 0) return 'unchanged'
-    return mode === 'apply' ? 'synced' : 'drift'
+    const { changes } = compareObjects(applied, [], cluster)
+    if ((options.mode ?? 'apply') !== 'apply') {
+      record(result, { ...ofList, changes: [...changes, ...ofList.changes] })
+      return result.changes.length === 0 ? 'unchanged' : 'drift'
+    }
+    record(result, { ...ofList, changes })
+    record(result, await write(run, { stored: applied.own, wanted: [] }, []))
+    if (result.error !== undefined) return 'failed'
+    const removed = await removeList(run, ofList.changes)
+    record(result, { ...removed, changes: [...changes, ...removed.changes] })
+    return result.changes.length === 0 ? 'unchanged' : 'synced'
   })
 }
 
-async function syncWebhooks(run: SyncRun, applied: Applied): Promise<SyncResult['status']> {
-  const { mode = 'apply', client, cluster, isController, result } = run
+async function syncWebhooks(
+  run: SyncRun,
+  applied: Applied,
+  result: SyncResult,
+): Promise<SyncResult['status']> {
+  const { mode = 'apply', client, cluster, isController } = run
   const isUnattended = isController && mode === 'apply'
   if (isUnattended && result.paused) return 'paused'
   // The controller has nobody to tell, and would ask again in every run.
   if (!isUnattended)
-    result.warnings.push(...(await notePlatform(client, cluster)).map(formatProblem))
-  const plan = await planSync(run, applied)
-  await warnOfUncovered(run, plan)
-  return mode === 'apply' ? apply(run, plan, applied) : preview(run, plan)
+    record(result, { warnings: (await notePlatform(client, cluster)).map(formatProblem) })
+  const plan = await planSync(run, applied, result)
+  if (result.changes.length > 0) record(result, { warnings: await warnOfUncovered(run, plan) })
+  return mode === 'apply' ? apply(run, plan, applied, result) : preview(run, plan, result)
 }
 
 /** Generates the cluster's objects, and checks that they may replace the stored ones. */
-async function planSync(run: SyncRun, applied: Applied): Promise<SyncPlan> {
-  const { cluster, mask, result } = run
+async function planSync(run: SyncRun, applied: Applied, result: SyncResult): Promise<SyncPlan> {
+  const { cluster, mask, mode = 'apply' } = run
+  // A refusal stops a sync that would write. A preview only warns, since it comes before the deployment.
+  const refuse = (refusal: string | undefined, prefix = '') => {
+    if (refusal === undefined) return
+    if (mode === 'apply') throw new AdmissionError('CONFIG_INVALID', refusal)
+    record(result, { warnings: [prefix + refusal] })
+  }
   const caBundle = chooseCaBundle(run, applied)
-  const { token, isCurrent } = await chooseSyncToken(run, applied, caBundle)
+  const { token, isCurrent, ...choice } = await chooseSyncToken(run, applied, caBundle)
+  record(result, { warnings: choice.warnings })
+  refuse(choice.refusal)
   const { wanted, warnings } = await generateObjects(run, mask.use(token), caBundle, applied.all)
-  result.warnings.push(...warnings)
+  record(result, { warnings })
   const { changes, unstated } = compareObjects(applied, wanted, cluster)
   if (unstated.length > 0) throw new AdmissionError('CONFIG_INVALID', unstated.join('; '))
-  const deployed = token === undefined ? [] : await checkFunctions(run, { token, caBundle })
-  result.changes = changes
+  const answer = token === undefined ? undefined : await checkFunctions(run, { token, caBundle })
+  const { deployed = [], refusal, ...found } = answer ?? {}
+  record(result, found)
+  refuse(refusal, mode === 'check' ? '' : 'a sync would stop: ')
+  record(result, { changes })
   return { stored: applied.own, wanted, isTokenCurrent: isCurrent, deployed }
 }
 
@@ -108,11 +133,17 @@ function chooseCaBundle({ cluster, caBundle }: SyncRun, applied: Applied): strin
   throw new AdmissionError('CONFIG_INVALID', message)
 }
 
-async function preview(run: SyncRun, plan: SyncPlan): Promise<SyncResult['status']> {
-  const { result } = run
-  if (result.functions === undefined) await checkThroughCluster(run, plan.stored)
+async function preview(
+  run: SyncRun,
+  plan: SyncPlan,
+  result: SyncResult,
+): Promise<SyncResult['status']> {
+  if (result.functions === undefined) {
+    const { deployed: _, ...found } = await checkThroughCluster(run, plan.stored)
+    record(result, found)
+  }
   const loss = plan.deployed.length > 0 && describeLoss(run, plan, plan.deployed)
-  if (loss) warnOfLoss(run, loss)
+  if (loss) record(result, warnOfLoss(loss))
   return result.changes.length > 0 || !plan.isTokenCurrent ? 'drift' : 'unchanged'
 }
 
@@ -120,30 +151,34 @@ async function apply(
   run: SyncRun,
   plan: SyncPlan,
   applied: Applied,
+  result: SyncResult,
 ): Promise<SyncResult['status']> {
-  const { client, isController, sequence, result } = run
-  // Listed before any write, so that a missing right changes nothing.
+  const { client, isController, sequence } = run
+  const hasChanges = result.changes.length > 0
+  // The namespaces are listed before any write, so that a missing right changes nothing.
   const namespaces = await listNamespaces(client)
-  const deployed =
+  const { deployed, ...found } =
     plan.deployed.length > 0
-      ? plan.deployed
+      ? { deployed: plan.deployed }
       : await checkThroughCluster(run, plan.stored, namespaces)
+  record(result, found)
   // Even without a change, the controller must not go on to audit with an older bundle.
   refuseOlderBundle(sequence, deployed)
-  const loss = (isController || result.changes.length > 0) && describeLoss(run, plan, deployed)
+  const loss = (isController || hasChanges) && describeLoss(run, plan, deployed)
   if (loss && isController) {
-    result.warnings.push(
-      `nothing was written, because ${loss}: if the change is meant, run \`countersign sync\``,
-    )
+    const warning = `nothing was written, because ${loss}: if the change is meant, run \`countersign sync\``
+    record(result, { warnings: [warning] })
     return 'drift'
   }
-  if (loss) warnOfLoss(run, loss)
-  if (result.changes.length > 0) await prepareList(run, applied, deployed)
-  const status = await write(run, plan, namespaces)
-  return status === 'failed' || plan.isTokenCurrent ? status : 'drift'
+  if (loss) record(result, warnOfLoss(loss))
+  if (hasChanges) record(result, await prepareList(run, applied, deployed))
+  record(result, await write(run, plan, namespaces))
+  if (result.error !== undefined) return 'failed'
+  if (!plan.isTokenCurrent) return 'drift'
+  return hasChanges ? 'synced' : 'unchanged'
 }
 
 /** An operator is only warned, since files may be synced before they are deployed. */
-function warnOfLoss({ result }: SyncRun, loss: string): void {
-  result.warnings.push(`${loss}: if these files are outdated, sync the current ones`)
+function warnOfLoss(loss: string): Findings {
+  return { warnings: [`${loss}: if these files are outdated, sync the current ones`] }
 }

@@ -14,6 +14,9 @@ export interface TokenChoice {
   token?: string
   /** False while a rotation waits for another sync. */
   isCurrent: boolean
+  warnings: string[]
+  /** Why there is no token. */
+  refusal?: string
 }
 
 /** Why a token is not the cluster's. `source` says where it is from, such as `the token in FILE`. */
@@ -32,30 +35,28 @@ export function checkToken(subject: Subject, token: string, source: string): voi
     throw new AdmissionError('CONFIG_INVALID', describeUnlistedToken(source, subject.cluster))
 }
 
-/** Adds its warnings to the result. Under `apply`, throws `CONFIG_INVALID` if there is no token. */
+/** Throws `CONFIG_INVALID` if a token is given that is not one of the cluster's. */
 export async function chooseSyncToken(
   run: SyncRun,
   applied: Applied,
   caBundle: string | undefined,
 ): Promise<TokenChoice> {
-  const { cluster, token: given, isController, result } = run
+  const { cluster, token: given, isController } = run
   if (given === undefined) return chooseSaved(run, applied, caBundle)
   const variable = isController && cluster.controller?.webhookTokenEnv
   checkToken(run, given, variable ? `the token in ${variable}` : 'the token')
-  if (rankToken(run, given) === cluster.tokens.length - 1) return { token: given, isCurrent: true }
+  if (rankToken(run, given) === cluster.tokens.length - 1)
+    return { token: given, isCurrent: true, warnings: [] }
   const { listed } = applied
   const hasNewer = listed?.isSuperseded === false
   if (isController) {
-    result.warnings.push(
-      `${variable || 'the controller'} has the older token of a rotation: store the newer one there, before \`tokens revoke\``,
-    )
-    return { token: hasNewer ? listed.token : given, isCurrent: hasNewer }
+    const warning = `${variable || 'the controller'} has the older token of a rotation: store the newer one there, before \`tokens revoke\``
+    return { token: hasNewer ? listed.token : given, isCurrent: hasNewer, warnings: [warning] }
   }
-  result.warnings.push(
-    'the given token counts as the older one, because the config lists its hash first, and `tokens revoke` drops that one: sync the newer token before, or list this hash last if it is the newer',
-  )
+  const warning =
+    'the given token counts as the older one, because the config lists its hash first, and `tokens revoke` drops that one: sync the newer token before, or list this hash last if it is the newer'
   // Who replaces the newer token by hand has chosen between the two.
-  return { token: given, isCurrent: hasNewer }
+  return { token: given, isCurrent: hasNewer, warnings: [warning] }
 }
 
 async function chooseSaved(
@@ -63,7 +64,7 @@ async function chooseSaved(
   { own: stored, listed: applied }: Applied,
   caBundle: string | undefined,
 ): Promise<TokenChoice> {
-  const { cluster, savedTokens = [], mask, result } = run
+  const { cluster, savedTokens = [], mask } = run
   const tokens = savedTokens.map(({ token }) => token)
   const saved = chooseToken(run, tokens.filter(isUrlToken))
   const hasWebhooks = listUrls(stored).length > 0
@@ -79,29 +80,29 @@ async function chooseSaved(
     // A token that the config does not list may get no answer, and has to be replaced all the same.
     if (!(isDeployed ?? applied === undefined)) {
       const why = `the token in ${file} is not written, because the functions ${isDeployed === false ? 'run another config' : 'did not say which config they run'}: update these files if they are outdated, or else deploy them first. To write it all the same, give it with --token-file`
-      if (applied === undefined)
-        return refuse(run, `the hash of the applied token is not in the config, and ${why}`)
-      result.warnings.push(why)
-      return { token: applied.token, isCurrent: false }
+      if (applied !== undefined) return { token: applied.token, isCurrent: false, warnings: [why] }
+      const refusal = `the hash of the applied token is not in the config, and ${why}`
+      return { isCurrent: false, warnings: [], refusal }
     }
   }
 
   const chosen = isNewer ? saved : applied
   const [latest] = savedTokens
-  if (latest !== undefined && (chosen === undefined || !tokens.includes(chosen.token)))
-    result.warnings.push(describeOutdatedFile(run, latest))
+  const isOutdated = chosen === undefined || !tokens.includes(chosen.token)
+  const warnings = latest !== undefined && isOutdated ? [describeOutdatedFile(run, latest)] : []
   if (chosen === undefined) {
     const found = hasWebhooks
       ? 'the applied token is revoked (its hash is not in the config)'
       : 'no webhooks are applied'
     const fix = describeGettingToken(cluster)
-    return refuse(run, `${found}, and the config has only the hash of the token: ${fix}`)
+    const refusal = `${found}, and the config has only the hash of the token: ${fix}`
+    return { isCurrent: false, warnings, refusal }
   }
   if (chosen.isSuperseded)
-    result.warnings.push(
+    warnings.push(
       `a rotation has made a newer token: before \`tokens revoke\`, ${describeGettingToken(cluster)}`,
     )
-  return { token: chosen.token, isCurrent: !chosen.isSuperseded }
+  return { token: chosen.token, isCurrent: !chosen.isSuperseded, warnings }
 }
 
 /** The warning about a saved token that is not the one in use. */
@@ -114,10 +115,4 @@ export function describeOutdatedFile(
       ? 'the hash of its token is not in the config'
       : 'the cluster has a newer token'
   return `${file} is outdated and not used, because ${why}: put the current token into it, or delete it`
-}
-
-function refuse({ mode = 'apply', result }: SyncRun, message: string): TokenChoice {
-  if (mode === 'apply') throw new AdmissionError('CONFIG_INVALID', message)
-  result.warnings.push(message)
-  return { isCurrent: false }
 }

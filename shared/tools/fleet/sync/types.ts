@@ -58,11 +58,12 @@ export interface SyncResult {
   replacements?: ListResult
 }
 
+/** What one step has found. Its warnings are added to the earlier ones, and its other fields replace theirs. */
+export type Findings = Partial<SyncResult>
+
 export interface Run extends Subject, RemovalOptions {
   client: KubeClient
   mask: TokenMask
-  /** Filled in step by step, so that a failure reports what was found before it. */
-  result: SyncResult
 }
 
 export type SyncRun = Run & SyncOptions
