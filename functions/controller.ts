@@ -176,9 +176,9 @@ function createRefresher(job: Job): RefreshPorts {
   return {
     ...CODE_VERSION,
     now: job.platform.now ?? Date.now,
-    judge(...call) {
+    verify(...call) {
       job.opened = open(job)
-      return job.opened.judgeEntries(...call)
+      return job.opened.verifyEntries(...call)
     },
   }
 }

@@ -15,8 +15,8 @@ import {
 } from '#shared/tools/fleet/audit/fleet.ts'
 import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { createEntryJudge } from '#shared/tools/fleet/replacements/entries.ts'
-import type { EntryJudge } from '#shared/tools/fleet/replacements/verdicts.ts'
+import { createEntryVerifier } from '#shared/tools/fleet/replacements/entries.ts'
+import type { EntryVerifier } from '#shared/tools/fleet/replacements/verdicts.ts'
 
 interface Options extends Omit<AuditOptions, 'live' | 'context' | 'now'> {
   platform: Platform
@@ -35,7 +35,7 @@ export async function auditClusters(
 
 /** One run's look at a cluster. It lists once, and asks each question of a registry or a key service once. */
 export interface OpenAudit {
-  judgeEntries: EntryJudge
+  verifyEntries: EntryVerifier
   audit(): Promise<AuditReport>
 }
 
@@ -55,7 +55,7 @@ export function openAudit(
   const getPlan = createPlanner(listed, undefined)
   const list = once(() => listTarget(target, all, { getPlan, onProgress: options.onProgress }))
   return {
-    judgeEntries: async (...call) => createEntryJudge(list, await getPorts())(...call),
+    verifyEntries: async (...call) => createEntryVerifier(list, await getPorts())(...call),
     audit: async () =>
       auditFleet(all, [target], { ...(await getPorts()), ...(willAudit && { getListing: list }) }),
   }

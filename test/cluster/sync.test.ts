@@ -734,7 +734,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       refresher: {
         version: packageVersion(),
         now: Date.now,
-        async judge(lists) {
+        async verify(lists) {
           await one.send('DELETE', role)
           return {
             entries: lists.map(({ hash }) => ({ hash, ...entry })),

@@ -8,7 +8,7 @@ const TICK_MS = 100
 
 /** Shows progress on standard error, if that is a terminal. */
 export function createProgress(io: Io, total: number): AuditOptions['onProgress'] {
-  const pods = { listed: 0, judged: 0 }
+  const pods = { listed: 0, evaluated: 0 }
   let clusters = 0
   let tickAt = 0
   io.status?.(`auditing: listing the Pods of ${counted(total, 'cluster')}`)
@@ -17,8 +17,8 @@ export function createProgress(io: Io, total: number): AuditOptions['onProgress'
     if (step === 'listed') clusters++
     if (Date.now() < tickAt) return undefined
     tickAt = Date.now() + TICK_MS
-    const judged = `${numberText(pods.judged)} of ${counted(pods.listed, 'Pod')} judged`
-    io.status?.(`auditing: ${clusters} of ${counted(total, 'cluster')} listed, ${judged}`)
+    const evaluated = `${numberText(pods.evaluated)} of ${counted(pods.listed, 'Pod')} judged`
+    io.status?.(`auditing: ${clusters} of ${counted(total, 'cluster')} listed, ${evaluated}`)
     return setImmediate()
   }
 }

@@ -55,12 +55,12 @@ export function createRefresher(
         },
       )
     },
-    async judge(...call) {
+    async verify(...call) {
       const { notes, ...ports } = await createAuditPorts(io, deployment, cluster)
       for (const note of [...notes, ...describeUnreadPullSecrets([cluster])])
         warnOnStderr(io, 'sync')(note)
       const target = { cluster, connect: async () => client }
-      return openAudit(deployment, target, { ...ports, signal: io.signal }).judgeEntries(...call)
+      return openAudit(deployment, target, { ...ports, signal: io.signal }).verifyEntries(...call)
     },
   }
 }

@@ -8,12 +8,12 @@ import { EXCLUDED_BY_LABELS, type Exclusion, OBJECT_EXCLUDED_BY_LABELS } from '.
 import { checkDigests, type DigestPorts } from './digests/check.ts'
 import { addDigests } from './digests/findings.ts'
 import type { NextImages } from './digests/needed.ts'
-import { CONCURRENT_PODS, createPodJudge, type PodVerdict } from './judge.ts'
+import { CONCURRENT_PODS, createPodEvaluator, type PodVerdict } from './evaluate-pod.ts'
 import { type Listing, type ListingOptions, refuseIfNothingAudited, toRunPorts } from './listing.ts'
 import { dropNeedlessSkips } from './needless-skips.ts'
-import { createObjectJudge } from './objects/judge.ts'
+import { createObjectEvaluator } from './objects/evaluate.ts'
 import type { StoredObject } from './objects/stored.ts'
-import { addObjects, type JudgedObject } from './objects/workloads.ts'
+import { addObjects, type EvaluatedObject } from './objects/workloads.ts'
 import { warnOfOperators } from './operators.ts'
 import type { SharedPlan } from './plans.ts'
 import type { ListedPod, PodGroup } from './pod-groups.ts'
@@ -25,10 +25,10 @@ import type { Template } from './templates/list.ts'
 import { createPodMutator } from './templates/mutations.ts'
 import { mayTellPodsApart } from './templates/owned-plan.ts'
 import { createPodMaker, isShownBySample } from './templates/pods.ts'
-import { addTemplates, type JudgedTemplate } from './templates/workloads.ts'
+import { addTemplates, type EvaluatedTemplate } from './templates/workloads.ts'
 import { addWarnings } from './warnings.ts'
 import { markNew } from './what-if.ts'
-import { groupByOwner, type JudgedPod } from './workloads.ts'
+import { type EvaluatedPod, groupByOwner } from './workloads.ts'
 
 /** Templates whose Pods are made and wait at once: enough to keep those Pods' turns filled. */
 const CONCURRENT_TEMPLATES = 8 * CONCURRENT_PODS
@@ -45,9 +45,9 @@ export async function auditCluster(
   const { cluster, shared, contents } = listing
   refuseIfNothingAudited(shared)
   const run = await startRun(listing, options)
-  const pods = await judgePods(contents, run)
-  const objects = contents.objects && (await judgeObjects(contents.objects, run))
-  const next = await judgeTemplates(contents.templates, run)
+  const pods = await evaluatePods(contents, run)
+  const objects = contents.objects && (await evaluateObjects(contents.objects, run))
+  const next = await evaluateTemplates(contents.templates, run)
   const templates = next.filter(({ isShown }) => !isShown)
   const ofOperators = run.isWhatIf ? await warnOfOperators(listing, run.ports) : []
   if (run.ports.signal.aborted)
@@ -84,7 +84,7 @@ function listPolicies({ policies }: AuditPlan) {
 
 /** A what-if asks what the policies would deny, whatever the cluster's mode is today. */
 function getCoverage(
-  pods: readonly JudgedPod[],
+  pods: readonly EvaluatedPod[],
   { cluster, shared: { plan }, isWhatIf }: AuditRun,
 ): ImageCoverage {
   const denies = (key: string) =>
@@ -101,10 +101,10 @@ interface AuditRun {
   ports: ClusterOptions
   isWhatIf: boolean
   findExclusion: (namespace: string) => Exclusion | undefined
-  judgeGroup: (group: PodGroup) => Promise<PodVerdict>
-  judgeReviewed: AuditRun['judgeGroup'] | undefined
-  judgeObject: (object: StoredObject) => Promise<PodVerdict>
-  judgeByImages: AuditRun['judgeObject']
+  evaluateGroup: (group: PodGroup) => Promise<PodVerdict>
+  evaluateReviewed: AuditRun['evaluateGroup'] | undefined
+  evaluateObject: (object: StoredObject) => Promise<PodVerdict>
+  evaluateByImages: AuditRun['evaluateObject']
 }
 
 async function startRun(listing: Listing, options: ClusterOptions): Promise<AuditRun> {
@@ -117,11 +117,11 @@ async function startRun(listing: Listing, options: ClusterOptions): Promise<Audi
       exclusions.set(namespace, namespaces.findExclusion(namespace, cluster))
     return exclusions.get(namespace)
   }
-  const createJudge = ({ plan, current }: SharedPlan['owned']) =>
-    createObjectJudge(plan, current, {
+  const createEvaluator = ({ plan, current }: SharedPlan['owned']) =>
+    createObjectEvaluator(plan, current, {
       ...ports,
       signal: withOwnListeners(ports.signal),
-      onTurn: () => options.onProgress?.('judged', 0),
+      onTurn: () => options.onProgress?.('evaluated', 0),
     })
   return {
     cluster,
@@ -129,45 +129,45 @@ async function startRun(listing: Listing, options: ClusterOptions): Promise<Audi
     ports,
     isWhatIf: shared.current !== undefined,
     findExclusion,
-    judgeGroup: createGroupJudge(shared, ports),
-    judgeReviewed: await createReviewJudge(cluster, ports),
-    judgeObject: createJudge(shared.objects),
-    judgeByImages: createJudge(shared.owned),
+    evaluateGroup: createGroupEvaluator(shared, ports),
+    evaluateReviewed: await createReviewEvaluator(cluster, ports),
+    evaluateObject: createEvaluator(shared.objects),
+    evaluateByImages: createEvaluator(shared.owned),
   }
 }
 
 /** `verdict` is that of the image policies, and `validated` that of the ValidatingPolicies. */
-async function judgePod(
+async function evaluatePod(
   pod: Pick<ListedPod, 'namespace' | 'group' | 'isSelected' | 'stored'>,
-  { isWhatIf, findExclusion, judgeGroup, judgeReviewed, judgeObject }: AuditRun,
+  { isWhatIf, findExclusion, evaluateGroup, evaluateReviewed, evaluateObject }: AuditRun,
 ): Promise<{ verdict: PodVerdict; validated: PodVerdict | undefined }> {
   const { namespace, group, isSelected, stored } = pod
   const exclusion = isSelected ? findExclusion(namespace) : EXCLUDED_BY_LABELS
-  if (exclusion !== undefined && !isJudgedAnyway(exclusion, isWhatIf)) {
-    const verdict = exclude(group, exclusion, isWhatIf, await judgeReviewed?.(group))
+  if (exclusion !== undefined && !isEvaluatedAnyway(exclusion, isWhatIf)) {
+    const verdict = exclude(group, exclusion, isWhatIf, await evaluateReviewed?.(group))
     return { verdict, validated: undefined }
   }
-  const verdict = await judgeGroup(group)
+  const verdict = await evaluateGroup(group)
   return {
     verdict: exclusion ? exclude(group, exclusion, isWhatIf, verdict) : verdict,
-    validated: stored && (await judgeObject(stored)),
+    validated: stored && (await evaluateObject(stored)),
   }
 }
 
 /** A break-glass label will be removed, so a what-if has to know what is denied then. */
-function isJudgedAnyway({ isBreakGlass }: Exclusion, isWhatIf: boolean): boolean {
+function isEvaluatedAnyway({ isBreakGlass }: Exclusion, isWhatIf: boolean): boolean {
   return isWhatIf && isBreakGlass === true
 }
 
-function judgePods(
+function evaluatePods(
   { pods, findTopOwner }: Contents,
   run: AuditRun,
-): Promise<(JudgedPod & { group: PodGroup; validated: PodVerdict | undefined })[]> {
+): Promise<(EvaluatedPod & { group: PodGroup; validated: PodVerdict | undefined })[]> {
   return Promise.all(
     pods.map(async (pod) => {
       const { name, namespace, group } = pod
-      const verdicts = await judgePod(pod, run)
-      await run.ports.onProgress?.('judged', 1)
+      const verdicts = await evaluatePod(pod, run)
+      await run.ports.onProgress?.('evaluated', 1)
       const owner = findTopOwner(pod)
       return { name, namespace, owner, group, images: group.images, ...verdicts }
     }),
@@ -175,10 +175,10 @@ function judgePods(
 }
 
 /** `isShown` marks a template that needs no verdict of its own, and has that of its running Pod. */
-async function judgeTemplates(
+async function evaluateTemplates(
   templates: readonly Template[],
   run: AuditRun,
-): Promise<(JudgedTemplate & NextImages & { isShown?: true })[]> {
+): Promise<(EvaluatedTemplate & NextImages & { isShown?: true })[]> {
   const mutate = createPodMutator(run.shared.mutations, run.shared, run.ports)
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
@@ -188,20 +188,20 @@ async function judgeTemplates(
     const { namespace, sample } = template
     if (sample && !mutate && isSampleEnough && isShownBySample(template)) {
       // A finding in what runs hides whether the Pod could restart.
-      const { verdict } = await judgePod({ ...sample, stored: undefined }, run)
+      const { verdict } = await evaluatePod({ ...sample, stored: undefined }, run)
       if (verdict.findings.length === 0) return { template, verdict, validated: [], isShown: true }
     }
     const exclusion = run.findExclusion(namespace)
-    const isCovered = !exclusion || isJudgedAnyway(exclusion, run.isWhatIf)
+    const isCovered = !exclusion || isEvaluatedAnyway(exclusion, run.isWhatIf)
     const { group, labels, stored, owned, mutated } = await makePod(
       template,
       isCovered ? mutate : undefined,
     )
     const isSelected = sample?.isSelected ?? matchesLabels(selector, labels)
-    const pod = await judgePod({ namespace, group, isSelected, stored }, run)
+    const pod = await evaluatePod({ namespace, group, isSelected, stored }, run)
     const validated = pod.validated ? [{ kind: 'Pod', verdict: pod.validated }] : []
     if (mutated && isSelected) validated.unshift({ kind: 'Pod', verdict: mutated })
-    if (owned && !isSampleEnough) validated.push(...(await judgeOwned(owned, run)))
+    if (owned && !isSampleEnough) validated.push(...(await evaluateOwned(owned, run)))
     return {
       template,
       validated,
@@ -211,13 +211,13 @@ async function judgeTemplates(
 }
 
 /** Judges the ReplicaSet or Job that a controller would create, by both kinds of policy. */
-async function judgeOwned(
+async function evaluateOwned(
   owned: StoredObject,
   run: AuditRun,
-): Promise<JudgedTemplate['validated']> {
+): Promise<EvaluatedTemplate['validated']> {
   const { kind } = owned.self
-  const validated = await judgeObjects([owned], run)
-  const verified = await judgeObjects([owned], { ...run, judgeObject: run.judgeByImages })
+  const validated = await evaluateObjects([owned], run)
+  const verified = await evaluateObjects([owned], { ...run, evaluateObject: run.evaluateByImages })
   // What an image policy passes or skips shows in the Pod.
   const findings = verified
     .flatMap(({ verdict }) => verdict.findings)
@@ -228,10 +228,10 @@ async function judgeOwned(
   ]
 }
 
-function judgeObjects(
+function evaluateObjects(
   objects: readonly StoredObject[],
-  { cluster, isWhatIf, findExclusion, judgeObject }: AuditRun,
-): Promise<JudgedObject[]> {
+  { cluster, isWhatIf, findExclusion, evaluateObject }: AuditRun,
+): Promise<EvaluatedObject[]> {
   const selector = cluster.webhooks?.objectSelector ?? {}
   return Promise.all(
     objects.map(async (object) => {
@@ -239,49 +239,51 @@ function judgeObjects(
       const exclusion = matchesLabels(selector, labelsIn(stored ?? {}))
         ? namespace && findExclusion(namespace)
         : OBJECT_EXCLUDED_BY_LABELS
-      if (!exclusion) return { object, verdict: await judgeObject(object) }
-      const judged = isJudgedAnyway(exclusion, isWhatIf) ? await judgeObject(object) : undefined
-      return { object, verdict: exclude({ images: [] }, exclusion, isWhatIf, judged) }
+      if (!exclusion) return { object, verdict: await evaluateObject(object) }
+      const evaluated = isEvaluatedAnyway(exclusion, isWhatIf)
+        ? await evaluateObject(object)
+        : undefined
+      return { object, verdict: exclude({ images: [] }, exclusion, isWhatIf, evaluated) }
     }),
   )
 }
 
 /** Returns a function that judges each group once. */
-function createGroupJudge({ plan, current, share }: SharedPlan, options: ClusterOptions) {
-  const judge = dropNeedlessSkips(plan, (each) => createPodJudge(each, options))
-  const before = current && { plan: current, judge: createPodJudge(current, options) }
+function createGroupEvaluator({ plan, current, share }: SharedPlan, options: ClusterOptions) {
+  const evaluate = dropNeedlessSkips(plan, (each) => createPodEvaluator(each, options))
+  const before = current && { plan: current, evaluate: createPodEvaluator(current, options) }
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<PodGroup, Promise<PodVerdict>>()
-  const judgeOnce = async (group: PodGroup) => {
+  const evaluateOnce = async (group: PodGroup) => {
     const { first, current: now = first } = group
-    await options.onProgress?.('judged', 0)
-    const verdict = await judge(first, group)
+    await options.onProgress?.('evaluated', 0)
+    const verdict = await evaluate(first, group)
     for (const each of verdict.evidence) options.tally.add(each)
     if (before === undefined || verdict.findings.length === 0) return verdict
-    const old = await before.judge(now, group)
+    const old = await before.evaluate(now, group)
     return markNew({ plan, verdict }, { plan: before.plan, verdict: old })
   }
   return (group: PodGroup) => {
-    const verdict = verdicts.get(group) ?? share(group.key, () => limit(judgeOnce, group))
+    const verdict = verdicts.get(group) ?? share(group.key, () => limit(evaluateOnce, group))
     verdicts.set(group, verdict)
     return verdict
   }
 }
 
 /** ImagePolicyWebhook has no selectors, so its policies also judge what the webhooks leave out. */
-async function createReviewJudge({ name, reviewed }: AuditedCluster, options: ClusterOptions) {
+async function createReviewEvaluator({ name, reviewed }: AuditedCluster, options: ClusterOptions) {
   if (reviewed === undefined) return undefined
   const shared = await options.getPlan({ name, ...reviewed })
   // The keys of the groups are from another plan, so they mean nothing to other clusters.
-  return createGroupJudge({ ...shared, share: (_, judge) => judge() }, options)
+  return createGroupEvaluator({ ...shared, share: (_, evaluate) => evaluate() }, options)
 }
 
 function exclude(
   { images }: Pick<PodGroup, 'images'>,
   exclusion: Exclusion,
   isWhatIf: boolean,
-  judged: PodVerdict = { passed: [], findings: [], evidence: [] },
+  evaluated: PodVerdict = { passed: [], findings: [], evidence: [] },
 ): PodVerdict {
   const finding = { ...exclusion, images, reasons: [], ...(isWhatIf && { isNew: false }) }
-  return { ...judged, findings: [finding, ...judged.findings] }
+  return { ...evaluated, findings: [finding, ...evaluated.findings] }
 }

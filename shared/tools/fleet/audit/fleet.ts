@@ -64,10 +64,10 @@ export async function auditFleet(
   )
   const { now } = ports
   const time = new Date(now()).toISOString()
-  const judged = proposed?.map(ignoreBackground) ?? own
+  const evaluated = proposed?.map(ignoreBackground) ?? own
   const options = {
     ...ports,
-    getPlan: createPlanner(judged, proposed && own.map(ignoreBackground)),
+    getPlan: createPlanner(evaluated, proposed && own.map(ignoreBackground)),
     tally: new AttestorTally(),
   }
   const limit = pLimit(CONCURRENT_CLUSTERS)
@@ -76,7 +76,7 @@ export async function auditFleet(
       limit(auditTarget, target, getListing ?? (() => listTarget(target, own, options)), options),
     ),
   )
-  const policies = judged.filter(
+  const policies = evaluated.filter(
     (policy) =>
       policy.autogen === undefined &&
       targets.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true),

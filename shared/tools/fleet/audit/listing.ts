@@ -1,7 +1,7 @@
 import { withOwnListeners } from '../../../timeout.ts'
 import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
 import { type Contents, listContents } from './contents.ts'
-import type { JudgePorts } from './judge.ts'
+import type { EvaluationPorts } from './evaluate-pod.ts'
 import type { SharedPlan } from './plans.ts'
 import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
 import type { ObjectSource } from './resources.ts'
@@ -9,11 +9,13 @@ import type { ObjectSource } from './resources.ts'
 export interface ListingOptions {
   getPlan: (cluster: AuditedCluster) => Promise<SharedPlan>
   /** Called as Pods are listed and judged. The audit waits for a promise that it returns. */
-  onProgress?: ((step: 'listed' | 'judged', pods: number) => Promise<void> | undefined) | undefined
+  onProgress?:
+    | ((step: 'listed' | 'evaluated', pods: number) => Promise<void> | undefined)
+    | undefined
 }
 
 /** What judging a listing needs. */
-export type ListingPorts = JudgePorts & Pick<ListingOptions, 'onProgress'>
+export type ListingPorts = EvaluationPorts & Pick<ListingOptions, 'onProgress'>
 
 /** What has been read of a cluster, for the policies of a plan. */
 export interface Listing
@@ -43,7 +45,7 @@ export function refuseIfNothingAudited({ plan, objects, mutations }: SharedPlan)
 }
 
 /** The ports with which policies see the namespaces as they were listed. */
-export function toRunPorts<Ports extends JudgePorts>(
+export function toRunPorts<Ports extends EvaluationPorts>(
   { cluster, contents }: Listing,
   ports: Ports,
 ): Ports {

@@ -1,4 +1,4 @@
-import type { PodVerdict } from './judge.ts'
+import type { PodVerdict } from './evaluate-pod.ts'
 import type { AuditPlan } from './policies.ts'
 
 /**
@@ -7,15 +7,15 @@ import type { AuditPlan } from './policies.ts'
  */
 export function dropNeedlessSkips<Plan extends AuditPlan, Input extends unknown[]>(
   plan: Plan,
-  createJudge: (plan: Plan) => (...input: Input) => Promise<PodVerdict>,
+  createEvaluator: (plan: Plan) => (...input: Input) => Promise<PodVerdict>,
 ): (...input: Input) => Promise<PodVerdict> {
-  const judge = createJudge(plan)
-  const judgeStrictly = createJudge({ ...plan, exceptions: new Set() })
+  const evaluate = createEvaluator(plan)
+  const evaluateStrictly = createEvaluator({ ...plan, exceptions: new Set() })
   return async (...input) => {
-    const verdict = await judge(...input)
+    const verdict = await evaluate(...input)
     const skips = verdict.findings.filter(({ type }) => type === 'skip')
     if (skips.length === 0) return verdict
-    const strict = await judgeStrictly(...input)
+    const strict = await evaluateStrictly(...input)
     const needless = skips.filter(
       (skip) => !strict.findings.some(({ policy = skip.policy }) => policy === skip.policy),
     )

@@ -10,12 +10,17 @@ import { createView } from '../../../policy/request-view.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
-import { CONCURRENT_PODS, createAuditInstance, type JudgePorts, POD_TIMEOUT_MS } from './judge.ts'
+import {
+  CONCURRENT_PODS,
+  createAuditInstance,
+  type EvaluationPorts,
+  POD_TIMEOUT_MS,
+} from './evaluate-pod.ts'
 import type { Listing } from './listing.ts'
 import { getOwnerKey } from './owners.ts'
 import { dropDebugContainers, type RunningPod, toCreateRequest } from './pod.ts'
 import type { PodGroup } from './pod-groups.ts'
-import { isJudgedAs, listJudged, Replay } from './replay.ts'
+import { isEvaluatedAs, listEvaluatedImages, Replay } from './replay.ts'
 import type { AuditWarning } from './report.ts'
 import { AUDIT_SCOPE } from './tags.ts'
 import type { OwnedWarning } from './warnings.ts'
@@ -31,7 +36,7 @@ interface Run extends Pick<Listing, 'cluster' | 'shared'> {
  */
 export async function warnOfOperators(
   { cluster, shared, contents }: Listing,
-  ports: JudgePorts,
+  ports: EvaluationPorts,
 ): Promise<OwnedWarning[]> {
   // A policy that is for the background only pins nothing.
   const policies = [...shared.plan.policies.values()].flatMap(({ policy }) =>
@@ -136,9 +141,9 @@ function toWarning(
   pinning: readonly { pin: Pin; result: AppliedPolicy }[],
   pod: RunningPod,
 ): AuditWarning {
-  const isOfTag = (reference: string) => isJudgedAs({ image: tag }, reference)
+  const isOfTag = (reference: string) => isEvaluatedAs({ image: tag }, reference)
   const references = pinning.flatMap(({ result }) => [
-    ...listJudged(result),
+    ...listEvaluatedImages(result),
     ...(result.exempted?.keys() ?? []),
   ])
   // The functions may be able to resolve an exempt tag that the audit's login cannot.

@@ -1,7 +1,7 @@
 import { Cache } from '../../../cache.ts'
 import { outsideNeeds } from '../../../policy/outside.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
-import type { PodVerdict } from './judge.ts'
+import type { PodVerdict } from './evaluate-pod.ts'
 import { type ObjectPlan, planObjectAudit, type VariantPlan } from './objects/plan.ts'
 import type { RunningPod } from './pod.ts'
 import { type AuditedCluster, type AuditPlan, planAudit } from './policies.ts'
@@ -27,7 +27,7 @@ export interface SharedPlan {
   /** Equal for Pods that the policies cannot tell apart. */
   getKey: (pod: RunningPod) => string
   /** The verdict that another cluster has for this key, if it holds here too, or else `judge`'s. */
-  share(key: string, judge: () => Promise<PodVerdict>): Promise<PodVerdict>
+  share(key: string, evaluate: () => Promise<PodVerdict>): Promise<PodVerdict>
 }
 
 /** Returns the function that gives each cluster its plan. */
@@ -91,9 +91,9 @@ async function sharePlan(
     plan,
     current,
     getKey: await createPodKey(policies),
-    share(key, judge) {
-      if (readsCluster || key.length > MAX_SHARED_KEY_CHARS) return judge()
-      const verdict = verdicts.get(key, 0) ?? judge()
+    share(key, evaluate) {
+      if (readsCluster || key.length > MAX_SHARED_KEY_CHARS) return evaluate()
+      const verdict = verdicts.get(key, 0) ?? evaluate()
       verdicts.set(key, verdict, Number.POSITIVE_INFINITY)
       return verdict
     },

@@ -98,7 +98,7 @@ export async function planAudit(
   return {
     policies: new Map(sources.map(({ key, base }) => [key, planPolicy(base, exceptions)])),
     routes: listRoutes((policy) => whySkipped(policy) === undefined),
-    debugRoutes: listRoutes(judgesDebugContainers),
+    debugRoutes: listRoutes(coversDebugContainers),
     exceptions,
   }
 }
@@ -133,12 +133,12 @@ export function whySkipped(policy: CompiledPolicy): string | undefined {
   if (!isImagePolicy(policy))
     return listNeeds([policy]).length > 0 ? undefined : 'it does not match the creation of objects'
   if (matchesPodCreation(matchConstraints)) return undefined
-  const rest = judgesDebugContainers(policy) ? ', and judges only debug containers' : ''
+  const rest = coversDebugContainers(policy) ? ', and judges only debug containers' : ''
   return `it does not match the creation of Pods${rest}`
 }
 
 /** True if an audit judges running debug containers by this policy. */
-export function judgesDebugContainers({ background, matchConstraints }: CompiledPolicy): boolean {
+export function coversDebugContainers({ background, matchConstraints }: CompiledPolicy): boolean {
   const target = {
     ...POD_CREATION,
     operation: 'UPDATE',

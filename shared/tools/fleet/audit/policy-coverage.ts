@@ -2,7 +2,7 @@ import { counted, numberText } from '../../../numbers.ts'
 import { matchesPodCreation } from '../../../policy/match.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
-import type { PodVerdict } from './judge.ts'
+import type { PodVerdict } from './evaluate-pod.ts'
 import { getRunningReference } from './pod.ts'
 import { whySkipped } from './policies.ts'
 import type { PolicyUse } from './policy-use.ts'
@@ -15,19 +15,19 @@ export function countCoverage(
   pods: readonly { images: readonly RunningImage[]; verdict: PodVerdict }[],
   denies: (policy: string) => boolean,
 ): ImageCoverage {
-  const [all, notDenied, notJudged] = [new Set<string>(), new Set<string>(), new Set<string>()]
+  const [all, notDenied, notEvaluated] = [new Set<string>(), new Set<string>(), new Set<string>()]
   for (const { images, verdict } of pods) {
     for (const image of images.map(getRunningReference)) {
       const uses = verdict.uses?.filter((each) => each.images.includes(image)) ?? []
       all.add(image)
-      if (uses.length === 0) notJudged.add(image)
+      if (uses.length === 0) notEvaluated.add(image)
       if (!uses.some(({ policy }) => denies(policy))) notDenied.add(image)
     }
   }
   return {
     images: all.size,
     denying: all.size - notDenied.size,
-    auditing: notDenied.size - notJudged.size,
+    auditing: notDenied.size - notEvaluated.size,
   }
 }
 
@@ -51,7 +51,7 @@ export function listUnusedPolicies(
     const own = byPolicy.get(`${kind} ${key}`) ?? []
     const isUnlisted =
       !matchesPodCreation(matchConstraints) && unlisted.some((each) => each.policies.includes(key))
-    if (whySkipped(policy) || isUnlisted || own.some(({ hasJudged }) => hasJudged)) return []
+    if (whySkipped(policy) || isUnlisted || own.some(({ hasEvaluated }) => hasEvaluated)) return []
     const isExempt = own.some(({ hasExceptions }) => hasExceptions)
     return { key, kind, message: explainUnused(policy, isExempt) }
   })

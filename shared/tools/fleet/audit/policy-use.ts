@@ -1,7 +1,7 @@
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { isImagePolicy } from '../../../policy/types.ts'
 import { getRunningReference } from './pod.ts'
-import { isJudgedAs, listJudged } from './replay.ts'
+import { isEvaluatedAs, listEvaluatedImages } from './replay.ts'
 import type { RunningImage } from './report.ts'
 
 /** What one policy did with a Pod or another object. */
@@ -9,7 +9,7 @@ export interface PolicyUse {
   policy: string
   kind: string
   /** False if it found no image to judge, or exceptions left it nothing. */
-  hasJudged: boolean
+  hasEvaluated: boolean
   hasExceptions: boolean
   /** The running references of the containers' images that it has judged. */
   images: readonly string[]
@@ -21,20 +21,20 @@ export interface PolicyUse {
 export function toPolicyUse(
   result: AppliedPolicy,
   containers: readonly RunningImage[] = [],
-  judgedAs: readonly RunningImage[] = containers,
+  evaluatedAs: readonly RunningImage[] = containers,
 ): PolicyUse {
   const { policy, kind, status, isExempt, exceptions } = result
-  const judged = listJudged(result)
+  const evaluated = listEvaluatedImages(result)
   const hasFailed = status === 'fail' || status === 'error'
   return {
     policy,
     kind,
-    hasJudged: hasFailed || (isImagePolicy(result) ? judged.length > 0 : !isExempt),
+    hasEvaluated: hasFailed || (isImagePolicy(result) ? evaluated.length > 0 : !isExempt),
     hasExceptions: exceptions.length > 0,
     images: containers
-      .filter((own, at) => judged.some((image) => isJudgedAs(judgedAs[at] ?? own, image)))
+      .filter((own, at) => evaluated.some((image) => isEvaluatedAs(evaluatedAs[at] ?? own, image)))
       .map(getRunningReference),
-    references: [...judged, ...(result.exempted?.keys() ?? [])],
+    references: [...evaluated, ...(result.exempted?.keys() ?? [])],
   }
 }
 
@@ -43,7 +43,7 @@ export function sharePolicyUses(): (result: AppliedPolicy) => PolicyUse {
   const known = new Map<string, PolicyUse>()
   return (result) => {
     const use = toPolicyUse(result)
-    const key = `${use.kind} ${use.policy} ${use.hasJudged} ${use.hasExceptions}`
+    const key = `${use.kind} ${use.policy} ${use.hasEvaluated} ${use.hasExceptions}`
     if (!known.has(key)) known.set(key, use)
     return known.get(key) ?? use
   }

@@ -66,25 +66,25 @@ export class Replay {
 }
 
 /** True if the engine judged the container under this reference. It pins a tag by itself. */
-export function isJudgedAs(container: RunningImage, judged: string): boolean {
-  if (container.digest !== undefined) return judged === getRunningReference(container)
-  return judged === container.image || judged.startsWith(`${container.image}@`)
+export function isEvaluatedAs(container: RunningImage, evaluated: string): boolean {
+  if (container.digest !== undefined) return evaluated === getRunningReference(container)
+  return evaluated === container.image || evaluated.startsWith(`${container.image}@`)
 }
 
 /** The images that a policy was about. After an error, only its checks tell. */
-export function listJudged({ images, checks }: AppliedPolicy): string[] {
+export function listEvaluatedImages({ images, checks }: AppliedPolicy): string[] {
   return [...new Set([...images, ...checks.map(({ image }) => image)])]
 }
 
 /** The images that the reasons name, or else all that the policy was about. */
 export function listFailing(result: AppliedPolicy): string[] {
   const named = result.reasons.map(({ image }) => image)
-  return named.length > 0 ? [...new Set(named)] : listJudged(result)
+  return named.length > 0 ? [...new Set(named)] : listEvaluatedImages(result)
 }
 
 /** Selects the containers that run one of these references. */
-export function selectContainers(containers: readonly Container[], judged: readonly string[]) {
-  return containers.filter((each) => judged.some((image) => isJudgedAs(each, image)))
+export function selectContainers(containers: readonly Container[], evaluated: readonly string[]) {
+  return containers.filter((each) => evaluated.some((image) => isEvaluatedAs(each, image)))
 }
 
 /** The distinct images of containers, without their other members. */
@@ -106,7 +106,7 @@ export function toReasons(
   containers: readonly RunningImage[],
 ): PodFinding['reasons'] {
   return reasons.map(({ image, attestor, attestation, reason }) => ({
-    image: containers.find((each) => isJudgedAs(each, image))?.image ?? image,
+    image: containers.find((each) => isEvaluatedAs(each, image))?.image ?? image,
     attestor,
     reason: attestation === undefined ? reason : `attestation ${attestation}: ${reason}`,
   }))

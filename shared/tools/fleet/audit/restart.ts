@@ -4,7 +4,13 @@ import { toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest, withoutDigest } from '../../../image/pin.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Container, RunningPod } from './pod.ts'
-import { isJudgedAs, listJudged, selectContainers, toReasons, toRunningImages } from './replay.ts'
+import {
+  isEvaluatedAs,
+  listEvaluatedImages,
+  selectContainers,
+  toReasons,
+  toRunningImages,
+} from './replay.ts'
 import type { PodFinding } from './report.ts'
 import type { PodRun, RunningResult } from './same-content.ts'
 
@@ -58,7 +64,7 @@ export async function explainRestart(
 ): Promise<PodFinding> {
   const { result } = restart
   const containers = running?.containers ?? pod.containers
-  const judged = running ? selectContainers(containers, listJudged(running.result)) : []
+  const evaluated = running ? selectContainers(containers, listEvaluatedImages(running.result)) : []
   const failing = result.reasons.map(({ image }) => withoutDigest(image))
   const tagged: Container[] = []
   const gone: Change[] = []
@@ -66,11 +72,13 @@ export async function explainRestart(
   for (const [at, container] of containers.entries()) {
     const tag = restart.images[at]
     const own = pod.containers[at] ?? container
-    if (tag === undefined || isPinned(tag) || !judged.includes(container)) continue
+    if (tag === undefined || isPinned(tag) || !evaluated.includes(container)) continue
     tagged.push(own)
     try {
       // The engine may have passed over a mirror's digest for the origin's.
-      const pinned = listJudged(result).find((image) => isJudgedAs({ image: tag }, image))
+      const pinned = listEvaluatedImages(result).find((image) =>
+        isEvaluatedAs({ image: tag }, image),
+      )
       const digest = pinnedDigest(pinned ?? tag) ?? (await tags.resolve(tag, policy, 'write'))
       if (digest !== container.digest && (failing.length === 0 || failing.includes(tag)))
         moved.push({ container: own, text: `tag ${tag} has moved to ${digest}` })

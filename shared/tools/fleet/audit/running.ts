@@ -3,9 +3,9 @@ import { isPinned, withoutDigest } from '../../../image/pin.ts'
 import { stringifyJson } from '../../../json.ts'
 import type { Container, RunningPod } from './pod.ts'
 import {
-  isJudgedAs,
+  isEvaluatedAs,
+  listEvaluatedImages,
   listFailing,
-  listJudged,
   selectContainers,
   toReasons,
   toRunningImage,
@@ -33,8 +33,8 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
   )
   if (status === 'pass' || status === 'skip') return findings
   const isOpen = (reference: string) =>
-    open.some((each) => isJudgedAs(each, reference)) &&
-    !containers.some((each) => each.digest !== undefined && isJudgedAs(each, reference))
+    open.some((each) => isEvaluatedAs(each, reference)) &&
+    !containers.some((each) => each.digest !== undefined && isEvaluatedAs(each, reference))
   const reasons = result.reasons.filter(({ image }) => !isOpen(image))
   // Nothing shows that an image whose digest is known has a part in the failure.
   if (open.length > 0 && reasons.length === 0) {
@@ -59,12 +59,12 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
 
 /** The images that the policy is about, and of which only the tag is known. */
 function listUndetermined({ result, containers }: RunningResult, pod: RunningPod) {
-  const judged = listJudged(result)
-  const ofContainers = selectContainers(containers, judged)
+  const evaluated = listEvaluatedImages(result)
+  const ofContainers = selectContainers(containers, evaluated)
     .filter(({ digest }) => digest === undefined)
     .map((each) => ({ image: each.image, why: whyUndetermined(each) }))
-  const others = judged
-    .filter((image) => !containers.some((each) => isJudgedAs(each, image)))
+  const others = evaluated
+    .filter((image) => !containers.some((each) => isEvaluatedAs(each, image)))
     .filter((image) => !isPinned(image) || !stringifyJson(pod.object).includes(image))
     .map((reference) => ({
       image: withoutDigest(reference),

@@ -3,7 +3,7 @@ import { isPinned } from '../../../image/pin.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 import type { ResolvePurpose } from '../../../registry/types.ts'
 import { type Container, getRunningReference, type RunningPod } from './pod.ts'
-import { listFailing, listJudged, type Replay, selectContainers } from './replay.ts'
+import { listEvaluatedImages, listFailing, type Replay, selectContainers } from './replay.ts'
 import type { Comparison, TagLookup } from './tags.ts'
 
 /** What judging one Pod needs. */
@@ -56,7 +56,7 @@ async function retryAt(
         ? { ...each, digest: found.digest }
         : each
     })
-  const judge = async (containers: readonly Container[]) =>
+  const evaluate = async (containers: readonly Container[]) =>
     (await replay.run(containers.map(getRunningReference))).get(policyKey(policy))
 
   let [result, containers] = [first, pod.containers]
@@ -69,7 +69,7 @@ async function retryAt(
     if (open.length === 0) break
     for (const [at, each] of open) compared.set(at, await tags.compare(each, policy, purpose))
     const next = takeTags('same')
-    const again = await judge(next)
+    const again = await evaluate(next)
     if (again === undefined || hidesInconclusive(again, result, containers, compared)) break
     ;[result, containers] = [again, next]
   }
@@ -82,7 +82,7 @@ async function retryAt(
   const undecided = left.filter(({ status }) => status === 'unknown')
   const isInDoubt =
     undecided.some(({ digest }) => digest === undefined) ||
-    (undecided.length > 0 && (await judge(takeTags('same', 'unknown')))?.status !== 'fail')
+    (undecided.length > 0 && (await evaluate(takeTags('same', 'unknown')))?.status !== 'fail')
   return {
     result,
     containers,
@@ -98,12 +98,12 @@ async function retryAt(
 function selectSuspects(result: AppliedPolicy, containers: readonly Container[]): Container[] {
   const open = result.checks.filter(({ status }) => status === 'inconclusive')
   const named = [...result.reasons, ...open].map(({ image }) => image)
-  const judged = listJudged(result)
+  const evaluated = listEvaluatedImages(result)
   const failing =
     result.status === 'pass' || result.status === 'skip'
       ? []
-      : selectContainers(containers, named.length > 0 ? named : judged)
-  return selectContainers(containers, judged).filter(
+      : selectContainers(containers, named.length > 0 ? named : evaluated)
+  return selectContainers(containers, evaluated).filter(
     (each) =>
       !isPinned(each.image) && (each.configDigest || (each.digest && failing.includes(each))),
   )

@@ -1,5 +1,5 @@
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
-import type { PodVerdict } from './judge.ts'
+import type { PodVerdict } from './evaluate-pod.ts'
 import { type AuditPlan, whySkipped } from './policies.ts'
 import type { PodFinding } from './report.ts'
 
@@ -40,7 +40,7 @@ export function isNewOrChangedDeny(
 }
 
 /** A Pod's verdict under one set of policies. */
-export interface Judgement {
+export interface PlanVerdict {
   plan: AuditPlan
   verdict: PodVerdict
 }
@@ -49,7 +49,7 @@ export interface Judgement {
  * Marks the findings that the current policies do not give. A policy that only audits today and
  * would deny makes its findings new, and so does a cluster in audit mode.
  */
-export function markNew(proposed: Judgement, current: Judgement): PodVerdict {
+export function markNew(proposed: PlanVerdict, current: PlanVerdict): PodVerdict {
   const isKnown = (finding: PodFinding) =>
     finding.type === 'skip' ||
     finding.passesByTag === true ||
@@ -59,7 +59,7 @@ export function markNew(proposed: Judgement, current: Judgement): PodVerdict {
   return { ...proposed.verdict, findings }
 }
 
-function denies({ plan }: Judgement, { policy = '' }: PodFinding): boolean {
+function denies({ plan }: PlanVerdict, { policy = '' }: PodFinding): boolean {
   return plan.policies.get(policy)?.policy.validationActions.includes('Deny') ?? false
 }
 

@@ -1,13 +1,13 @@
 import type { Owner } from '../../../admission/owner.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
-import type { PodVerdict } from './judge.ts'
+import type { PodVerdict } from './evaluate-pod.ts'
 import { getOwnerKey } from './owners.ts'
 import { toRunningImages } from './replay.ts'
 import type { AuditedWorkload, AuditFinding, RunningImage } from './report.ts'
 
 /** A Pod after it was judged. Pods that are alike share their images and verdict. */
-export interface JudgedPod {
+export interface EvaluatedPod {
   name: string
   namespace: string
   /** The top owner. */
@@ -17,7 +17,7 @@ export interface JudgedPod {
 }
 
 /** Groups Pods by top owner, in the order of namespace, kind and name. */
-export function groupByOwner(pods: readonly JudgedPod[]): AuditedWorkload[] {
+export function groupByOwner(pods: readonly EvaluatedPod[]): AuditedWorkload[] {
   const groups = grouped(pods, ({ namespace, owner }) => getKey(namespace, owner))
   return [...groups]
     .sort(([a], [b]) => compareTexts(a, b))
@@ -42,7 +42,9 @@ export function groupByOwner(pods: readonly JudgedPod[]): AuditedWorkload[] {
 }
 
 /** Equal findings of different Pods become one. */
-function mergeFindings(byVerdict: ReadonlyMap<PodVerdict, readonly JudgedPod[]>): AuditFinding[] {
+function mergeFindings(
+  byVerdict: ReadonlyMap<PodVerdict, readonly EvaluatedPod[]>,
+): AuditFinding[] {
   const all = [...byVerdict].flatMap(([{ findings }, pods]) =>
     findings.map((finding) => ({ finding, pods })),
   )
@@ -51,7 +53,7 @@ function mergeFindings(byVerdict: ReadonlyMap<PodVerdict, readonly JudgedPod[]>)
     .map(([, same]) => ({ ...same[0].finding, pods: listNames(same.flatMap(({ pods }) => pods)) }))
 }
 
-function listNames(pods: readonly JudgedPod[]): string[] {
+function listNames(pods: readonly EvaluatedPod[]): string[] {
   return [...new Set(pods.map(({ name }) => name))].sort()
 }
 

@@ -60,9 +60,11 @@ function formatRunning({ policySet, settings }: Pick<Deployed, 'policySet' | 'se
 export async function confirmFiles(asker: Asker): Promise<Confirmation> {
   try {
     const fit = await ask(asker)
-    const judged = judgeFit(fit, asker)
+    const results = confirmAnswer(fit, asker)
     const { refusal, ...rest } =
-      judged.refusal === undefined ? { ...judged, ...(await checkPinnedKeys(fit, asker)) } : judged
+      results.refusal === undefined
+        ? { ...results, ...(await checkPinnedKeys(fit, asker)) }
+        : results
     return { ...rest, ...(refusal !== undefined && { refusal: hideUrlTokens(refusal) }) }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'asking the functions')
@@ -123,7 +125,7 @@ function hasValidate(reports: readonly Deployed[]): boolean {
   return reports.some(({ phase }) => phase === 'validate')
 }
 
-export function judgeFit(
+export function confirmAnswer(
   { state, reports: all, problems, obstacle }: Fit,
   subject: Subject & CodeVersion,
 ): Confirmation {

@@ -18,10 +18,10 @@ import type { Listing, ListingPorts } from '../audit/listing.ts'
 import type { ReplacementCount } from '../audit/report.ts'
 import { CRON_JOB_CONTROLLER } from '../audit/templates/mutations.ts'
 import { type CallFinder, createCallFinder } from './calls.ts'
-import { createNameJudge, type NameJudge } from './judge.ts'
 import { mapImages } from './pod-images.ts'
 import { type Block, fromObstacle, toBlock } from './reasons.ts'
 import { getEntryKey, isListBound, type ListClock, readList } from './role.ts'
+import { createNameVerifier, type NameVerifier } from './verify-entry.ts'
 import { type ExpectedPod, listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
 
 /** The keys of the entries in force, `missing` without the role or its binding, or why that is not known. */
@@ -30,7 +30,7 @@ type Stored = ReadonlySet<string> | 'missing' | { unread: string }
 interface Run {
   cluster: ClusterConfig
   listing: Listing
-  lists: readonly (VerifiedList & { judge: NameJudge })[]
+  lists: readonly (VerifiedList & { verify: NameVerifier })[]
   obstacles: readonly Obstacle[]
   findCalls: CallFinder
   stored: Stored
@@ -55,7 +55,10 @@ export async function countReplacements(
     listing,
     obstacles,
     lists: await Promise.all(
-      lists.map(async (list) => ({ ...list, judge: await createNameJudge(list.policies, ports) })),
+      lists.map(async (list) => ({
+        ...list,
+        verify: await createNameVerifier(list.policies, ports),
+      })),
     ),
     findCalls: await createCallFinder(selectPolicies(deployment, cluster, hash), options, {
       namespaces: listing.contents.namespaces,
@@ -162,7 +165,7 @@ async function checkEntry(
     toEntryName(namespace, objectAt(object, 'spec'))
   const name = getName(pod.object)
   if (name === undefined) return block('too-large')
-  const verdict = await list.judge(name)
+  const verdict = await list.verify(name)
   if (verdict.status === 'rejected' && !verdict.lacksLogin) {
     const { policy, tag, message } = verdict
     if (tag === undefined) return block('rejected', { policy, detail: message })
@@ -172,7 +175,7 @@ async function checkEntry(
   if (pod.maybeTags.length > 0 && list.policies.some(({ mutateDigest }) => mutateDigest)) {
     const dropDigest = (image: string) =>
       pod.maybeTags.includes(image) ? withoutDigest(image) : image
-    const asSent = await list.judge(getName(mapImages(pod.object, dropDigest)) ?? '')
+    const asSent = await list.verify(getName(mapImages(pod.object, dropDigest)) ?? '')
     if (asSent.status === 'rejected' && asSent.tag !== undefined)
       return block('foreign-tag', { policy: asSent.policy, detail: asSent.tag })
   }

@@ -6,8 +6,8 @@ import { grouped } from '../../grouped.ts'
 import type { VerifiedList } from '../../webhook/replacements/lists.ts'
 import { toEntryName } from '../../webhook/replacements/names.ts'
 import type { Listing, ListingPorts } from '../audit/listing.ts'
-import { createNameJudge } from './judge.ts'
-import type { EntryJudge, JudgedEntry } from './verdicts.ts'
+import type { EntryResult, EntryVerifier } from './verdicts.ts'
+import { createNameVerifier } from './verify-entry.ts'
 import { listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
 
 /** What a cluster shows of the entries that each list needs. */
@@ -18,24 +18,27 @@ interface Candidates {
 }
 
 /** Returns the judge of a cluster's entries. `list` gives the audit's listing of that cluster. */
-export function createEntryJudge(list: () => Promise<Listing>, ports: ListingPorts): EntryJudge {
+export function createEntryVerifier(
+  list: () => Promise<Listing>,
+  ports: ListingPorts,
+): EntryVerifier {
   return async (lists, stored = []) => {
     if (lists.length === 0) return { entries: [], isComplete: true, gaps: [] }
     const { gaps, find } = await listCandidates(list, ports)
-    const entries: JudgedEntry[][] = []
+    const entries: EntryResult[][] = []
     for (const each of lists) {
       const { hash } = each
-      const judge = await createNameJudge(each.policies, ports)
+      const verify = await createNameVerifier(each.policies, ports)
       const shown = find(each)
       const unseen = gaps.length === 0 ? [] : stored.filter((entry) => entry.hash === hash)
       const names = new Set([...shown.keys(), ...unseen.map(({ name }) => name)])
-      const judged = await Promise.all(
+      const results = await Promise.all(
         [...names].map(async (name) => {
-          return { hash, name, workloads: shown.get(name) ?? [], verdict: await judge(name) }
+          return { hash, name, workloads: shown.get(name) ?? [], verdict: await verify(name) }
         }),
       )
       entries.push(
-        judged.filter(({ name, verdict }) => shown.has(name) || verdict.status !== 'pass'),
+        results.filter(({ name, verdict }) => shown.has(name) || verdict.status !== 'pass'),
       )
     }
     return { entries: entries.flat(), isComplete: gaps.length === 0, gaps }

@@ -15,7 +15,7 @@ import {
 } from './role.ts'
 import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from './store.ts'
 import { dropRejected, updateEntries } from './update.ts'
-import type { EntryJudge, JudgedEntries, JudgedEntry } from './verdicts.ts'
+import type { EntryResult, EntryResults, EntryVerifier } from './verdicts.ts'
 
 /** How often a refresh verifies, when another one writes in the meantime. */
 const MAX_ROUNDS = 2
@@ -23,7 +23,7 @@ const MAX_ROUNDS = 2
 /** What a refresh needs besides the files and the cluster. */
 export interface RefreshPorts extends Pick<Asker, 'version' | 'build' | 'fetchKeys'> {
   /** Each call must verify anew, with no verdict from before that call. */
-  judge: EntryJudge
+  verify: EntryVerifier
   /** Epoch milliseconds. */
   now: () => number
   /**
@@ -58,7 +58,7 @@ interface Outcome {
 /** What one verification has found, and the entries that follow from it. */
 interface Round {
   stored: StoredList
-  judged: JudgedEntries
+  results: EntryResults
   functions: Confirmation
   /** Whether the functions still run the policies of a hash. */
   isRun: (hash: string) => boolean
@@ -114,7 +114,7 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
     // The role is read first, so that a removal after any of the verdicts makes the write fail.
     const stored = await read()
     if (mode !== 'dry-run') await store.checkRight()
-    const round = await judgeRound(run, lists, stored)
+    const round = await verifyRound(run, lists, stored)
     const isConfirmed = round.functions.refusal === undefined
     const running = isConfirmed ? describeRunning(run) : stored.running
     if (mode === 'dry-run' || (await store.write(stored, round.entries, running)))
@@ -135,37 +135,43 @@ function describeFailure(thrown: unknown, { known }: ListStore): Outcome {
   return { entries: known === null ? [] : known?.entries, problems: [{ level, message }] }
 }
 
-async function judgeRound(
+async function verifyRound(
   run: Run,
   lists: readonly VerifiedList[],
   stored: StoredList,
 ): Promise<Round> {
   const hours = getValidity(run.store.clock())
   const hashes = lists.map(({ hash }) => hash)
-  const found = await run.judge(lists, stored.entries).catch(toNoVerdicts)
+  const found = await run.verify(lists, stored.entries).catch(toNoVerdicts)
   // They are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
   // A sync by hand may run with any login, and what is removed now could not be added again.
-  const judged = run.isOptional || functions.refusal !== undefined ? excuseLogin(found) : found
+  const results = run.isOptional || functions.refusal !== undefined ? excuseLogin(found) : found
   const isRun = createHashFilter(functions, stored, { hashes, running: describeRunning(run) })
   const kept = stored.entries.filter(({ hash }) => isRun(hash))
   const validity = functions.refusal === undefined ? hours : undefined
-  return { ...updateEntries(kept, { judged, hashes, validity }), stored, judged, functions, isRun }
+  return {
+    ...updateEntries(kept, { results, hashes, validity }),
+    stored,
+    results,
+    functions,
+    isRun,
+  }
 }
 
 /** Takes the want of a login for an outage, which keeps an entry and does not extend it. */
-function excuseLogin(judged: JudgedEntries): JudgedEntries {
-  const entries = judged.entries.map((entry): JudgedEntry => {
+function excuseLogin(results: EntryResults): EntryResults {
+  const entries = results.entries.map((entry): EntryResult => {
     const { verdict } = entry
     return verdict.status === 'rejected' && verdict.lacksLogin
       ? { ...entry, verdict: { ...verdict, status: 'unavailable' } }
       : entry
   })
-  return { ...judged, entries }
+  return { ...results, entries }
 }
 
 /** The entries of replaced policies have to go even if nothing could be verified. */
-function toNoVerdicts(thrown: unknown): JudgedEntries {
+function toNoVerdicts(thrown: unknown): EntryResults {
   const { message } = toAdmissionError(thrown, 'verifying')
   return { entries: [], isComplete: false, gaps: [message] }
 }
@@ -186,10 +192,10 @@ function createHashFilter(
     )
 }
 
-function dropRevoked(current: StoredList, { stored, judged, isRun }: Round): Entry[] {
+function dropRevoked(current: StoredList, { stored, results, isRun }: Round): Entry[] {
   // A writer that has recorded other functions may have asked them later.
   const isNewer = current.running !== stored.running
-  return dropRejected(current.entries, judged).filter(({ hash }) => isNewer || isRun(hash))
+  return dropRejected(current.entries, results).filter(({ hash }) => isNewer || isRun(hash))
 }
 
 /** True if the other writer has done this refresh's work. */
@@ -199,7 +205,7 @@ function covers(current: readonly Entry[], wanted: readonly Entry[]): boolean {
 }
 
 function describeRound(round: Round, entries: readonly Entry[]): Outcome {
-  const { stored, judged, functions } = round
+  const { stored, results, functions } = round
   const { state, refusal, hasOtherFiles } = functions
   const changes = listChanges(stored.entries, entries, round)
   const status = changes.unverified.length + changes.leftOut.length > 0 ? 'partial' : 'refreshed'
@@ -213,12 +219,12 @@ function describeRound(round: Round, entries: readonly Entry[]): Outcome {
     const message = `nothing was added or renewed, because ${refusal}`
     problems.push({ level: hasOtherFiles ? 'excusable' : 'error', message })
   }
-  for (const gap of judged.gaps)
+  for (const gap of results.gaps)
     problems.push({ level: 'error', message: `not every workload was verified: ${gap}` })
   const listed = new Set(stored.entries.map(getEntryKey))
-  const unverified = judged.entries.filter(isUnverified)
+  const unverified = results.entries.filter(isUnverified)
   const lost = unverified.filter((entry) => listed.has(getEntryKey(entry)))
-  const hasPass = judged.entries.some(
+  const hasPass = results.entries.some(
     ({ verdict }) => verdict.status === 'pass' && !verdict.isUncovered,
   )
   // One workload whose registry is always out of reach must not fail every refresh.

@@ -2,7 +2,7 @@ import { counted } from '../../../numbers.ts'
 import { groupsOf } from '../../grouped.ts'
 import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import { type Entry, getEntryKey } from './role.ts'
-import type { JudgedEntries, JudgedEntry } from './verdicts.ts'
+import type { EntryResult, EntryResults } from './verdicts.ts'
 
 /** Entries that a text names for each cause, if a command can name the others. */
 const MAX_NAMED = 10
@@ -50,14 +50,14 @@ export interface ListResult extends Partial<ListChanges> {
 export function listChanges(
   before: readonly Entry[],
   after: readonly Entry[],
-  { judged, leftOut }: { judged: JudgedEntries; leftOut: readonly Entry[] },
+  { results, leftOut }: { results: EntryResults; leftOut: readonly Entry[] },
 ): ListChanges {
   const ends = new Map(before.map((entry) => [getEntryKey(entry), entry.until]))
   const now = new Set(after.map(getEntryKey))
   const unfit = new Set(leftOut.map(getEntryKey))
-  const select = (matches: (entry: JudgedEntry, key: string) => boolean) =>
+  const select = (matches: (entry: EntryResult, key: string) => boolean) =>
     groupsOf(
-      judged.entries.filter((entry) => matches(entry, getEntryKey(entry))),
+      results.entries.filter((entry) => matches(entry, getEntryKey(entry))),
       ({ name }) => name,
     ).map(([first]) => nameEntry(first))
   return {
@@ -73,11 +73,11 @@ export function listChanges(
   }
 }
 
-export function isUnverified({ verdict }: JudgedEntry): boolean {
+export function isUnverified({ verdict }: EntryResult): boolean {
   return verdict.status !== 'pass' && (verdict.status === 'unavailable' || !!verdict.lacksAccess)
 }
 
-function nameEntry({ name, workloads, verdict }: JudgedEntry): NamedEntry {
+function nameEntry({ name, workloads, verdict }: EntryResult): NamedEntry {
   if (verdict.status === 'pass') return { name, workloads }
   const { policy, message } = verdict
   return { name, workloads, message: policy ? `policy ${policy}: ${message}` : message }

@@ -1,7 +1,7 @@
 import { utf8 } from '../../../bytes.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { type Entry, formatRule, getEntryKey, getRuleKey } from './role.ts'
-import type { JudgedEntries } from './verdicts.ts'
+import type { EntryResults } from './verdicts.ts'
 
 // What verdicts make of a list's entries.
 
@@ -9,7 +9,7 @@ import type { JudgedEntries } from './verdicts.ts'
 export const MAX_LIST_BYTES = 1_000_000
 
 export interface Update {
-  judged: JudgedEntries
+  results: EntryResults
   /** The hashes that `judged` is about. It says nothing of the entries of others. */
   hashes: readonly string[]
   /** The hours that a pass gives. Without them, nothing is added or renewed. */
@@ -19,15 +19,15 @@ export interface Update {
 /** The entries after a refresh, and those that have passed and do not fit. */
 export function updateEntries(
   stored: readonly Entry[],
-  { judged, hashes, validity }: Update,
+  { results, hashes, validity }: Update,
 ): { entries: Entry[]; leftOut: Entry[] } {
-  const seen = new Set(judged.entries.map(getEntryKey))
+  const seen = new Set(results.entries.map(getEntryKey))
   const isGone = (entry: Entry) =>
-    judged.isComplete && hashes.includes(entry.hash) && !seen.has(getEntryKey(entry))
-  const kept = dropRejected(stored, judged).filter((entry) => !isGone(entry))
+    results.isComplete && hashes.includes(entry.hash) && !seen.has(getEntryKey(entry))
+  const kept = dropRejected(stored, results).filter((entry) => !isGone(entry))
   if (validity === undefined) return { entries: kept, leftOut: [] }
   const passed = new Map(
-    judged.entries
+    results.entries
       .filter(({ verdict }) => verdict.status === 'pass')
       .map(({ hash, name }) => [getEntryKey({ hash, name }), { hash, name, ...validity }]),
   )
@@ -39,7 +39,7 @@ export function updateEntries(
   ])
 }
 
-export function dropRejected(stored: readonly Entry[], { entries }: JudgedEntries): Entry[] {
+export function dropRejected(stored: readonly Entry[], { entries }: EntryResults): Entry[] {
   const rejected = new Set(
     entries.filter(({ verdict }) => verdict.status === 'rejected').map(getEntryKey),
   )

@@ -24,7 +24,7 @@ export type EntryVerdict =
     }
 
 /** The images of an owned Pod, running or yet to be made, under the policies of one list. */
-export interface JudgedEntry {
+export interface EntryResult {
   hash: string
   name: string
   /** The top owners of such Pods, as `namespace/Kind/name`. Empty if the cluster showed none. */
@@ -33,9 +33,9 @@ export interface JudgedEntry {
 }
 
 /** What a refresh learns from a cluster's Pods and templates. */
-export interface JudgedEntries {
+export interface EntryResults {
   /** One for each hash and name. */
-  entries: readonly JudgedEntry[]
+  entries: readonly EntryResult[]
   /** False if an entry that is absent here may still belong to a workload. */
   isComplete: boolean
   /** What could not be listed, a sentence each. */
@@ -50,7 +50,7 @@ export interface JudgedEntries {
  * `openAudit(deployment, target, { platform, signal })` in `functions/fleet/audit.ts` returns this
  * function as `judgeEntries`, beside an `audit()` that shares its listing and its verifications.
  */
-export type EntryJudge = (
+export type EntryVerifier = (
   lists: readonly VerifiedList[],
-  stored?: readonly Pick<JudgedEntry, 'hash' | 'name'>[],
-) => Promise<JudgedEntries>
+  stored?: readonly Pick<EntryResult, 'hash' | 'name'>[],
+) => Promise<EntryResults>

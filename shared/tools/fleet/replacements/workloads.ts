@@ -7,8 +7,8 @@ import { compareTexts } from '../../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
 import { toEntryName } from '../../webhook/replacements/names.ts'
+import { CONCURRENT_PODS } from '../audit/evaluate-pod.ts'
 import { pinsOnlyPods } from '../audit/followed-tags.ts'
-import { CONCURRENT_PODS } from '../audit/judge.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
 import { getOwnerKey } from '../audit/owners.ts'
 import { getTemplate, type Template } from '../audit/templates/list.ts'
@@ -58,7 +58,7 @@ export async function listReplacedWorkloads(
   const byOwner = grouped(members, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   const sorted = [...byOwner].sort(([a], [b]) => compareTexts(a, b))
   return pLimit(CONCURRENT_PODS).map(sorted, async ([, own]): Promise<ReplacedWorkload> => {
-    await options.onProgress?.('judged', 0)
+    await options.onProgress?.('evaluated', 0)
     const [{ namespace, owner }] = own
     const templates = own.flatMap(({ template }) => template ?? [])
     const running = [...new Set(own.flatMap(({ pod }) => (pod ? [pod] : [])))]

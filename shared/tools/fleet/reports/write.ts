@@ -75,8 +75,9 @@ export async function writeReports(
     if (why !== undefined) {
       // That the platform's own Pods are not covered is no news.
       const warning = `${why}, so it gets no reports`
-      const isJudged = report.results.some(({ result }) => result !== 'skip')
-      if (isJudged && !tally.result.warnings.includes(warning)) tally.result.warnings.push(warning)
+      const isEvaluated = report.results.some(({ result }) => result !== 'skip')
+      if (isEvaluated && !tally.result.warnings.includes(warning))
+        tally.result.warnings.push(warning)
       continue
     }
     if (report.namespace === undefined && clusterScoped.error !== undefined) {

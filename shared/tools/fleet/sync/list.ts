@@ -5,8 +5,8 @@ import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/replacements/name
 import type { Applied, Change } from '../inspect/cluster/applied.ts'
 import type { Deployed } from '../inspect/functions/compare.ts'
 import { chooseToken } from '../inspect/wanted.ts'
-import { asksFor, listQuestions } from '../replacements/asked.ts'
-import { judgeFit } from '../replacements/confirm.ts'
+import { asksFor, listVerifiedListConditions } from '../replacements/conditions.ts'
+import { confirmAnswer } from '../replacements/confirm.ts'
 import { type RefreshOptions, refreshList } from '../replacements/refresh.ts'
 import type { ListResult } from '../replacements/result.ts'
 import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../replacements/role.ts'
@@ -50,9 +50,14 @@ export async function prepareList(
 ): Promise<Findings> {
   const { cluster, refresher } = run
   if (cluster.replacements === undefined)
-    return listQuestions(applied.own).length > 0 ? { warnings: await emptyList(run) } : {}
+    return listVerifiedListConditions(applied.own).length > 0
+      ? { warnings: await emptyList(run) }
+      : {}
   if (refresher === undefined) return {}
-  const { refusal } = judgeFit({ reports: [...reports], problems: [] }, { ...run, ...refresher })
+  const { refusal } = confirmAnswer(
+    { reports: [...reports], problems: [] },
+    { ...run, ...refresher },
+  )
   const { lists } = await findReplacementLists(run)
   const isNew = lists.some(({ hash }) => !asksFor(applied.own, hash))
   return isNew && refusal === undefined ? refresh(run, 'apply', applied) : {}
@@ -89,7 +94,8 @@ type Deletions = Pick<SyncResult, 'changes' | 'warnings'>
 /** The deletions of the role and its binding, unless they are another deployment's. */
 export async function planListRemoval(run: Run, { all, own }: Applied): Promise<Deletions> {
   const { client, cluster } = run
-  if (listQuestions(all).length > listQuestions(own).length) return { changes: [], warnings: [] }
+  if (listVerifiedListConditions(all).length > listVerifiedListConditions(own).length)
+    return { changes: [], warnings: [] }
   const changes: Change[] = []
   try {
     for (const { kind, collection, name } of LIST_OBJECTS) {

@@ -3,10 +3,10 @@ import { toAdmissionError } from '../../../../errors.ts'
 import { apiHost, isReference, parseReference } from '../../../../image/reference.ts'
 import { toApiHost } from '../../../../registry/types.ts'
 import { withOwnListeners, withTimeout } from '../../../../timeout.ts'
-import type { JudgePorts } from '../judge.ts'
+import type { EvaluationPorts } from '../evaluate-pod.ts'
 import type { AuditPlan } from '../policies.ts'
 import { TagLookup } from '../tags.ts'
-import { type Judged, listNeededDigests, type NeededDigest } from './needed.ts'
+import { type Evaluated, listNeededDigests, type NeededDigest } from './needed.ts'
 import { type DigestState, readDigestState } from './state.ts'
 
 /** Digests of one cluster that are looked up at once: hides latency, and does not flood a registry. */
@@ -15,7 +15,7 @@ const CONCURRENT_DIGESTS = 8
 /** The time for all digests of one cluster, milliseconds, so that warnings cannot use up a controller's run. */
 const DIGESTS_TIMEOUT_MS = 60_000
 
-export interface DigestPorts extends JudgePorts {
+export interface DigestPorts extends EvaluationPorts {
   /** The registries that the config names. The audit may ask them about images that no policy covers. */
   namedHosts?: readonly string[] | undefined
 }
@@ -29,13 +29,13 @@ export interface CheckedDigest extends NeededDigest {
  * calls only those that the config names, and those of the images that policies are about.
  */
 export async function checkDigests(
-  judged: Judged,
+  evaluated: Evaluated,
   plan: AuditPlan,
   { live, signal: outer, namedHosts = [] }: DigestPorts,
 ): Promise<CheckedDigest[]> {
-  const needed = listNeededDigests(judged)
+  const needed = listNeededDigests(evaluated)
   if (needed.length === 0) return []
-  const verdicts = [...judged.pods, ...judged.templates].map(({ verdict }) => verdict)
+  const verdicts = [...evaluated.pods, ...evaluated.templates].map(({ verdict }) => verdict)
   const references = new Set(
     [...new Set(verdicts)].flatMap(({ uses = [] }) => uses.flatMap((use) => use.references)),
   )

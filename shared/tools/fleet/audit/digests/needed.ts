@@ -4,13 +4,13 @@ import { isReference } from '../../../../image/reference.ts'
 import { objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { grouped, groupsOf } from '../../../grouped.ts'
-import type { PodVerdict } from '../judge.ts'
+import type { PodVerdict } from '../evaluate-pod.ts'
 import { getOwnerKey } from '../owners.ts'
 import { dropDebugContainers, readPod } from '../pod.ts'
 import type { PodGroup } from '../pod-groups.ts'
 import type { RunningImage } from '../report.ts'
 import { getTemplate, type Template } from '../templates/list.ts'
-import type { JudgedPod } from '../workloads.ts'
+import type { EvaluatedPod } from '../workloads.ts'
 
 /** An image with a digest that a workload cannot start again without. */
 export interface NeededDigest {
@@ -36,8 +36,8 @@ export interface NextImages {
   verdict: PodVerdict
 }
 
-export interface Judged {
-  pods: readonly (JudgedPod & { group: PodGroup })[]
+export interface Evaluated {
+  pods: readonly (EvaluatedPod & { group: PodGroup })[]
   templates: readonly NextImages[]
 }
 
@@ -45,7 +45,7 @@ export interface Judged {
  * Lists the digests in templates, and in the Pods of owners without a known template. Whatever the
  * webhooks leave out on purpose is somebody else's to look after.
  */
-export function listNeededDigests({ pods, templates }: Judged): NeededDigest[] {
+export function listNeededDigests({ pods, templates }: Evaluated): NeededDigest[] {
   const known = new Set(templates.map(({ template }) => getKey(template)))
   const pinned = [
     ...templates.filter(isCovered).flatMap(listOfTemplate),
@@ -83,7 +83,7 @@ function listOfTemplate({ template, images, verdict }: NextImages): Omit<NeededD
   }))
 }
 
-function listOfPod(pod: Judged['pods'][number]): Omit<NeededDigest, 'pods'>[] {
+function listOfPod(pod: Evaluated['pods'][number]): Omit<NeededDigest, 'pods'>[] {
   const { namespace, owner, group, verdict } = pod
   const { containers, object } = dropDebugContainers(group.first)
   // The Pods of a group may differ in the volumes that no policy reads.

@@ -1,11 +1,11 @@
 import type { Owner } from '../../../../admission/owner.ts'
 import { grouped } from '../../../grouped.ts'
-import type { PodVerdict } from '../judge.ts'
+import type { PodVerdict } from '../evaluate-pod.ts'
 import type { AuditedWorkload, AuditFinding } from '../report.ts'
-import { groupByOwner, type JudgedPod, WorkloadIndex } from '../workloads.ts'
+import { type EvaluatedPod, groupByOwner, WorkloadIndex } from '../workloads.ts'
 import type { StoredObject } from './stored.ts'
 
-export interface JudgedObject {
+export interface EvaluatedObject {
   object: StoredObject
   verdict: PodVerdict
 }
@@ -16,8 +16,8 @@ export interface JudgedObject {
  */
 export function addObjects(
   workloads: readonly AuditedWorkload[],
-  pods: readonly JudgedPod[],
-  objects: readonly JudgedObject[],
+  pods: readonly EvaluatedPod[],
+  objects: readonly EvaluatedObject[],
 ): AuditedWorkload[] {
   const index = new WorkloadIndex(workloads)
   const add = (namespace: string, owner: Owner, { passed, findings }: Result) => {

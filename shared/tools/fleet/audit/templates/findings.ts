@@ -2,9 +2,9 @@ import type { AppliedPolicy } from '../../../../engine/types.ts'
 import { pinnedDigest } from '../../../../image/pin.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
 import {
-  isJudgedAs,
+  isEvaluatedAs,
+  listEvaluatedImages,
   listFailing,
-  listJudged,
   toReasons,
   toRunningImage,
   toRunningImages,
@@ -14,10 +14,10 @@ import { explainRestart } from '../restart.ts'
 import type { PodRun, RunningResult } from '../same-content.ts'
 
 /** The result for a Pod that does not exist yet, with the digests that its tags would get. */
-export function withJudgedDigests(result: AppliedPolicy, { pod }: PodRun): RunningResult {
-  const judged = [...listJudged(result), ...(result.exempted?.keys() ?? [])]
+export function withResolvedDigests(result: AppliedPolicy, { pod }: PodRun): RunningResult {
+  const evaluated = [...listEvaluatedImages(result), ...(result.exempted?.keys() ?? [])]
   const containers = pod.containers.map((each) => {
-    const reference = judged.find((image) => isJudgedAs(each, image))
+    const reference = evaluated.find((image) => isEvaluatedAs(each, image))
     return { ...each, digest: pinnedDigest(reference ?? each.image) }
   })
   return { result, containers, isInDoubt: false, notes: [] }
@@ -34,13 +34,13 @@ export async function toTemplateFindings(
     const { containers } = run.pod
     const images = containers.map(({ image }) => image)
     // A result has no images if one of the tags could not be resolved.
-    const about = listJudged(result).length > 0 ? result : { ...result, images }
-    const created = { ...withJudgedDigests(about, run), containers }
+    const about = listEvaluatedImages(result).length > 0 ? result : { ...result, images }
+    const created = { ...withResolvedDigests(about, run), containers }
     return [await explainRestart({ result, images }, created, policy, run)]
   }
-  const { containers } = withJudgedDigests(result, run)
+  const { containers } = withResolvedDigests(result, run)
   const images = listFailing(result).map(
-    (image) => containers.find((each) => isJudgedAs(each, image)) ?? toRunningImage(image),
+    (image) => containers.find((each) => isEvaluatedAs(each, image)) ?? toRunningImage(image),
   )
   return [
     {

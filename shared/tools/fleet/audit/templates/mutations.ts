@@ -17,9 +17,9 @@ import {
 } from '../../../../policy/types.ts'
 import { creatorsOf, toControllerUser } from '../../../../policy/workload-pod.ts'
 import { withTimeout } from '../../../../timeout.ts'
+import type { EvaluationPorts, PodVerdict } from '../evaluate-pod.ts'
 import { listSkips } from '../exceptions.ts'
-import type { JudgePorts, PodVerdict } from '../judge.ts'
-import { OBJECT_TIMEOUT_MS } from '../objects/judge.ts'
+import { OBJECT_TIMEOUT_MS } from '../objects/evaluate.ts'
 import type { VariantPlan } from '../objects/plan.ts'
 import { type Api, JOBS, PODS, readObject } from '../objects/stored.ts'
 import { type AuditedCluster, type AuditPlan, whySkipped } from '../policies.ts'
@@ -80,7 +80,7 @@ interface Plans<Plan> {
 export function createPodMutator(
   { plan, current }: Plans<VariantPlan>,
   images: Plans<AuditPlan>,
-  ports: JudgePorts,
+  ports: EvaluationPorts,
 ): PodMutator | undefined {
   if (plan.variants.length === 0 && !current?.variants.length) return undefined
   const mutate = createRunner(plan, images.plan, ports)
@@ -101,7 +101,7 @@ export function createPodMutator(
 function createRunner(
   plan: VariantPlan,
   images: AuditPlan,
-  { live, context, now, signal: outer }: JudgePorts,
+  { live, context, now, signal: outer }: EvaluationPorts,
   isCurrent = false,
 ) {
   const { variants, exceptions } = plan

@@ -1,11 +1,11 @@
 import { withoutDigest } from '../../../../image/pin.ts'
 import { isMutatingKind } from '../../../../policy/types.ts'
-import type { PodVerdict } from '../judge.ts'
+import type { PodVerdict } from '../evaluate-pod.ts'
 import type { AuditedWorkload, AuditFinding, PodFinding } from '../report.ts'
 import { WorkloadIndex } from '../workloads.ts'
 import type { Template } from './list.ts'
 
-export interface JudgedTemplate {
+export interface EvaluatedTemplate {
   template: Pick<Template, 'self' | 'owner' | 'namespace'>
   /** Of the image policies about its Pod. */
   verdict: PodVerdict
@@ -16,18 +16,18 @@ export interface JudgedTemplate {
 /** Adds what policies say about the Pods that templates would make, unless it is known already. */
 export function addTemplates(
   workloads: readonly AuditedWorkload[],
-  templates: readonly JudgedTemplate[],
+  templates: readonly EvaluatedTemplate[],
 ): AuditedWorkload[] {
   const index = new WorkloadIndex(workloads)
-  for (const judged of templates) {
-    const { namespace, owner } = judged.template
-    index.update(namespace, owner, (workload) => merge(workload, judged))
+  for (const evaluated of templates) {
+    const { namespace, owner } = evaluated.template
+    index.update(namespace, owner, (workload) => merge(workload, evaluated))
   }
   return index.toList()
 }
 
-function merge(workload: AuditedWorkload, judged: JudgedTemplate): AuditedWorkload {
-  const { template, verdict, validated } = judged
+function merge(workload: AuditedWorkload, evaluated: EvaluatedTemplate): AuditedWorkload {
+  const { template, verdict, validated } = evaluated
   const isIdle = workload.pods.length === 0
   const findings = [...workload.findings]
   for (const made of [{ kind: 'Pod', verdict }, ...validated]) {
@@ -65,7 +65,7 @@ function merge(workload: AuditedWorkload, judged: JudgedTemplate): AuditedWorklo
 function attribute(
   finding: PodFinding,
   made: string,
-  { self, owner }: JudgedTemplate['template'],
+  { self, owner }: EvaluatedTemplate['template'],
   isIdle: boolean,
 ): AuditFinding {
   const attributed = { ...finding, pods: [], template: { kind: self.kind, name: self.name } }

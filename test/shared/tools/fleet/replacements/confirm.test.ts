@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { type Deployed, describeFiles } from '#shared/tools/fleet/inspect/functions/compare.ts'
-import { judgeFit } from '#shared/tools/fleet/replacements/confirm.ts'
+import { confirmAnswer } from '#shared/tools/fleet/replacements/confirm.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 
@@ -32,7 +32,7 @@ test.each<[string, Partial<Deployed>[], RegExp | undefined, number]>([
   const subject = { deployment, cluster, hash: nodeHash, version: '1.0.0', build: 'aa' }
   const same = { ...describeFiles(subject), phase: 'validate', source: 'build', version: '1.0.0' }
   const reports = changes.map((change) => ({ ...same, ...change }))
-  const confirmation = judgeFit({ reports, problems: [] }, subject)
+  const confirmation = confirmAnswer({ reports, problems: [] }, subject)
   expect([confirmation.refusal, confirmation.running.length]).toEqual([
     refusal && expect.stringMatching(refusal),
     told,

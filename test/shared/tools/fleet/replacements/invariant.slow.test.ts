@@ -79,9 +79,9 @@ async function drawCluster(random: Random, documents = drawDocuments(random, sup
   const namespaces = NAMESPACES.map((name) => storedNamespace(name, drawZone()))
   const target = { cluster, objects: [...namespaces, ...pods] }
   const { lists } = await findReplacementLists(files)
-  const judged = await openAudit(deployment, target, { platform, signal }).judgeEntries(lists)
+  const results = await openAudit(deployment, target, { platform, signal }).verifyEntries(lists)
   const validity = getValidity({ validHours: 24, now: now() })
-  const { entries } = updateEntries([], { judged, hashes: [], validity })
+  const { entries } = updateEntries([], { results, hashes: [], validity })
   // Only the creation of a Pod with an entry can be skipped. Those with the most doubtful images come first.
   const names = new Set(entries.map(({ name }) => name))
   const getEntry = (pod: JsonObject) =>

@@ -5,7 +5,7 @@ import type { PinnedKeys } from '#shared/deployment/config.ts'
 import { objectsAt, stringsAt } from '#shared/json/fields.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
 import { describeEntries } from '#shared/tools/fleet/replacements/result.ts'
-import type { JudgedEntry } from '#shared/tools/fleet/replacements/verdicts.ts'
+import type { EntryResult } from '#shared/tools/fleet/replacements/verdicts.ts'
 import { refreshCluster, removeWebhooks, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
@@ -42,7 +42,8 @@ async function startSynced() {
       version: packageVersion(),
       now: platform.now,
       isOptional: step === syncCluster,
-      judge: (...call) => openAudit(deployment, target, { platform, signal }).judgeEntries(...call),
+      verify: (...call) =>
+        openAudit(deployment, target, { platform, signal }).verifyEntries(...call),
       ...ports,
     }
     const options = { ...platform, token: TOKEN, signal, settleMs: 0, refresher }
@@ -202,7 +203,7 @@ test.each([
 
 test('workloads past the size of the list are named', async () => {
   const cluster = await startSynced()
-  const judge: RefreshPorts['judge'] = async ([list]) => {
+  const verify: RefreshPorts['verify'] = async ([list]) => {
     const entries = Array.from({ length: 111 }, (_, at) => ({
       hash: list!.hash,
       name: `${100 + at}`.padEnd(10_000, 'x'),
@@ -211,20 +212,20 @@ test('workloads past the size of the list are named', async () => {
     }))
     return { entries, isComplete: true, gaps: [] }
   }
-  const { replacements } = await cluster.sync({}, { step: refreshCluster, judge })
+  const { replacements } = await cluster.sync({}, { step: refreshCluster, verify })
   expect(replacements).toMatchObject({ status: 'partial', entries: 99, leftOut: { length: 12 } })
   expect(describeEntries(replacements!).slice(-2)).toEqual([
     'left out, because the list is full: shop/App/108',
     expect.stringMatching(/2 more, which `countersign sync --refresh-only --dry-run -o json`/),
   ])
-  const again = await cluster.sync({}, { step: refreshCluster, judge, mode: 'dry-run' })
+  const again = await cluster.sync({}, { step: refreshCluster, verify, mode: 'dry-run' })
   expect(again.replacements?.leftOut).toEqual(replacements?.leftOut)
 })
 
 test('every revoked entry is named at once, since the next refresh no longer has it', async () => {
   const cluster = await startSynced()
-  const refresh = async (verdict: JudgedEntry['verdict']) => {
-    const judge: RefreshPorts['judge'] = async ([list]) => {
+  const refresh = async (verdict: EntryResult['verdict']) => {
+    const verify: RefreshPorts['verify'] = async ([list]) => {
       const entries = Array.from({ length: 12 }, (_, at) => ({
         hash: list!.hash,
         name: `shop 1=app-${at} 0= 0=`,
@@ -233,7 +234,7 @@ test('every revoked entry is named at once, since the next refresh no longer has
       }))
       return { entries, isComplete: true, gaps: [] }
     }
-    return (await cluster.sync({}, { step: refreshCluster, judge })).replacements!
+    return (await cluster.sync({}, { step: refreshCluster, verify })).replacements!
   }
   const rejected = { status: 'rejected', policy: 'signed', message: 'not signed' } as const
   await refresh({ status: 'pass' })

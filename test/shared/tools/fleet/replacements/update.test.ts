@@ -8,9 +8,9 @@ const validity = getValidity(clock)
 const earlier = getValidity({ ...clock, now: Date.parse('2026-12-28T07:00:00Z') })
 const PASS = { status: 'pass' } as const
 
-function judge(names: readonly string[], verdict: EntryVerdict = PASS, isComplete = true) {
+function verify(names: readonly string[], verdict: EntryVerdict = PASS, isComplete = true) {
   const entries = names.map((name) => ({ hash: 'a', name, workloads: [], verdict }))
-  return { judged: { entries, isComplete, gaps: [] }, hashes: ['a'] }
+  return { results: { entries, isComplete, gaps: [] }, hashes: ['a'] }
 }
 
 test('an entry lasts from the previous hour until validHours after the start of this one', () => {
@@ -21,13 +21,13 @@ test('an entry lasts from the previous hour until validHours after the start of 
 })
 
 test.each([
-  ['a pass renews', judge(['web']), validity, validity],
-  ['a pass that the functions have not confirmed only keeps', judge(['web']), undefined, earlier],
-  ['an outage keeps', judge(['web'], { status: 'unavailable', message: '' }), validity, earlier],
-  ['a rejection removes', judge(['web'], { status: 'rejected', message: '' }), undefined, null],
-  ['absence removes', judge([]), validity, null],
-  ['absence from an incomplete listing keeps', judge([], PASS, false), validity, earlier],
-  ['absence under other hashes keeps', { ...judge([]), hashes: ['b'] }, undefined, earlier],
+  ['a pass renews', verify(['web']), validity, validity],
+  ['a pass that the functions have not confirmed only keeps', verify(['web']), undefined, earlier],
+  ['an outage keeps', verify(['web'], { status: 'unavailable', message: '' }), validity, earlier],
+  ['a rejection removes', verify(['web'], { status: 'rejected', message: '' }), undefined, null],
+  ['absence removes', verify([]), validity, null],
+  ['absence from an incomplete listing keeps', verify([], PASS, false), validity, earlier],
+  ['absence under other hashes keeps', { ...verify([]), hashes: ['b'] }, undefined, earlier],
 ])('%s', (_, update, validity, hours) => {
   const entry = { hash: 'a', name: 'web' }
   const { entries } = updateEntries([{ ...entry, ...earlier }], { ...update, validity })
@@ -40,7 +40,7 @@ describe('past the size of the list', () => {
   const getNames = (entries: readonly { name: string }[]) => entries.map(({ name }) => name)
 
   test('the last names are left out, in whatever order they come', () => {
-    const { entries, leftOut } = updateEntries([], { ...judge(names.toReversed()), validity })
+    const { entries, leftOut } = updateEntries([], { ...verify(names.toReversed()), validity })
     const bytes = Buffer.byteLength(JSON.stringify(formatRules(entries)))
     expect(bytes).toBeLessThanOrEqual(MAX_LIST_BYTES)
     expect(bytes).toBeGreaterThan(MAX_LIST_BYTES - 1010)
@@ -48,8 +48,8 @@ describe('past the size of the list', () => {
   })
 
   test("a new entry takes no listed one's place", () => {
-    const { entries: stored } = updateEntries([], { ...judge(names.slice(50)), validity: earlier })
-    const { entries, leftOut } = updateEntries(stored, { ...judge(names), validity })
+    const { entries: stored } = updateEntries([], { ...verify(names.slice(50)), validity: earlier })
+    const { entries, leftOut } = updateEntries(stored, { ...verify(names), validity })
     expect(entries).toEqual(stored.map((entry) => ({ ...entry, ...validity })))
     expect(getNames(leftOut).slice(0, 50)).toEqual(names.slice(0, 50))
   })

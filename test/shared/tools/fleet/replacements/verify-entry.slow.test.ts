@@ -96,17 +96,17 @@ async function open(objects: readonly JsonObject[], setup: Setup = {}) {
 }
 
 /** The verdict on each entry, by its name without the registry and with `@` for a digest. */
-async function judge(objects: readonly JsonObject[], setup: Setup = {}) {
+async function verify(objects: readonly JsonObject[], setup: Setup = {}) {
   const { lists, start } = await open(objects, setup)
   expect(lists).not.toEqual([])
-  const { entries, isComplete } = await start().judgeEntries(lists)
+  const { entries, isComplete } = await start().verifyEntries(lists)
   expect(isComplete).toBe(true)
   return entries.map(({ name, verdict }) => `${verdict.status} ${shorten(name)}`)
 }
 
 const shorten = (name: string) => name.replaceAll(`${host}/`, '').replace(/:1\.0|sha256:\w+/g, '')
 const statusOf = async (images: readonly string[], setup?: Setup) =>
-  (await judge([ownedPod('db', images)], setup)).map((line) => line.split(' ')[0]).join()
+  (await verify([ownedPod('db', images)], setup)).map((line) => line.split(' ')[0]).join()
 
 describe('an entry', () => {
   test.each([
@@ -129,7 +129,7 @@ describe('an entry', () => {
     const owner = ['example.com/v1', 'Database', 'db'] as const
     const pod = runningPod('db', [[signed.tagged, signed.pinned]], { owner })
     const policies = [policy({ validationConfigurations: { verifyDigest: false } })]
-    expect(await judge([pod], { policies })).toEqual(['rejected shop 1=signed 0= 0='])
+    expect(await verify([pod], { policies })).toEqual(['rejected shop 1=signed 0= 0='])
     expect(world.registry.requests).toEqual([])
   })
 
@@ -145,7 +145,7 @@ describe('an entry', () => {
       pod('b', unsigned.pinned, second.pinned),
       pod('c', second.pinned, unsigned.pinned),
     ]
-    expect(await judge(pods, { policies: [INIT] })).toEqual([
+    expect(await verify(pods, { policies: [INIT] })).toEqual([
       'pass shop 1=signed@ 1=second@ 1=second@',
       'rejected shop 1=signed@ 1=unsigned@ 1=second@',
       'rejected shop 1=signed@ 1=second@ 1=unsigned@',
@@ -228,7 +228,7 @@ describe('an entry', () => {
     const pods = ['shop', 'tools'].map((namespace) =>
       ownedPod('db', [signed.pinned], { namespace }),
     )
-    expect(await judge(pods, { policies })).toEqual([
+    expect(await verify(pods, { policies })).toEqual([
       'pass shop 1=signed@ 0= 0=',
       'rejected tools 1=signed@ 0= 0=',
     ])
@@ -277,7 +277,7 @@ describe('the candidates', () => {
       { policies: [policy(), rewriting('other.test', host)] },
     ],
   ])('%s', async (_, objects, expected, setup) => {
-    expect(await judge(objects, setup)).toEqual(expected)
+    expect(await verify(objects, setup)).toEqual(expected)
   })
 
   test.each([
@@ -293,7 +293,7 @@ describe('the candidates', () => {
         `shop 1=${unsigned.pinned} 0= 0=`,
         'shop 2=a 0= 0=',
       ]
-      const found = await start().judgeEntries(
+      const found = await start().verifyEntries(
         lists,
         stored.map((name) => ({ hash: lists[0]!.hash, name })),
       )
@@ -384,7 +384,7 @@ describe('an error', () => {
   ])('%s counts at the next run', async (_, fail, image, setup, status) => {
     const { lists, start } = await open([ownedPod('db', [image])], setup)
     const run = async () =>
-      (await start().judgeEntries(lists)).entries.map(({ verdict }) => verdict)
+      (await start().verifyEntries(lists)).entries.map(({ verdict }) => verdict)
     expect(await run()).toEqual([{ status: 'pass' }])
     fail()
     expect(await run()).toMatchObject([{ status }])
@@ -406,7 +406,7 @@ describe('an error', () => {
     },
   ])('for $name keeps no entry, and the audit says what to do', async ({ push, advice }) => {
     const { lists, start } = await open([ownedPod('db', [(await push()).pinned])], {})
-    const { entries } = await start().judgeEntries(lists)
+    const { entries } = await start().verifyEntries(lists)
     expect(entries.map(({ verdict }) => verdict)).toEqual([
       { status: 'rejected', policy: 'signed', message: expect.any(String) },
     ])
@@ -438,7 +438,7 @@ test('a refresh and an audit together list once, and ask the registry what the a
   const { clusters } = await start().audit()
   const alone = take()
   const both = start(true)
-  expect((await both.judgeEntries(lists)).entries).toHaveLength(3)
+  expect((await both.verifyEntries(lists)).entries).toHaveLength(3)
   expect((await both.audit()).clusters).toEqual(clusters)
   expect(take()).toEqual(alone)
   expect(alone[1]).toBeGreaterThanOrEqual(3)

@@ -4,7 +4,7 @@ import { VERIFIED_GROUP } from '../../webhook/replacements/names.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 
 /** The match conditions of these objects that ask the list. */
-export function listQuestions(objects: readonly JsonObject[]): string[] {
+export function listVerifiedListConditions(objects: readonly JsonObject[]): string[] {
   return objects
     .flatMap(getWebhooks)
     .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
@@ -14,5 +14,5 @@ export function listQuestions(objects: readonly JsonObject[]): string[] {
 
 /** True if a webhook of these objects asks for the list with this hash. */
 export function asksFor(objects: readonly JsonObject[], hash: string): boolean {
-  return listQuestions(objects).some((expression) => expression.includes(hash))
+  return listVerifiedListConditions(objects).some((expression) => expression.includes(hash))
 }

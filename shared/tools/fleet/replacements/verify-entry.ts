@@ -9,7 +9,7 @@ import { createView } from '../../../policy/request-view.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
 import { withOwnListeners, withTimeout } from '../../../timeout.ts'
 import { groupsOf } from '../../grouped.ts'
-import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/judge.ts'
+import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
 import type { ListingPorts } from '../audit/listing.ts'
 import { toCreateRequest } from '../audit/pod.ts'
 import type { AuditPlan } from '../audit/policies.ts'
@@ -22,7 +22,7 @@ import type { EntryVerdict } from './verdicts.ts'
 type EntryPorts = Omit<ListingPorts, 'context'>
 
 /** Judges an entry by its name. It never rejects. */
-export type NameJudge = (name: string) => Promise<EntryVerdict>
+export type NameVerifier = (name: string) => Promise<EntryVerdict>
 
 /** Policies that are evaluated in one request, and so give each other evidence for `required`. */
 interface Group {
@@ -39,10 +39,10 @@ const EVERY_POD = {
 }
 
 /** Returns the judge of one list. Entries that its policies cannot tell apart are judged once. */
-export async function createNameJudge(
+export async function createNameVerifier(
   written: readonly CompiledPolicy[],
   given: EntryPorts,
-): Promise<NameJudge> {
+): Promise<NameVerifier> {
   const ports = { ...given, signal: withOwnListeners(given.signal) }
   const groups = groupsOf(written, getScopeKey)
     .flatMap(listVariants)
@@ -54,14 +54,14 @@ export async function createNameJudge(
   const getKey = await createPodKey(policies)
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<string, Promise<EntryVerdict>>()
-  const judge = async (pod: EntryPod): Promise<EntryVerdict> => {
-    await ports.onProgress?.('judged', 0)
+  const verify = async (pod: EntryPod): Promise<EntryVerdict> => {
+    await ports.onProgress?.('evaluated', 0)
     try {
       return (
         refuseImages(pod, prepared) ??
         (await withTimeout(ports.signal, POD_TIMEOUT_MS, 'verifying the images', async (signal) => {
           const all = await Promise.all(
-            groups.map((group) => judgeGroup(pod, group, { ...ports, signal })),
+            groups.map((group) => verifyGroup(pod, group, { ...ports, signal })),
           )
           const worst = findWorst(all.flat())
           const isUncovered = worst.status === 'pass' && !isCovered(pod, prepared)
@@ -77,7 +77,7 @@ export async function createNameJudge(
     const pod = readEntryPod(name)
     if (pod === undefined) return { status: 'rejected', message: 'no Pod has such an entry' }
     const key = JSON.stringify(pod.images) + getKey(pod)
-    const verdict = verdicts.get(key) ?? limit(judge, pod)
+    const verdict = verdicts.get(key) ?? limit(verify, pod)
     verdicts.set(key, verdict)
     return verdict
   }
@@ -150,7 +150,11 @@ function isCovered(pod: EntryPod, policies: readonly PreparedPolicy[]): boolean 
 }
 
 /** A verdict for each policy of the group. */
-async function judgeGroup(pod: EntryPod, group: Group, ports: EntryPorts): Promise<EntryVerdict[]> {
+async function verifyGroup(
+  pod: EntryPod,
+  group: Group,
+  ports: EntryPorts,
+): Promise<EntryVerdict[]> {
   const results = await evaluate(pod, group, ports.signal)
   const { policies } = group
   const live = results.every(({ status }) => status === 'pass')

@@ -18,12 +18,18 @@ import {
 } from './pod.ts'
 import {
   type AuditPlan,
-  judgesDebugContainers,
+  coversDebugContainers,
   type PlannedPolicy,
   whySkipped,
 } from './policies.ts'
 import { type PolicyUse, toPolicyUse } from './policy-use.ts'
-import { isJudgedAs, listJudged, Replay, selectContainers, toRunningImages } from './replay.ts'
+import {
+  isEvaluatedAs,
+  listEvaluatedImages,
+  Replay,
+  selectContainers,
+  toRunningImages,
+} from './replay.ts'
 import type { PodFinding } from './report.ts'
 import {
   explainRestart,
@@ -35,7 +41,7 @@ import {
 import { toFindings } from './running.ts'
 import { type PodRun, type RunningResult, retryWithTags } from './same-content.ts'
 import { TagLookup } from './tags.ts'
-import { toTemplateFindings, withJudgedDigests } from './templates/findings.ts'
+import { toTemplateFindings, withResolvedDigests } from './templates/findings.ts'
 
 /** The time for the calls about one Pod, milliseconds: two webhooks at the longest timeout. */
 export const POD_TIMEOUT_MS = 60_000
@@ -61,7 +67,7 @@ export interface Evidence {
   digest: string
 }
 
-export interface JudgePorts {
+export interface EvaluationPorts {
   live: Live
   context: ContextPorts
   /** Epoch milliseconds. */
@@ -72,7 +78,7 @@ export interface JudgePorts {
 /** The validate phase of these image policies, without a seal. */
 export function createAuditValidate(
   policies: readonly CompiledPolicy[],
-  ports: Omit<JudgePorts, 'signal'>,
+  ports: Omit<EvaluationPorts, 'signal'>,
 ): Engine['validate'] {
   return createValidate(createAuditInstance(policies, ports))
 }
@@ -80,7 +86,7 @@ export function createAuditValidate(
 /** What the engine's steps need to evaluate these image policies. It has no key to seal with. */
 export function createAuditInstance(
   policies: readonly CompiledPolicy[],
-  { live, context, now }: Omit<JudgePorts, 'signal'>,
+  { live, context, now }: Omit<EvaluationPorts, 'signal'>,
 ): InstanceState {
   return createInstanceState({
     policies,
@@ -92,25 +98,25 @@ export function createAuditInstance(
 }
 
 /** Returns the function that judges a Pod. It never rejects: an error is an `unknown` finding. */
-export function createPodJudge(plan: AuditPlan, ports: JudgePorts) {
+export function createPodEvaluator(plan: AuditPlan, ports: EvaluationPorts) {
   const { live, signal } = ports
   const policies = [...plan.policies.values()].map(({ policy }) => policy)
   const validate = createAuditValidate(policies, ports)
   return async (pod: RunningPod, replacement: Replacement): Promise<PodVerdict> => {
-    const judge = async (own: AbortSignal) => {
+    const evaluate = async (own: AbortSignal) => {
       const tags = new TagLookup(live, own)
       const toRun = (each: RunningPod) => ({
         pod: each,
         replay: new Replay(each, plan, validate, own),
         tags,
       })
-      const verdict = await judgePod(plan, toRun(dropDebugContainers(pod)), replacement)
+      const verdict = await evaluatePod(plan, toRun(dropDebugContainers(pod)), replacement)
       return hasDebugContainers(pod) ? addDebugContainers(verdict, plan, toRun(pod)) : verdict
     }
     try {
       if (pod.containers.length === 0)
         throw new AdmissionError('IMAGE_LIST_INVALID', 'the Pod has no containers')
-      return await withTimeout(signal, POD_TIMEOUT_MS, 'verifying the images', judge)
+      return await withTimeout(signal, POD_TIMEOUT_MS, 'verifying the images', evaluate)
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'auditing a Pod')
       const images = toRunningImages(pod.containers)
@@ -131,13 +137,13 @@ function withEverySignature({ verifier, ...live }: Live): Live {
   return { ...live, verifier: { ...verifier, verifyImage } }
 }
 
-async function judgePod(
+async function evaluatePod(
   plan: AuditPlan,
   run: PodRun,
   replacement: Replacement,
 ): Promise<PodVerdict> {
   const { pod, replay } = run
-  if (pod.isTemplate) return judgeTemplate(plan, run)
+  if (pod.isTemplate) return evaluateTemplate(plan, run)
   const asRunning = await replay.run(pod.containers.map(getRunningReference))
   const images = listRestartImages(pod, replacement)
   const asRestarted = await replay.run(images)
@@ -180,7 +186,7 @@ async function addDebugContainers(
   const uses = [...(created.uses ?? [])]
   for (const [key, first] of await replay.run(pod.containers.map(getRunningReference))) {
     const planned = plan.policies.get(key)
-    if (planned === undefined || !judgesDebugContainers(planned.policy)) continue
+    if (planned === undefined || !coversDebugContainers(planned.policy)) continue
     const running = await retryWithTags(first, planned.policy, run)
     const own = markEnded(toFindings(running, pod), running.result)
     const found = markUserDependent(own, planned, running)
@@ -206,7 +212,7 @@ function dropReported(finding: PodFinding, reported: readonly PodFinding[]): Pod
 }
 
 /** A Pod that does not exist yet runs nothing, so only its creation counts. */
-async function judgeTemplate(plan: AuditPlan, run: PodRun): Promise<PodVerdict> {
+async function evaluateTemplate(plan: AuditPlan, run: PodRun): Promise<PodVerdict> {
   const { pod, replay } = run
   const passed: string[] = []
   const findings: PodFinding[] = []
@@ -215,7 +221,7 @@ async function judgeTemplate(plan: AuditPlan, run: PodRun): Promise<PodVerdict> 
   for (const [key, result] of await replay.run(pod.containers.map(({ image }) => image))) {
     const planned = plan.policies.get(key)
     if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
-    const created = withJudgedDigests(result, run)
+    const created = withResolvedDigests(result, run)
     const own = await toTemplateFindings(result, planned.policy, run)
     const found = [
       ...markUserDependent(markEnded(own, result), planned, created),
@@ -246,16 +252,16 @@ function markUserDependent(
   }
   if (running === undefined) return findings
   const { result, containers } = running
-  const judged = listJudged(result)
-  const isExempt = result.exceptions.length > 0 && judged.length === 0
+  const evaluated = listEvaluatedImages(result)
+  const isExempt = result.exceptions.length > 0 && evaluated.length === 0
   if (result.status === 'skip' || (result.status === 'pass' && isExempt)) return findings
-  const images = toRunningImages(selectContainers(containers, judged))
+  const images = toRunningImages(selectContainers(containers, evaluated))
   return [{ type: 'unknown', policy: result.policy, message: why, images, reasons: [] }]
 }
 
 function listEvidence({ result, containers }: RunningResult, pod: RunningPod): Evidence[] {
   return result.checks.flatMap(({ status, image, attestor, attestation, keyVersion }) => {
-    const at = containers.findIndex((each) => each.digest && isJudgedAs(each, image))
+    const at = containers.findIndex((each) => each.digest && isEvaluatedAs(each, image))
     const isTagOnly = at < 0 && selectContainers(pod.containers, [image]).length > 0
     const digest = pinnedDigest(image)
     if (status !== 'verified' || digest === undefined || isTagOnly) return []

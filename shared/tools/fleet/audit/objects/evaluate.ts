@@ -7,8 +7,8 @@ import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
 import { isImagePolicy } from '../../../../policy/types.ts'
 import { withTimeout } from '../../../../timeout.ts'
+import type { EvaluationPorts, PodVerdict } from '../evaluate-pod.ts'
 import { listSkips, markEnded } from '../exceptions.ts'
-import type { JudgePorts, PodVerdict } from '../judge.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
 import { splitDebugRequest } from '../pod.ts'
 import type { PlannedPolicy } from '../policies.ts'
@@ -32,27 +32,27 @@ const READS_USER = 'the policy reads request.userInfo, and an object does not re
  * Returns the function that judges an object as it is written. It never rejects: an error is
  * an `unknown` finding. `current` has the policies in force, if those of `plan` are only proposed.
  */
-export function createObjectJudge(
+export function createObjectEvaluator(
   plan: VariantPlan,
   current: VariantPlan | undefined,
-  ports: JudgePorts & { onTurn: () => Promise<void> | undefined },
+  ports: EvaluationPorts & { onTurn: () => Promise<void> | undefined },
 ): (object: StoredObject) => Promise<PodVerdict> {
-  const judge = dropNeedlessSkips(plan, (each) => createJudge(each, ports))
-  const before = current && { plan: current, judge: createJudge(current, ports) }
+  const evaluate = dropNeedlessSkips(plan, (each) => createEvaluator(each, ports))
+  const before = current && { plan: current, evaluate: createEvaluator(current, ports) }
   const limit = pLimit(CONCURRENT_OBJECTS)
   return (object) =>
     limit(async () => {
       await ports.onTurn()
-      const verdict = await judge(object)
+      const verdict = await evaluate(object)
       if (before === undefined || verdict.findings.length === 0) return verdict
       return markNew(
         { plan, verdict },
-        { plan: before.plan, verdict: await before.judge(object.current ?? object) },
+        { plan: before.plan, verdict: await before.evaluate(object.current ?? object) },
       )
     })
 }
 
-function createJudge(plan: VariantPlan, { live, context, now, signal }: JudgePorts) {
+function createEvaluator(plan: VariantPlan, { live, context, now, signal }: EvaluationPorts) {
   const validate = createValidate(
     createInstanceState({
       policies: plan.variants,
