@@ -9,9 +9,9 @@ import {
 } from './aws-choices.ts'
 import { deployChecked } from './check.ts'
 import { type Deployed, type Job, withScratchFile } from './job.ts'
-import { type LambdaTemplate, openLambdaRollout } from './lambda.ts'
-import type { LambdaFunction } from './lambda-functions.ts'
-import { warnOfLowQuota } from './quota.ts'
+import type { LambdaFunction } from './lambda/functions.ts'
+import { warnOfLowQuota } from './lambda/quota.ts'
+import { type LambdaTemplate, openLambdaRollout } from './lambda/rollout.ts'
 
 /** By key in `endpoint`: what the names of a function's outputs start with. */
 const IDS = { mutate: 'Mutate', validate: 'Validate', imageReview: 'ImageReview' }

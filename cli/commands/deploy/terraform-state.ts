@@ -1,7 +1,7 @@
 import * as z from 'zod'
 import { CommandError } from '#cli/common/errors.ts'
 import { STAGE_VARIABLE } from '#functions/middleware/metrics.ts'
-import type { LambdaFunction } from './lambda-functions.ts'
+import type { LambdaFunction } from './lambda/functions.ts'
 
 /** A function of the package's module. */
 export interface ModuleFunction extends LambdaFunction {

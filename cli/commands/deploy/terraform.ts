@@ -6,9 +6,9 @@ import { ENDPOINT } from '#cli/config/schema/endpoint.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { deployChecked } from './check.ts'
 import type { Deployed, Job } from './job.ts'
-import { type LambdaTemplate, openLambdaRollout } from './lambda.ts'
-import type { AtVersion } from './lambda-functions.ts'
-import { warnOfLowQuota } from './quota.ts'
+import type { AtVersion } from './lambda/functions.ts'
+import { warnOfLowQuota } from './lambda/quota.ts'
+import { type LambdaTemplate, openLambdaRollout } from './lambda/rollout.ts'
 import { listModuleFunctions, type ModuleFunction } from './terraform-state.ts'
 
 /** Builds, and applies main.tf. The endpoint is its output `endpoint`. */

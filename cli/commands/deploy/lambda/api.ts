@@ -2,16 +2,10 @@ import * as z from 'zod'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { getErrorName, getStatus } from '#functions/adapters/aws/errors.ts'
-import { LambdaClient } from './lambda-client.ts'
-import { cannotStart } from './lambda-errors.ts'
-import {
-  type AtVersion,
-  LATEST,
-  type LambdaFunction,
-  parseArn,
-  toName,
-} from './lambda-functions.ts'
-import { VersionDown } from './rollout.ts'
+import { VersionDown } from '../rollout.ts'
+import { LambdaClient } from './client.ts'
+import { cannotStart } from './errors.ts'
+import { type AtVersion, LATEST, type LambdaFunction, parseArn, toName } from './functions.ts'
 
 /** What Lambda returns for a function that has thrown, exited or timed out. */
 const FAILED = z.object({ errorMessage: z.string() })

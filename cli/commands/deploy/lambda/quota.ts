@@ -3,9 +3,9 @@ import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { getRegion } from '#functions/adapters/aws/client.ts'
-import type { AwsChoices } from './aws-choices.ts'
-import type { Job } from './job.ts'
-import { LambdaClient } from './lambda-client.ts'
+import type { AwsChoices } from '../aws-choices.ts'
+import type { Job } from '../job.ts'
+import { LambdaClient } from './client.ts'
 
 /** Lambda lets no function reserve the last 100 concurrent executions of an account's region. */
 const ALWAYS_UNRESERVED = 100

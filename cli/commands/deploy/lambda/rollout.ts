@@ -1,7 +1,7 @@
-import type { Job } from './job.ts'
-import { LambdaApi } from './lambda-api.ts'
-import { type AtVersion, LATEST, type LambdaFunction, toName } from './lambda-functions.ts'
-import { CHECKED, type Rollout, type Version } from './rollout.ts'
+import type { Job } from '../job.ts'
+import { CHECKED, type Rollout, type Version } from '../rollout.ts'
+import { LambdaApi } from './api.ts'
+import { type AtVersion, LATEST, type LambdaFunction, toName } from './functions.ts'
 
 /** IAM takes a few seconds to apply a changed policy. Milliseconds. */
 const IAM_DELAY_MS = 10_000

@@ -6,7 +6,7 @@ import { loadCredentials } from '#functions/adapters/aws/errors.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { wait, withTimeout } from '#shared/timeout.ts'
-import { describeLambdaError, isTransient } from './lambda-errors.ts'
+import { describeLambdaError, isTransient } from './errors.ts'
 
 /** Milliseconds. It outlasts a cold start and the longest webhook timeout. */
 const CALL_TIMEOUT_MS = 60_000
