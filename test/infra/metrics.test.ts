@@ -51,6 +51,15 @@ function at(line: Json, selector: string): unknown {
     .reduce((value, name) => value?.[name], line)
 }
 
+test('every dimension is a property that its pattern names, as CloudWatch requires', () => {
+  const unnamed = Object.values(Resources).flatMap(({ Properties }) =>
+    (Properties.MetricTransformations[0].Dimensions ?? []).filter(
+      ({ Value }: Json) => !Properties.FilterPattern.includes(`(${Value} = `),
+    ),
+  )
+  expect(unnamed).toEqual([])
+})
+
 describe('what is counted in the log', () => {
   let world: UnbuiltWorld
   beforeAll(async () => {
