@@ -16,7 +16,7 @@ import {
 } from './folders.ts'
 import { findStartFiles, mergeEagerChunks } from './merge-chunks.ts'
 import { describeRequirements, listFunctions } from './requirements/describe.ts'
-import { REQUIREMENTS_FILE, SERVING_FILE } from './requirements/types.ts'
+import { REQUIREMENTS_FILE, SERVING_FILE, UNCHECKED_FILE } from './requirements/types.ts'
 import { listControllerCas, listRegistryCas, listWorkerCas } from './targets/workers.ts'
 
 /** The Lambda functions that answer reviews. One Worker does the work of all three. */
@@ -133,8 +133,9 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
   const made = await Promise.all(selected.map((name) => bundle(name, options)))
   await replaceBundles([...made, { file, contents }])
   for (const name of unmade) await removeBundle(path.resolve(outDir, name))
-  // A `deploy` that was killed leaves this file, which would keep the aliases from this build.
+  // A stopped `deploy` leaves these files, so that its build gets no traffic. That build is gone now.
   await rm(path.resolve(outDir, 'terraform', SERVING_FILE), { force: true })
+  await rm(path.resolve(outDir, UNCHECKED_FILE), { force: true })
   return made.map(({ report }) => report)
 }
 

@@ -29,6 +29,12 @@ output "given_key_arns" {
 output "function_names" {
   description = "The Lambda functions, by function. Callers use the alias `live`."
   value       = { for name, function in aws_lambda_function.this : name => function.function_name }
+
+  # This check depends on the aliases, so in `terraform_data.checks` their errors would hide all others.
+  precondition {
+    condition     = length(local.moved_aliases) == 0
+    error_message = "Another deployment has given the traffic to ${join(", ", local.moved_aliases)} since this build was made. Merge its changes, and run `npm run deploy` again."
+  }
 }
 
 output "log_groups" {

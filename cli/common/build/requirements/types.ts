@@ -4,6 +4,9 @@ export const REQUIREMENTS_FILE = 'requirements.json'
 /** While this file is beside the Terraform module's zip files, the aliases stay where they are. */
 export const SERVING_FILE = 'serving.json'
 
+/** While this file is in a build's folder, only `countersign deploy` can have osls deploy that build. */
+export const UNCHECKED_FILE = 'unchecked.txt'
+
 export type FunctionName = 'mutate' | 'validate' | 'image-review' | 'controller'
 
 /** What the built functions need from their platform. It names secrets, but contains none. */
