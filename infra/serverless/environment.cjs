@@ -28,7 +28,9 @@ function selectEnvironment({ name, key, id, variables }, { own, built, stage, va
   const isOpaque =
     UNRESOLVED.test(JSON.stringify(settings)) ||
     (hasAlias && own.resources?.extensions?.[`${id}LambdaFunction`] !== undefined)
-  return { ...environment, ...(isOpaque && { COUNTERSIGN_PACKAGED_AT: new Date().toISOString() }) }
+  // `countersign deploy` packages twice, and gives both runs one time, so that both have one version.
+  const packagedAt = process.env.COUNTERSIGN_PACKAGED_AT || new Date().toISOString()
+  return { ...environment, ...(isOpaque && { COUNTERSIGN_PACKAGED_AT: packagedAt }) }
 }
 
 function checkEnvironment(context) {

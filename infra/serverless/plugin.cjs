@@ -6,8 +6,11 @@ const { readBuild } = require('./build.cjs')
 const { readGiven } = require('./parameters.cjs')
 const { describeService } = require('./service.cjs')
 const {
+  findMovedAlias,
+  isHeldBack,
   keepServing,
   listFunctions,
+  pinAliases,
   readDeployedTemplate,
   retainVersions,
 } = require('./serving.cjs')
@@ -24,6 +27,15 @@ const PROVIDER = {
 }
 
 const CONTROLLER_ENVIRONMENT = `\${file(\${param:controllerEnvironment, 'infra/serverless/controller-environment.yml'}), null}`
+
+/** Each is a map of versions by function, or undefined. */
+function readVersions() {
+  const read = (name) => (process.env[name] ? JSON.parse(process.env[name]) : undefined)
+  return {
+    serving: read('COUNTERSIGN_SERVING_VERSIONS'),
+    checked: read('COUNTERSIGN_CHECKED_VERSIONS'),
+  }
+}
 
 module.exports = class Countersign {
   #serverless
@@ -63,10 +75,12 @@ module.exports = class Countersign {
     }
     this.hooks = {
       initialize: () => this.#addService(),
+      'before:package:initialize': () => this.#refuseHeldBack(),
       'after:package:compileFunctions': () => this.#coolAliases(),
       'before:aws:package:finalize:saveServiceState': () => this.#keepVersions(),
       'countersign-functions:list': () => this.#saveFunctions(),
       'before:aws:deploy:deploy:createStack': () => this.#checkUrls(),
+      'before:aws:deploy:deploy:updateStack': () => this.#refuseMovedAliases(),
       'after:aws:info:gatherData': () => this.#saveOutputs(),
       'before:deploy:function:initialize': () => this.#checkSingleDeployment(),
     }
@@ -123,20 +137,43 @@ module.exports = class Countersign {
     }
   }
 
-  /** For one deployment, `countersign deploy` names the versions that the aliases have to stay on. */
+  #refuseHeldBack() {
+    if (!isHeldBack(this.#serverless.serviceDir, this.#read().build)) return
+    this.#fail(
+      'this build has not passed the check of `countersign deploy`: run `npm run deploy`, or run `npm run build` first to deploy without a check',
+    )
+  }
+
+  /** `countersign deploy` names the versions for the aliases: first the serving, then the checked ones. */
   async #keepVersions() {
     const template = this.#serverless.service.provider.compiledCloudFormationTemplate
     retainVersions(template)
-    const versions = process.env.COUNTERSIGN_SERVING_VERSIONS
-    if (!versions) return
-    keepServing(template, await readDeployedTemplate(this.#serverless), JSON.parse(versions))
+    const { serving, checked } = readVersions()
+    if (checked) pinAliases(template, checked)
+    else if (serving) keepServing(template, await readDeployedTemplate(this.#serverless), serving)
+  }
+
+  /** This is the last step before the update. CloudFormation refuses one while another is in progress. */
+  async #refuseMovedAliases() {
+    const { serving, checked } = readVersions()
+    const moved = serving && (await findMovedAlias(this.#serverless, serving, checked))
+    if (!moved) return
+    this.#fail(
+      `another deployment has given the traffic to ${moved} since this one began. Wait until it has ended, merge its changes, and deploy again`,
+    )
   }
 
   async #saveFunctions() {
     const file = process.env.COUNTERSIGN_OUTPUTS_FILE
     if (!file) this.#fail('this command is for `countersign deploy`: run `osls info`')
     const functions = await listFunctions(this.#serverless.getProvider('aws'))
-    writeFileSync(file, JSON.stringify({ functions }))
+    const reserved = Object.values(this.#serverless.service.functions).reduce(
+      (sum, { reservedConcurrency = 0 }) => sum + Number(reservedConcurrency),
+      0,
+    )
+    const listed = { functions, bundles: this.#read().build.onDisk }
+    // A reservation that CloudFormation resolves is no number here.
+    writeFileSync(file, JSON.stringify({ ...listed, ...(reserved >= 0 && { reserved }) }))
   }
 
   async #checkUrls() {
@@ -161,6 +198,7 @@ module.exports = class Countersign {
   }
 
   #checkSingleDeployment() {
+    this.#refuseHeldBack()
     if (!this.#service.functions[this.#options.function]?.provisionedConcurrency) return
     this.#fail('`deploy function` does not update the alias that clusters call: run `osls deploy`')
   }

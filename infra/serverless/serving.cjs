@@ -1,6 +1,8 @@
-// Lets `countersign deploy` check new versions before they get traffic. A plain `osls deploy` uses
-// nothing of this, and moves the aliases.
+// Lets `countersign deploy` check new versions before they get traffic. A plain `osls deploy` moves
+// the aliases without a check, unless the build is one that has not passed it.
+const { existsSync } = require('node:fs')
 const { createRequire } = require('node:module')
+const path = require('node:path')
 const { isDeepStrictEqual } = require('node:util')
 
 /** By function: what its logical ids start with. The controller has no alias. */
@@ -26,22 +28,52 @@ async function listFunctions(provider) {
   })
 }
 
+/** Loads the copy of an SDK client that osls has, which fits the settings that osls makes for it. */
+function requireOfOsls({ config }, name) {
+  return createRequire(`${config.serverlessPath}/`)(name)
+}
+
+/** Whether a stopped `countersign deploy` has left this build, and somebody else now runs osls. */
+function isHeldBack(serviceDir, { onDisk }) {
+  if (process.env.COUNTERSIGN_OUTPUTS_FILE) return false
+  return existsSync(path.resolve(serviceDir, onDisk, 'unchecked.txt'))
+}
+
+/** Says which alias is on none of the expected versions, each a map by function, if there is one. */
+async function findMovedAlias(serverless, ...expected) {
+  const provider = serverless.getProvider('aws')
+  const { Lambda } = requireOfOsls(serverless, '@aws-sdk/client-lambda')
+  const lambda = new Lambda(await provider.getAwsSdkV3Config())
+  for (const { kind, arn, alias } of await listFunctions(provider)) {
+    const versions = expected.flatMap((each) => each?.[kind] ?? [])
+    if (alias === undefined || versions.length === 0) continue
+    const { FunctionVersion } = await lambda.getAlias({ FunctionName: arn, Name: alias })
+    if (!versions.includes(FunctionVersion)) return `${arn.split(':')[6]}:${FunctionVersion}`
+  }
+  return undefined
+}
+
 async function readDeployedTemplate(serverless) {
   const provider = serverless.getProvider('aws')
-  // The SDK's client is a dependency of osls, and not of this package.
-  const requireOfOsls = createRequire(`${serverless.config.serverlessPath}/`)
-  const { GetTemplateCommand } = requireOfOsls('@aws-sdk/client-cloudformation')
+  const { GetTemplateCommand } = requireOfOsls(serverless, '@aws-sdk/client-cloudformation')
   const client = await provider.getCloudFormationClient()
   const input = { StackName: provider.naming.getStackName(), TemplateStage: 'Original' }
   return JSON.parse((await client.send(new GetTemplateCommand(input))).TemplateBody)
 }
 
+/** Points the aliases at these versions, whatever the template publishes. Returns those functions' ids. */
+function pinAliases({ Resources }, versions) {
+  return Object.entries(IDS).flatMap(([kind, id]) => {
+    const alias = Resources[`${id}ProvConcLambdaAlias`]
+    if (alias === undefined || versions[kind] === undefined) return []
+    alias.Properties.FunctionVersion = versions[kind]
+    return id
+  })
+}
+
 /** Changes the template, so that it publishes the new versions and these `versions` go on serving. */
 function keepServing({ Resources }, { Resources: deployed }, versions) {
-  for (const [kind, id] of Object.entries(IDS)) {
-    const alias = Resources[`${id}ProvConcLambdaAlias`]
-    if (alias === undefined || versions[kind] === undefined) continue
-    alias.Properties.FunctionVersion = versions[kind]
+  for (const id of pinAliases({ Resources }, versions)) {
     // A stack of an earlier release would delete a version that leaves the template.
     for (const [name, resource] of Object.entries(deployed)) {
       if (name.startsWith(`${id}LambdaVersion`))
@@ -100,4 +132,12 @@ function retainVersions({ Resources }) {
   }
 }
 
-module.exports = { keepServing, listFunctions, readDeployedTemplate, retainVersions }
+module.exports = {
+  findMovedAlias,
+  isHeldBack,
+  keepServing,
+  listFunctions,
+  pinAliases,
+  readDeployedTemplate,
+  retainVersions,
+}

@@ -371,7 +371,11 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
         '--config=serverless.yml',
       ]
       await succeeds(tool('osls'), ['countersign-functions', ...args], env)
-      expect(JSON.parse(await readFile(file, 'utf8'))).toEqual({ functions })
+      expect(JSON.parse(await readFile(file, 'utf8'))).toEqual({
+        functions,
+        bundles: 'dist',
+        reserved: 100,
+      })
     },
     SLOW,
   )
