@@ -370,7 +370,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
           '1',
           '1',
         ])
-        expect(existsSync(`${project.folder}/dist/terraform/serving.json`)).toBe(false)
+        expect(existsSync(`${project.folder}/dist/terraform/serving.json`)).toBe(true)
       })
 
       test(

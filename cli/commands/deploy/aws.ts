@@ -1,17 +1,21 @@
+import { rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
 import * as z from 'zod'
+import { UNCHECKED_FILE } from '#cli/common/build/requirements/types.ts'
 import { ENDPOINT } from '#cli/config/schema/endpoint.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import {
+  type AwsChoices,
   readAwsChoices,
   selectCommonArguments,
   toCdkArguments,
   toEnvironment,
 } from './aws-choices.ts'
-import { deployChecked } from './check.ts'
-import { type Deployed, type Job, withScratchFile } from './job.ts'
-import type { LambdaFunction } from './lambda/functions.ts'
-import { warnOfLowQuota } from './lambda/quota.ts'
-import { type LambdaTemplate, openLambdaRollout } from './lambda/rollout.ts'
+import { type Deployed, findFlag, type Job, withScratchFile } from './job.ts'
+import { deployToLambda, refuseUnchecked } from './lambda/deploy.ts'
+import type { AtVersion, LambdaFunction } from './lambda/functions.ts'
+import { runUnlessAsking } from './lambda/run-tool.ts'
+import type { LambdaTemplate, Promotion } from './lambda/template.ts'
 
 /** By key in `endpoint`: what the names of a function's outputs start with. */
 const IDS = { mutate: 'Mutate', validate: 'Validate', imageReview: 'ImageReview' }
@@ -23,45 +27,116 @@ const LISTED = z.object({
       z.object({ kind: z.string(), id: z.string(), arn: z.string(), alias: z.string().optional() }),
     )
     .default([]),
+  /** The folder of the build. */
+  bundles: z.string().default('dist'),
+  /** The executions that all functions of the template reserve. */
+  reserved: z.number().optional(),
 })
+
+/** The CDK asks before it widens a right, and shows that change. Both tools may ask for an MFA code. */
+const CDK = { summary: /✅|^\[?Warning/i, question: /\(TTY\) is not attached|MFA/ }
+const OSLS = {
+  summary: /Service deployed|No changes to deploy|did not include any changes|^Warning/,
+  question: /MFA code required/,
+}
 
 /** Builds, and deploys the keys and then the functions. The keys' stack outlives the functions. */
 export async function deployAws(job: Job): Promise<Deployed> {
-  const { tools, args } = job
   const choices = await readAwsChoices(job)
-  await warnOfLowQuota(job, 'aws', choices)
-  await tools.run('npm', ['run', '--silent', 'build'], { env: toEnvironment(choices) })
-  let outputs: Record<string, string> = {}
-  const deployFunctions = async (env = {}) => {
-    outputs = OUTPUTS.parse(await runOsls(job, ['deploy', ...args], env))
-  }
-  const stack: LambdaTemplate<LambdaFunction> = {
-    async listFunctions() {
-      const listed = await runOsls(job, ['countersign-functions', ...selectCommonArguments(args)])
-      return LISTED.parse(listed).functions.map(({ id, ...each }) => ({
-        ...each,
-        latest: outputs[`${id}LambdaFunctionQualifiedArn`]?.split(':').at(-1),
-      }))
-    },
-    async apply(kept) {
-      await tools.run('cdk', ['deploy', ...toCdkArguments(choices)])
-      const versions = Object.fromEntries(kept.map(({ kind, version }) => [kind, version]))
-      const env = { COUNTERSIGN_SERVING_VERSIONS: kept.length > 0 ? JSON.stringify(versions) : '' }
-      await deployFunctions(env)
-    },
-    promote: () => deployFunctions(),
-  }
-  await deployChecked(job, openLambdaRollout(job, stack, choices.profile))
-  const urls = Object.entries(IDS)
-    .map(([key, id]) => [key, outputs[`${id}Url`]?.replace(/\/$/, '')])
-    .filter(([, url]) => url !== undefined)
-  return { endpoint: ENDPOINT.safeParse(Object.fromEntries(urls)).data }
+  if (findFlag(job.args, '--package', '-p'))
+    refuseUnchecked(job, 'a saved package', 'osls deploy --package FOLDER')
+  return deployToLambda(job, new Stacks(job, choices), toEnvironment(choices))
 }
 
-/** Returns what the package's plugin for osls has written. */
-function runOsls({ tools }: Job, args: string[], env = {}): Promise<unknown> {
-  return withScratchFile('outputs.json', async (file) => {
-    await tools.run('osls', args, { env: { ...env, COUNTERSIGN_OUTPUTS_FILE: file } })
-    return JSON.parse((await readTextIfThere(file)) ?? '{}')
-  })
+/** infra/serverless/serving.cjs reads the variables and the file that are set here. */
+class Stacks implements LambdaTemplate<LambdaFunction> {
+  readonly target = 'aws'
+  readonly plainCommand = 'osls deploy'
+  readonly profile: string | undefined
+  readonly region: string | undefined
+  readonly #job: Job
+  readonly #choices: AwsChoices
+  /** Both runs of osls package the same time. With two, the second would publish another version. */
+  readonly #packagedAt = new Date().toISOString()
+  #listed = LISTED.parse({})
+  #outputs: Record<string, string> = {}
+
+  constructor(job: Job, choices: AwsChoices) {
+    this.#job = job
+    this.#choices = choices
+    this.profile = choices.profile
+    this.region = choices.region
+  }
+
+  async listFunctions({ cleansUp } = { cleansUp: false }): Promise<LambdaFunction[]> {
+    const args = ['countersign-functions', ...selectCommonArguments(this.#job.args)]
+    this.#listed = LISTED.parse(await this.#runOsls(args, {}, cleansUp))
+    return this.#listed.functions.map(({ id, ...each }) => ({
+      ...each,
+      latest: this.#outputs[`${id}LambdaFunctionQualifiedArn`]?.split(':').at(-1),
+    }))
+  }
+
+  /** The versions are those of this deployment's own outputs, whatever another one has published. */
+  listPublished(): Promise<LambdaFunction[]> {
+    return this.listFunctions()
+  }
+
+  async readReserved(): Promise<number | undefined> {
+    return this.#listed.reserved
+  }
+
+  hold(): Promise<void> {
+    const text = 'This build has not passed the check of `countersign deploy`.\n'
+    return writeFile(this.#getUncheckedFile(), text)
+  }
+
+  release(): Promise<void> {
+    return rm(this.#getUncheckedFile(), { force: true })
+  }
+
+  #getUncheckedFile(): string {
+    return path.resolve(this.#job.folder, this.#listed.bundles, UNCHECKED_FILE)
+  }
+
+  async apply(kept: readonly AtVersion[]): Promise<void> {
+    await runUnlessAsking(this.#job, ['cdk', 'deploy', ...toCdkArguments(this.#choices)], CDK)
+    await this.#deployFunctions(kept, [])
+  }
+
+  /** CloudFormation moves all aliases or none, and only then deletes the rights that were kept. */
+  promote({ serving, checked }: Promotion<LambdaFunction>): Promise<void> {
+    return this.#deployFunctions(serving, checked)
+  }
+
+  async #deployFunctions(serving: readonly AtVersion[], checked: readonly AtVersion[]) {
+    const format = (functions: readonly AtVersion[]) =>
+      functions.length === 0
+        ? ''
+        : JSON.stringify(Object.fromEntries(functions.map(({ kind, version }) => [kind, version])))
+    const env = {
+      COUNTERSIGN_SERVING_VERSIONS: format(serving),
+      COUNTERSIGN_CHECKED_VERSIONS: format(checked),
+      COUNTERSIGN_PACKAGED_AT: this.#packagedAt,
+    }
+    this.#outputs = OUTPUTS.parse(await this.#runOsls(['deploy', ...this.#job.args], env))
+  }
+
+  async readEndpoint(): Promise<Deployed['endpoint']> {
+    const urls = Object.entries(IDS)
+      .map(([key, id]) => [key, this.#outputs[`${id}Url`]?.replace(/\/$/, '')])
+      .filter(([, url]) => url !== undefined)
+    return ENDPOINT.safeParse(Object.fromEntries(urls)).data
+  }
+
+  /** Returns what the package's plugin for osls has written. */
+  #runOsls(args: string[], variables: Record<string, string>, cleansUp = false): Promise<unknown> {
+    const job = this.#job
+    return withScratchFile('outputs.json', async (file) => {
+      const options = { env: { ...variables, COUNTERSIGN_OUTPUTS_FILE: file }, cleansUp }
+      if (findFlag(args, '--verbose', '--debug')) await job.tools.run('osls', args, options)
+      else await runUnlessAsking(job, ['osls', ...args], OSLS, options)
+      return JSON.parse((await readTextIfThere(file)) ?? '{}')
+    })
+  }
 }

@@ -12,7 +12,7 @@ import { deployAws } from './aws.ts'
 import { CheckFailed } from './check.ts'
 import { deployCloudflare } from './cloudflare.ts'
 import { isOfOtherDeployment, planEndpoint } from './endpoint.ts'
-import type { Job } from './job.ts'
+import type { Deployed, Job } from './job.ts'
 import { deployServer } from './server.ts'
 import { deployTerraform } from './terraform.ts'
 import { Tools } from './tools.ts'
@@ -80,14 +80,23 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
       'The build will note that the endpoint is a placeholder. Leave it: the URL that the platform assigns is recorded for you.\n',
     )
   }
-  const { endpoint, isDryRun } = await TARGETS[target](job)
-  if (isDryRun) return 0
-  const changes = endpoint === undefined ? [] : planEndpoint(config.endpoint, endpoint)
-  if (changes.length > 0) {
+  /** Replaces the placeholders, and says what follows from that. False if there are none. */
+  const record = async (assigned: Deployed['endpoint'], next: string) => {
+    const changes = assigned === undefined ? [] : planEndpoint(config.endpoint, assigned)
+    if (changes.length === 0) return false
     config = await saveConfig(await readYaml(configFile), changes)
     io.out(
-      `Recorded the endpoint in ${configFile}; commit that. The functions hold a copy of the config, so they are deployed once more.\n`,
+      `Recorded the endpoint in ${configFile}; commit that. The functions hold a copy of the config, so ${next}.\n`,
     )
+    return true
+  }
+  const { endpoint, isDryRun } = await TARGETS[target]({
+    ...job,
+    recordEndpoint: async (assigned) =>
+      void (await record(assigned, 'deploy again before you sync')),
+  })
+  if (isDryRun) return 0
+  if (await record(endpoint, 'they are deployed once more')) {
     await TARGETS[target]({ ...job, config, isRepeat: true })
     io.out('Serving now: a copy of the new version that has the recorded endpoint.\n')
   }

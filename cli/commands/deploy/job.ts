@@ -19,6 +19,8 @@ export interface Job {
   isForced?: boolean
   /** True if the project was just deployed, and only its endpoint has changed since. */
   isRepeat?: boolean
+  /** Records the URLs of a deployment that fails after the platform has assigned them. */
+  recordEndpoint?(endpoint: Deployed['endpoint']): Promise<void>
 }
 
 /** What a target did. It has no endpoint if its platform assigned none. */

@@ -7,6 +7,8 @@ import type { LambdaFunction } from './lambda/functions.ts'
 export interface ModuleFunction extends LambdaFunction {
   /** Its zip file, relative to the project. */
   zip: string
+  /** The SHA-256 of the code that Lambda has, in base64. */
+  codeHash: string | undefined
   /** The statements of its role's policy. There are none if the role is the user's own. */
   statements: { Sid?: string | undefined }[]
 }
@@ -28,10 +30,12 @@ const FUNCTION = z.object({
   arn: z.string(),
   version: z.string(),
   filename: z.string(),
+  code_sha256: z.string().optional().catch(undefined),
   // This variable tells the module's functions from the user's own.
   environment: z.tuple([z.object({ variables: z.object({ [STAGE_VARIABLE]: z.string() }) })]),
 })
 const ALIAS = z.object({ name: z.string() })
+const FUNCTION_URL = z.object({ function_url: z.string() })
 const ROLE_POLICY = z.object({ policy: z.string() })
 const POLICY = z.object({ Statement: z.array(z.looseObject({ Sid: z.string().optional() })) })
 
@@ -52,7 +56,10 @@ export function listModuleFunctions(text: string): ModuleFunction[] {
     if (own === undefined || alias === undefined) return []
     const policy = ROLE_POLICY.safeParse(findBeside('aws_iam_role_policy.function')).data?.policy
     const statements = policy === undefined ? [] : parse(POLICY, policy).Statement
-    return { kind, arn: own.arn, alias, latest: own.version, zip: own.filename, statements }
+    const found = FUNCTION_URL.safeParse(findBeside('aws_lambda_function_url.this')).data
+    const url = found?.function_url.replace(/\/$/, '')
+    const { arn, version: latest, filename: zip, code_sha256: codeHash } = own
+    return { module, kind, arn, alias, url, latest, zip, codeHash, statements }
   })
 }
 

@@ -1,73 +1,118 @@
+import { createHash } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { SERVING_FILE } from '#cli/common/build/requirements/types.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { ENDPOINT } from '#cli/config/schema/endpoint.ts'
-import { readTextIfThere } from '#cli/files/read.ts'
-import { deployChecked } from './check.ts'
+import { readBytesIfThere } from '#cli/files/read.ts'
 import type { Deployed, Job } from './job.ts'
-import type { AtVersion } from './lambda/functions.ts'
-import { warnOfLowQuota } from './lambda/quota.ts'
-import { type LambdaTemplate, openLambdaRollout } from './lambda/rollout.ts'
+import { meetsOtherDeployment } from './lambda/aliases.ts'
+import { deployToLambda, refuseUnchecked } from './lambda/deploy.ts'
+import { type AtVersion, parseArn } from './lambda/functions.ts'
+import type { LambdaTemplate, Promotion } from './lambda/template.ts'
 import { listModuleFunctions, type ModuleFunction } from './terraform-state.ts'
+import { chooseProgram, hasSavedPlan, planReserved, runApply, runInit } from './terraform-tool.ts'
 
 /** Builds, and applies main.tf. The endpoint is its output `endpoint`. */
 export async function deployTerraform(job: Job): Promise<Deployed> {
-  const { tools } = job
   const program = await chooseProgram(job)
-  await warnOfLowQuota(job, 'terraform')
-  await tools.run('npm', ['run', '--silent', 'build'])
-  if (!job.isRepeat) await tools.run(program, ['init'])
-  await deployChecked(job, openLambdaRollout(job, openModule(job, program)))
-  const outputs = JSON.parse(await tools.read(program, ['output', '-json']))
-  return { endpoint: ENDPOINT.safeParse(outputs.endpoint?.value).data }
+  if (hasSavedPlan(job.args)) refuseUnchecked(job, 'a saved plan', `${program} apply PLAN`)
+  return deployToLambda(job, new TerraformModule(job, program))
 }
 
-function openModule(job: Job, program: string): LambdaTemplate<ModuleFunction> {
-  const { io, tools, args } = job
-  const apply = () => tools.run(program, ['apply', ...args])
-  return {
-    listFunctions: async () => listModuleFunctions(await tools.read(program, ['state', 'pull'])),
-    apply: (kept) => withServingFiles(job, kept, apply),
-    // An apply would take the kept rights away before it moves the aliases. Its next refresh finds
-    // the aliases where the module wants them.
-    async promote(functions, api) {
-      await Promise.all(functions.map((each) => api.moveAlias(each)))
-      const statements = functions.flatMap((each) => each.statements)
-      if (!statements.some(({ Sid }) => Sid?.startsWith('Serving'))) return
-      io.out('The aliases have moved. One more apply removes the rights of the previous version.\n')
-      await apply()
-    },
+class TerraformModule implements LambdaTemplate<ModuleFunction> {
+  readonly target = 'terraform'
+  readonly plainCommand: string
+  readonly #job: Job
+  readonly #program: string
+  /** The places of serving.json in the builds that the state has named. */
+  readonly #servingFiles = new Set<string>()
+
+  constructor(job: Job, program: string) {
+    this.#job = job
+    this.#program = program
+    this.plainCommand = `${program} apply`
   }
-}
 
-/** During `work`, the module leaves the aliases on these versions. See its serving.tf. */
-async function withServingFiles(
-  { folder }: Job,
-  kept: readonly AtVersion<ModuleFunction>[],
-  work: () => Promise<void>,
-): Promise<void> {
-  const files = new Set(kept.map(({ zip }) => path.resolve(folder, zip, '..', SERVING_FILE)))
-  const entries = kept.map(({ arn, version, statements }) => {
-    const [, , , region, , , name] = arn.split(':')
-    return [`${region}/${name}`, { version, statements }]
-  })
-  try {
-    for (const file of files) {
+  async prepare(): Promise<void> {
+    if (!this.#job.isRepeat) await runInit(this.#job, this.#program)
+  }
+
+  async listFunctions(options = { cleansUp: false }): Promise<ModuleFunction[]> {
+    const { tools, folder } = this.#job
+    const state = await tools.read(this.#program, ['state', 'pull'], options)
+    const functions = listModuleFunctions(state)
+    for (const { zip } of functions)
+      this.#servingFiles.add(path.resolve(folder, zip, '..', SERVING_FILE))
+    return functions
+  }
+
+  /** Terraform's lock ends with the apply, so another one may have written the state since. */
+  async listPublished(): Promise<ModuleFunction[]> {
+    const functions = await this.listFunctions()
+    for (const { zip, codeHash, arn } of functions) {
+      const own = await readBytesIfThere(path.resolve(this.#job.folder, zip))
+      if (own === undefined || codeHash === undefined) continue
+      if (createHash('sha256').update(own).digest('base64') !== codeHash)
+        throw meetsOtherDeployment(`given ${parseArn(arn).name} other code than ${zip}`)
+    }
+    return functions
+  }
+
+  readReserved(region: string): Promise<number | undefined> {
+    return planReserved(this.#job, this.#program, region)
+  }
+
+  /** The module's serving.tf reads these files. */
+  async hold(serving: readonly AtVersion<ModuleFunction>[]): Promise<void> {
+    const entries = serving.map(({ arn, version, statements }) => {
+      const { region, name } = parseArn(arn)
+      return [`${region}/${name}`, { version, statements }]
+    })
+    for (const file of this.#servingFiles) {
       await mkdir(path.dirname(file), { recursive: true })
       await writeFile(file, JSON.stringify(Object.fromEntries(entries)))
     }
-    await work()
-  } finally {
-    for (const file of files) await rm(file, { force: true })
   }
-}
 
-/** If both are installed, the one that wrote the lock file goes on, so that the state stays its own. */
-async function chooseProgram({ tools, folder }: Job): Promise<string> {
-  const lock = await readTextIfThere(path.join(folder, '.terraform.lock.hcl'))
-  const names = lock?.includes('"terraform init"') ? ['terraform', 'tofu'] : ['tofu', 'terraform']
-  const found = names.find((name) => tools.find(name) !== undefined)
-  if (found !== undefined) return found
-  throw new CommandError('neither tofu nor terraform is on the PATH: install one of them')
+  async release(): Promise<void> {
+    for (const file of this.#servingFiles) await rm(file, { force: true })
+  }
+
+  async apply(kept: readonly AtVersion<ModuleFunction>[]): Promise<void> {
+    await (kept.length > 0 ? this.hold(kept) : this.release())
+    await runApply(this.#job, this.#program)
+  }
+
+  /** An apply would take the kept rights away before it moves the aliases, so Lambda is called. */
+  async promote({ checked, moveAliases }: Promotion<ModuleFunction>): Promise<void> {
+    const { io } = this.#job
+    // A later apply has changed the roles, whose rights the check has tried.
+    if (!(await this.#isLastApplied(checked)))
+      throw meetsOtherDeployment('published another version, or changed its rights,')
+    await moveAliases()
+    if (!checked.some(({ statements }) => statements.some(({ Sid }) => Sid?.startsWith('Serving'))))
+      return
+    // A deployment that has begun since then needs its own rights, and removes the kept ones later.
+    if (!(await this.#isLastApplied(checked))) return
+    io.out('The aliases have moved. One more apply removes the rights of the previous version.\n')
+    // The aliases stay held, so that this apply gives no traffic to anything that has changed since.
+    await this.apply(checked.map((each) => ({ ...each, statements: [] }))).catch((cause: Error) => {
+      throw new CommandError(
+        `${cause.message}. The new version has the traffic, but its roles may still have the rights of the previous one: deploy again to remove them`,
+        { cause },
+      )
+    })
+  }
+
+  async #isLastApplied(checked: readonly ModuleFunction[]): Promise<boolean> {
+    const describe = (functions: readonly ModuleFunction[]) =>
+      JSON.stringify(functions.map(({ arn, latest, statements }) => [arn, latest, statements]))
+    return describe(await this.listFunctions()) === describe(checked)
+  }
+
+  async readEndpoint(): Promise<Deployed['endpoint']> {
+    const text = await this.#job.tools.read(this.#program, ['output', '-json'], { cleansUp: true })
+    return ENDPOINT.safeParse(JSON.parse(text).endpoint?.value).data
+  }
 }

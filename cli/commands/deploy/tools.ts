@@ -35,6 +35,9 @@ interface QuietOptions extends RunOptions {
 /** How many of its last lines a failed program shows. Its errors come last, after a plan or a table. */
 const SHOWN_LINES = { stdout: 20, stderr: 200 }
 
+/** Of the styles in a plan, this is the one that a terminal would be shown as escaped text. */
+const UNDERLINE = '\u001b[4m'
+
 /** A program that ran quietly has failed. */
 export class ToolFailed extends CommandError {
   readonly stderr: string
@@ -114,6 +117,23 @@ export class Tools {
     const last = [...stdout.slice(-SHOWN_LINES.stdout), ...stderr.slice(-SHOWN_LINES.stderr)]
     if (last.length > 0 && !options.expected?.test(errors)) err(`${last.join('\n')}\n`)
     throw new ToolFailed(failure, errors)
+  }
+
+  /** Like `run`, but the lines that match `progress` only pass by in a terminal's last line. */
+  async runWithoutProgress(name: string, args: readonly string[], progress: RegExp): Promise<void> {
+    const { out, status } = this.#io
+    const child = this.#start(name, args, ['inherit', 'pipe', 'inherit'], {})
+    // A question does not end with a line break, so nothing waits for one.
+    child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
+      for (const text of chunk.split(/(?<=\n)/)) {
+        const line = stripVTControlCharacters(text)
+        const isProgress = progress.test(line)
+        if (isProgress || text.endsWith('\n')) status?.(isProgress ? `${name}: ${line.trim()}` : '')
+        if (!isProgress) out(text.replaceAll(UNDERLINE, ''))
+      }
+    })
+    const failure = await waitForEnd(child, name, args)
+    if (failure !== undefined) throw new CommandError(failure)
   }
 
   /** Starts a program whose three streams are the caller's. */

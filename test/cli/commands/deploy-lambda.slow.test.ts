@@ -1,207 +1,266 @@
-import { existsSync, readFileSync } from 'node:fs'
-import path from 'node:path'
-import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { runningPod } from '#test/fakes/running.ts'
-import { checkSignature } from '#test/fakes/sigv4-check.ts'
-import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
-import { countersign } from '../harness.ts'
-import { createProject, listen } from './deploy-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
+import { type Files, openAccount, openDeployed, useRegistry } from './deploy-lambda-setup.ts'
 
-// The tools are scripts, and Lambda is a fake. The suite `cluster` has OpenTofu and built functions.
+useRegistry()
 
-const ARN = 'arn:aws:lambda:eu-west-1:111122223333:function:countersign-prod-validate'
-const CALLER = { accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'example' }
-
-let world: World
-let image: PushedImage
-
-beforeAll(async () => {
-  world = await createWorld()
-  image = await world.push('shop/signed', ['release'])
-})
-afterAll(() => world.close())
-
-function toState(version: string, Statement: object[]): string {
-  const resource = (type: string, name: string, attributes: object) => ({
-    module: 'module.countersign',
-    type,
-    name,
-    instances: [{ index_key: 'validate', attributes }],
-  })
-  const environment = [{ variables: { COUNTERSIGN_STAGE: 'prod' } }]
-  const filename = 'dist/terraform/validate.zip'
-  const resources = [
-    resource('aws_lambda_function', 'this', { arn: ARN, version, filename, environment }),
-    resource('aws_lambda_alias', 'live', { name: 'live', function_version: version }),
-    resource('aws_iam_role_policy', 'function', { policy: JSON.stringify({ Statement }) }),
-  ]
-  return JSON.stringify({ resources })
-}
-
-interface Setup {
-  target: 'aws' | 'terraform'
-  key?: 'release' | 'other'
-  args?: string[]
-  deployCheck?: 'stop' | 'warn'
-  /** The stack's functions have no alias. */
-  isLatest?: boolean
-  /** The tool moves the alias, whatever it is told. */
-  ignoresKept?: boolean
-  keepsRights?: boolean
-  /** What Lambda answers to an invocation of version 3. */
-  serving?: { status: number; json?: object }
-}
-
-/** Somebody has moved the alias back to version 3 by hand. The tool has published 4, and will publish 5. */
-async function deploy(setup: Setup) {
-  const { target, key = 'release', args = [], deployCheck = 'stop', serving } = setup
-  const project = await createProject(world, [runningPod('web', [[image.pinned, image.pinned]])])
-  const { folder, configFile, write, release } = project
-  const has = (name: string) => existsSync(path.join(folder, name))
-  const read = (name: string) => (has(name) ? readFileSync(path.join(folder, name), 'utf8') : '')
-  const old = await release('3', { policies: [policyText(world.keys)] })
-  const policies = [policyText(world.keys, { attestors: [key] })]
-  const next = await release('5', { policies, config: { deployCheck } })
-  const readAlias = () => (has('moved') ? '5' : '3')
-  const lambda = await listen(async (request, response) => {
-    const { method = '', url = '', headers } = request
-    const body = await text(request)
-    // Every service but S3 escapes the path once more before it checks the signature.
-    const sent = {
-      method,
-      host: String(headers.host),
-      path: url.replaceAll('%', '%25'),
-      headers,
-      body,
-    }
-    const [, name, version, action] =
-      /function:([\w-]+)(?::(\d+))?\/(\w+)/.exec(decodeURIComponent(url)) ?? []
-    const reply = (status: number, json?: object) =>
-      response.writeHead(status).end(JSON.stringify(json))
-    if ('error' in checkSignature(sent, CALLER, { service: 'lambda', now: Date.now() }))
-      return reply(403)
-    if (name === undefined) return reply(404)
-    if (method === 'PUT' && JSON.parse(body).FunctionVersion === '5') await write('moved', '')
-    if (action === 'aliases') return reply(200, { FunctionVersion: readAlias() })
-    if (serving && version === '3') return reply(serving.status, serving.json)
-    const asked = ((version ?? readAlias()) === '3' ? old : next).version
-    const { countersign: question, cluster, pod } = JSON.parse(body)
-    if (question === 'trusted') return reply(200, (await asked.describe())[0])
-    return reply(200, await asked.send({ name: cluster }, pod))
-  })
-  const alias = setup.isLatest ? undefined : 'provisioned'
-  const functions = [{ kind: 'validate', id: 'Validate', arn: ARN, alias }]
-  const outputs = { ValidateLambdaFunctionQualifiedArn: setup.isLatest ? undefined : `${ARN}:5` }
-  const rights = setup.keepsRights ? [{ Sid: 'Serving0' }] : []
-  const apply = (kept: string) =>
-    `: > applied; kept=${kept}; echo "kept $kept" >> calls; [ -n "$kept" ] && ${!setup.ignoresKept} || : > moved`
-  const scripts = {
-    npm: '',
-    cdk: '',
-    tofu: `case $1 in
-      state) [ -e applied ] && echo '${toState('5', rights)}' || echo '${toState('4', [{ Action: 's3:GetObject' }])}' ;;
-      apply) ${apply('$(/bin/cat dist/terraform/serving.json 2> /dev/null)')} ;;
-      output) echo {} ;;
-    esac`,
-    osls: `case $1 in
-      deploy) ${apply('$COUNTERSIGN_SERVING_VERSIONS')}; echo '${JSON.stringify(outputs)}' ;;
-      *) echo '${JSON.stringify({ functions })}' ;;
-    esac > "$COUNTERSIGN_OUTPUTS_FILE"`,
-  }
-  for (const [name, script] of Object.entries(scripts))
-    await write(`bin/${name}`, `#!/bin/sh\necho ${name} "$@" >> calls\n${script}\n`)
-  const env = {
-    ...project.env,
-    AWS_ENDPOINT_URL: lambda,
-    AWS_ACCESS_KEY_ID: CALLER.accessKeyId,
-    AWS_SECRET_ACCESS_KEY: CALLER.secretAccessKey,
-  }
-  const line = ['deploy', `--config=${configFile}`, `--target=${target}`, '--', ...args]
-  const { code, out, err } = await countersign(line, { env })
-  expect(has('dist/terraform/serving.json')).toBe(false)
-  const calls = read('calls').trim().split(/\s*\n/)
-  const kept = calls.flatMap((each) => /^kept ?(.*)/.exec(each)?.[1] ?? [])
-  return { code, alias: readAlias(), kept, calls, said: err + out }
-}
-
-const KEPT = {
-  aws: '{"validate":"3"}',
-  terraform:
-    '{"eu-west-1/countersign-prod-validate":{"version":"3","statements":[{"Action":"s3:GetObject"}]}}',
-}
-const serves = (which: string, version: number | string) =>
-  expect.stringContaining(
-    `Serving now: the ${which} version (countersign-prod-validate:${version})`,
-  )
+const says = (text: string | RegExp) => expect.stringMatching(text)
+const WARN = { deployCheck: 'warn' }
+const PLACEHOLDER = { endpoint: 'https://admission.example.com' }
 
 describe.each(['terraform', 'aws'] as const)('deploy --target %s', (target) => {
-  test.each<[string, Partial<Setup>, object]>([
-    ['moves the alias after the check', {}, { code: 0, alias: '5', said: serves('new', 5) }],
+  test.each<[string, Files, string[], object]>([
+    ['moves the aliases after the check', {}, [], { code: 0, serving: 'new new' }],
     [
-      'leaves the alias where Lambda has it if the check fails',
+      'leaves the aliases if the check fails',
       { key: 'other' },
-      { code: 1, alias: '3', kept: [KEPT[target]], said: serves('previous', 3) },
+      [],
+      { code: 1, serving: 'old old' },
     ],
-    [
-      'takes --force from the arguments for the tool',
-      { key: 'other', args: ['--force'] },
-      { code: 0, alias: '5', calls: expect.not.arrayContaining([expect.stringMatching('force')]) },
-    ],
-    [
-      'with deployCheck: warn runs the tool once, and only osls gets --force',
-      { key: 'other', deployCheck: 'warn', args: ['--force'] },
-      {
-        code: 0,
-        alias: '5',
-        kept: [''],
-        calls: expect.arrayContaining([target === 'aws' ? 'osls deploy --force' : 'tofu apply']),
-      },
-    ],
-    [
-      'says so if the tool has moved the alias all the same',
-      { key: 'other', ignoresKept: true },
-      { code: 1, alias: '5', said: serves('new', 5) },
-    ],
-    [
-      'changes nothing without the right to invoke',
-      { serving: { status: 403 } },
-      { code: 2, kept: [], said: expect.stringContaining(`lambda:InvokeFunction on ${ARN}:3`) },
-    ],
-    [
-      'upgrades a function of an earlier release',
-      { serving: { status: 200, json: { statusCode: 400 } } },
-      { code: 0, alias: '5', said: expect.stringContaining('earlier release') },
-    ],
-    [
-      'replaces a function that crashes',
-      { serving: { status: 200, json: { errorMessage: 'exit status 1' } } },
-      { code: 0, alias: '5', said: expect.stringContaining('validate:3 has crashed') },
-    ],
-  ])('%s', async (_, setup, expected) => {
-    expect(await deploy({ target, ...setup })).toMatchObject(expected)
+    ['takes --force', { key: 'other' }, ['--force'], { code: 0, serving: 'new new' }],
+    ['only warns if told so', { key: 'other', config: WARN }, [], { code: 0, serving: 'new new' }],
+  ])('%s', async (_, files, args, expected) => {
+    const { project, account, lambda } = await openDeployed(target, files)
+    const ran = await project.deploy(args)
+    expect(ran).toMatchObject(expected)
+    const version = lambda.getServingVersion('validate')
+    expect(ran.said).toMatch(new RegExp(`Serving now: .*mutate:${version}, .*validate:${version}`))
+    expect(account.toolCalls.flatMap((each) => each.args)).not.toContain('--force')
+  })
+
+  test('keeps the rights of the previous version until the new one serves', async () => {
+    const { project, lambda, listRights } = await openDeployed(
+      target,
+      { rights: ['new key'] },
+      { rights: ['old key'] },
+    )
+    const seen = new Set<string>()
+    lambda.beforeCall = ({ version }) => {
+      if (version === '2') seen.add(`${lambda.getServing('validate')?.id}: ${listRights()}`)
+      return undefined
+    }
+    expect(await project.deploy()).toMatchObject({ code: 0, serving: 'new new' })
+    expect([...seen].filter((each) => each.startsWith('old'))).toEqual(['old: new key,old key'])
+    expect(listRights()).toEqual(['new key'])
+  })
+
+  test.each([
+    ['a stopped deployment', { key: 'other' } as Files, 'old new'],
+    ['a good one', {}, 'next next'],
+  ])('finds the aliases on two versions, before %s', async (_, files, after) => {
+    const { project, lambda, listServing } = await openDeployed(target)
+    await project.build()
+    project.applyPlainly()
+    lambda.moveAlias('mutate', '1')
+    expect(listServing()).toBe('old new')
+    await project.edit('next', files)
+    expect(await project.deploy()).toMatchObject({ serving: after })
+  })
+
+  test('does not end with 0 if the tool moves the aliases before the check', async () => {
+    const { project, account, lambda } = await openDeployed(target)
+    account.afterTool = () => {
+      if (lambda.versions.length === 2) for (const kind of KINDS) lambda.moveAlias(kind, '2')
+    }
+    const said = says('moved before the new version was checked')
+    expect(await project.deploy()).toMatchObject({ code: 2, serving: 'new new', said })
+  })
+
+  test.each([
+    ['stop', { code: 2, serving: 'old old', said: says('gets traffic before it can be checked') }],
+    ['warn', { code: 0, serving: 'new new' }],
+  ])('takes a saved plan or package only without a gate: %s', async (deployCheck, expected) => {
+    const { project } = await openDeployed(target, { config: { deployCheck } })
+    const args = target === 'aws' ? ['--package', 'out'] : ['-var', 'a=b', 'saved.tfplan']
+    expect(await project.deploy(args)).toMatchObject(expected)
+  })
+
+  test('does not hold its own reservations against the quota', async () => {
+    const { project, lambda } = await openDeployed(target)
+    lambda.quota = { total: 200, unreserved: 100 }
+    expect(await project.deploy()).toMatchObject({
+      code: 0,
+      said: expect.not.stringMatching('429'),
+    })
+  })
+
+  test('shows the summary of a tool, and not its plan or its progress', async () => {
+    const { project } = await openDeployed(target)
+    const { said } = await project.deploy()
+    expect(said).toMatch(target === 'aws' ? /✅.*Service deployed/s : /Plan: .*Apply complete/s)
+    expect(said).not.toMatch(/Refreshing|updated in-place|initialized|Synthesis|functions:/)
+  })
+
+  describe('for the first time', () => {
+    async function prepare(files: Files = {}) {
+      const opened = await openAccount(target)
+      const project = await opened.checkOut()
+      await project.edit('first', { config: PLACEHOLDER, ...files })
+      const urls = Object.fromEntries(
+        KINDS.map((kind) => [kind, opened.account.tools.getUrl(kind)]),
+      )
+      return { ...opened, project, urls }
+    }
+
+    test.each<[string, Files, LambdaFault | undefined, number]>([
+      ['fails', { key: 'other' }, undefined, 1],
+      ['is not allowed', {}, FAULTS.missingRight, 2],
+    ])('records the endpoint although the check %s', async (_, files, fault, code) => {
+      const { project, urls, failCalls } = await prepare(files)
+      if (fault) failCalls({ action: 'GetAlias' }, fault)
+      expect(await project.deploy()).toMatchObject({ code, said: says('deploy again before you') })
+      expect(await project.readEndpoint()).toEqual(urls)
+    })
+
+    test('checks the build that has the recorded endpoint too', async () => {
+      const { project, account, urls } = await prepare()
+      account.beforeTool = async ({ command }) => {
+        if (command !== 'npm run' || account.lambda.versions.length === 0) return
+        await project.edit('edited meanwhile', { key: 'other', config: { endpoint: urls } })
+      }
+      expect(await project.deploy()).toMatchObject({ code: 1, serving: 'first first' })
+    })
+
+    test.each([
+      [
+        'the default in a new account',
+        10,
+        50,
+        { code: 2, serving: ' ', said: says('reserve 100') },
+      ],
+      ['one execution too many', 199, 50, { code: 2, serving: ' ', said: says('at least 1001') }],
+      ['more than the default', 300, 101, { code: 2, serving: ' ', said: says('reserve 202') }],
+      ['just enough', 200, 50, { code: 0 }],
+      ['less than the default', 120, 10, { code: 0, said: expect.not.stringMatching('429') }],
+      ['nothing', 10, -1, { code: 0, said: says(/answers 429.*\n.*\n.*forceIgnore/) }],
+    ])('stops only at a quota that cannot fit: %s', async (_, unreserved, reserved, expected) => {
+      const { project, account } = await prepare()
+      account.lambda.quota.unreserved = unreserved
+      account.tools.settings.reserved = reserved
+      expect(await project.deploy()).toMatchObject(expected)
+    })
   })
 })
 
-test.each([
-  [false, [KEPT.terraform]],
-  [true, [KEPT.terraform, '']],
-])('Terraform applies again only if rights were kept: %s', async (keepsRights, kept) => {
-  expect(await deploy({ target: 'terraform', keepsRights })).toMatchObject({ code: 0, kept })
+describe('a fault of Lambda while the serving version is asked', () => {
+  const { throttled, internal, networkNotReady, inactive, pending } = FAULTS
+
+  test.each([throttled, internal, networkNotReady, inactive, pending])(
+    'does not turn the check off if it passes: $name',
+    async (fault) => {
+      const { project, failCalls } = await openDeployed('terraform', { key: 'other' })
+      failCalls({ action: 'Invoke', version: '1' }, fault, 2)
+      expect(await project.deploy()).toMatchObject({ code: 1, serving: 'old old' })
+    },
+  )
+
+  test.each([
+    [throttled, 'answered 429 TooManyRequestsException; try again when'],
+    [networkNotReady, 'answered 502 ENINotReadyException; try again'],
+    [FAULTS.missingRight, /lambda:InvokeFunction on .*:1: .* allow that/],
+    [FAULTS.expiredLogin, 'login has expired'],
+    [FAULTS.wrongClock, "machine's clock"],
+    [{ status: 403, name: 'UnrecognizedClientException' }, 'does not know your access key'],
+  ])('stops the deployment, and is named, if it lasts: $name', async (fault, cause) => {
+    const { project, failCalls, lambda } = await openDeployed('terraform')
+    failCalls({ action: 'Invoke', version: '1' }, fault)
+    expect(await project.deploy()).toMatchObject({ code: 2, said: says(cause) })
+    expect(lambda.versions).toHaveLength(1)
+  })
+
+  test.each([
+    ['cannot start', undefined, 'cannot start .*KMSAccessDeniedException'],
+    ['crashes', () => Promise.reject(new Error('exit status 1')), ':1 has crashed'],
+    ['is of an earlier release', async () => ({ statusCode: 400 }), 'earlier release'],
+  ])('differs from a version that %s, which is replaced', async (_, invoke, note) => {
+    const { project, failCalls, lambda } = await openDeployed('terraform')
+    if (invoke) lambda.versions[0] = { id: 'old', invoke }
+    else failCalls({ action: 'Invoke', version: '1' }, FAULTS.cannotStart)
+    expect(await project.deploy()).toMatchObject({ code: 0, serving: 'new new', said: says(note) })
+  })
 })
 
-test('osls is asked about the stack that it deploys, before the keys are changed', async () => {
-  const args = ['-s', 'staging', '--conceal', '--param', 'memory=512']
-  expect((await deploy({ target: 'aws', args })).calls.slice(1, 3)).toEqual([
-    'osls countersign-functions --stage=staging --param=memory=512',
-    'cdk deploy --context stage=staging',
-  ])
+describe('Terraform', () => {
+  test.each([
+    [[], 1],
+    [['old key'], 2],
+  ])('applies again only if rights were kept: %j', async (rights, count) => {
+    const { project, listCommands } = await openDeployed('terraform', {}, { rights })
+    expect(await project.deploy(['-var', 'owner=shop'])).toMatchObject({ code: 0 })
+    expect(listCommands().filter((each) => each === 'tofu apply')).toHaveLength(count)
+  })
+
+  test('shows a plan that has to be approved, without the progress', async () => {
+    const { project } = await openDeployed('terraform')
+    const { said } = await project.deploy(['-auto-approve=false'])
+    expect(said).toContain('will be updated in-place')
+    expect(said).not.toContain('Refreshing')
+  })
+
+  test('does not stop at the quota if the provider has a login of its own', async () => {
+    const { account, checkOut } = await openAccount('terraform')
+    const project = await checkOut()
+    await project.edit('first')
+    account.lambda.quota = { total: 10, unreserved: 10 }
+    account.tools.settings.providerLogin = { assume_role: [] }
+    expect(await project.deploy()).toMatchObject({ code: 0, said: says('warning: .* may run 10') })
+  })
+
+  const URL = 'https://mutate-prod.lambda-url.eu-central-1.on.aws'
+  test.each([
+    [{}, 2, 'replaced countersign-prod-mutate in eu-central-1 by countersign-live-mutate'],
+    [{ endpoint: URL }, 2, `deleted ${URL}, which the clusters call`],
+    [WARN, 0, 'warning: this deployment has replaced'],
+  ])('tells of functions that another stage has replaced: %j', async (config, code, text) => {
+    const { project, account } = await openDeployed('terraform', { config }, { config })
+    account.tools.settings.stage = 'live'
+    expect(await project.deploy()).toMatchObject({ code, said: says(text) })
+  })
 })
 
-test('functions without an alias are checked after they have the traffic', async () => {
-  expect(await deploy({ target: 'aws', key: 'other', isLatest: true })).toMatchObject({
-    code: 1,
-    kept: [''],
-    said: serves('new', '$LATEST'),
+describe('osls', () => {
+  test('is asked about the stack that it deploys, before the keys are changed', async () => {
+    const { project, account } = await openDeployed('aws')
+    await project.deploy(['-s', 'staging', '--conceal', '--param', 'memory=512'])
+    const lines = account.toolCalls.map(({ command, args }) => [command, ...args].join(' '))
+    expect([...new Set(lines)].slice(1, 3)).toEqual([
+      'osls countersign-functions --stage=staging --param=memory=512',
+      'cdk deploy --context stage=staging',
+    ])
+  })
+
+  test('packages one time in both runs, and gets --force only without a gate', async () => {
+    const { project, account } = await openDeployed('aws')
+    await project.deploy()
+    const runs = () => account.toolCalls.filter(({ command }) => command === 'osls deploy')
+    const [first, second] = runs().map(({ env }) => env.COUNTERSIGN_PACKAGED_AT)
+    expect([first, second]).toEqual([says(/^20/), first])
+    await project.edit('next', { config: WARN })
+    await project.deploy(['--force'])
+    expect(runs().slice(2)).toMatchObject([{ args: ['--force'] }])
+  })
+
+  test.each([
+    [true, { code: 0, said: expect.not.stringContaining('TTY') }],
+    [false, { code: 2, said: says('TTY') }],
+  ])(
+    'and cdk get the terminal for a question, if there is one: %s',
+    async (isInputTerminal, ran) => {
+      const { project, account, listCommands } = await openDeployed('aws')
+      account.beforeTool = ({ command }) => {
+        if (
+          command === 'cdk deploy' &&
+          listCommands().indexOf(command) === listCommands().length - 1
+        )
+          throw new Error('security-sensitive updates, but terminal (TTY) is not attached')
+      }
+      expect(await project.deploy([], { isInputTerminal })).toMatchObject(ran)
+    },
+  )
+
+  test('has functions without an alias checked after they have the traffic', async () => {
+    const { project, account } = await openDeployed('aws', { key: 'other' })
+    account.tools.settings.hasAliases = false
+    expect(await project.deploy()).toMatchObject({ code: 1, said: says(/Serving now.*\$LATEST/) })
   })
 })

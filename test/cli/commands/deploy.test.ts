@@ -83,6 +83,7 @@ describe('deploy --target terraform', () => {
     'npm run --silent build',
     'tofu init',
     'tofu state pull',
+    'tofu state pull',
     'tofu apply -auto-approve',
     'tofu state pull',
     'tofu output -json',
@@ -92,7 +93,7 @@ describe('deploy --target terraform', () => {
     const { deploy, read } = await createProject('--target terraform', { tofu: printOutputs(URLS) })
     const comments = (await read('countersign.yaml')).match(/#.*/g)
     const first = await deploy('-auto-approve')
-    const again = ONCE.filter((call) => !/init|state/.test(call))
+    const again = ONCE.filter((call) => !/init/.test(call))
     expect(first).toMatchObject({ code: 0, endpoint: URLS, calls: [...ONCE, ...again] })
     expect(first.err).toContain('placeholder. Leave it')
     const recorded = await read('countersign.yaml')
@@ -137,8 +138,8 @@ describe('deploy --target terraform', () => {
   test.each([
     ['no tool', {}, 'neither tofu nor terraform is on the PATH', 0],
     ['a failed build', { npm: 'exit 2', tofu: '' }, 'npm run ended with exit code 2', 1],
-    ['a refused plan', { tofu: '[ $1 != apply ]' }, 'tofu apply ended with exit code 1', 4],
-    ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 6],
+    ['a refused plan', { tofu: '[ $1 != apply ]' }, 'tofu apply ended with exit code 1', 5],
+    ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 7],
   ])('fails with %s, and records nothing', async (_, scripts, message, count) => {
     const { deploy } = await createProject('--target terraform', scripts)
     const { code, err, calls, endpoint } = await deploy('-var=password=hidden')
@@ -154,10 +155,11 @@ test('deploy --target aws deploys the keys first, and gives its arguments to osl
   const { deploy } = await createProject('--target aws', { cdk: '', osls })
   const [build, listing] = ['npm run --silent build', 'osls countersign-functions --config=own.yml']
   const stacks = ['cdk deploy', 'osls deploy --config own.yml']
+  const once = [build, listing, listing, ...stacks, listing]
   expect(await deploy('--config', 'own.yml')).toMatchObject({
     code: 0,
     endpoint: URLS,
-    calls: [build, listing, ...stacks, listing, build, ...stacks],
+    calls: [...once, ...once],
   })
 })
 
@@ -179,7 +181,7 @@ describe('deploy --target aws sends the keys where the functions go', () => {
   ])('with %s', async (args, passed, caller) => {
     const { deploy, account, read } = await prepare()
     const { code, calls } = await deploy(...args.split(' '))
-    expect([code, ...calls.slice(2, 4)]).toEqual([0, `cdk deploy ${passed}`, `osls deploy ${args}`])
+    expect([code, ...calls.slice(3, 5)]).toEqual([0, `cdk deploy ${passed}`, `osls deploy ${args}`])
     expect(account.askedBy).toEqual([caller])
     expect(await read('profile')).toBe(args.includes('shop') ? 'shop\n' : '\n')
   })
@@ -225,7 +227,6 @@ describe("deploy reads the account's Lambda concurrency once, and goes on", () =
       /199 are unreserved.*least 1001/s,
     ],
     ['just enough', 'aws', { quota: 200, unreserved: 200 }, PLACEHOLDER, undefined],
-    ['its own reservations', 'aws', { quota: 200, unreserved: 100 }, URLS, undefined],
     [
       'no right to read it',
       'terraform',

@@ -3,12 +3,23 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { getErrorName, getStatus } from '#functions/adapters/aws/errors.ts'
 import { VersionDown } from '../rollout.ts'
-import { LambdaClient } from './client.ts'
+import { type LambdaCall, LambdaClient } from './client.ts'
 import { cannotStart } from './errors.ts'
 import { type AtVersion, LATEST, type LambdaFunction, parseArn, toName } from './functions.ts'
 
 /** What Lambda returns for a function that has thrown, exited or timed out. */
 const FAILED = z.object({ errorMessage: z.string() })
+
+/** Where an alias sends the calls. */
+export interface Alias {
+  version: string
+  /** By version: the share of the calls, from 0 to 1, that goes there instead. */
+  weights: Record<string, number>
+  /** It changes with every change of the alias. */
+  revision: string | undefined
+}
+
+type CallOptions = Pick<LambdaCall, 'outlastsInterruption'>
 
 /** The calls to Lambda that a deployment makes. They throw `CommandError`. */
 export class LambdaApi {
@@ -20,34 +31,49 @@ export class LambdaApi {
     this.#signal = io.signal
   }
 
-  /** The version behind the function's alias. There is none if either was deleted. */
-  async readAlias({ arn, alias }: LambdaFunction): Promise<string | undefined> {
-    const call = this.#describe('GetAlias', arn)
+  /** There is none if the function or its alias was deleted. This works after an interruption. */
+  async readAlias({ arn, alias }: LambdaFunction): Promise<Alias | undefined> {
+    if (alias === undefined) return { version: LATEST, weights: {}, revision: undefined }
+    const call = this.#describe('GetAlias', arn, { outlastsInterruption: true })
     const found = await this.#client
       .call(call, (lambda, options) => lambda.getAlias({ FunctionName: arn, Name: alias }, options))
       .catch((thrown: Error) => {
         if (getStatus(thrown.cause) !== 404) throw thrown
       })
     if (found === undefined) return undefined
-    if (found.FunctionVersion !== undefined) return found.FunctionVersion
-    throw new CommandError(`${call.what}: the response names no version`)
+    const { FunctionVersion: version, RoutingConfig, RevisionId: revision } = found
+    if (version === undefined) throw new CommandError(`${call.what}: the response names no version`)
+    const weights = Object.entries(RoutingConfig?.AdditionalVersionWeights ?? {})
+    return {
+      version,
+      revision,
+      weights: Object.fromEntries(weights.filter(([, each]) => each > 0)),
+    }
   }
 
-  async moveAlias({ arn, alias, version }: AtVersion): Promise<void> {
-    const input = { FunctionName: arn, Name: alias, FunctionVersion: version }
-    await this.#client.call(this.#describe('UpdateAlias', arn), (lambda, options) =>
-      lambda.updateAlias(input, options),
-    )
+  /** Returns false if the alias has changed since that revision. This works after an interruption. */
+  moveAlias({ arn, alias, version }: AtVersion, revision: string | undefined): Promise<boolean> {
+    const input = { FunctionName: arn, Name: alias, FunctionVersion: version, RevisionId: revision }
+    const call = this.#describe('UpdateAlias', arn, { outlastsInterruption: true })
+    return this.#client
+      .call(call, (lambda, options) => lambda.updateAlias(input, options))
+      .then(
+        () => true,
+        (thrown: Error) => {
+          if (getStatus(thrown.cause) === 412) return false
+          throw thrown
+        },
+      )
   }
 
   /** Throws `VersionDown` if the version itself crashes or cannot start. */
-  async invoke(invoked: AtVersion, body: object): Promise<unknown> {
+  async invoke(invoked: AtVersion, body: object, options: CallOptions = {}): Promise<unknown> {
     const { arn, version } = invoked
     const FunctionName = version === LATEST ? arn : `${arn}:${version}`
     const input = { FunctionName, Payload: JSON.stringify(body) }
     const result = await this.#client
-      .call(this.#describe('InvokeFunction', FunctionName), async (lambda, options) => {
-        const { Payload } = await lambda.invoke(input, options)
+      .call(this.#describe('InvokeFunction', FunctionName, options), async (lambda, abort) => {
+        const { Payload } = await lambda.invoke(input, abort)
         return JSON.parse(Payload?.transformToString() || 'null')
       })
       .catch((thrown: Error) => {
@@ -59,8 +85,13 @@ export class LambdaApi {
     throw new VersionDown(`${toName(invoked)} has crashed or timed out: its log has the error`)
   }
 
-  #describe(action: string, arn: string) {
+  #describe(action: string, arn: string, { outlastsInterruption = false }: CallOptions) {
     const { region } = parseArn(arn)
-    return { what: `lambda:${action} on ${arn}`, region, signal: this.#signal }
+    return {
+      what: `lambda:${action} on ${arn}`,
+      region,
+      signal: this.#signal,
+      outlastsInterruption,
+    }
   }
 }

@@ -15,6 +15,8 @@ const CALL_TIMEOUT_MS = 60_000
  * 45 seconds: longer than a rollout throttles the functions, or a new version stays pending.
  */
 const ATTEMPTS = 10
+/** How often a call is sent for a user who has pressed Ctrl-C, and waits. That lasts 3 seconds. */
+const LAST_ATTEMPTS = 6
 /** The pause after a failed call doubles from the first to the longest. Milliseconds. */
 const FIRST_PAUSE_MS = 100
 const LONGEST_PAUSE_MS = 15_000
@@ -23,8 +25,9 @@ export interface LambdaCall {
   /** How a message names the call, such as `lambda:GetAlias on ARN`. */
   what: string
   region: string
-  /** Without it, the call goes on after Ctrl-C. */
-  signal?: AbortSignal | undefined
+  signal: AbortSignal
+  /** The call is made after Ctrl-C too, but then repeated only a few times. */
+  outlastsInterruption?: boolean
   attempts?: number
   timeoutMs?: number
 }
@@ -43,18 +46,19 @@ export class LambdaClient {
 
   /** Repeats the call after a transient error. Throws `CommandError`, whose cause is the SDK's error. */
   async call<Result>(call: LambdaCall, send: Send<Result>): Promise<Result> {
-    const { signal = new AbortController().signal, attempts = this.#attempts } = call
+    const { attempts = this.#attempts, timeoutMs = CALL_TIMEOUT_MS } = call
+    const signal = call.outlastsInterruption ? new AbortController().signal : call.signal
     const lambda = await this.#open(call.region)
     for (let attempt = 1; ; attempt++) {
       try {
-        const { timeoutMs = CALL_TIMEOUT_MS } = call
         return await withTimeout(signal, timeoutMs, 'Lambda', async (abortSignal) => {
           await loadCredentials(lambda)
           return send(lambda, { abortSignal })
         })
       } catch (cause) {
         refuseInterrupted(signal)
-        if (attempt >= attempts || !isTransient(cause))
+        const isLast = attempt >= attempts || (call.signal.aborted && attempt >= LAST_ATTEMPTS)
+        if (isLast || !isTransient(cause))
           throw new CommandError(`${call.what}: ${describeLambdaError(cause)}`, { cause })
       }
       const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** (attempt - 1), LONGEST_PAUSE_MS)

@@ -1,17 +1,19 @@
 import * as z from 'zod'
-import { refuseInterrupted } from '#cli/common/errors.ts'
+import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { getRegion } from '#functions/adapters/aws/client.ts'
-import type { AwsChoices } from '../aws-choices.ts'
 import type { Job } from '../job.ts'
 import { LambdaClient } from './client.ts'
+import type { LambdaFunction } from './functions.ts'
+import type { LambdaTemplate } from './template.ts'
 
 /** Lambda lets no function reserve the last 100 concurrent executions of an account's region. */
 const ALWAYS_UNRESERVED = 100
 /** What both templates reserve by default for each function that API servers call. */
 const DEFAULT_RESERVED = 50
-/** Milliseconds. The result is only advice, so a deployment does not wait long for it. */
+/** The quota of an established account. Only with less is it worth a plan to see what is reserved. */
+const USUAL_QUOTA = 1000
+/** Milliseconds. A deployment goes on without the quota, so it does not wait long for it. */
 const TIMEOUT_MS = 5000
 
 const SETTINGS = z.object({
@@ -30,38 +32,53 @@ const RESERVE_NONE = {
 }
 
 /**
- * Warns if the account's concurrency is too low for the functions. It stops nothing: the project may
- * reserve less than the default, and Terraform's provider may log in to another account.
+ * Warns if the account's concurrency is too low for the functions. It throws before a first deployment
+ * whose reservations cannot fit, which would fail only after it has made keys that are hard to delete.
  */
-export async function warnOfLowQuota(
+export async function checkQuota(
   { io, config, isRepeat }: Job,
-  target: keyof typeof RESERVE_NONE,
-  { profile, region = config.kms.region ?? getRegion(io.env) }: AwsChoices = {},
+  template: Pick<LambdaTemplate<LambdaFunction>, 'target' | 'profile' | 'region' | 'readReserved'>,
+  deployed: readonly LambdaFunction[] | undefined,
 ): Promise<void> {
   if (isRepeat) return
-  const limit =
-    region === undefined ? 'the config has no kms.region' : await readLimit(io, profile, region)
-  if (typeof limit === 'string') {
-    io.err(`note: the account's Lambda concurrency was not checked: ${limit}\n`)
-    return
-  }
-  const hasImageReview = config.clusters.some((each) => each.imageReview !== undefined)
-  const names = ['mutate', 'validate', ...(hasImageReview ? ['image-review'] : [])]
-  const needed = ALWAYS_UNRESERVED + DEFAULT_RESERVED * names.length
+  const skip = (why: string) =>
+    io.err(`note: the account's Lambda concurrency was not checked: ${why}\n`)
+  const { target, profile, region = config.kms.region ?? getRegion(io.env) } = template
+  if (region === undefined) return skip('the config has no kms.region')
+  const limit = await readLimit(io, profile, region)
+  if (typeof limit === 'string') return skip(limit)
   const { ConcurrentExecutions: quota, UnreservedConcurrentExecutions: unreserved } = limit
   // After the first deployment, the functions' own reservations are missing from `unreserved`.
-  const isFirst = findPlaceholders(config).some((each) => each.path === 'endpoint')
+  const isFirst = deployed?.length === 0
   const available = isFirst ? unreserved : quota
+  const reserved =
+    isFirst && available < USUAL_QUOTA ? await template.readReserved(region) : undefined
+  const hasImageReview = config.clusters.some((each) => each.imageReview !== undefined)
+  const names = ['mutate', 'validate', ...(hasImageReview ? ['image-review'] : [])]
+  // A project that reserves nothing needs as many executions as one that does.
+  const needed = ALWAYS_UNRESERVED + (reserved || DEFAULT_RESERVED * names.length)
   if (available >= needed) return
   const left = available < quota ? `, of which ${available} are unreserved` : ''
-  io.err(
-    [
-      `warning: this AWS account may run ${quota} Lambda executions at once in ${region}${left}. Above the limit, Lambda answers 429, and clusters refuse Pods.`,
-      `  Ask Service Quotas to raise Lambda's "Concurrent executions" to at least ${quota - available + needed}. Until then:`,
-      `  - Reserving the default of ${DEFAULT_RESERVED} for each function fails, so ${RESERVE_NONE[target](names)}.`,
-      '  - Set `webhooks.forceIgnore: true` for each cluster. A throttled call then admits the Pod unchecked.\n',
-    ].join('\n'),
-  )
+  const account = `this AWS account may run ${quota} Lambda executions at once in ${region}${left}`
+  const raise = `  Ask Service Quotas to raise Lambda's "Concurrent executions" to at least ${quota - available + needed}. Until then:`
+  const reserveNone = RESERVE_NONE[target](names)
+  const failOpen =
+    '  - Set `webhooks.forceIgnore: true` for each cluster. A throttled call then admits the Pod unchecked.'
+  if (reserved) {
+    const why = `nothing was deployed, because the functions would reserve ${reserved} executions, but ${account}, and Lambda keeps ${ALWAYS_UNRESERVED} unreserved.`
+    throw new CommandError([why, raise, `  - Reserve none: ${reserveNone}.`, failOpen].join('\n'))
+  }
+  const lines = [
+    `warning: ${account}. Above the limit, Lambda answers 429, and clusters refuse Pods.`,
+    raise,
+    ...(reserved === undefined
+      ? [
+          `  - Reserving the default of ${DEFAULT_RESERVED} for each function fails, so ${reserveNone}.`,
+        ]
+      : []),
+    failOpen,
+  ]
+  io.err(`${lines.join('\n')}\n`)
 }
 
 /** Calls GetAccountSettings, and returns the limits or why it could not read them. */

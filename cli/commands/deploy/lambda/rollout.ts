@@ -1,86 +1,159 @@
+import { rm } from 'node:fs/promises'
+import path from 'node:path'
+import { REQUIREMENTS_FILE } from '#cli/common/build/requirements/types.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Job } from '../job.ts'
-import { CHECKED, type Rollout, type Version } from '../rollout.ts'
+import type { NewVersion, Rollout, Version } from '../rollout.ts'
+import {
+  describeRoutes,
+  meetsOtherDeployment,
+  readAliases,
+  refuseMoved,
+  refuseSplitCalls,
+  waitForAliases,
+} from './aliases.ts'
 import { LambdaApi } from './api.ts'
-import { type AtVersion, LATEST, type LambdaFunction, toName } from './functions.ts'
+import { type AtVersion, LATEST, type LambdaFunction } from './functions.ts'
+import { moveAliases } from './move.ts'
+import { checkQuota } from './quota.ts'
+import { describeReplaced } from './replaced.ts'
+import type { LambdaTemplate } from './template.ts'
+import { toVersion } from './version.ts'
 
 /** IAM takes a few seconds to apply a changed policy. Milliseconds. */
 const IAM_DELAY_MS = 10_000
 
-/** What differs between Terraform and CloudFormation. */
-export interface LambdaTemplate<Deployed extends LambdaFunction> {
-  listFunctions(): Promise<Deployed[]>
-  /** Runs the tool, which leaves the aliases of `kept` on those versions, with their rights. */
-  apply(kept: readonly AtVersion<Deployed>[]): Promise<void>
-  /** Moves the aliases to these versions, and takes away the rights that were kept. */
-  promote(functions: readonly AtVersion<Deployed>[], api: LambdaApi): Promise<void>
-}
-
 /** Publishes new versions, which direct invocations can check before the aliases move. */
-export function openLambdaRollout<Deployed extends LambdaFunction>(
-  job: Job,
-  template: LambdaTemplate<Deployed>,
-  profile?: string,
-): Rollout {
-  const api = new LambdaApi(job.io, profile)
-  let serving: AtVersion<Deployed>[] = []
-  let kept: AtVersion<Deployed>[] = []
+export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
+  /** True once the tool has run to its end. */
+  isApplied = false
+  /** Why the new version got traffic before its check, although the serving one was to keep it. */
+  bypass: string | undefined
 
-  // Lambda is asked and not the tool, because somebody may have moved an alias by hand.
-  async function readAliases(functions: readonly Deployed[]) {
-    const read = async (each: Deployed) => {
-      const version = each.alias === undefined ? LATEST : await api.readAlias(each)
-      return version === undefined ? [] : [{ ...each, version }]
+  readonly #job: Job
+  readonly #template: LambdaTemplate<Listed>
+  readonly #api: LambdaApi
+  readonly #isGated: boolean
+  /** The functions as the tool has last listed them. */
+  #functions: Listed[] | undefined
+  #serving: AtVersion<Listed>[] | undefined
+  #kept: AtVersion<Listed>[] = []
+  /** `open`: the tool's plain command would deploy the build. `settled`: nothing is left to protect. */
+  #build: 'open' | 'held' | 'settled'
+
+  constructor(job: Job, template: LambdaTemplate<Listed>) {
+    this.#job = job
+    this.#template = template
+    this.#api = new LambdaApi(job.io, template.profile)
+    this.#isGated = job.config.deployCheck === 'stop'
+    this.#build = this.#isGated ? 'open' : 'settled'
+  }
+
+  async findServing(): Promise<Version | undefined> {
+    this.#functions = await this.#template.listFunctions()
+    let routes = await readAliases(this.#api, this.#functions)
+    if (this.#isGated) {
+      // A deployment can compare itself with one version only, and keep only one serving.
+      refuseSplitCalls(routes)
+      routes = await waitForAliases(this.#job.io, this.#api, this.#functions)
+      // The build is held from here on, so that it stays held if this process is killed.
+      if (routes.length > 0) await this.#template.hold(routes)
+      this.#build = routes.length > 0 ? 'held' : 'settled'
     }
-    return (await Promise.all(functions.map(read))).flat()
+    this.#serving = routes
+    return routes.length === 0 ? undefined : toVersion(this.#api, routes)
   }
 
-  return {
-    async findServing() {
-      serving = await readAliases(await template.listFunctions())
-      return serving.length === 0 ? undefined : toVersion(api, serving)
-    },
-    async deploy(keepsServing) {
-      const hasAliases = serving.every(({ alias }) => alias !== undefined)
-      if (keepsServing && !hasAliases) {
-        job.io.err(
-          'warning: the functions have no alias, so the new version gets traffic before it is checked (docs/guides/aws.md#keep-the-urls)\n',
-        )
-      }
-      kept = keepsServing && hasAliases ? serving : []
-      await template.apply(kept)
-    },
-    async findNew() {
-      const functions = await template.listFunctions()
-      if (functions.length === 0) return undefined
-      const published = functions.map((each) => ({ ...each, version: each.latest ?? LATEST }))
-      const version = { ...toVersion(api, published), settleMs: IAM_DELAY_MS }
-      // A saved plan, or a module that reads another build, moves the aliases all the same.
-      const hasMoved = (await readAliases(functions)).some(({ arn, version }) =>
-        kept.some((each) => each.arn === arn && each.version !== version),
-      )
-      if (kept.length === 0 || hasMoved) return version
-      return { ...version, promote: () => template.promote(published, api) }
-    },
+  async readServing(): Promise<string | undefined> {
+    const functions = this.#functions?.length
+      ? this.#functions
+      : await this.#template.listFunctions({ cleansUp: true })
+    return describeRoutes(await readAliases(this.#api, functions)) || undefined
   }
-}
 
-function toVersion(api: LambdaApi, functions: readonly AtVersion[]): Version {
-  const called = functions.filter(({ kind }) => kind !== 'controller')
-  return {
-    name: called.map(toName).join(', '),
-    describe: () => Promise.all(called.map((each) => api.invoke(each, { countersign: 'trusted' }))),
-    async send({ name: cluster }, pod) {
-      const ask = async (each: AtVersion) =>
-        CHECKED.parse(await api.invoke(each, { countersign: 'check', cluster, pod }))
-      // The function for image reviews takes no Pod.
-      const replies = await Promise.all(
-        called.filter(({ kind }) => kind !== 'image-review').map(ask),
+  async deploy(keepsServing: boolean): Promise<void> {
+    await checkQuota(this.#job, this.#template, this.#functions)
+    const serving = this.#isGated && this.#serving ? await this.#confirmServing(this.#serving) : []
+    const hasAliases = serving.every(({ alias }) => alias !== undefined)
+    if (keepsServing && !hasAliases) {
+      this.#job.io.err(
+        'warning: the functions have no alias, so the new version gets traffic before it is checked (docs/guides/aws.md#keep-the-urls)\n',
       )
-      return {
-        allowed: replies.every(({ allowed }) => allowed),
-        message: replies.find(({ message }) => message)?.message ?? '',
-        warnings: replies.map(({ warnings }) => warnings).join('\n'),
-      }
-    },
+    }
+    this.#kept = keepsServing && hasAliases ? serving : []
+    await this.#template.apply(this.#kept)
+    this.isApplied = true
+  }
+
+  /** Minutes may have passed since `findServing`, in which others have deployed, or changed the roles. */
+  async #confirmServing(before: readonly AtVersion[]): Promise<AtVersion<Listed>[]> {
+    this.#functions = await this.#template.listFunctions()
+    const routes = await readAliases(this.#api, this.#functions)
+    if (routes.some(({ arn }) => !before.some((each) => each.arn === arn)))
+      throw meetsOtherDeployment('created functions')
+    refuseMoved(routes, before)
+    return routes
+  }
+
+  async findNew(): Promise<NewVersion | undefined> {
+    const functions = await this.#template.listPublished()
+    this.#functions = functions
+    if (functions.length === 0) return undefined
+    const published = functions.map((each) => ({ ...each, version: each.latest ?? LATEST }))
+    const version = { ...toVersion(this.#api, published), settleMs: IAM_DELAY_MS }
+    this.bypass = describeReplaced(this.#job.config, this.#serving ?? [], functions)
+    const routes = await readAliases(this.#api, functions)
+    refuseMoved(routes, this.#kept.length > 0 ? [...this.#kept, ...published] : published)
+    const isAt = (versions: readonly AtVersion[], { arn, version }: AtVersion) =>
+      versions.some((each) => each.arn === arn && each.version === version)
+    const kept = routes.filter(({ arn }) => this.#kept.some((each) => each.arn === arn))
+    const isStaged = kept.some((each) => !isAt(published, each))
+    if (!kept.every((each) => isAt(this.#kept, each))) {
+      this.bypass ??=
+        'the aliases were moved before the new version was checked, by another deployment or by a tool that ignores which versions have to go on serving. Run `countersign status` now'
+    }
+    if (kept.length > 0 && (isStaged || this.bypass === undefined))
+      return { ...version, promote: () => this.#promote(published) }
+    await this.#settle()
+    return version
+  }
+
+  async #promote(checked: readonly AtVersion<Listed>[]): Promise<void> {
+    const { io } = this.#job
+    const serving = this.#kept
+    const waitForChecked = async () =>
+      refuseMoved(await waitForAliases(io, this.#api, checked), checked)
+    refuseMoved(await readAliases(this.#api, checked), [...serving, ...checked])
+    await this.#template.promote({
+      serving,
+      checked,
+      moveAliases: async () => {
+        refuseInterrupted(io.signal)
+        await moveAliases(this.#api, serving, checked)
+        // The build has passed, but until Lambda has finished, the previous version needs its rights.
+        await this.#template.hold(checked)
+        this.#build = 'settled'
+        await waitForChecked()
+      },
+    })
+    await waitForChecked()
+    await this.#settle()
+  }
+
+  async #settle(): Promise<void> {
+    this.#build = 'settled'
+    await this.#template.release()
+  }
+
+  async discard(): Promise<void> {
+    const { io, folder } = this.#job
+    const build = this.#build
+    if (build === 'settled') return
+    this.#build = 'settled'
+    // Without the serving versions, nothing can be held. Neither template deploys without this file.
+    if (build === 'open') await rm(path.join(folder, 'dist', REQUIREMENTS_FILE), { force: true })
+    io.err(
+      `note: a plain \`${this.#template.plainCommand}\` does not give this build traffic. After the next \`npm run build\`, it deploys without a check again.\n`,
+    )
   }
 }

@@ -1,0 +1,43 @@
+import * as z from 'zod'
+import { findRevoked } from '#shared/deployment/trusted.ts'
+import { CHECKED, type Version } from '../rollout.ts'
+import type { LambdaApi } from './api.ts'
+import { type AtVersion, isCalled, toName } from './functions.ts'
+
+const ANSWERS = z.array(
+  z.object({ trusted: z.array(z.object({ id: z.string(), name: z.string() })) }),
+)
+
+/** One version of each function, which `deploy` asks by direct invocations. */
+export function toVersion(api: LambdaApi, functions: readonly AtVersion[]): Required<Version> {
+  const called = functions.filter(isCalled)
+  return {
+    name: called.map(toName).join(', '),
+    describe: () => Promise.all(called.map((each) => api.invoke(each, { countersign: 'trusted' }))),
+    async send({ name: cluster }, pod) {
+      const ask = async (each: AtVersion) =>
+        CHECKED.parse(await api.invoke(each, { countersign: 'check', cluster, pod }))
+      // The function for image reviews takes no Pod.
+      const replies = await Promise.all(
+        called.filter(({ kind }) => kind !== 'image-review').map(ask),
+      )
+      return {
+        allowed: replies.every(({ allowed }) => allowed),
+        message: replies.find(({ message }) => message)?.message ?? '',
+        warnings: replies.map(({ warnings }) => warnings).join('\n'),
+      }
+    },
+  }
+}
+
+/** The names of what `before` accepts and `after` does not. Undefined if either cannot say. */
+export async function listRevoked(
+  api: LambdaApi,
+  before: AtVersion,
+  after: AtVersion,
+): Promise<string[] | undefined> {
+  const ask = (each: AtVersion) =>
+    api.invoke(each, { countersign: 'trusted' }, { outlastsInterruption: true }).catch(() => null)
+  const [old, next] = ANSWERS.safeParse(await Promise.all([before, after].map(ask))).data ?? []
+  return old && next && findRevoked(old.trusted, next.trusted)
+}
