@@ -17,12 +17,15 @@ export interface ControllerNamespace {
   isOwn: boolean
 }
 
-/** The labels of a namespace that nobody has labelled. No real one has an empty name. */
+/**
+ * The labels of a new namespace. The empty name matches no selector that names a real namespace.
+ */
 const NEW_NAMESPACE = { [NAMESPACE_NAME_LABEL]: '' }
 
 /**
- * The namespaces of other admission controllers whose webhooks fail closed on new Pods, as far as
- * the safe selectors of this platform still cover them. Only an administrator can make a webhook.
+ * The namespaces of other admission controllers whose webhooks fail closed on new Pods, unless this
+ * platform's safe selectors already leave them out. A tenant cannot fake such a controller, because
+ * only an administrator can create a webhook.
  */
 export async function findControllerNamespaces(
   client: KubeClient,
@@ -45,14 +48,15 @@ export async function findControllerNamespaces(
         .map(({ webhook, reach }) => ({
           namespace: name,
           webhook: stringAt(webhook, 'name'),
-          isOwn: name !== 'default' && gets(reach, NEW_NAMESPACE) && !gets(reach, labels),
+          isOwn:
+            name !== 'default' && selectsPod(reach, NEW_NAMESPACE) && !selectsPod(reach, labels),
         }))
       return here.find(({ isOwn }) => isOwn) ?? here[0] ?? []
     })
     .sort((a, b) => compareTexts(a.namespace, b.namespace))
 }
 
-/** True if the webhook gets a Pod without labels in a namespace with these. */
-function gets({ namespaceSelector, objectSelector }: WebhookReach, labels: Labels): boolean {
+/** True if the webhook gets a Pod without labels in a namespace that has these labels. */
+function selectsPod({ namespaceSelector, objectSelector }: WebhookReach, labels: Labels): boolean {
   return matchesLabels(namespaceSelector, labels) && matchesLabels(objectSelector, {})
 }

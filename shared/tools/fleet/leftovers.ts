@@ -21,10 +21,10 @@ import {
 
 // Finds and deletes what Countersign has in a cluster besides its webhooks.
 
-/** Reports that are deleted at once. */
+/** How many reports are deleted at once. */
 const CONCURRENT_DELETIONS = 8
 
-/** What `rbac` printed before its objects had labels. */
+/** The names of the objects that `countersign rbac` printed before they had labels. */
 const UNLABELLED = /^countersign-(controller|events|pull-secrets)(-policies)?$/
 
 /** The accounts that Kubernetes and OpenShift put into every namespace, and their Secrets. */
@@ -32,16 +32,16 @@ const BUILT_IN =
   /^(default|builder|deployer)$|^(default|builder|deployer|countersign-.+)-(dockercfg|token)-[a-z0-9]{5}$/
 
 export interface Leftovers {
-  /** In the order in which they are deleted. */
+  /** The objects are in the order in which they are deleted. */
   objects: Manifest[]
   reports: number
-  /** Set if another deployment calls from this cluster, whose reports cannot be told from ours. */
+  /** True if the cluster also calls another deployment, whose reports cannot be told from ours. */
   isShared: boolean
   /** A sentence for each thing that stays. */
   kept: string[]
 }
 
-/** `others` has the cluster's names in the webhooks of other deployments. */
+/** Finds the leftovers. `others` has the names under which other deployments know this cluster. */
 export async function findLeftovers(
   client: KubeClient,
   cluster: string,
@@ -67,13 +67,13 @@ export async function findLeftovers(
     labelSelector,
     fieldSelector: `metadata.name=${OWN_NAMESPACE},status.phase=Active`,
   })
-  const [stranger] = namespaces.length === 0 ? [] : await listStrangers(client, objects)
+  const [foreign] = namespaces.length === 0 ? [] : await listForeignObjects(client, objects)
   return {
-    objects: [...objects, ...(stranger ? [] : namespaces)],
+    objects: [...objects, ...(foreign ? [] : namespaces)],
     reports: (await listReports(client)).length,
     isShared: false,
-    kept: stranger
-      ? [`namespace ${OWN_NAMESPACE} stays, because it has ${describeManifest(stranger)}`]
+    kept: foreign
+      ? [`namespace ${OWN_NAMESPACE} stays, because it has ${describeManifest(foreign)}`]
       : [],
   }
 }
@@ -90,8 +90,11 @@ async function listUnlabelled(client: KubeClient): Promise<Manifest[]> {
   return (await Promise.all(lists)).flat().filter(({ metadata }) => UNLABELLED.test(metadata.name))
 }
 
-/** What would be lost with our namespace, and is not ours. */
-async function listStrangers(client: KubeClient, own: readonly Manifest[]): Promise<Manifest[]> {
+/** Lists other people's objects that deleting our namespace would delete too. */
+async function listForeignObjects(
+  client: KubeClient,
+  own: readonly Manifest[],
+): Promise<Manifest[]> {
   const names = own.map(describeManifest)
   const kinds = ['Pod', 'PersistentVolumeClaim', 'Secret', 'ServiceAccount']
   const lists = await Promise.all(
@@ -124,7 +127,10 @@ async function listReports(
   return reports.flat()
 }
 
-/** The reports are listed again once nobody may write them any more. */
+/**
+ * Deletes the accounts first and then lists the reports again, so that no new report is left
+ * behind.
+ */
 export async function removeLeftovers(
   client: KubeClient,
   { objects, isShared }: Leftovers,
@@ -139,7 +145,7 @@ export async function removeLeftovers(
   )
 }
 
-/** The GitOps tool that keeps an object as Git has it, if any. */
+/** Names the GitOps tool that manages an object, if there is one. */
 export function findGitOpsOwner(object: JsonObject): 'Flux' | 'Argo CD' | undefined {
   const keys = ['labels', 'annotations'].flatMap((field) =>
     Object.keys(objectAt(object, 'metadata', field)),

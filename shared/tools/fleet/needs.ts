@@ -10,7 +10,7 @@ import {
 /** One entry of `resources` in a rule of a ValidatingPolicy. */
 export interface ResourceNeed {
   policy: CompiledPolicy
-  /** The rule, with this entry alone. */
+  /** The rule, with this entry as its only resource. */
   rule: ResourceRule
   /** A plural name, or `*`. */
   resource: string

@@ -14,7 +14,9 @@ export interface PluginNamespace {
   isWellKnown: boolean
 }
 
-/** By namespace: the plugin that installs itself there, and the name of its workload. */
+/**
+ * For each namespace, this has the plugin that installs itself there, and the name of its workload.
+ */
 const WELL_KNOWN = new Map<string, readonly [plugin: string, workload: RegExp]>([
   ['calico-apiserver', ['Calico', /^calico-apiserver$/]],
   ['calico-system', ['Calico', /^calico-node$/]],
@@ -34,8 +36,8 @@ const WELL_KNOWN = new Map<string, readonly [plugin: string, workload: RegExp]>(
 
 /**
  * The namespaces of network, DNS and storage plugins that the safe selectors of this platform still
- * cover. Anybody can give a workload a plugin's name or volumes, so one is well known only if a
- * ClusterRoleBinding, which no tenant can make, names its service account.
+ * cover. Anybody can give a workload a plugin's name or volumes, so a plugin counts as well known
+ * only if a ClusterRoleBinding, which no tenant can make, names its service account.
  */
 export async function findPluginNamespaces(
   client: KubeClient,

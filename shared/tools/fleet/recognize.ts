@@ -10,8 +10,8 @@ export { findPluginNamespaces, type PluginNamespace } from './plugins.ts'
 const ADMISSION = '/apis/admissionregistration.k8s.io/v1'
 
 /**
- * The platform of a cluster, if it shows one, and its version as `1.34`. What the login may not
- * read shows nothing. Throws if the cluster does not answer.
+ * The platform of a cluster, if it shows one, and its version as `1.34`. Signs that the login may
+ * not read are ignored. Throws if the cluster does not answer.
  */
 export async function recognizeCluster(
   client: KubeClient,
@@ -22,7 +22,7 @@ export async function recognizeCluster(
   return { ...(platform && { platform }), kubernetes }
 }
 
-/** Every platform of which the cluster shows the signs, in the order of the table. */
+/** Lists every platform whose signs the cluster shows, in the order of `PLATFORMS`. */
 export async function listShownPlatforms(
   client: KubeClient,
   server?: URL,
@@ -38,7 +38,7 @@ export async function listShownPlatforms(
   return { platforms: names.filter((name) => PLATFORMS[name].isShownBy(signs)), kubernetes }
 }
 
-/** The API server's whole version, and its start as `1.34`. */
+/** The API server's whole version, and its minor version, such as `1.34`. */
 export async function readVersion(
   client: KubeClient,
 ): Promise<{ version: string; kubernetes: string }> {

@@ -16,8 +16,8 @@ export interface UnverifiedRewrite {
 }
 
 /**
- * Finds the MutatingPolicies that take images out of their image policy, by trying each on a Pod for
- * each glob. Nothing is looked up. `now` is epoch milliseconds.
+ * Finds the MutatingPolicies that rewrite an image so that its image policy no longer covers it.
+ * Each is tried on a test Pod for each glob, without any lookup. `now` is epoch milliseconds.
  */
 export async function findUnverifiedRewrites(
   policies: readonly CompiledPolicy[],
@@ -56,7 +56,10 @@ interface TestPod {
   image: string
 }
 
-/** The finding of a policy that runs among those of these names, or among all of its kind. */
+/**
+ * Runs the named MutatingPolicies, or all of this kind if none is named, and returns this one's
+ * finding.
+ */
 async function mutate(
   instance: InstanceState,
   { kind, name }: CompiledPolicy,
@@ -87,7 +90,7 @@ function createInstance(policies: readonly CompiledPolicy[], now: number): Insta
   })
 }
 
-/** The policy for every namespace and label. An image policy also loses its match conditions. */
+/** Removes the policy's selectors. An image policy also loses its match conditions. */
 function withoutConditions(policy: CompiledPolicy): CompiledPolicy {
   const { namespaceSelector: _, objectSelector: __, ...matchConstraints } = policy.matchConstraints
   return { ...policy, matchConstraints, ...(isImagePolicy(policy) && { matchConditions: [] }) }

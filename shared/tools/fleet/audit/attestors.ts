@@ -8,7 +8,10 @@ type Verifiers = Map<string, KeyVersion | undefined>
 
 /** Counts which attestors and key versions verify which running digests, over all clusters. */
 export class AttestorTally {
-  /** By policy, digest and attestation; the empty name stands for the signature. */
+  /**
+   * The keys are the policy, the digest and the attestation. The empty name stands for the
+   * signature.
+   */
   readonly #verified = new Map<string, Map<string, Map<string, Verifiers>>>()
 
   add({ policy, digest, attestation = '', attestor, keyVersion }: Evidence): void {
@@ -19,13 +22,17 @@ export class AttestorTally {
     )
     const kinds = getOrAdd(digests, digest, () => new Map<string, Verifiers>())
     const verifiers = getOrAdd(kinds, attestation, (): Verifiers => new Map())
-    // Each repository has its own signatures of a digest, and the copy with the oldest decides.
+    // Each repository has its own signatures of a digest. The copy with the oldest key version
+    // counts, because that copy would fail first.
     const known = verifiers.get(attestor)
     if (known === undefined || (keyVersion?.rank ?? 0) > known.rank)
       verifiers.set(attestor, keyVersion)
   }
 
-  /** An image depends on an attestor alone if no other verifies its signature, or an attestation. */
+  /**
+   * Counts the images of each attestor. An image depends on an attestor alone if no other attestor
+   * verifies its signature, or one of its attestations.
+   */
   count(policy: CompiledPolicy): AttestorUse[] {
     const key = policyKey(policy)
     const images = [...(this.#verified.get(key)?.values() ?? [])].map((each) => [...each.values()])

@@ -30,7 +30,7 @@ import { addWarnings } from './warnings.ts'
 import { markNew } from './what-if.ts'
 import { type EvaluatedPod, groupByOwner } from './workloads.ts'
 
-/** Templates whose Pods are made and wait at once: enough to keep those Pods' turns filled. */
+/** How many templates are processed at once: enough to keep the evaluation of their Pods busy. */
 const CONCURRENT_TEMPLATES = 8 * CONCURRENT_PODS
 
 export interface ClusterOptions extends DigestPorts, ListingOptions {
@@ -154,7 +154,7 @@ async function evaluatePod(
   }
 }
 
-/** A break-glass label will be removed, so a what-if has to know what is denied then. */
+/** A break-glass label is temporary, so a what-if has to know what will be denied without it. */
 function isEvaluatedAnyway({ isBreakGlass }: Exclusion, isWhatIf: boolean): boolean {
   return isWhatIf && isBreakGlass === true
 }
@@ -187,7 +187,7 @@ async function evaluateTemplates(
   return pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
     const { namespace, sample } = template
     if (sample && !mutate && isSampleEnough && isShownBySample(template)) {
-      // A finding in what runs hides whether the Pod could restart.
+      // A finding about the running Pod does not show whether a new Pod would be admitted.
       const { verdict } = await evaluatePod({ ...sample, stored: undefined }, run)
       if (verdict.findings.length === 0) return { template, verdict, validated: [], isShown: true }
     }
@@ -210,7 +210,7 @@ async function evaluateTemplates(
   })
 }
 
-/** Judges the ReplicaSet or Job that a controller would create, by both kinds of policy. */
+/** Evaluates the ReplicaSet or Job that a controller would create, by both kinds of policy. */
 async function evaluateOwned(
   owned: StoredObject,
   run: AuditRun,
@@ -218,7 +218,7 @@ async function evaluateOwned(
   const { kind } = owned.self
   const validated = await evaluateObjects([owned], run)
   const verified = await evaluateObjects([owned], { ...run, evaluateObject: run.evaluateByImages })
-  // What an image policy passes or skips shows in the Pod.
+  // Passes and skips of image policies are already reported for the Pod.
   const findings = verified
     .flatMap(({ verdict }) => verdict.findings)
     .filter(({ type }) => type === 'fail' || type === 'unknown')
@@ -248,7 +248,7 @@ function evaluateObjects(
   )
 }
 
-/** Returns a function that judges each group once. */
+/** Returns a function that evaluates each group once. */
 function createGroupEvaluator({ plan, current, share }: SharedPlan, options: ClusterOptions) {
   const evaluate = dropNeedlessSkips(plan, (each) => createPodEvaluator(each, options))
   const before = current && { plan: current, evaluate: createPodEvaluator(current, options) }
@@ -270,7 +270,9 @@ function createGroupEvaluator({ plan, current, share }: SharedPlan, options: Clu
   }
 }
 
-/** ImagePolicyWebhook has no selectors, so its policies also judge what the webhooks leave out. */
+/**
+ * ImagePolicyWebhook has no selectors, so its policies also evaluate what the webhooks leave out.
+ */
 async function createReviewEvaluator({ name, reviewed }: AuditedCluster, options: ClusterOptions) {
   if (reviewed === undefined) return undefined
   const shared = await options.getPlan({ name, ...reviewed })

@@ -18,10 +18,10 @@ import { listTemplatePolicies } from './templates/pods.ts'
 export interface Contents {
   pods: readonly ListedPod[]
   templates: readonly Template[]
-  /** Undefined without a ValidatingPolicy. */
+  /** The objects that ValidatingPolicies match. It is undefined if there is no such policy. */
   objects: readonly StoredObject[] | undefined
   unlisted: readonly UnlistedResource[]
-  /** Those of `unlisted` that hide templates. */
+  /** The workload resources that could not be listed, so that their templates are unknown. */
   templateGaps: ListedTemplates['gaps']
   notInDump: readonly string[]
   namespaces: Namespaces
@@ -41,7 +41,7 @@ export async function listContents(
   const pods = await listPods(cluster, source, shared, (pod) => keepFinished(finished, pod))
   const finishObjects = plan.routes.length > 0 ? await startListingObjects(plan, source) : undefined
   await onPods(pods.length)
-  // These come after the Pods, so that the namespace and owner of a new Pod are among them.
+  // Owners and namespaces are listed after the Pods, so that those of a new Pod are included.
   const policies = listTemplatePolicies(shared)
   const options = { cluster: cluster.name, isWhatIf: current !== undefined }
   const needsTemplates = policies.length > 0 || cluster.replacements !== undefined
@@ -67,7 +67,7 @@ export async function listContents(
   }
 }
 
-/** A list that failed for ValidatingPolicies and for templates is named once. */
+/** Names a resource only once, even if both ValidatingPolicies and templates needed its list. */
 function mergeUnlisted(
   ofObjects: readonly UnlistedResource[],
   ofTemplates: readonly UnlistedResource[],

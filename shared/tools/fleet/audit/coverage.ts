@@ -13,10 +13,10 @@ import type { AuditedCluster } from './policies.ts'
 import type { PodFinding } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 
-/** Lists that the objects of one audit share: those of the whole cluster, and of a few namespaces. */
+/** How many lists are cached during one audit: enough for the cluster and a few namespaces. */
 const MAX_SHARED_LISTS = 16
 
-/** Why Pods are not judged. */
+/** Why Pods are not evaluated. */
 export type Exclusion = Pick<PodFinding, 'type' | 'message' | 'isBreakGlass'>
 
 export const OBJECT_EXCLUDED_BY_LABELS: Exclusion = {
@@ -47,7 +47,10 @@ export class Namespaces {
     return new Namespaces(new Map(entries), source.isDump)
   }
 
-  /** Why the webhooks are not called for a namespace. One that a dump lacks has no break-glass label. */
+  /**
+   * Says why the webhooks are not called for a namespace. If a dump lacks the namespace, it is
+   * assumed to have no break-glass label.
+   */
   findExclusion(name: string, cluster: AuditedCluster): Exclusion | undefined {
     const { webhooks } = cluster
     const type = 'not-covered'
@@ -74,19 +77,23 @@ export class Namespaces {
   }
 
   /** The labels of a namespace once a break-glass label is removed. Undefined if it was not listed. */
-  getLastingLabels(name: string): Labels | undefined {
+  getLabelsWithoutBreakGlass(name: string): Labels | undefined {
     const object = this.#objects.get(name)
     if (object === undefined) return undefined
     const { [BREAK_GLASS_LABEL]: _, ...labels } = labelsIn(object)
     return labels
   }
 
-  /** False if the selector leaves the namespace out, and not only for its break-glass label. */
+  /** False if the selector leaves the namespace out even without its break-glass label. */
   maySelect(selector: LabelSelector | undefined, name: string): boolean {
-    return matchesNamespace(selector, toRequestIn(name), this.getLastingLabels(name)) !== false
+    return (
+      matchesNamespace(selector, toRequestIn(name), this.getLabelsWithoutBreakGlass(name)) !== false
+    )
   }
 
-  /** A client for policies. It has these namespaces, and reads anything else through `api`. */
+  /**
+   * Returns a client for policies that serves these namespaces, and reads the rest through `api`.
+   */
   toClient(api: ClusterClient | undefined): ClusterClient {
     const namespace: ClusterSession['namespace'] = async (name) =>
       this.#objects.get(name) ?? refuse(this.#whyMissing())
@@ -118,7 +125,10 @@ export class Namespaces {
   }
 }
 
-/** Any other added term is drift, which a sync takes back, so the Pods that it hides are judged. */
+/**
+ * Says why the platform keeps a namespace from the webhooks. A selector term that somebody else has
+ * added is drift, which the next sync removes, so the Pods that it excludes are still audited.
+ */
 function explainPlatformExclusion(
   name: string,
   labels: Labels | undefined,
@@ -141,8 +151,8 @@ function toRequestIn(namespace: string): AdmissionRequest {
 }
 
 /**
- * Reads each list once. Otherwise a policy for unique hosts would list all Ingresses for each of
- * them. After a transient error, the next object asks again.
+ * Reads each list once. Otherwise a policy for unique hosts would list all Ingresses for every
+ * Ingress that it evaluates. After a transient error, the next object asks again.
  */
 function shareLists() {
   const lists = new Cache<Promise<JsonRecord>>(MAX_SHARED_LISTS)

@@ -22,7 +22,10 @@ export interface Discovery {
   failures: { group: string; version: string; message: string }[]
 }
 
-/** Asks an API server for the resources of these groups, or of all for `*`. That needs no rights. */
+/**
+ * Asks an API server for the resources of these groups, where `*` means all groups. Discovery needs
+ * no RBAC rights.
+ */
 export async function discoverResources(
   client: KubeClient,
   groups: ReadonlySet<string>,
@@ -55,7 +58,10 @@ export async function discoverResources(
   return found
 }
 
-/** The resources that a dump has objects of. A CRD in the dump knows a plural better than a guess. */
+/**
+ * The resources that a dump has objects of. A plural is taken from the CRD if the dump has one, and
+ * is guessed otherwise.
+ */
 export function discoverInDump(objects: readonly JsonObject[]): Discovery {
   const plurals = new Map<string, string>()
   for (const definition of objects.filter(({ kind }) => kind === 'CustomResourceDefinition')) {

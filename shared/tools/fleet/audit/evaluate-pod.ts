@@ -34,8 +34,8 @@ import type { PodFinding } from './report.ts'
 import {
   explainRestart,
   listRestartImages,
-  markDoubt,
-  markReplaceable,
+  noteNewPodPasses,
+  noteOperatorAssumption,
   type Replacement,
 } from './restart.ts'
 import { toFindings } from './running.ts'
@@ -43,10 +43,14 @@ import { type PodRun, type RunningResult, retryWithTags } from './same-content.t
 import { TagLookup } from './tags.ts'
 import { toTemplateFindings, withResolvedDigests } from './templates/findings.ts'
 
-/** The time for the calls about one Pod, milliseconds: two webhooks at the longest timeout. */
+/**
+ * How long the evaluation of one Pod may take, in milliseconds: twice the longest webhook timeout.
+ */
 export const POD_TIMEOUT_MS = 60_000
 
-/** Pods of one cluster that are judged at once: hides latency, and does not flood a registry. */
+/**
+ * How many Pods of one cluster are evaluated at once, to hide latency without flooding a registry.
+ */
 export const CONCURRENT_PODS = 8
 
 /** What a cluster's policies say about a Pod. */
@@ -54,7 +58,7 @@ export interface PodVerdict {
   passed: readonly string[]
   findings: readonly PodFinding[]
   evidence: readonly Evidence[]
-  /** Absent if no policy was evaluated. */
+  /** What each policy covered. It is absent if no policy was evaluated. */
   uses?: readonly PolicyUse[]
 }
 
@@ -97,7 +101,9 @@ export function createAuditInstance(
   })
 }
 
-/** Returns the function that judges a Pod. It never rejects: an error is an `unknown` finding. */
+/**
+ * Returns the function that evaluates a Pod. It never rejects: an error is an `unknown` finding.
+ */
 export function createPodEvaluator(plan: AuditPlan, ports: EvaluationPorts) {
   const { live, signal } = ports
   const policies = [...plan.policies.values()].map(({ policy }) => policy)
@@ -126,7 +132,10 @@ export function createPodEvaluator(plan: AuditPlan, ports: EvaluationPorts) {
   }
 }
 
-/** An image does not depend on an old version of a key if a newer one has signed it too. */
+/**
+ * Makes the verifier check every signature, because an image does not depend on an old version of a
+ * key if a newer version has signed it too.
+ */
 function withEverySignature({ verifier, ...live }: Live): Live {
   const verifyImage: typeof verifier.verifyImage = (image, attestor, context) =>
     verifier.verifyImage(
@@ -157,10 +166,10 @@ async function evaluatePod(
     const [first, result] = [asRunning.get(key), asRestarted.get(key)]
     const running = first && (await retryWithTags(first, planned.policy, run))
     let own = running ? toFindings(running, pod) : []
-    if (running && result?.status === 'pass') own = markReplaceable(own, running, replacement)
+    if (running && result?.status === 'pass') own = noteNewPodPasses(own, running, replacement)
     if (own.length === 0 && result && result.status !== 'pass' && result.status !== 'skip') {
       const finding = await explainRestart({ result, images }, running, planned.policy, run)
-      own = [markDoubt(finding, replacement)]
+      own = [noteOperatorAssumption(finding, replacement)]
     }
     const ended = running?.result.endedExceptions ? running.result : result
     const found = markUserDependent(markEnded(own, ended), planned, running)
@@ -173,7 +182,9 @@ async function evaluatePod(
   return { passed, findings, evidence, uses }
 }
 
-/** Adds what the policies that `kubectl debug` has to pass say about the Pod's debug containers. */
+/**
+ * Adds the findings about the Pod's debug containers, from the policies that `kubectl debug` meets.
+ */
 async function addDebugContainers(
   created: PodVerdict,
   plan: AuditPlan,
@@ -211,7 +222,7 @@ function dropReported(finding: PodFinding, reported: readonly PodFinding[]): Pod
   return [{ ...finding, images, reasons: finding.reasons.filter(isNew) }]
 }
 
-/** A Pod that does not exist yet runs nothing, so only its creation counts. */
+/** Evaluates only the creation, because a Pod that does not exist yet has no running digests. */
 async function evaluateTemplate(plan: AuditPlan, run: PodRun): Promise<PodVerdict> {
   const { pod, replay } = run
   const passed: string[] = []

@@ -9,7 +9,7 @@ import type { AuditedCluster } from './policies.ts'
 import { selectContainers, toRunningImages } from './replay.ts'
 import type { AuditedException, AuditReport, ClusterAudit, PodFinding } from './report.ts'
 
-/** The `skip` finding of a result that exceptions had a part in, unless it is a failure. */
+/** Returns a `skip` finding if exceptions applied to this result and the policy did not fail. */
 export function listSkips(
   { policy, status, exceptions, isExempt, exempted }: AppliedPolicy,
   containers: readonly Container[],
@@ -29,7 +29,7 @@ export function listSkips(
   ]
 }
 
-/** Names, in the failures of a result, the exceptions that would have applied had they not ended. */
+/** Adds to each finding the expired exceptions that would otherwise have applied. */
 export function markEnded(findings: PodFinding[], result: AppliedPolicy | undefined): PodFinding[] {
   const { endedExceptions } = result ?? {}
   if (endedExceptions === undefined) return findings
@@ -42,8 +42,8 @@ export function markEnded(findings: PodFinding[], result: AppliedPolicy | undefi
 }
 
 /**
- * The exceptions that any of the clusters enables for these policies, and what depends on each. One
- * that has ended is listed as long as something fails without it.
+ * The exceptions that any of the clusters enables for these policies, and what depends on each. An
+ * expired exception is listed as long as a workload fails without it.
  */
 export function listExceptions(
   policies: readonly CompiledPolicy[],

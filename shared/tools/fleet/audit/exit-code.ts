@@ -1,8 +1,8 @@
 import type { AuditFinding, AuditReport, ClusterAudit } from './report.ts'
 
 /**
- * True for a finding that somebody has to act on. Every cluster has namespaces that are excluded
- * on purpose, and with `--policies` only what would change counts.
+ * True for a finding that somebody has to act on. Every cluster has namespaces that are excluded on
+ * purpose, and a what-if counts only the findings that the proposed policies add.
  */
 export function needsAction({ type, isNew, isBreakGlass, passesByTag }: AuditFinding): boolean {
   if (type === 'unknown') return !(passesByTag && isNew === false)

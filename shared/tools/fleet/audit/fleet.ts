@@ -26,18 +26,20 @@ const CONCURRENT_CLUSTERS = 3
 export type AuditTarget = { cluster: ClusterConfig } & (
   | {
       connect: () => Promise<KubeClient>
-      /** What connecting has found out about the webhooks. */
+      /** Returns what `connect` has learned about the cluster's webhooks. */
       getWebhooks?: () => AppliedWebhooks | undefined
     }
   | { objects: readonly JsonObject[] }
 )
 
 export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> {
-  /** Judge by these policies, and mark the findings that the deployment's own do not give. */
+  /**
+   * The policies of a what-if. Findings that the deployment's own policies lack are marked as new.
+   */
   proposed?: readonly CompiledPolicy[] | undefined
-  /** The deployment's own policies may not be in force yet, so they excuse no denial. */
+  /** The deployment's own policies may not be in force yet, so every denial counts as new. */
   isUndeployed?: boolean
-  /** Given by the command line only, since it loads the model of the API server. */
+  /** Only the command line passes this, because it loads the model of the API server. */
   countReplacements?:
     | ((
         cluster: ClusterConfig,
@@ -45,13 +47,13 @@ export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> 
         ports: ListingPorts,
       ) => Promise<ClusterAudit['replacements']>)
     | undefined
-  /** Gives the listing of the only target, which something else needs too. */
+  /** Returns the listing of the only target, so that the audit can share it with the refresh. */
   getListing?: (() => Promise<TargetListing>) | undefined
 }
 
 /**
- * Judges the Pods and other objects of clusters. One that cannot be read gets an `error`, and the
- * others are still audited.
+ * Audits the Pods and other objects of clusters. A cluster that cannot be read gets an `error`, and
+ * the others are still audited.
  */
 export async function auditFleet(
   own: readonly CompiledPolicy[],
@@ -160,7 +162,10 @@ async function auditTarget(
   }
 }
 
-/** A policy's own term may look like a platform's, and a what-if must be able to drop it. */
+/**
+ * Removes the selector terms that come from a policy. They may look like a platform's terms, but a
+ * what-if must be able to drop them.
+ */
 function withoutOwnTerms(terms: readonly Term[], policies: readonly CompiledPolicy[]): Term[] {
   const own = policies.flatMap(
     ({ matchConstraints }) => matchConstraints.namespaceSelector?.matchExpressions ?? [],

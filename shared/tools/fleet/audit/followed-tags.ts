@@ -15,7 +15,7 @@ interface Listed {
   templates: readonly Template[]
 }
 
-/** True if the top owner of these templates pins only its Pods, by its own choice or by its cluster's. */
+/** True if only the Pods of this top owner are pinned, because of its annotation or the config. */
 export function pinsOnlyPods(
   templates: readonly Template[],
   { pin }: Pick<AuditedCluster, 'pin'>,
@@ -25,15 +25,17 @@ export function pinsOnlyPods(
 }
 
 /**
- * Notes in each Pod's group which of its pinned images a replacement would be created with as a
- * tag. The Pods are listed before the templates that tell that, so a group may have to be split.
+ * Records in each Pod's group which pinned images a replacement Pod would be created with as a
+ * plain tag. Only the templates show that, and they are listed after the Pods, so a group may have
+ * to be split.
  */
 export function markFollowedTags(
   { pods, templates, findTopOwner }: Listed & { findTopOwner: (pod: Owned) => Owner },
   cluster: AuditedCluster,
   { policies }: AuditPlan,
 ): Listed {
-  // Whoever has given an operator an unsigned image by digest has to name it in an exception too.
+  // If an exception names the image with its digest, the operator is assumed to ask for that
+  // digest.
   const named = new Set(
     [...policies.values()].flatMap(({ policy }) =>
       policy.exceptions.flatMap(({ images = [] }) => images),
@@ -74,8 +76,9 @@ function hasTagAndDigest({ image }: Container): boolean {
 }
 
 /**
- * The template decides, because one that pins only its Pods keeps the digests that it has, and one
- * that is older than a policy has none. The way of pinning stands in where no template has the image.
+ * True if a new Pod would get this image as a tag. The template decides: it may keep digests
+ * although only Pods are pinned, or have none because it is older than the policy. If no template
+ * has the image, the `pin` setting decides.
  */
 function followsTag(
   { list, name, image }: Container,

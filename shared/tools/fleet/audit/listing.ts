@@ -8,13 +8,13 @@ import type { ObjectSource } from './resources.ts'
 
 export interface ListingOptions {
   getPlan: (cluster: AuditedCluster) => Promise<SharedPlan>
-  /** Called as Pods are listed and judged. The audit waits for a promise that it returns. */
+  /** Called as Pods are listed and evaluated. The audit waits for a promise that it returns. */
   onProgress?:
     | ((step: 'listed' | 'evaluated', pods: number) => Promise<void> | undefined)
     | undefined
 }
 
-/** What judging a listing needs. */
+/** The ports that are needed to evaluate a listing. */
 export type ListingPorts = EvaluationPorts & Pick<ListingOptions, 'onProgress'>
 
 /** What has been read of a cluster, for the policies of a plan. */
@@ -26,14 +26,17 @@ export interface Listing
   contents: Contents
 }
 
-/** Lists everything before anything is judged, because a list expires within minutes. */
+/**
+ * Lists everything before anything is evaluated, because the API server's token for the next page
+ * expires within minutes.
+ */
 export async function listCluster(
   cluster: AuditedCluster,
   source: ObjectSource,
   { getPlan, onProgress }: ListingOptions,
 ): Promise<Listing> {
   const shared = await getPlan(cluster)
-  // A list of verified Pods needs the verdicts of the policies that an audit leaves out.
+  // The refresh of the verified list also evaluates the policies that an audit leaves out.
   if (cluster.replacements === undefined) refuseIfNothingAudited(shared)
   const onPods = (count: number) => onProgress?.('listed', count)
   const contents = await listContents(cluster, source, shared, onPods)

@@ -2,8 +2,8 @@ import type { PodVerdict } from './evaluate-pod.ts'
 import type { AuditPlan } from './policies.ts'
 
 /**
- * Returns a judge that keeps a `skip` only where the policy would not pass without exceptions. An
- * exception often matches far more than what needs it.
+ * Returns an evaluator that reports a `skip` only if the policy would not pass without exceptions.
+ * An exception often matches many more workloads than need it.
  */
 export function dropNeedlessSkips<Plan extends AuditPlan, Input extends unknown[]>(
   plan: Plan,

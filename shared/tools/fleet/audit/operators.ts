@@ -38,7 +38,7 @@ export async function warnOfOperators(
   { cluster, shared, contents }: Listing,
   ports: EvaluationPorts,
 ): Promise<OwnedWarning[]> {
-  // A policy that is for the background only pins nothing.
+  // A policy that runs only in background scans pins nothing.
   const policies = [...shared.plan.policies.values()].flatMap(({ policy }) =>
     policy.admission === false ? [] : policy,
   )
@@ -62,7 +62,8 @@ export async function warnOfOperators(
     const [{ namespace, owner }] = pods
     const groups = [...new Set(pods.map(({ group }) => group))]
     const running = groups.flatMap(({ images }) => images.map(({ image }) => image))
-    // A Pod that has the tag with a digest already shows how its operator takes that.
+    // No warning is needed if a Pod already runs the tag with a digest: that shows how its operator
+    // reacts.
     const isTried = ({ image }: { image: string }) =>
       running.some((each) => each.startsWith(`${image}@`))
     return (await Promise.all(groups.map(examine)))
@@ -109,7 +110,7 @@ async function examinePod(pod: RunningPod, run: Run): Promise<AuditWarning[]> {
   }
 }
 
-/** Asks the steps of the mutate phase which tags they would write a digest behind. */
+/** Runs the steps of the mutate phase to find the tags to which it would add a digest. */
 async function listPins(
   pod: RunningPod,
   images: readonly string[],

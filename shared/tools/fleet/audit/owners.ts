@@ -9,7 +9,7 @@ export interface Owned {
   namespace: string
   /** The Pod's controller, or else the Pod itself. */
   owner: Owner
-  /** The label `pod-template-hash`, which only Deployments and their like set. */
+  /** The label `pod-template-hash`, which only Deployments and similar controllers set. */
   templateHash: string
 }
 
@@ -29,8 +29,8 @@ interface MiddleOwner {
 }
 
 /**
- * Reserves the lists of ReplicaSets and Jobs. Reading them gives the function that finds a Pod's top
- * owner. Any other owner is known by its reference only, and counts as the top.
+ * Reserves the lists of ReplicaSets and Jobs. Reading them gives the function that finds a Pod's
+ * top owner. Any other owner is known by its reference only, and counts as the top owner.
  */
 export function reserveOwners(source: SharedSource): () => Promise<(pod: Owned) => Owner> {
   const readers = MIDDLE_OWNERS.map(({ apiVersion, kind }) =>

@@ -9,24 +9,27 @@ import { createPodKey } from './reads.ts'
 import { planMutations } from './templates/mutations.ts'
 import { planOwned } from './templates/owned-plan.ts'
 
-/** Verdicts that clusters share, and the longest key of one in characters: at most 40 MB. */
+/**
+ * How many verdicts are cached across clusters, and how many characters a key may have. Together
+ * they limit the cache to 40 MB.
+ */
 const MAX_SHARED_VERDICTS = 10_000
 const MAX_SHARED_KEY_CHARS = 4000
 
 /** What the clusters with the same policies, exceptions and selectors share. */
 export interface SharedPlan {
   plan: AuditPlan
-  /** The policies in force, if those of `plan` are only proposed. */
+  /** In a what-if, the policies that are in force. `plan` then has the proposed ones. */
   current: AuditPlan | undefined
-  /** The same two for the ValidatingPolicies. */
+  /** The proposed and the current ValidatingPolicies. */
   objects: { plan: ObjectPlan; current: ObjectPlan | undefined }
   /** The image policies again, for the ReplicaSets and Jobs that controllers create. */
   owned: { plan: VariantPlan; current: VariantPlan | undefined }
   /** The MutatingPolicies, for the Jobs and Pods that templates would make. */
   mutations: { plan: VariantPlan; current: VariantPlan | undefined }
-  /** Equal for Pods that the policies cannot tell apart. */
+  /** Returns the same key for Pods that the policies cannot tell apart. */
   getKey: (pod: RunningPod) => string
-  /** The verdict that another cluster has for this key, if it holds here too, or else `judge`'s. */
+  /** Reuses another cluster's verdict for this key if it is valid here too, or calls `evaluate`. */
   share(key: string, evaluate: () => Promise<PodVerdict>): Promise<PodVerdict>
 }
 

@@ -15,11 +15,13 @@ import type { RunningImage } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import type { Replacement } from './restart.ts'
 
-/** Pods that the policies cannot tell apart. Only the first is kept. */
+/** Pods that the policies cannot tell apart. Only the first Pod is kept in memory. */
 export interface PodGroup extends Replacement {
   key: string
   first: RunningPod
-  /** A new Pod as the MutatingPolicies in force make it, if the proposed ones make another. */
+  /**
+   * In a what-if, the Pod as the current MutatingPolicies make it, if that differs from `first`.
+   */
   current?: RunningPod | undefined
   images: readonly RunningImage[]
 }
@@ -34,11 +36,14 @@ export interface ListedPod extends Owned {
   isEdited: boolean
   /** A controller would create another Pod in its place. */
   isReplaced: boolean
-  /** It has passed the webhook that pins, so its digests may not be those that it was sent with. */
+  /** The mutate function has seen it, and may have added the digests that its images have. */
   hasOutcomes: boolean
-  /** Kept only if a ValidatingPolicy matches Pods. */
+  /** The stored Pod. It is kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
-  /** Kept only with `replacements`, if a controller replaces it. Its like share the first one's. */
+  /**
+   * The Pod, if the cluster has a verified list and a controller would replace the Pod. Pods with
+   * the same controller and images share one object.
+   */
   owned: JsonObject | undefined
 }
 
@@ -84,7 +89,10 @@ export async function listPods(
   return listed.filter((pod) => pod !== undefined)
 }
 
-/** A kubelet runs a static Pod whatever becomes of the mirror that its node owns. */
+/**
+ * Finds the controller that would replace the Pod. A Node is none: the kubelet runs a static Pod
+ * even if its mirror Pod is denied.
+ */
 function findReplacer(pod: JsonObject): Owner | undefined {
   const controller = findController(pod)
   return controller?.kind === 'Node' ? undefined : controller
@@ -110,7 +118,7 @@ function readRevision(pod: JsonObject): string {
   return stringAt(labels, 'pod-template-generation') || stringAt(labels, 'controller-revision-hash')
 }
 
-/** What a webhook adds at the creation has no manager of its own. */
+/** A second field manager shows an edit, because a webhook's changes at creation add no manager. */
 function isEdited(pod: JsonObject): boolean {
   const writers = objectsAt(pod, 'metadata', 'managedFields').filter(
     ({ subresource, fieldsV1 }) =>

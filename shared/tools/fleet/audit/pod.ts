@@ -18,11 +18,11 @@ const LISTS = [
 export interface Container extends RunningImage {
   list: (typeof LISTS)[number][0]
   name: string
-  /** An `imageID` that names no repository: the digest of the image's config. */
+  /** The digest of the image's config, if the `imageID` names no repository. */
   configDigest?: string | undefined
   /** An `imageID` in a form that no known runtime writes. */
   unreadableId?: string | undefined
-  /** Absent if the spec has a digest. */
+  /** What the status reports. It is absent if the spec has a digest. */
   reported?: Reported | undefined
 }
 
@@ -31,7 +31,7 @@ export interface Reported {
   /** `imageID` and `image` of the status. Each may be any name that the node has for the content. */
   id: string
   image: string
-  /** Known only if the Pod selects its node by architecture. */
+  /** The node's architecture, which is known only if the Pod's `nodeSelector` names it. */
   architecture: string | undefined
 }
 
@@ -42,7 +42,7 @@ export interface RunningPod {
   /** The Pod without what a cluster adds after its creation. */
   object: JsonObject
   containers: readonly Container[]
-  /** It does not exist yet: a template would make it. */
+  /** The Pod does not exist yet, and was generated from a template. */
   isTemplate?: boolean
 }
 
@@ -101,7 +101,10 @@ function dropDebugList(object: JsonObject): JsonObject {
   return { ...object, spec }
 }
 
-/** The requests that led to a stored Pod: its creation, and that of its running debug containers. */
+/**
+ * Returns the requests that led to a stored Pod: its creation, and the update that added its
+ * running debug containers.
+ */
 export function splitDebugRequest(whole: AdmissionRequest): AdmissionRequest[] {
   const object = dropEndedDebugContainers(objectAt(whole.object))
   const creation = { ...whole, object: dropDebugList(object) }
@@ -155,7 +158,7 @@ export function toCreateRequest(
   return toCreation(KIND, RESOURCE, { name, namespace, object: { ...object, spec } })
 }
 
-/** A CREATE by nobody. `namespace` is empty for a cluster-scoped object. */
+/** Makes a CREATE request with an empty user. `namespace` is empty for a cluster-scoped object. */
 export function toCreation(
   kind: AdmissionRequest['kind'],
   resource: AdmissionRequest['resource'],
@@ -170,7 +173,8 @@ export function toCreation(
     name,
     ...(namespace && { namespace }),
     operation: 'CREATE',
-    // The members are there, so that a message which quotes the user is no error.
+    // The fields are empty but present, so that a message expression that quotes the user does not
+    // fail.
     userInfo: { username: '', uid: '', groups: [], extra: {} },
     object,
     oldObject: null,
@@ -179,7 +183,9 @@ export function toCreation(
   }
 }
 
-/** An item that is no object counts as a container without an image, so that the audit names it. */
+/**
+ * An item that is not an object counts as a container without an image, so that the audit names it.
+ */
 function listContainers(spec: JsonObject, list: string): JsonObject[] {
   return listAt(spec, list).map((each) => objectAt(each))
 }

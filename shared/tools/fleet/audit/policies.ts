@@ -44,7 +44,7 @@ export interface AuditedCluster
 
 /** A policy as an audit evaluates it. */
 export interface PlannedPolicy {
-  /** Without the match conditions and exceptions that read the user, so it applies to any user. */
+  /** The policy without the match conditions and exceptions that read the user. */
   policy: CompiledPolicy
   /** Whether the user decides the verdict, or only whether the policy applies. */
   readsUser: 'verdict' | 'match' | undefined
@@ -52,9 +52,15 @@ export interface PlannedPolicy {
 
 /** The policies of one cluster. */
 export interface AuditPlan {
-  /** By key. Those that are left out are here too, since they may supply evidence for `required`. */
+  /**
+   * The policies by key. Those that are not audited are included, because their verifications may
+   * satisfy another policy's `required`.
+   */
   policies: ReadonlyMap<string, PlannedPolicy>
-  /** One for each webhook: only policies that share one give each other evidence. */
+  /**
+   * There is one route for each webhook, because only policies in the same webhook can satisfy each
+   * other's `required`.
+   */
   routes: readonly (Pick<EngineCall, 'scope' | 'granted'> & { namespace: string | undefined })[]
   /** The webhooks that `kubectl debug` may call. Only a plan of image policies has them. */
   debugRoutes?: AuditPlan['routes']
@@ -86,7 +92,7 @@ export async function planAudit(
   const entries = await groupIntoEntries(prepared)
   const listRoutes = (isAudited: (policy: CompiledPolicy) => boolean) =>
     entries.flatMap((entry) =>
-      // A policy that is not there at admission must give the others no evidence for `required`.
+      // A policy that does not run at admission must not satisfy the `required` of one that does.
       [...grouped(entry.sources, ({ base }) => base.admission).values()]
         .filter((some) => some.some(({ base }) => isAudited(base)))
         .map((some) => ({
@@ -137,7 +143,7 @@ export function whySkipped(policy: CompiledPolicy): string | undefined {
   return `it does not match the creation of Pods${rest}`
 }
 
-/** True if an audit judges running debug containers by this policy. */
+/** True if an audit evaluates this policy on running debug containers. */
 export function coversDebugContainers({ background, matchConstraints }: CompiledPolicy): boolean {
   const target = {
     ...POD_CREATION,

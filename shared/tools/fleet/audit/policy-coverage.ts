@@ -8,9 +8,10 @@ import { whySkipped } from './policies.ts'
 import type { PolicyUse } from './policy-use.ts'
 import type { ClusterAudit, ImageCoverage, RunningImage, UnusedPolicy } from './report.ts'
 
-// Counts what the policies have judged, so that an audit is not clean because they matched nothing.
+// These functions count what the policies cover, so that an audit in which they matched nothing
+// does not look clean.
 
-/** Counts distinct images. One that is judged in some of its Pods only counts as in the worst. */
+/** Counts distinct images. An image counts as covered only if it is covered in all of its Pods. */
 export function countCoverage(
   pods: readonly { images: readonly RunningImage[]; verdict: PodVerdict }[],
   denies: (policy: string) => boolean,
@@ -31,14 +32,14 @@ export function countCoverage(
   }
 }
 
-/** The audited policies that have judged nothing in any of these verdicts. An empty cluster has none. */
+/** Lists the audited policies that evaluated nothing. The list is empty for an empty cluster. */
 export function listUnusedPolicies(
   policies: readonly CompiledPolicy[],
   verdicts: readonly PodVerdict[],
   unlisted: ClusterAudit['unlisted'] = [],
 ): UnusedPolicy[] {
   const distinct = [...new Set(verdicts)]
-  // What could not be judged at all may be what a policy is about.
+  // A policy may match the very object that could not be evaluated.
   const isUnread = ({ findings }: PodVerdict) =>
     findings.some(({ type, policy }) => type === 'unknown' && policy === undefined)
   if (distinct.length === 0 || distinct.some(isUnread)) return []
@@ -64,7 +65,7 @@ function explainUnused(policy: CompiledPolicy, isExempt: boolean): string {
     : 'it matches no audited object that the webhooks cover; check its matchConstraints and matchConditions'
 }
 
-/** A sentence for each policy that judges nothing in a cluster. */
+/** Returns a sentence for each policy that covers nothing in a cluster. */
 export function describeUnused({ unusedPolicies = [] }: ClusterAudit): string[] {
   return unusedPolicies.map(({ key, message }) => `policy ${key} judges nothing: ${message}`)
 }

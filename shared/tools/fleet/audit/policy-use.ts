@@ -8,16 +8,18 @@ import type { RunningImage } from './report.ts'
 export interface PolicyUse {
   policy: string
   kind: string
-  /** False if it found no image to judge, or exceptions left it nothing. */
+  /** False if it matched no image, or exceptions exempted everything that it matched. */
   hasEvaluated: boolean
   hasExceptions: boolean
-  /** The running references of the containers' images that it has judged. */
+  /** The running references of the containers' images that it has evaluated. */
   images: readonly string[]
   /** All references that it has evaluated or exempted, as the engine saw them. */
   references: readonly string[]
 }
 
-/** `judgedAs` has the containers as they were judged, which may be by the digests of their tags. */
+/**
+ * `evaluatedAs` has the containers as they were evaluated, perhaps with the digests of their tags.
+ */
 export function toPolicyUse(
   result: AppliedPolicy,
   containers: readonly RunningImage[] = [],
@@ -38,7 +40,10 @@ export function toPolicyUse(
   }
 }
 
-/** Returns `toPolicyUse` for objects. Equal uses are one value, since every object keeps one for each policy. */
+/**
+ * Returns a `toPolicyUse` that reuses equal results. That saves memory, because every object keeps
+ * one result for each policy.
+ */
 export function sharePolicyUses(): (result: AppliedPolicy) => PolicyUse {
   const known = new Map<string, PolicyUse>()
   return (result) => {

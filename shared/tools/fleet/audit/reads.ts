@@ -17,9 +17,9 @@ import { hasDebugContainers, type RunningPod } from './pod.ts'
 
 /** What policies read of a Pod. */
 interface Reads {
-  /** Expressions of which every field that they name counts. */
+  /** Every field that these expressions name can tell two Pods apart. */
   expressions: CheckedExpression[]
-  /** Image extractors of which only the result counts. */
+  /** Only the result of these image extractors can tell two Pods apart. */
   extractors: { expression: CheckedExpression; program: PlannedExpression }[]
 }
 
@@ -47,7 +47,8 @@ export async function createPodKey(
     expressions.some(
       (each) => each.needs.includes(NAMESPACE_NEED) || readsRequest(each, 'namespace'),
     )
-  // What was found above holds for a creation, and debug containers are judged in an update.
+  // The analysis above is valid only for a creation. Debug containers are evaluated in an update,
+  // so each Pod with one gets its own key.
   const nameIfDebugged = (pod: RunningPod) =>
     hasDebugContainers(pod) ? `${pod.namespace}/${pod.name}` : ''
   const toKey = ({ name, namespace, object, containers }: RunningPod) =>
@@ -65,8 +66,9 @@ export function readsRequest({ ast }: CheckedExpression, member: string): boolea
 }
 
 /**
- * No two Pods have the same spec or volumes, because of their nodes and service account tokens.
- * Usual policies name both, in a condition about updates and in the extractor of image volumes.
+ * Finds what a policy reads. Common policies read the whole spec in a condition about updates, and
+ * all volumes in the extractor of image volumes. Both are left out, because node names and service
+ * account tokens would make every Pod differ.
  */
 async function findReads(policy: CompiledPolicy): Promise<Reads> {
   const prepared = preparePolicy(policy, await loadRuntime(policy))
@@ -92,7 +94,10 @@ function isSameInEveryReplay({ ast, needs }: CheckedExpression): boolean {
   )
 }
 
-/** The extracted images. Where it matters which fields they come from, those fields instead. */
+/**
+ * Returns the extracted images if all have a digest, and otherwise the fields that the extractor
+ * reads.
+ */
 function extract(
   { expression, program }: Reads['extractors'][number],
   object: JsonObject,

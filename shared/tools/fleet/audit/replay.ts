@@ -34,7 +34,9 @@ export class Replay {
     this.#signal = signal
   }
 
-  /** `images` is as for `toCreateRequest`. Throws if the engine could not evaluate the request. */
+  /**
+   * `images` has one image for each container. Throws if the engine could not evaluate the request.
+   */
   async run(images: readonly string[]): Promise<Results> {
     const key = JSON.stringify(images)
     const known = this.#results.get(key)
@@ -50,7 +52,8 @@ export class Replay {
       const { applied, status } = await this.#validate(request, {
         cluster: AUDIT_SCOPE,
         policies: [],
-        // No mutate phase runs, so validate judges a tag with the digest that it would get.
+        // No mutate phase runs, so validate evaluates a tag with the digest that it would be pinned
+        // to.
         pin: 'nothing',
         standsInForMutate: true,
         signal: this.#signal,
@@ -65,18 +68,18 @@ export class Replay {
   }
 }
 
-/** True if the engine judged the container under this reference. It pins a tag by itself. */
+/** True if this reference is the container's image, to which the engine may have added a digest. */
 export function isEvaluatedAs(container: RunningImage, evaluated: string): boolean {
   if (container.digest !== undefined) return evaluated === getRunningReference(container)
   return evaluated === container.image || evaluated.startsWith(`${container.image}@`)
 }
 
-/** The images that a policy was about. After an error, only its checks tell. */
+/** Lists the images that a policy evaluated. After an error, only its `checks` name them. */
 export function listEvaluatedImages({ images, checks }: AppliedPolicy): string[] {
   return [...new Set([...images, ...checks.map(({ image }) => image)])]
 }
 
-/** The images that the reasons name, or else all that the policy was about. */
+/** Lists the images that the reasons name, or else all images that the policy evaluated. */
 export function listFailing(result: AppliedPolicy): string[] {
   const named = result.reasons.map(({ image }) => image)
   return named.length > 0 ? [...new Set(named)] : listEvaluatedImages(result)
@@ -87,7 +90,7 @@ export function selectContainers(containers: readonly Container[], evaluated: re
   return containers.filter((each) => evaluated.some((image) => isEvaluatedAs(each, image)))
 }
 
-/** The distinct images of containers, without their other members. */
+/** Returns the distinct pairs of image and digest. */
 export function toRunningImages(containers: readonly RunningImage[]): RunningImage[] {
   const entries = containers.map(
     ({ image, digest }) => [`${image} ${digest}`, { image, digest }] as const,

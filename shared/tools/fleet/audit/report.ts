@@ -21,20 +21,20 @@ export interface ClusterAudit {
   name: string
   /** Why the cluster could not be audited. Such a cluster is never clean. */
   error?: string | undefined
-  /** Whether it stores validating webhooks of ours. Absent for a dump. */
+  /** Whether the cluster stores Countersign's validating webhooks. It is absent for a dump. */
   webhooks?: AppliedWebhooks['state']
   pods: number
   /** Every top owner, those without findings too. */
   workloads: readonly AuditedWorkload[]
-  /** With ValidatingPolicies: how many objects apart from Pods they match. */
+  /** How many objects other than Pods the ValidatingPolicies match, if there are such policies. */
   objects?: number
-  /** The workloads, and what else ValidatingPolicies match, that the audit could not list. */
+  /** The resources that could not be listed: workloads, and those that ValidatingPolicies match. */
   unlisted?: readonly UnlistedResource[]
-  /** The resources of workloads of which a dump has no object. The cluster may have none either. */
+  /** The workload resources that a dump has no object of. The cluster may have none either. */
   notInDump?: readonly string[]
   /** Set if the cluster has image policies. */
   coverage?: ImageCoverage
-  /** The audited image policies and ValidatingPolicies that have judged nothing. */
+  /** The audited image policies and ValidatingPolicies that matched nothing. */
   unusedPolicies?: readonly UnusedPolicy[]
   /** Set if the cluster has `replacements`, except under `--policies`. */
   replacements?: ReplacementCount
@@ -42,12 +42,12 @@ export interface ClusterAudit {
 
 /** The workloads whose controllers could replace their Pods while the functions, a registry or a key service are down. */
 export interface ReplacementCount {
-  /** The top owners of Pods and templates. A Pod without a controller is none. */
+  /** The top owners of Pods and templates. Pods without a controller are not counted. */
   workloads: number
   comeBack: number
-  /** Why the cluster's list is not known. `comeBack` then counts what a refresh would list. */
+  /** Why the verified list could not be read. `comeBack` then counts what a refresh would list. */
   listUnread?: string
-  /** The largest first. A workload is in the group of each reason that it has. */
+  /** The largest group comes first. A workload with several reasons is in several groups. */
   blocked: readonly BlockedGroup[]
 }
 
@@ -76,13 +76,13 @@ export interface BlockedGroup {
   workloads: readonly { namespace: string; kind: string; name: string; detail?: string }[]
 }
 
-/** How many distinct running images the image policies judge, wherever those images run. */
+/** How many distinct running images the image policies cover, wherever those images run. */
 export interface ImageCoverage {
-  /** All of them, also in the namespaces that the webhooks leave out. */
+  /** All running images, including those in namespaces that the webhooks leave out. */
   images: number
-  /** Those that a policy judges which denies in this cluster. */
+  /** The images that are covered by a policy that denies in this cluster. */
   denying: number
-  /** Those that only other policies judge. */
+  /** The images that are covered only by policies that do not deny. */
   auditing: number
   /** An image policy is left out of the audit, and may cover more. */
   isPartial?: true
@@ -100,23 +100,23 @@ export interface UnlistedResource {
   type: 'unknown' | 'not-covered'
   /** `services`, `roles.rbac.authorization.k8s.io`, or with `*` for a wildcard. */
   resource: string
-  /** The keys of the policies that would judge it. */
+  /** The keys of the policies that would evaluate it. */
   policies: readonly string[]
   message: string
 }
 
-/** The top owner of some Pods, a Pod without an owner, or what else a ValidatingPolicy matches. */
+/** The top owner of Pods, a Pod without an owner, or an object that a ValidatingPolicy matches. */
 export interface AuditedWorkload {
   apiVersion: string
   kind: string
   /** The namespace of the Pods or of the object. Empty for a cluster-scoped object. */
   namespace: string
   name: string
-  /** Absent only where a dump has none. */
+  /** The uid is absent only if a dump lacks it. */
   uid?: string | undefined
   /** The names of its Pods. */
   pods: readonly string[]
-  /** It has no Pod just now, and was judged by the Pod that it would make. */
+  /** It has no Pod at present, so the Pod that its template would create was evaluated. */
   isIdle?: true
   images: readonly RunningImage[]
   /** The keys of the image policies that all of its matching Pods pass. */
@@ -175,13 +175,22 @@ export interface AuditFinding {
   reasons: readonly { image: string; attestor: string; reason: string }[]
   /** The workload's Pods that it is about. */
   pods: readonly string[]
-  /** Set if it is about no running Pod, but about what this workload would make. */
+  /** Set if the finding is about a Pod that this workload would create, and not a running one. */
   template?: { kind: string; name: string } | undefined
-  /** Only with `--policies`: the project's own policies do not give this finding, or do not deny. */
+  /**
+   * In a what-if, it is true if the current policies do not have this finding, or do not deny for
+   * it.
+   */
   isNew?: boolean | undefined
-  /** An `unknown` about what runs, while a new Pod would pass by its tag. A what-if does not count it. */
+  /**
+   * The running image could not be verified, but a new Pod would pass with its tag. A what-if does
+   * not count such a finding.
+   */
   passesByTag?: true | undefined
-  /** `not-covered` because of the break-glass label. Other exclusions are meant to last. */
+  /**
+   * The namespace is `not-covered` because of the break-glass label, which is meant to be
+   * temporary.
+   */
   isBreakGlass?: boolean | undefined
   /** For `skip`: the exceptions, as `namespace/name`. */
   exceptions?: readonly string[] | undefined
@@ -206,7 +215,10 @@ export interface AuditedPolicy {
   isBackgroundOnly?: true
   /** Why the audit left the policy out. */
   skipped?: string | undefined
-  /** Under `--policies`: it is left out, would deny, and is new or changed. The exit code is then 2. */
+  /**
+   * In a what-if, the policy is new or changed and would deny, but cannot be audited. The exit code
+   * is then 2.
+   */
   hasUnknownEffect?: true
 }
 
@@ -222,21 +234,29 @@ export interface AuditedException {
   /** RFC 3339. Absent if it never ends. */
   expiresAt?: string
   hasEnded?: true
-  /** What is admitted only because of it or, after its end, fails without it. */
+  /**
+   * The workloads that are admitted only because of the exception, or that fail since it expired.
+   */
   workloads: readonly { cluster: string; namespace: string; kind: string; name: string }[]
 }
 
-/** How many distinct running digests an attestor verifies, and how many no other attestor does. */
+/**
+ * How many distinct running digests an attestor verifies, and how many of those no other attestor
+ * verifies.
+ */
 export interface AttestorUse {
   policy: string
   attestor: string
   images: number
   alone: number
-  /** For a key with versions: those that running digests depend on, newest first. */
+  /** The versions of the key that running digests depend on, newest first. */
   versions?: readonly VersionUse[]
 }
 
-/** The same counts for one version of a key. A digest that a newer one has signed too is left out. */
+/**
+ * The same counts for one version of a key. A digest that a newer version has signed too is left
+ * out.
+ */
 export interface VersionUse {
   version: string
   images: number
@@ -266,7 +286,7 @@ export function describeUnlisted({ clusters }: AuditReport): string[] {
   )
 }
 
-/** Says that nothing may check a cluster's new Pods. Undefined if it has webhooks, or is a dump. */
+/** Warns that a cluster's new Pods may go unchecked. Undefined if it has webhooks, or is a dump. */
 export function describeWebhooks({ name, webhooks }: ClusterAudit): string | undefined {
   const status = `run \`countersign status --cluster ${name}\``
   if (webhooks === 'unknown')
@@ -276,7 +296,7 @@ export function describeWebhooks({ name, webhooks }: ClusterAudit): string | und
     : undefined
 }
 
-/** Sentences about what is unknown of the Pods that do not exist yet. */
+/** Returns sentences about what the audit cannot know of Pods that do not exist yet. */
 export function describeUnforeseen({ clusters, unforeseen }: AuditReport): string[] {
   const lacking = clusters.flatMap(({ notInDump }) =>
     notInDump ? `The dump has no ${notInDump.join(', ')}: any without Pods are not judged` : [],

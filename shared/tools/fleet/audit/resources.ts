@@ -4,7 +4,9 @@ import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { type ApiResource, type Discovery, discoverInDump, discoverResources } from './discovery.ts'
 
-/** The workloads whose templates an audit judges. An owner comes before the kinds that it makes. */
+/**
+ * The workloads whose templates an audit evaluates. An owner comes before the kinds that it makes.
+ */
 export const WORKLOAD_RESOURCES = [
   { group: 'apps', resource: 'deployments', kind: 'Deployment', verbs: ['list'] },
   { group: 'apps', resource: 'statefulsets', kind: 'StatefulSet', verbs: ['list'] },

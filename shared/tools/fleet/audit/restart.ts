@@ -16,9 +16,9 @@ import type { PodRun, RunningResult } from './same-content.ts'
 
 /** What is known of the Pod that would replace a running one. */
 export interface Replacement {
-  /** The running images with a tag and a digest that it would be created with as a tag. */
+  /** The running images with a tag and a digest of which the new Pod would have only the tag. */
   followedTags: readonly string[]
-  /** An operator makes it, from a resource that the audit cannot read. */
+  /** An operator creates the Pod, from a custom resource that the audit cannot read. */
   hasCustomController?: boolean
 }
 
@@ -29,33 +29,38 @@ export function listRestartImages(pod: RunningPod, { followedTags }: Replacement
   )
 }
 
-/** A Pod does not show whether its operator or admission has written a digest. */
-function isInDoubt({ images }: PodFinding, { followedTags, hasCustomController }: Replacement) {
+/** A Pod does not show whether its digest was written by its operator or by the mutate function. */
+function assumesOperatorTag(
+  { images }: PodFinding,
+  { followedTags, hasCustomController }: Replacement,
+) {
   return hasCustomController && images.some(({ image }) => followedTags.includes(image))
 }
 
-/** Says that a finding about a tag rests on the guess that an operator asks for that tag. */
-export function markDoubt(finding: PodFinding, replacement: Replacement): PodFinding {
-  if (!isInDoubt(finding, replacement)) return finding
+/** Adds a remark to a finding that assumes that the operator asks for the tag. */
+export function noteOperatorAssumption(finding: PodFinding, replacement: Replacement): PodFinding {
+  if (!assumesOperatorTag(finding, replacement)) return finding
   const remark = 'that does not apply if the operator asks for the digest'
   return { ...finding, message: `${finding.message}; ${remark}` }
 }
 
-/** Says of a running digest that has been deleted that the replacement passes without it. */
-export function markReplaceable(
+/**
+ * If the running digest was deleted from the registry, adds that a new Pod would pass by its tag.
+ */
+export function noteNewPodPasses(
   findings: readonly PodFinding[],
   { result: { causes = [] } }: RunningResult,
   replacement: Replacement,
 ): PodFinding[] {
   const isDeleted = causes.length > 0 && causes.every(({ reason }) => reason === 'digest-not-found')
   return findings.map((each) => {
-    if (!isDeleted || each.type !== 'unknown' || isInDoubt(each, replacement)) return each
+    if (!isDeleted || each.type !== 'unknown' || assumesOperatorTag(each, replacement)) return each
     const message = `${each.message}; a new Pod would pass by its tag, so replace the Pod`
     return each.passesByTag ? each : { ...each, message, passesByTag: true }
   })
 }
 
-/** Explains why a policy that passes what runs does not pass the Pod's replacement. */
+/** Explains why a policy that passes the running Pod would not pass the Pod's replacement. */
 export async function explainRestart(
   restart: { result: AppliedPolicy; images: readonly string[] },
   running: RunningResult | undefined,
@@ -75,7 +80,7 @@ export async function explainRestart(
     if (tag === undefined || isPinned(tag) || !evaluated.includes(container)) continue
     tagged.push(own)
     try {
-      // The engine may have passed over a mirror's digest for the origin's.
+      // The engine may have used the origin's digest in place of a mirror's.
       const pinned = listEvaluatedImages(result).find((image) =>
         isEvaluatedAs({ image: tag }, image),
       )
@@ -83,7 +88,7 @@ export async function explainRestart(
       if (digest !== container.digest && (failing.length === 0 || failing.includes(tag)))
         moved.push({ container: own, text: `tag ${tag} has moved to ${digest}` })
     } catch (thrown) {
-      // The result has any other error in its message.
+      // Any other error is already in the result's message.
       if (toAdmissionError(thrown, `resolving ${tag}`).code === 'REGISTRY_NOT_FOUND')
         gone.push({ container: own, text: `tag ${tag} is gone from the registry` })
     }

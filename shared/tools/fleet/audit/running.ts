@@ -14,7 +14,7 @@ import {
 import type { PodFinding } from './report.ts'
 import type { RunningResult } from './same-content.ts'
 
-/** The findings of one policy about what runs. There are none if it certainly passes. */
+/** The findings of one policy about a running Pod. There are none if it certainly passes. */
 export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[] {
   const { result, containers, isInDoubt, notes } = running
   const { policy, status } = result
@@ -36,7 +36,7 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
     open.some((each) => isEvaluatedAs(each, reference)) &&
     !containers.some((each) => each.digest !== undefined && isEvaluatedAs(each, reference))
   const reasons = result.reasons.filter(({ image }) => !isOpen(image))
-  // Nothing shows that an image whose digest is known has a part in the failure.
+  // The failure names only images whose running digest is unknown, so the result is unknown too.
   if (open.length > 0 && reasons.length === 0) {
     const now = `; with the image that its tag points to now: ${result.message}`
     return findings.map((each) => ({ ...each, message: each.message + now }))
@@ -57,7 +57,7 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
   ]
 }
 
-/** The images that the policy is about, and of which only the tag is known. */
+/** Lists the evaluated images whose running digest is unknown. */
 function listUndetermined({ result, containers }: RunningResult, pod: RunningPod) {
   const evaluated = listEvaluatedImages(result)
   const ofContainers = selectContainers(containers, evaluated)

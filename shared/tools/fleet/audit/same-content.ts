@@ -6,7 +6,7 @@ import { type Container, getRunningReference, type RunningPod } from './pod.ts'
 import { listEvaluatedImages, listFailing, type Replay, selectContainers } from './replay.ts'
 import type { Comparison, TagLookup } from './tags.ts'
 
-/** What judging one Pod needs. */
+/** What is needed to evaluate one Pod. */
 export interface PodRun {
   pod: RunningPod
   replay: Replay
@@ -16,17 +16,18 @@ export interface PodRun {
 /** One policy's result for what a Pod runs. */
 export interface RunningResult {
   result: AppliedPolicy
-  /** The Pod's containers, with the digests that were judged. */
+  /** The Pod's containers, with the digests that were evaluated. */
   containers: readonly Container[]
-  /** A failing container may run the image of its tag, which is not known to fail. */
+  /** A failing container may have the same content as its tag, and that tag may pass. */
   isInDoubt: boolean
-  /** Why the digests of failing containers are not those of their tags. */
+  /** Sentences that say why a failing container does not run the digest of its tag. */
   notes: readonly string[]
 }
 
 /**
- * Judges again with the digests of the tags whose content is what runs. A runtime may report only
- * the config, a platform's manifest, or the digest of another tag with the same content.
+ * Evaluates the policy again with each tag's digest, if the container runs the same content.  A
+ * container runtime may report only the config's digest, that of one platform's manifest, or that
+ * of another tag with the same content.
  */
 export async function retryWithTags(
   first: AppliedPolicy,
@@ -37,7 +38,8 @@ export async function retryWithTags(
   if (mirrored.result.status === 'pass' && mirrored.containers.every(({ digest }) => digest))
     return mirrored
   if (!run.tags.hasMirrors) return mirrored
-  // As at admission, a mirror's tag that does not pass gives way to the origin's, if that answers.
+  // As at admission, if the mirror's digest does not pass, the origin's is used if the origin
+  // answers.
   const atOrigin = await retryAt('pin', first, policy, run)
   return atOrigin.hasReadTags ? atOrigin : mirrored
 }
@@ -62,9 +64,9 @@ async function retryAt(
   let [result, containers] = [first, pod.containers]
   // An evaluation may stop at the first image that fails, so each round can bring up others.
   for (;;) {
-    const suspects = selectSuspects(result, containers)
+    const candidates = selectForTagLookup(result, containers)
     const open = [...containers.entries()].filter(
-      ([at, each]) => suspects.includes(each) && !compared.has(at),
+      ([at, each]) => candidates.includes(each) && !compared.has(at),
     )
     if (open.length === 0) break
     for (const [at, each] of open) compared.set(at, await tags.compare(each, policy, purpose))
@@ -94,8 +96,8 @@ async function retryAt(
   }
 }
 
-/** The containers without a digest in the spec whose tags could change the result. */
-function selectSuspects(result: AppliedPolicy, containers: readonly Container[]): Container[] {
+/** Selects the containers without a digest in the spec whose tags could change the result. */
+function selectForTagLookup(result: AppliedPolicy, containers: readonly Container[]): Container[] {
   const open = result.checks.filter(({ status }) => status === 'inconclusive')
   const named = [...result.reasons, ...open].map(({ image }) => image)
   const evaluated = listEvaluatedImages(result)

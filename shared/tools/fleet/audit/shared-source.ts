@@ -23,7 +23,7 @@ export function shareSource(source: ObjectSource): SharedSource {
         waiting.delete(kind)
         reservation.rows = source.list(kind, (item) => reservation.keeps.map((each) => each(item)))
       }
-      // The cast holds: this column has the results of `keep`.
+      // The cast is safe, because this column has the results of `keep`.
       return (await reservation.rows).map((row) => row[at] as T)
     }
   }

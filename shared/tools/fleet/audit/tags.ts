@@ -13,7 +13,7 @@ import type { Container } from './pod.ts'
 /** The scope of cached verdicts. All clusters share it, because they share the config's logins. */
 export const AUDIT_SCOPE = 'audit'
 
-/** The images of an index that are read for a comparison: more than there are platforms. */
+/** How many images of an index are read for a comparison. No real index has as many platforms. */
 const MAX_COMPARED_MANIFESTS = 32
 
 /** The name that containerd makes up for an imported archive. It is not on Docker Hub. */
@@ -36,7 +36,7 @@ interface Found {
   json: JsonObject
 }
 
-/** The part of a policy that says how registries are logged in to. */
+/** The part of a policy that names its registry credentials. */
 export type Login = Pick<CompiledPolicy, 'credentials'>
 
 /** Looks tags up with a policy's credentials. */
@@ -93,8 +93,9 @@ export class TagLookup {
 }
 
 /**
- * Undefined if the container runs other content than the tag's digest. A runtime tells images apart
- * by their configs, which have the hashes of all layers. Throws if that cannot be told.
+ * Returns undefined if the container runs other content than the tag's digest. A container runtime
+ * identifies an image by its config, which has the hashes of all layers. Throws if the comparison
+ * is not possible.
  */
 async function findSameContent(
   session: RegistrySession,
@@ -113,7 +114,7 @@ async function findSameContent(
   const shared = candidates.filter((config) => ofTag.includes(config))
   if (shared.length === 0) return undefined
   const isElsewhere = running.repository !== repository
-  // An index that came by another name says nothing of this container but the image that it shares.
+  // If the index is from another repository, the container can only be running the shared image.
   if (shared.length === candidates.length || isElsewhere) return { isElsewhere }
   if (await isOfReportedTag(session, container)) return {}
   const message = `the index ${digest} has the tag's image for only some platforms, and the node's is not known`
@@ -142,7 +143,7 @@ async function readReported(
   try {
     return await read(session, repository, digest)
   } catch (thrown) {
-    // With `askOrigin: false`, a mirror that lacks the digest is all the answer there is.
+    // With `askOrigin: false`, the origin may not be called, so the mirror's answer is final.
     const { code } = toAdmissionError(thrown, `reading ${name}`)
     const isAbsent = code === 'REGISTRY_NOT_FOUND' || code === 'REGISTRY_FORBIDDEN_ADDRESS'
     if (!isAbsent || IMPORTED.test(name) || !isReference(name)) throw thrown

@@ -4,7 +4,7 @@ import { compareTexts } from '../../../policy/types.ts'
 import type { AuditedWorkload, AuditWarning, ClusterAudit } from './report.ts'
 import { WorkloadIndex } from './workloads.ts'
 
-/** The warnings in the log line of one run: a few kilobytes, however many workloads there are. */
+/** How many warnings the log line of one run has. That keeps the line at a few kilobytes. */
 const MAX_LOGGED_WARNINGS = 10
 
 /** A warning, and the top owner that it is about. */
@@ -43,7 +43,7 @@ export function describeWarnings({ workloads }: ClusterAudit): string[] {
   )
 }
 
-/** The first of those sentences for a log line, and one that counts the others. */
+/** Returns the first few warnings for a log line, and a sentence that counts the others. */
 export function describeFirstWarnings(cluster: ClusterAudit): string[] {
   const all = describeWarnings(cluster)
   const rest = all.length - MAX_LOGGED_WARNINGS

@@ -12,7 +12,9 @@ export const UNFORESEEN = [
   'tags that move and exceptions that end later',
 ]
 
-/** `--policies` asks what admission would deny, so a policy cannot opt out of it. */
+/**
+ * A what-if asks what admission would deny, so it includes policies that disable background scans.
+ */
 export function ignoreBackground({ background: _, ...policy }: CompiledPolicy): CompiledPolicy {
   return policy
 }
@@ -25,7 +27,7 @@ export function hasUnknownEffect(
   return whySkipped(proposed) !== undefined && isNewOrChangedDeny(proposed, current)
 }
 
-/** True for a proposed policy that would deny, and is not in force as it is. */
+/** True for a proposed policy that would deny, and is new or changed. */
 export function isNewOrChangedDeny(
   proposed: CompiledPolicy,
   current: readonly CompiledPolicy[],
@@ -46,8 +48,8 @@ export interface PlanVerdict {
 }
 
 /**
- * Marks the findings that the current policies do not give. A policy that only audits today and
- * would deny makes its findings new, and so does a cluster in audit mode.
+ * Marks as new the findings that the current policies do not have. A finding is new too if it would
+ * now cause a denial, and did not before because its policy or cluster only audited.
  */
 export function markNew(proposed: PlanVerdict, current: PlanVerdict): PodVerdict {
   const isKnown = (finding: PodFinding) =>

@@ -6,7 +6,7 @@ import { getOwnerKey } from './owners.ts'
 import { toRunningImages } from './replay.ts'
 import type { AuditedWorkload, AuditFinding, RunningImage } from './report.ts'
 
-/** A Pod after it was judged. Pods that are alike share their images and verdict. */
+/** A Pod after it was evaluated. Pods that are alike share their images and verdict. */
 export interface EvaluatedPod {
   name: string
   namespace: string
@@ -41,7 +41,7 @@ export function groupByOwner(pods: readonly EvaluatedPod[]): AuditedWorkload[] {
     })
 }
 
-/** Equal findings of different Pods become one. */
+/** Merges the equal findings of different Pods. */
 function mergeFindings(
   byVerdict: ReadonlyMap<PodVerdict, readonly EvaluatedPod[]>,
 ): AuditFinding[] {
@@ -69,7 +69,7 @@ export class WorkloadIndex {
     return this.#all.has(this.#findKey(namespace, owner))
   }
 
-  /** An owner that is not there yet starts without Pods. */
+  /** Changes the owner's workload. If the owner is new, it starts as a workload without Pods. */
   update(
     namespace: string,
     owner: Owner,
@@ -84,7 +84,7 @@ export class WorkloadIndex {
     return [...this.#all].sort(([a], [b]) => compareTexts(a, b)).map(([, workload]) => workload)
   }
 
-  /** A dump of Pods gives a Deployment without its uid. */
+  /** A Deployment that was inferred from a dump of Pods has no uid. */
   #findKey(namespace: string, owner: Owner): string {
     const [key, withoutUid] = [getKey(namespace, owner), getOwnerKey(namespace, owner)]
     return !this.#all.has(key) && this.#all.has(withoutUid) ? withoutUid : key

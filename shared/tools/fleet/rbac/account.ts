@@ -17,18 +17,18 @@ export type Rule = RbacRule & { resourceNames?: readonly string[] }
 export interface Grant {
   rules: readonly Rule[]
   namespace?: string
-  /** Added to the role's name. */
+  /** The suffix is added to the role's name. */
   suffix?: string
 }
 
-/** What a login gets, and a sentence for each thing that it does not. */
+/** The roles that a login gets, and a sentence for each right that it does not get. */
 export interface Rights {
   grants: Grant[]
   notes: string[]
 }
 
 export interface Account {
-  /** Of the roles. */
+  /** The name of the roles. */
   name: string
   cluster: string
   subject:
@@ -77,7 +77,8 @@ function createSubject({ subject, hasToken }: Account, labels: Record<string, st
   }
   return [
     ...(isOurs ? [{ apiVersion: 'v1', kind: 'Namespace', metadata }] : []),
-    // An account elsewhere may be a chart's, which must neither lose its labels nor be removed with ours.
+    // An account elsewhere may belong to a Helm chart, so it must neither lose its labels nor be
+    // removed with ours.
     {
       apiVersion: 'v1',
       kind: subject.kind,

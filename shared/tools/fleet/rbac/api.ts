@@ -8,7 +8,10 @@ import { OWN_NAMESPACE, type Rights, type Rule } from './account.ts'
 
 const GET_NAMESPACES: Rule = { apiGroups: [''], resources: ['namespaces'], verbs: ['get'] }
 
-/** A wildcard or a subresource would be a right, but is nothing that a policy can read. */
+/**
+ * The name of a plain resource. A policy cannot read a wildcard or a subresource, so neither is
+ * granted.
+ */
 const RESOURCE = /^[a-z0-9-]+$/
 
 /** The rights to read what these policies name, and no more. */
@@ -37,7 +40,7 @@ export function getApiRights(policies: readonly CompiledPolicy[]): Rights {
   const namespaces = [...byNamespace.keys()].filter((each) => each !== undefined)
   return {
     grants: [
-      // Also without rules, so that applying it takes earlier ones away.
+      // The role is written even without rules, so that applying it removes earlier rules.
       { rules: getRules(undefined) },
       ...namespaces.map((namespace) => ({ namespace, rules: getRules(namespace) })),
     ],
@@ -45,7 +48,10 @@ export function getApiRights(policies: readonly CompiledPolicy[]): Rights {
   }
 }
 
-/** An apply configuration merges the lists of a custom resource by its CRD. A wildcard may need any. */
+/**
+ * An ApplyConfiguration mutation needs the CRD to merge the lists of a custom resource. A wildcard
+ * may need any CRD.
+ */
 function getDefinitionRules(policies: readonly CompiledPolicy[]): Rule[] {
   const names = policies
     .filter(({ mutations }) =>

@@ -10,7 +10,7 @@ import { toPlural } from '../../plural.ts'
 import { CLUSTER_LABEL } from '../../webhook/names.ts'
 import { LOGIN_LABEL, MANAGED_BY, type Manifest, OWN_NAMESPACE, RBAC_GROUP } from './account.ts'
 
-// Brings the objects of a login to a cluster, and reads its token.
+// These functions apply the objects of a login to a cluster, and read its token.
 
 /** The kinds of a login's objects. Bindings come first, so that deleting them ends the rights at once. */
 export const ACCOUNT_KINDS = [
@@ -22,7 +22,10 @@ export const ACCOUNT_KINDS = [
   'ServiceAccount',
 ]
 
-/** How long the controller manager gets to fill a token Secret, and the time between two looks, milliseconds. */
+/**
+ * How long the controller manager gets to fill a token Secret, and how often that is polled, in
+ * milliseconds.
+ */
 const TOKEN_TIMEOUT_MS = 30_000
 const TOKEN_POLL_MS = 100
 
@@ -101,7 +104,8 @@ export async function planAccount(
       ? []
       : [{ action: stored ? 'update' : 'create', object }]
   })
-  // Only roles in namespaces go: another binding of the same role may be what the deployment still uses.
+  // Only namespaced roles are deleted. The deployment may still use another binding of a
+  // ClusterRole.
   const roles = wanted.filter(({ kind }) => kind === 'Role').map(getRoleKey)
   const stale = own.filter(
     (each) => each.kind.startsWith('Role') && !roles.includes(getRoleKey(each)),
@@ -109,7 +113,7 @@ export async function planAccount(
   return [...writes.flat(), ...stale.map((object) => ({ action: 'delete' as const, object }))]
 }
 
-/** The same for a role and its bindings. */
+/** Returns the same key for a role and its bindings. */
 function getRoleKey({ kind, metadata: { namespace, name } }: Manifest): string {
   return `${namespace}/${kind === 'RoleBinding' ? name.replace(/-system$/, '') : name}`
 }
@@ -132,7 +136,10 @@ function checkOwner(object: Manifest, stored: JsonObject): void {
     )
 }
 
-/** True if the stored value has all that the wanted one says. A list has to be equal, and an empty one is not stored. */
+/**
+ * True if the stored value has every field of the wanted one. Lists must be equal, and a missing
+ * list counts as empty, because the API server does not store empty ones.
+ */
 function contains(stored: unknown, wanted: unknown): boolean {
   if (isRecord(wanted))
     return (

@@ -6,7 +6,7 @@ import {
 } from '../../webhook/replacements/names.ts'
 import { getLabels, type Manifest, RBAC_GROUP, type Rule } from './account.ts'
 
-// The role that lists verified Pods, its binding, and the rights on both.
+// This file has the ClusterRole of the verified list, its binding, and the rights on both.
 
 /** Added to the name of a login's second ClusterRole, which only clusters with `replacements` have. */
 export const REPLACEMENTS_SUFFIX = '-replacements'
@@ -29,12 +29,13 @@ export const LIST_RULES = {
 }
 
 /**
- * Without `escalate`, a login can write only such rules into a role as it has itself. Those of the
- * list have hashes and hours that nobody knows ahead. No API server serves this group.
+ * Without `escalate`, a login may write a rule into a role only if it has that right itself. The
+ * rules of the verified list have hashes and hours that are not known in advance, so this needs
+ * wildcards. No API server serves this group.
  */
 export const ENTRIES_RULE: Rule = { apiGroups: [VERIFIED_GROUP], resources: ['*'], verbs: ['*'] }
 
-/** The role has no `rules`, so that applying it again does not empty the list. */
+/** The role has no `rules`, so that applying it again does not empty the verified list. */
 export function createList(cluster: string): { role: Manifest; binding: Manifest } {
   const apiVersion = `${RBAC_GROUP}/v1`
   const labels = getLabels({ cluster, name: VERIFIED_ROLE })

@@ -26,7 +26,7 @@ export const CONTROLLER_TASKS = ['sync', 'audit', 'reports', 'replacements'] as 
 
 export type ControllerTask = (typeof CONTROLLER_TASKS)[number]
 
-/** `events` is that of the `kubernetes` event sink. */
+/** `events` is the task of the `kubernetes` event sink. */
 type RbacTask = ControllerTask | 'events'
 
 export interface RbacOptions {
@@ -38,7 +38,7 @@ export interface RbacOptions {
   testNamespace: string
   /** Whether the event sink writes reports too. */
   sinkReports: boolean
-  /** Those of the cluster. ValidatingPolicies need rights on what they match. */
+  /** The cluster's policies. ValidatingPolicies need rights on what they match. */
   policies: readonly CompiledPolicy[]
 }
 
@@ -60,7 +60,7 @@ export function getTaskRights(options: RbacOptions): Rights {
   return {
     grants: [
       { rules },
-      ...getSecondRole(options),
+      ...getVerifiedListRole(options),
       ...(sendsDryRun ? [forDryRun] : []),
       ...inNamespaces,
     ],
@@ -69,11 +69,12 @@ export function getTaskRights(options: RbacOptions): Rights {
 }
 
 /**
- * The rules for `replacements` that have a role of their own. A policy that refuses the wildcard
- * then stops no other right. And applying the roles of a config without the key leaves this one, so
- * that sync can still delete the last configuration. By themselves these rules can admit nothing.
+ * Returns the separate role for the verified list. If a policy denies its wildcard, the other roles
+ * are still applied. The role also stays when `replacements` is removed from the config, so that
+ * sync can still delete the mutating configuration that sorts last. These rules alone cannot admit
+ * anything.
  */
-function getSecondRole({ tasks, hasList, webhooks }: RbacOptions): Grant[] {
+function getVerifiedListRole({ tasks, hasList, webhooks }: RbacOptions): Grant[] {
   if (!hasList || tasks.includes('events')) return []
   const deleteLast = {
     apiGroups: SYNC_RULES[0].apiGroups,
@@ -85,7 +86,7 @@ function getSecondRole({ tasks, hasList, webhooks }: RbacOptions): Grant[] {
     ...(tasks.includes('replacements') ? [ENTRIES_RULE] : []),
     ...(tasks.includes('sync') ? [deleteLast] : []),
   ]
-  // Also without rules, so that applying it takes earlier ones away.
+  // The role is written even without rules, so that applying it removes earlier rules.
   return [{ suffix: REPLACEMENTS_SUFFIX, rules }]
 }
 
@@ -100,7 +101,10 @@ function describeNotGranted(options: RbacOptions): string[] {
   return [...new Set(lines)]
 }
 
-/** An audit lists what policies match, and the sink gets it to see that it was stored. */
+/**
+ * An audit lists the objects that policies match. The event sink gets one to see that it was
+ * stored.
+ */
 function listTaskNeeds({ tasks, policies, sinkReports }: RbacOptions): ResourceNeed[] {
   if (tasks.includes('events')) {
     const atAdmission = policies.filter(({ admission }) => admission !== false)
@@ -153,7 +157,9 @@ function getRules(task: RbacTask, options: RbacOptions): readonly Rule[] {
   switch (task) {
     case 'sync':
       return [
-        ...SYNC_RULES.filter((rule) => !isForPods(rule)).flatMap((rule) => narrow(rule, options)),
+        ...SYNC_RULES.filter((rule) => !isForPods(rule)).flatMap((rule) =>
+          limitToOwnObjects(rule, options),
+        ),
         ...(hasList ? LIST_RULES.sync : []),
       ]
     case 'audit':
@@ -179,7 +185,7 @@ function isForPods({ resources }: RbacRule): boolean {
  * Limits sync's writes to our configurations. A server-side apply names its object, so that
  * works for `create` too. The names of companion policies change with the policies.
  */
-function narrow(rule: RbacRule, { webhooks, hasList }: RbacOptions): Rule[] {
+function limitToOwnObjects(rule: RbacRule, { webhooks, hasList }: RbacOptions): Rule[] {
   const { baseName = DEFAULT_BASE_NAME, companion } = webhooks
   const last = hasList ? [lastConfigurationName(baseName)] : []
   const verbs = rule.verbs.filter((verb) => verb !== 'list')

@@ -14,22 +14,25 @@ import type { WebhookOptions } from '../../webhook/types.ts'
 import type { Namespaces } from '../audit/coverage.ts'
 
 export interface Calls {
-  /** The policies that would stop the request in some outage, were it not for a list. */
+  /** The policies that would deny the request during an outage if there were no verified list. */
   called: CompiledPolicy[]
-  /** Those of them whose match conditions fail in the API server, with its refusal. No list prevents that. */
+  /**
+   * The policies whose match conditions fail in the API server, each with the error. The verified
+   * list does not help there.
+   */
   refusals: ReadonlyMap<CompiledPolicy, string>
 }
 
-/** Finds the calls for the creation of a Pod or Job. */
+/** Finds the policies whose webhooks are called for the creation of a Pod or Job. */
 export type CallFinder = (object: JsonObject, user: UserInfo) => Calls
 
-/** Asks the model of the API server, with each policy's own webhook and without break-glass labels. */
+/** Uses the model of the API server, with one webhook for each policy and no break-glass labels. */
 export async function createCallFinder(
   policies: readonly CompiledPolicy[],
   { replacements: _, ...options }: WebhookOptions,
   { namespaces, isAuditOnly }: { namespaces: Namespaces; isAuditOnly: boolean },
 ): Promise<CallFinder> {
-  // Behind a webhook that fails open, the functions still deny what a registry does not answer for.
+  // Even if the webhook fails open, the functions deny an image whose registry does not answer.
   const mayStop = ({ source: { base }, webhook }: NeededWebhook) =>
     webhook.failurePolicy === 'Fail' ||
     (isImagePolicy(base) && base.validationActions.includes('Deny') && !isAuditOnly)
@@ -45,7 +48,7 @@ export async function createCallFinder(
     isTraced: false,
     namespace: (name: string) =>
       withMetadata(bareNamespace(name), {
-        labels: { ...namespaces.getLastingLabels(name), [NAMESPACE_NAME_LABEL]: name },
+        labels: { ...namespaces.getLabelsWithoutBreakGlass(name), [NAMESPACE_NAME_LABEL]: name },
       }),
   }
   return (object, user) => {

@@ -3,7 +3,10 @@ import type { JsonObject } from '../../../json.ts'
 import { VERIFIED_GROUP } from '../../webhook/replacements/names.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 
-/** The match conditions of these objects that ask the list. */
+/**
+ * Lists the match conditions in these webhook configurations that look Pods up in the verified
+ * list.
+ */
 export function listVerifiedListConditions(objects: readonly JsonObject[]): string[] {
   return objects
     .flatMap(getWebhooks)
@@ -12,7 +15,7 @@ export function listVerifiedListConditions(objects: readonly JsonObject[]): stri
     .filter((expression) => expression.includes(VERIFIED_GROUP))
 }
 
-/** True if a webhook of these objects asks for the list with this hash. */
+/** True if one of these webhooks looks Pods up in the verified list under this hash. */
 export function asksFor(objects: readonly JsonObject[], hash: string): boolean {
   return listVerifiedListConditions(objects).some((expression) => expression.includes(hash))
 }

@@ -25,15 +25,22 @@ import { hideUrlTokens, UNKNOWN_TOKEN } from '../inspect/mask.ts'
 import { DEPLOY, formatProblem, PUBLISH } from '../inspect/problems.ts'
 import { generateObjects, type Subject } from '../inspect/wanted.ts'
 
-// Whether the functions run the policies and settings that a refresh has verified with.
+// A refresh may add entries only if the functions run the policies and settings that it verified
+// with. This file confirms that.
 
 /** The version and the build are those of this code. Other code may verify in another way. */
-export interface Asker extends Caller, CodeVersion {
+export interface ConfirmOptions extends Caller, CodeVersion {
   client: KubeClient
-  /** For a direct call, which is made if no dry-run Pod reaches the functions. */
+  /**
+   * The token and the CA are for a direct call, which is made if no dry-run Pod reaches the
+   * functions.
+   */
   token?: string | undefined
   caBundle?: string | undefined
-  /** The image policies' keys as their services have them now. Absent for a caller that has the functions' build. */
+  /**
+   * Fetches the policies' current keys. It is absent if the caller was built together with the
+   * functions.
+   */
   fetchKeys?: () => Promise<PinnedKeys>
 }
 
@@ -43,11 +50,11 @@ export interface Confirmation {
   running: string[]
   /** Why nothing may be added or renewed. Absent if the functions run these files. */
   refusal?: string
-  /** The refusal is about functions that work, and were built from other files. */
+  /** The functions work, but were built from other files. */
   hasOtherFiles?: true
 }
 
-/** The policy set and the settings of the files, as `running` has them. */
+/** Describes the policy set and the settings of the files, in the format of `running`. */
 export function describeRunning(subject: Subject): string {
   return formatRunning(describeFiles(subject))
 }
@@ -57,14 +64,14 @@ function formatRunning({ policySet, settings }: Pick<Deployed, 'policySet' | 'se
 }
 
 /** Asks the functions what they run. It needs no right on webhooks, and never throws. */
-export async function confirmFiles(asker: Asker): Promise<Confirmation> {
+export async function confirmFiles(options: ConfirmOptions): Promise<Confirmation> {
   try {
-    const fit = await ask(asker)
-    const results = confirmAnswer(fit, asker)
+    const fit = await ask(options)
+    const confirmation = confirmAnswer(fit, options)
     const { refusal, ...rest } =
-      results.refusal === undefined
-        ? { ...results, ...(await checkPinnedKeys(fit, asker)) }
-        : results
+      confirmation.refusal === undefined
+        ? { ...confirmation, ...(await checkPinnedKeys(fit, options)) }
+        : confirmation
     return { ...rest, ...(refusal !== undefined && { refusal: hideUrlTokens(refusal) }) }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'asking the functions')
@@ -72,10 +79,15 @@ export async function confirmFiles(asker: Asker): Promise<Confirmation> {
   }
 }
 
-/** After a rotation, the service has a key that functions with a pinned one do not trust yet. */
-async function checkPinnedKeys({ reports }: Fit, asker: Asker): Promise<Partial<Confirmation>> {
-  const { hash, fetchKeys } = asker
-  const files = describeFiles(asker)
+/**
+ * After a rotation, the key service has a new key that functions with pinned keys do not trust yet.
+ */
+async function checkPinnedKeys(
+  { reports }: Fit,
+  options: ConfirmOptions,
+): Promise<Partial<Confirmation>> {
+  const { hash, fetchKeys } = options
+  const files = describeFiles(options)
   const others = reports.filter(
     (each) => each.cluster === files.cluster && differsIn(each, files, 'pinned-keys'),
   )
@@ -94,25 +106,30 @@ async function checkPinnedKeys({ reports }: Fit, asker: Asker): Promise<Partial<
   return { refusal, hasOtherFiles: true }
 }
 
-/** The Pod comes first: outdated files may name an endpoint that the cluster no longer calls. */
-async function ask(asker: Asker): Promise<Fit> {
-  const { cluster, client, hash, token, caBundle } = asker
-  const { wanted } = await generateObjects(asker, UNKNOWN_TOKEN, caBundle)
+/**
+ * The dry-run Pod is tried first, because outdated files may name an endpoint that is no longer
+ * used.
+ */
+async function ask(options: ConfirmOptions): Promise<Fit> {
+  const { cluster, client, hash, token, caBundle } = options
+  const { wanted } = await generateObjects(options, UNKNOWN_TOKEN, caBundle)
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: [], baseName }, hash)
-  const dryRun = await askThroughCluster(asker, groups, await listNamespaces(client))
+  const dryRun = await askThroughCluster(options, groups, await listNamespaces(client))
   const has = (...results: DryRunOutcome['result'][]) =>
     dryRun.outcomes.some((each) => results.includes(each.result))
   if (has('call-failed', 'not-evaluated') || hasValidate(dryRun.reports)) return dryRun
-  const direct = token === undefined ? undefined : await askDirectly(asker, { token, caBundle })
+  const direct = token === undefined ? undefined : await askDirectly(options, { token, caBundle })
   if (direct?.state !== undefined)
     return { ...direct, reports: [...dryRun.reports, ...direct.reports] }
-  const message = `they cannot be called from here, and ${explainSilence(dryRun.outcomes)}`
+  const message = `they cannot be called from here, and ${explainNoAnswer(dryRun.outcomes)}`
   return { reports: dryRun.reports, problems: [{ level: 'unknown', type: 'not-tested', message }] }
 }
 
-/** Without the stored webhooks, a Pod that nobody has answered does not tell why. */
-function explainSilence(outcomes: readonly DryRunOutcome[]): string {
+/**
+ * Explains an unanswered dry-run Pod. A refresh does not read the webhooks, so it may not know why.
+ */
+function explainNoAnswer(outcomes: readonly DryRunOutcome[]): string {
   const { result = 'unmarked', text } = outcomes.find((each) => each.result !== 'answered') ?? {}
   if (result === 'unmarked')
     return 'no dry-run Pod reached them, so the cluster has no webhooks of this config, or they failed open: run `countersign status`'
@@ -132,7 +149,8 @@ export function confirmAnswer(
   const files = describeFiles(subject)
   // Another deployment may answer the same Pod.
   const own = all.filter((each) => !differsIn(each, files, 'cluster'))
-  // An instance without its policy bundle is in an outage, and has replaced nothing.
+  // An instance that could not load its policy bundle is having an outage. It does not show that
+  // the policies have changed.
   const reports = own.filter(({ source }) => source !== 'fallback' && source !== 'none')
   const running = reports.map(formatRunning)
   const found = [...(obstacle ? [obstacle] : []), ...problems].filter(

@@ -24,7 +24,10 @@ import { getEntryKey, isListBound, type ListClock, readList } from './role.ts'
 import { createNameVerifier, type NameVerifier } from './verify-entry.ts'
 import { type ExpectedPod, listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
 
-/** The keys of the entries in force, `missing` without the role or its binding, or why that is not known. */
+/**
+ * The keys of the valid entries, `missing` if the role or its binding is missing, or why the
+ * verified list could not be read.
+ */
 type Stored = ReadonlySet<string> | 'missing' | { unread: string }
 
 interface Run {
@@ -36,7 +39,10 @@ interface Run {
   stored: Stored
 }
 
-/** Counts the workloads whose next Pods an API server would admit by itself. Undefined without `replacements`. */
+/**
+ * Counts the workloads whose next Pods an API server would admit without calling the functions.
+ * Undefined without `replacements`.
+ */
 export async function countReplacements(
   files: { deployment: Deployment; cluster: ClusterConfig; hash: HashPort },
   listing: Listing,
@@ -110,7 +116,7 @@ async function findBlocks(workload: ReplacedWorkload, run: Run): Promise<Block[]
   const { namespace, next, jobs } = workload
   const { cluster, obstacles, findCalls, listing } = run
   const findObstacle = (policy: CompiledPolicy) => obstacles.find((each) => each.policy === policy)
-  // These stop a Pod elsewhere than in the webhooks for its creation.
+  // These obstacles stop a Pod outside the webhooks that are called for its creation.
   const blocks = obstacles
     .filter(({ reason }) => reason === 'binding' || reason === 'image-review')
     .filter(({ selectors }) =>
@@ -122,7 +128,7 @@ async function findBlocks(workload: ReplacedWorkload, run: Run): Promise<Block[]
     const lists = run.lists.filter(({ policies }) => policies.some((each) => called.includes(each)))
     const unlisted = called.filter((each) => !lists.some(({ policies }) => policies.includes(each)))
     const known = unlisted.flatMap((policy) => findObstacle(policy) ?? [])
-    // A policy that qualifies is no cause beside the one that keeps their webhook from a list.
+    // If one policy keeps a shared webhook from using the verified list, only that policy is named.
     blocks.push(
       ...(known.length > 0
         ? known.map(fromObstacle)
@@ -152,7 +158,10 @@ interface Lookup extends Pick<ReplacedWorkload, 'namespace' | 'pinsOnlyPods'> {
   list: Run['lists'][number]
 }
 
-/** Empty if the list has the Pod or, where it cannot be read, if a refresh would write it. */
+/**
+ * Returns no reason if the verified list has the Pod. If the list cannot be read, returns none if a
+ * refresh would add the Pod.
+ */
 async function checkEntry(
   { namespace, pod, list, pinsOnlyPods }: Lookup,
   { cluster, stored, listing, lists }: Run,
@@ -183,12 +192,15 @@ async function checkEntry(
   if (!isListed && verdict.status !== 'pass')
     return block('unavailable', { detail: verdict.message })
   if (stored === 'missing') return block('no-list')
-  if (!isAsked(list, listing.listConditions, lists)) return block('not-asked')
+  if (!isUsedByWebhooks(list, listing.listConditions, lists)) return block('not-asked')
   return stored instanceof Set && !isListed ? block('not-listed') : []
 }
 
-/** False if the cluster's validating webhooks do not ask for these policies. A pinning webhook may have a list of its own. */
-function isAsked(
+/**
+ * False if the cluster's validating webhooks do not use the verified list for these policies. The
+ * hash is not compared directly, because a pinning webhook may have a hash of its own.
+ */
+function isUsedByWebhooks(
   { policies }: VerifiedList,
   conditions: readonly string[] | undefined,
   lists: readonly VerifiedList[],

@@ -10,14 +10,16 @@ import type { EntryResult, EntryVerifier } from './verdicts.ts'
 import { createNameVerifier } from './verify-entry.ts'
 import { listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
 
-/** What a cluster shows of the entries that each list needs. */
+/** The entries that a cluster's Pods and templates need. */
 interface Candidates {
   gaps: string[]
   /** The top owners, by the entry's name. */
   find: (list: VerifiedList) => Map<string, string[]>
 }
 
-/** Returns the judge of a cluster's entries. `list` gives the audit's listing of that cluster. */
+/**
+ * Returns the verifier of a cluster's entries. `list` gives the audit's listing of that cluster.
+ */
 export function createEntryVerifier(
   list: () => Promise<Listing>,
   ports: ListingPorts,
@@ -29,16 +31,16 @@ export function createEntryVerifier(
     for (const each of lists) {
       const { hash } = each
       const verify = await createNameVerifier(each.policies, ports)
-      const shown = find(each)
-      const unseen = gaps.length === 0 ? [] : stored.filter((entry) => entry.hash === hash)
-      const names = new Set([...shown.keys(), ...unseen.map(({ name }) => name)])
+      const needed = find(each)
+      const unmatched = gaps.length === 0 ? [] : stored.filter((entry) => entry.hash === hash)
+      const names = new Set([...needed.keys(), ...unmatched.map(({ name }) => name)])
       const results = await Promise.all(
         [...names].map(async (name) => {
-          return { hash, name, workloads: shown.get(name) ?? [], verdict: await verify(name) }
+          return { hash, name, workloads: needed.get(name) ?? [], verdict: await verify(name) }
         }),
       )
       entries.push(
-        results.filter(({ name, verdict }) => shown.has(name) || verdict.status !== 'pass'),
+        results.filter(({ name, verdict }) => needed.has(name) || verdict.status !== 'pass'),
       )
     }
     return { entries: entries.flat(), isComplete: gaps.length === 0, gaps }

@@ -1,13 +1,13 @@
 import { toEntryName } from '../../webhook/replacements/names.ts'
 import { type RunningPod, readPod } from '../audit/pod.ts'
 
-/** The Pod that has nothing but what an entry's name says, so that a verdict rests on nothing else. */
+/** A Pod that is built from an entry's name alone, so that its verdict depends on nothing else. */
 export interface EntryPod extends RunningPod {
-  /** Those of its containers and volumes. */
+  /** The images of its containers and volumes. */
   images: readonly string[]
 }
 
-/** Undefined for a name that no Pod has. */
+/** Builds the Pod of an entry. Returns undefined if no Pod could have an entry with this name. */
 export function readEntryPod(name: string): EntryPod | undefined {
   const [namespace = '', ...parts] = name.split(' ')
   const lists = parts.map((part) => part.replace(/^\d+=/, '').split(',').filter(Boolean))
@@ -16,7 +16,8 @@ export function readEntryPod(name: string): EntryPod | undefined {
     images.map((image, at) => ({ name: `${prefix}-${at}`, image }))
   const spec = {
     containers: toContainers(containers, 'container'),
-    // An expression may fail on a list that the API server leaves out, or on a volume of another type.
+    // The spec has a real Pod's shape, because an expression may fail on an absent list, or on a
+    // volume that is not an image.
     ...(initContainers.length > 0 && { initContainers: toContainers(initContainers, 'init') }),
     ...(volumes.length > 0 && {
       volumes: [

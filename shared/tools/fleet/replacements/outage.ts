@@ -5,10 +5,13 @@ import { parseReference } from '../../../image/reference.ts'
 import type { ImageReference } from '../../../image/types.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 
-// An error hides what a policy would have said after it. These functions tell an outage from a
-// revocation that happens during one.
+// An error hides what a policy would have said after it. These functions find out whether an outage
+// is the only reason for a failure, or whether the image was also revoked.
 
-/** A registry has refused the caller, or a login is not set up. A key service's refusal may be about the key. */
+/**
+ * These errors mean that a registry refused our credentials, or that none are configured. A key
+ * service's refusal is not among them, because it may mean that the key was disabled.
+ */
 const NO_LOGIN: readonly ErrorCode[] = ['REGISTRY_UNAUTHORIZED', 'CONFIG_INVALID']
 const NO_ACCESS: readonly ErrorCode[] = [...NO_LOGIN, 'KMS_REFUSED']
 
@@ -16,25 +19,26 @@ function isPrevented(error: AdmissionError): boolean {
   return isOutage(error) || NO_LOGIN.includes(error.code)
 }
 
-/** True if the policy has not passed, and not only because of an outage or for want of a login. */
+/** True if the policy did not pass for a reason other than an outage or missing credentials. */
 export function isRefused({ status, causes = [] }: AppliedPolicy): boolean {
   if (status === 'pass') return false
   return !(status === 'error' && causes.length > 0 && causes.every(isPrevented))
 }
 
-/** True if the caller had no login that lets it look. */
+/** True if missing or refused credentials kept the policy from reading the image. */
 export function lacksLogin({ status, causes = [] }: AppliedPolicy): boolean {
   return status === 'error' && causes.some(({ code }) => NO_LOGIN.includes(code))
 }
 
-/** True if a login or a key was refused, or is not set up, so that the image itself was not judged. */
+/** True if credentials or a key were refused or missing, so that the image was not verified. */
 export function lacksAccess({ status, causes = [] }: AppliedPolicy): boolean {
   return status === 'error' && causes.some(({ code }) => NO_ACCESS.includes(code))
 }
 
 /**
- * Clients for which every verification has succeeded that an outage or a login has prevented here.
- * What fails even then has another cause. Undefined if no verification was prevented.
+ * Returns clients that report success for each verification that an outage or missing credentials
+ * prevented. A policy that still fails with them has another cause. Returns undefined if no
+ * verification was prevented.
  */
 export function assumeVerified(
   live: Live,

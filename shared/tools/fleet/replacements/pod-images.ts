@@ -24,30 +24,30 @@ export function mapImages(pod: JsonObject, change: (image: string) => string): J
   )
 }
 
-/** What a running Pod shows of other webhooks. */
-export interface Shown {
+/** A running Pod, which shows what other webhooks change. */
+export interface ExamplePod {
   pod: JsonObject
   /** True for the name of a container or volume that another webhook has added. */
   isInjected: (name: string) => boolean
-  /** True for one whose image another webhook would replace as it has in that Pod. */
+  /** True for a container whose image another webhook would replace as it did in this Pod. */
   mayBeReplaced: (name: string) => boolean
 }
 
 /** Adds injected containers and volumes where they stand in the running Pod, since order counts in an entry. */
-export function addInjected(next: JsonObject, shown: Shown): JsonObject {
+export function addInjected(next: JsonObject, example: ExamplePod): JsonObject {
   return mapLists(next, (items, list) => {
-    const running = objectsAt(shown.pod, 'spec', list).filter(getImage)
+    const running = objectsAt(example.pod, 'spec', list).filter(getImage)
     const merged = items.map((item) => {
       const name = stringAt(item, 'name')
       const other = running.find((each) => each.name === name)
-      const isReplaced = other && shown.mayBeReplaced(name) && !isSameRepository(item, other)
+      const isReplaced = other && example.mayBeReplaced(name) && !isSameRepository(item, other)
       return isReplaced ? withImage(item, getImage(other)) : item
     })
     let at = 0
     for (const item of running) {
       const found = merged.findIndex(({ name }) => name === item.name)
       if (found >= 0) at = found + 1
-      else if (shown.isInjected(stringAt(item, 'name'))) merged.splice(at++, 0, item)
+      else if (example.isInjected(stringAt(item, 'name'))) merged.splice(at++, 0, item)
     }
     return merged
   })

@@ -5,7 +5,7 @@ import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
 import type { BlockedGroup, BlockReason } from '../audit/report.ts'
 import { formatSetupCommand } from '../rbac/replacements.ts'
 
-/** Why one workload would not come back. */
+/** Why a workload's Pods could not be replaced during an outage. */
 export type Block = Omit<BlockedGroup, 'workloads'> & { detail?: string | undefined }
 
 type Texts = (about: { policy: string; cluster: string }) => [message: string, fix: string]

@@ -3,7 +3,7 @@ import { counted } from '../../../numbers.ts'
 import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
 import type { VerifiedList } from '../../webhook/replacements/lists.ts'
 import { VERIFIED_BINDING } from '../../webhook/replacements/names.ts'
-import { type Asker, type Confirmation, confirmFiles, describeRunning } from './confirm.ts'
+import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
 import { isUnverified, type ListResult, listChanges } from './result.ts'
 import {
   type Entry,
@@ -17,24 +17,28 @@ import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from
 import { dropRejected, updateEntries } from './update.ts'
 import type { EntryResult, EntryResults, EntryVerifier } from './verdicts.ts'
 
-/** How often a refresh verifies, when another one writes in the meantime. */
+/** How often a refresh starts over if another refresh writes in the meantime. */
 const MAX_ROUNDS = 2
 
 /** What a refresh needs besides the files and the cluster. */
-export interface RefreshPorts extends Pick<Asker, 'version' | 'build' | 'fetchKeys'> {
-  /** Each call must verify anew, with no verdict from before that call. */
+export interface RefreshPorts extends Pick<ConfirmOptions, 'version' | 'build' | 'fetchKeys'> {
+  /** Each call must verify again, and must not use verdicts that were cached before the call. */
   verify: EntryVerifier
   /** Epoch milliseconds. */
   now: () => number
   /**
-   * Set for a sync by hand, whose job is the webhooks. It may come before the deployment, with a
-   * login that leaves the list to the controller, or after the binding was deleted on purpose.
+   * Set for a sync from the command line, whose main job is the webhooks. Some failures are then
+   * only warnings: the sync may come before the deployment, its login may leave the verified list
+   * to the controller, or the binding may have been deleted on purpose.
    */
   isOptional?: boolean
 }
 
-export interface RefreshOptions extends Asker, RefreshPorts {
-  /** `dry-run` verifies and writes nothing. `check` only reads the list. Defaults to `apply`. */
+export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
+  /**
+   * `dry-run` verifies and writes nothing. `check` only reads the verified list. Defaults to
+   * `apply`.
+   */
   mode?: 'apply' | 'dry-run' | 'check'
 }
 
@@ -67,8 +71,8 @@ interface Round {
 }
 
 /**
- * Verifies a cluster's workloads, and writes what has passed into its list. The rules are in
- * docs/reference/replacements.md. It reports failures and never throws.
+ * Verifies a cluster's workloads, and writes what has passed into its verified list. The rules are
+ * in docs/reference/replacements.md. It reports failures and never throws.
  */
 export async function refreshList(options: RefreshOptions): Promise<ListResult> {
   const store = new ListStore(options)
@@ -119,7 +123,7 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
     const running = isConfirmed ? describeRunning(run) : stored.running
     if (mode === 'dry-run' || (await store.write(stored, round.entries, running)))
       return describeRound(round, round.entries)
-    // A pass may be older than the other writer's rejection. A removal is always safe.
+    // Another refresh has written, and may have rejected what passed here. Only removals are safe.
     const current = await store.remove((each) => dropRevoked(each, round))
     const outcome = describeRound(round, current)
     if (!isConfirmed || covers(current, round.entries)) return outcome
@@ -142,11 +146,13 @@ async function verifyRound(
 ): Promise<Round> {
   const hours = getValidity(run.store.clock())
   const hashes = lists.map(({ hash }) => hash)
-  const found = await run.verify(lists, stored.entries).catch(toNoVerdicts)
+  const found = await run.verify(lists, stored.entries).catch(toEmptyResults)
   // They are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
-  // A sync by hand may run with any login, and what is removed now could not be added again.
-  const results = run.isOptional || functions.refusal !== undefined ? excuseLogin(found) : found
+  // The command line may lack the functions' credentials, and an unconfirmed refresh could not add
+  // a removed entry again. In both cases, missing credentials remove nothing.
+  const results =
+    run.isOptional || functions.refusal !== undefined ? treatMissingLoginAsOutage(found) : found
   const isRun = createHashFilter(functions, stored, { hashes, running: describeRunning(run) })
   const kept = stored.entries.filter(({ hash }) => isRun(hash))
   const validity = functions.refusal === undefined ? hours : undefined
@@ -159,8 +165,8 @@ async function verifyRound(
   }
 }
 
-/** Takes the want of a login for an outage, which keeps an entry and does not extend it. */
-function excuseLogin(results: EntryResults): EntryResults {
+/** Treats missing credentials as an outage, which keeps an entry but does not renew it. */
+function treatMissingLoginAsOutage(results: EntryResults): EntryResults {
   const entries = results.entries.map((entry): EntryResult => {
     const { verdict } = entry
     return verdict.status === 'rejected' && verdict.lacksLogin
@@ -170,15 +176,18 @@ function excuseLogin(results: EntryResults): EntryResults {
   return { ...results, entries }
 }
 
-/** The entries of replaced policies have to go even if nothing could be verified. */
-function toNoVerdicts(thrown: unknown): EntryResults {
+/**
+ * Turns a failure into an empty result, because entries of replaced policies must still be removed.
+ */
+function toEmptyResults(thrown: unknown): EntryResults {
   const { message } = toAdmissionError(thrown, 'verifying')
   return { entries: [], isComplete: false, gaps: [message] }
 }
 
 /**
- * The functions report no hashes of lists. But they run those in the role for as long as they
- * report what they did when it was written.
+ * Returns a test of whether the functions still run the policies of a hash. They do not report
+ * those hashes. But the stored hashes are current as long as the functions report the same policy
+ * set and settings as when the role was written.
  */
 function createHashFilter(
   { running, refusal }: Confirmation,
@@ -193,7 +202,7 @@ function createHashFilter(
 }
 
 function dropRevoked(current: StoredList, { stored, results, isRun }: Round): Entry[] {
-  // A writer that has recorded other functions may have asked them later.
+  // If the other refresh recorded another deployment, its knowledge may be newer than ours.
   const isNewer = current.running !== stored.running
   return dropRejected(current.entries, results).filter(({ hash }) => isNewer || isRun(hash))
 }

@@ -2,12 +2,15 @@ import type { ClusterConfig } from '../../../deployment/config.ts'
 
 type ListConfig = NonNullable<ClusterConfig['replacements']>
 
-/** How long an entry holds at least after a pass, seconds. The hour of the pass is its first. */
+/**
+ * The shortest time for which a new entry is valid, in seconds. The current hour counts as the
+ * first of `validHours`, even if it is almost over.
+ */
 export function getLeastSeconds({ validHours }: ListConfig): number {
   return (validHours - 1) * 3600
 }
 
-/** A list with no more than this left is about to run out, seconds. */
+/** The verified list is about to expire if it has at most this many seconds left. */
 export function getAlarmSeconds(list: ListConfig): number {
   return getLeastSeconds(list) / 2
 }

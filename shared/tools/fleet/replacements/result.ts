@@ -4,13 +4,13 @@ import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import { type Entry, getEntryKey } from './role.ts'
 import type { EntryResult, EntryResults } from './verdicts.ts'
 
-/** Entries that a text names for each cause, if a command can name the others. */
+/** How many entries a message names for each cause, if a command can list the rest. */
 const MAX_NAMED = 10
 
-/** An entry for people: whose it is, and what happened to it. */
+/** An entry as it is reported: its workloads, and what happened to it. */
 export interface NamedEntry {
   name: string
-  /** As `namespace/Kind/name`. */
+  /** Each workload is written as `namespace/Kind/name`. */
   workloads: readonly string[]
   message?: string
 }
@@ -20,15 +20,15 @@ export interface ListChanges {
   added: number
   renewed: number
   removed: number
-  /** Removed because they no longer pass. */
+  /** The entries that were removed because they no longer pass. */
   revoked: NamedEntry[]
-  /** Neither passed nor failed a policy, because a registry or a key could not be used. */
+  /** The entries that could not be verified, because a registry or a key could not be used. */
   unverified: NamedEntry[]
-  /** Passed, and past the size of the list. */
+  /** The entries that passed, but do not fit into the verified list. */
   leftOut: NamedEntry[]
 }
 
-/** What came of a cluster's list. */
+/** The result of refreshing a cluster's verified list. */
 export interface ListResult extends Partial<ListChanges> {
   /**
    * `partial`: the list was renewed, and lacks what is `unverified` or `leftOut`. `failed`: it was not
@@ -36,7 +36,7 @@ export interface ListResult extends Partial<ListChanges> {
    */
   status: 'refreshed' | 'partial' | 'failed' | 'skipped'
   written: boolean
-  /** Absent if the list could not be read. */
+  /** The number of entries. It is absent if the verified list could not be read. */
   entries?: number
   /** When the first entry expires, RFC 3339. Absent if there is none. */
   until?: string
@@ -83,7 +83,10 @@ function nameEntry({ name, workloads, verdict }: EntryResult): NamedEntry {
   return { name, workloads, message: policy ? `policy ${policy}: ${message}` : message }
 }
 
-/** `3 entries, valid until 2026-12-29T09:00:00Z (1 added)`. Undefined if the list was not read. */
+/**
+ * Returns a text such as `3 entries, valid until 2026-12-29T09:00:00Z (1 added)`, or undefined if
+ * the verified list was not read.
+ */
 export function describeList(result: ListResult): string | undefined {
   const { entries, until } = result
   if (entries === undefined) return undefined
@@ -101,8 +104,9 @@ const LIST_ALL = '`countersign sync --refresh-only --dry-run -o json` names'
 const LIST_FAILING = 'are among the workloads that `countersign audit --verbose` names'
 
 /**
- * A line for each of the first entries that were revoked, not verified or left out. No later refresh
- * knows what this one has revoked, so those are all named, except in a log, whose records have a limit.
+ * Returns a line for each entry that was revoked, not verified or left out, up to a limit. All
+ * revoked entries are named, because no later refresh can list them. A log is the exception,
+ * because its records have a size limit.
  */
 export function describeEntries(
   { revoked = [], unverified = [], leftOut = [] }: ListResult,

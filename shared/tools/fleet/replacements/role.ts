@@ -13,21 +13,21 @@ import {
   VERIFIED_ROLE,
 } from '../../webhook/replacements/names.ts'
 
-// The list of verified Pods, as a ClusterRole holds it. docs/reference/formats.md has the format.
+// The verified list is stored in a ClusterRole. docs/reference/formats.md describes the format.
 
 export const HOUR_MS = 3_600_000
 
-/** How far the clock of another refresh may be ahead, hours. */
+/** How far the clock of another refresh may be ahead, in hours. */
 const CLOCK_SKEW_HOURS = 1
 
-/** Records what the functions ran when they last confirmed the list. */
+/** Records the policy set and settings that the functions ran at the last successful refresh. */
 export const RUNNING_ANNOTATION = 'countersign.dev/confirmed'
 
 const RBAC = { apiVersion: 'rbac.authorization.k8s.io/v1', namespace: '' }
 export const CLUSTER_ROLES = { ...RBAC, resource: 'clusterroles' }
 export const CLUSTER_ROLE_BINDINGS = { ...RBAC, resource: 'clusterrolebindings' }
 
-/** The images of one Pod in one namespace, as the policies of one webhook have passed them. */
+/** An entry says that one Pod's images, in one namespace, passed the policies of one webhook. */
 export interface Entry {
   /** The hash of those policies. */
   hash: string
@@ -39,11 +39,11 @@ export interface Entry {
 
 export interface StoredList {
   role: JsonObject
-  /** Those that have not expired. */
+  /** The entries that have not expired. */
   entries: Entry[]
   /** The value of `RUNNING_ANNOTATION`, or the empty string. */
   running: string
-  /** Says what the role has that no refresh writes. Such rules count for nothing in `entries`. */
+  /** Describes what the role has that no refresh writes. Such rules are not part of `entries`. */
   edited?: string
 }
 
@@ -53,7 +53,10 @@ export interface ListClock {
   now: number
 }
 
-/** Reads the list. Undefined if the cluster has no such role. Throws as `KubeClient` does. */
+/**
+ * Reads the verified list. Returns undefined if the cluster has no such role. Throws as
+ * `KubeClient` does.
+ */
 export async function readList(
   client: KubeClient,
   clock: ListClock,
@@ -62,7 +65,10 @@ export async function readList(
   return role && parseRole(role, clock)
 }
 
-/** Whether the role is given to the account that the webhooks ask about. Undefined if the login may not see that. */
+/**
+ * Whether the role is bound to the service account whose rights the webhooks' match conditions
+ * check. Returns undefined if the login may not read the binding.
+ */
 export async function isListBound(client: KubeClient): Promise<boolean | undefined> {
   try {
     const binding = await client.get(CLUSTER_ROLE_BINDINGS, VERIFIED_BINDING)
@@ -81,7 +87,10 @@ export async function isListBound(client: KubeClient): Promise<boolean | undefin
   }
 }
 
-/** The hours of an entry that passes now. The previous one is there for an API server whose clock lags. */
+/**
+ * How long an entry that is verified now is valid. The previous hour is included for an API server
+ * whose clock is behind.
+ */
 export function getValidity({ validHours, now }: ListClock): Pick<Entry, 'from' | 'until'> {
   const hour = Math.floor(now / HOUR_MS) * HOUR_MS
   return { from: hour - HOUR_MS, until: hour + validHours * HOUR_MS }
@@ -115,7 +124,10 @@ export function getEntryKey({ hash, name }: Pick<Entry, 'hash' | 'name'>): strin
   return `${hash} ${name}`
 }
 
-/** One rule for each hash and span of hours. So no rule lacks names, which RBAC reads as every name. */
+/**
+ * Writes one rule for each hash and validity. Every rule has `resourceNames`, because RBAC reads a
+ * rule without them as allowing every name.
+ */
 export function formatRules(entries: readonly Entry[]): JsonObject[] {
   const sorted = entries.toSorted(
     (a, b) =>
@@ -152,7 +164,7 @@ export function formatRule(
   }
 }
 
-/** Undefined unless a refresh would write exactly this rule. */
+/** Returns the rule's entries, or undefined unless a refresh would write exactly this rule. */
 function parseRule(rule: JsonObject): Entry[] | undefined {
   const [hash = ''] = stringsAt(rule, 'resources')
   const [, ...hours] = stringsAt(rule, 'verbs')

@@ -27,7 +27,10 @@ import {
 
 export const THE_ROLE = `ClusterRole ${VERIFIED_ROLE}`
 
-/** Tries of a write that only removes. Each takes a moment, so no other refresh keeps up with them. */
+/**
+ * How often a write that only removes entries is tried. A try is much quicker than a refresh, so a
+ * few are enough.
+ */
 const MAX_REMOVAL_TRIES = 5
 
 interface StoreOptions {
@@ -37,7 +40,7 @@ interface StoreOptions {
   now: () => number
 }
 
-/** Reads and updates a cluster's list. It never creates the role. */
+/** Reads and updates a cluster's verified list. It never creates the role. */
 export class ListStore {
   readonly #options: StoreOptions
   /** The list as it was last read or written. Null if there is no role, and undefined if unknown. */
@@ -80,14 +83,18 @@ export class ListStore {
   /** Throws `NoRightError` if the login may not write the list, so that no image is verified in vain. */
   async checkRight(): Promise<void> {
     const right = { group: RBAC_GROUP, resource: CLUSTER_ROLES.resource, name: VERIFIED_ROLE }
-    // Where a policy refuses the question, the write gives the answer.
+    // If a policy denies the access review, the write itself will show whether the login has the
+    // right.
     const isAllowed = await hasRight(this.#options.client, { ...right, verb: 'update' }).catch(
       () => true,
     )
     if (!isAllowed) throw new NoRightError(this.#options.cluster)
   }
 
-  /** Writes what differs. False if the role has changed since `stored` was read, even if nothing differs. */
+  /**
+   * Writes the entries if they differ. Returns false if somebody has changed the role since
+   * `stored` was read, even if no write was needed.
+   */
   async write(stored: StoredList, entries: readonly Entry[], running: string): Promise<boolean> {
     const { client, cluster } = this.#options
     const { aggregationRule, ...role } = stored.role
@@ -123,7 +130,9 @@ export class ListStore {
     }
   }
 
-  /** Keeps only the entries that `select` gives, whoever else writes. Returns them. */
+  /**
+   * Keeps only the entries that `select` returns, and retries if somebody else writes meanwhile.
+   */
   async remove(select: (current: StoredList) => Entry[]): Promise<Entry[]> {
     for (let tries = 0; tries < MAX_REMOVAL_TRIES; tries++) {
       const current = await this.read()
@@ -134,7 +143,7 @@ export class ListStore {
   }
 }
 
-/** The login was not set up to refresh. */
+/** The login has no right to refresh the verified list. */
 export class NoRightError extends AdmissionError {
   constructor({ name }: ClusterConfig) {
     super(

@@ -3,16 +3,19 @@ import { compareTexts } from '../../../policy/types.ts'
 import { type Entry, formatRule, getEntryKey, getRuleKey } from './role.ts'
 import type { EntryResults } from './verdicts.ts'
 
-// What verdicts make of a list's entries.
+// These functions compute the entries of the verified list from the results of a refresh.
 
-/** The role's rules as JSON, bytes. etcd refuses an object past 1.5 MB, and every write costs the API server CPU. */
+/**
+ * The largest size of the role's rules as JSON, in bytes. etcd refuses an object past 1.5 MB, and
+ * every write costs the API server CPU.
+ */
 export const MAX_LIST_BYTES = 1_000_000
 
 export interface Update {
   results: EntryResults
-  /** The hashes that `judged` is about. It says nothing of the entries of others. */
+  /** The hashes that `results` covers. Entries under other hashes are left as they are. */
   hashes: readonly string[]
-  /** The hours that a pass gives. Without them, nothing is added or renewed. */
+  /** How long a verified entry is valid. If this is undefined, nothing is added or renewed. */
   validity: Pick<Entry, 'from' | 'until'> | undefined
 }
 
@@ -32,7 +35,7 @@ export function updateEntries(
       .map(({ hash, name }) => [getEntryKey({ hash, name }), { hash, name, ...validity }]),
   )
   const listed = new Set(kept.map(getEntryKey))
-  // What is listed goes first, so that a new workload takes no other one's place.
+  // Existing entries come first, so that a new workload never pushes another out of a full list.
   return fitEntries([
     ...kept.map((entry) => passed.get(getEntryKey(entry)) ?? entry).sort(compareEntries),
     ...[...passed.values()].filter((each) => !listed.has(getEntryKey(each))).sort(compareEntries),
@@ -46,7 +49,7 @@ export function dropRejected(stored: readonly Entry[], { entries }: EntryResults
   return stored.filter((entry) => !rejected.has(getEntryKey(entry)))
 }
 
-/** By name first, because a Pod needs its entry under every hash. */
+/** Sorts by name first, because a Pod needs its entry under every hash. */
 function compareEntries(a: Entry, b: Entry): number {
   return compareTexts(a.name, b.name) || compareTexts(a.hash, b.hash)
 }

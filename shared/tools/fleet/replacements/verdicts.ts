@@ -2,12 +2,15 @@ import type { VerifiedList } from '../../webhook/replacements/lists.ts'
 
 /**
  * `pass`: every policy of the list has passed these images. `unavailable`: a registry or a key
- * service did not answer, and nothing else speaks against them. Anything else is `rejected`.
+ * service did not answer, and no other failure was found. Anything else is `rejected`.
  */
 export type EntryVerdict =
   | {
       status: 'pass'
-      /** No policy covers any of the images, so the pass shows no access to a registry or a key. */
+      /**
+       * No policy covers any of the images, so the pass does not prove access to a registry or a
+       * key.
+       */
       isUncovered?: true
     }
   | {
@@ -17,13 +20,16 @@ export type EntryVerdict =
       message: string
       /** It is rejected because the spec has no digest for this image, which the policy covers. */
       tag?: string | undefined
-      /** It is rejected because a registry or a key service has refused, which may be our login's fault. */
+      /**
+       * It is rejected because a registry or a key service has refused, perhaps because of our
+       * credentials.
+       */
       lacksAccess?: true
-      /** Nothing speaks against the images but that our login could not look at them. */
+      /** The only failure is that our credentials could not read the images. */
       lacksLogin?: true
     }
 
-/** The images of an owned Pod, running or yet to be made, under the policies of one list. */
+/** The result for the images of an owned Pod, running or future, under one webhook's policies. */
 export interface EntryResult {
   hash: string
   name: string
@@ -34,21 +40,18 @@ export interface EntryResult {
 
 /** What a refresh learns from a cluster's Pods and templates. */
 export interface EntryResults {
-  /** One for each hash and name. */
+  /** There is one result for each hash and name. */
   entries: readonly EntryResult[]
-  /** False if an entry that is absent here may still belong to a workload. */
+  /** False if some workloads could not be listed, so a missing entry may still be needed. */
   isComplete: boolean
   /** What could not be listed, a sentence each. */
   gaps: readonly string[]
 }
 
 /**
- * Lists a cluster and judges its entries. `stored` are those of the cluster's list: where the
- * listing is incomplete they are judged too, so that a revocation reaches them, and one that passes
- * is left out of the result.
- *
- * `openAudit(deployment, target, { platform, signal })` in `functions/fleet/audit.ts` returns this
- * function as `judgeEntries`, beside an `audit()` that shares its listing and its verifications.
+ * Lists a cluster and verifies the entries that it needs. `stored` has the entries of its verified
+ * list. If the listing is incomplete, those are verified too, so that revoked ones are removed. A
+ * stored entry that passes and has no known workload is left out of the result.
  */
 export type EntryVerifier = (
   lists: readonly VerifiedList[],

@@ -21,10 +21,10 @@ import type { EntryVerdict } from './verdicts.ts'
 
 type EntryPorts = Omit<ListingPorts, 'context'>
 
-/** Judges an entry by its name. It never rejects. */
+/** Verifies the images in an entry's name. It never rejects. */
 export type NameVerifier = (name: string) => Promise<EntryVerdict>
 
-/** Policies that are evaluated in one request, and so give each other evidence for `required`. */
+/** Policies that are evaluated in one request, and so can satisfy each other's `required`. */
 interface Group {
   policies: readonly CompiledPolicy[]
   plan: AuditPlan
@@ -38,7 +38,10 @@ const EVERY_POD = {
   excludeResourceRules: [],
 }
 
-/** Returns the judge of one list. Entries that its policies cannot tell apart are judged once. */
+/**
+ * Returns the verifier for the entries of one webhook's policies. Entries that those policies
+ * cannot tell apart are verified once.
+ */
 export async function createNameVerifier(
   written: readonly CompiledPolicy[],
   given: EntryPorts,
@@ -83,20 +86,26 @@ export async function createNameVerifier(
   }
 }
 
-/** Equal for policies that apply to the same Pods. Any other may be absent when its evidence is needed. */
+/**
+ * Returns the same key for policies that match the same Pods. Only those may satisfy each other's
+ * `required`, because any other policy may not run for a given Pod.
+ */
 function getScopeKey({ kind, namespace, matchConstraints, matchConditions }: CompiledPolicy) {
   const conditions = matchConditions.map(({ expression }) => expression.source)
   return JSON.stringify([kind, namespace, matchConstraints, conditions])
 }
 
-/** An entry holds for a Pod with any name, labels and creator, so nothing may spare it a policy. */
+/**
+ * An entry admits a Pod with any name, labels and creator. So the policy is evaluated without its
+ * selectors, conditions and exceptions.
+ */
 function applyToEveryPod(policy: CompiledPolicy): CompiledPolicy {
   return { ...policy, matchConstraints: EVERY_POD, matchConditions: [], exceptions: [] }
 }
 
 /**
- * The values of an exception can end an expression before it verifies, which takes the evidence
- * that `required` needs. So such policies have to pass with all of their values too.
+ * An exception's `allowedValues` can end an expression before it verifies a signature that
+ * `required` needs. So such policies must also pass with all of their allowed values.
  */
 function listVariants(written: readonly CompiledPolicy[]): CompiledPolicy[][] {
   const withValues = written.map((policy) => ({
@@ -117,12 +126,16 @@ function createGroup(policies: readonly CompiledPolicy[], ports: EntryPorts): Gr
   return {
     policies,
     plan: { policies: new Map(), routes, exceptions: undefined },
-    // A policy that reads the cluster or a service after all gets an error, and so no entry.
+    // There is no cluster or HTTP client, so a policy that tries to use one fails and gets no
+    // entry.
     validate: createAuditValidate(policies, { ...ports, context: {} }),
   }
 }
 
-/** What can be refused without a registry. A node resolves a tag by itself, so no verdict holds for it. */
+/**
+ * Rejects what needs no registry: an invalid reference, or a tag without a digest. A node resolves
+ * a tag by itself, so verifying the tag would prove nothing.
+ */
 function refuseImages(
   pod: EntryPod,
   policies: readonly PreparedPolicy[],
@@ -149,7 +162,7 @@ function isCovered(pod: EntryPod, policies: readonly PreparedPolicy[]): boolean 
     .some((covered) => covered.status === 'error' || covered.all.length > 0)
 }
 
-/** A verdict for each policy of the group. */
+/** Returns a verdict for each policy of the group. */
 async function verifyGroup(
   pod: EntryPod,
   group: Group,
@@ -167,7 +180,7 @@ async function verifyGroup(
     const { status, policy, message } = result
     if (status === 'pass') return { status }
     const best = assumed[at] ?? result
-    // A block list fails on what is assumed, which says nothing about the image.
+    // A block list fails when signatures are assumed to verify, which says nothing about the image.
     const isRejected = isRefused(best) && (policies[at]?.moreNeverHurts || isRefused(result))
     if (isRejected) {
       const access = lacksAccess(best) && ({ lacksAccess: true } as const)
@@ -180,7 +193,10 @@ async function verifyGroup(
   })
 }
 
-/** The results in the order of the policies. Throws if one has none, since a skip is no pass. */
+/**
+ * The results in the order of the policies. Throws if one has none, because a skipped policy has
+ * not passed.
+ */
 async function evaluate(
   pod: EntryPod,
   { policies, plan, validate }: Group,

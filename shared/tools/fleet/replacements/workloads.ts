@@ -14,16 +14,18 @@ import { getOwnerKey } from '../audit/owners.ts'
 import { getTemplate, type Template } from '../audit/templates/list.ts'
 import { createPodMutator, type PodMutator } from '../audit/templates/mutations.ts'
 import { createNextPod } from '../audit/templates/next-pod.ts'
-import { addInjected, listImageItems, listImages, type Shown } from './pod-images.ts'
+import { addInjected, type ExamplePod, listImageItems, listImages } from './pod-images.ts'
 
-/** A Pod that a controller may send. */
+/** A Pod that a controller may create. */
 export interface ExpectedPod {
   object: JsonObject
   /** The kind of that controller. */
   sender: string
-  /** Its images that are known from running Pods only, and may have been tags until they were pinned. */
+  /**
+   * The images that are known only from running Pods, and may have been plain tags before pinning.
+   */
   maybeTags: readonly string[]
-  /** Its images that another webhook or an operator writes. */
+  /** The images that another webhook or an operator writes. */
   foreign: readonly string[]
 }
 
@@ -33,7 +35,7 @@ export interface ReplacedWorkload {
   owner: Owner
   /** Its running Pods, one for each set of images. */
   running: readonly JsonObject[]
-  /** What its templates would make. Where none is known, its running Pods. */
+  /** The Pods that its templates would create or, if no template is known, its running Pods. */
   next: readonly ExpectedPod[]
   /** The Jobs that a CronJob has to create first. */
   jobs: readonly JsonObject[]
@@ -65,7 +67,9 @@ export async function listReplacedWorkloads(
     const exclusion = namespaces.findExclusion(namespace, cluster)
     const isMutated = !exclusion || exclusion.isBreakGlass
     const made = await Promise.all(
-      templates.map((each) => make(each, { templates, running }, isMutated ? mutate : undefined)),
+      templates.map((each) =>
+        listTemplatePods(each, { templates, running }, isMutated ? mutate : undefined),
+      ),
     )
     const hasTemplate = templates.length > 0
     return {
@@ -86,17 +90,24 @@ interface Members {
   running: readonly JsonObject[]
 }
 
-/** The Pods that a template may make. A MutatingPolicy that fails open does not run in an outage. */
-async function make(template: Template, members: Members, mutate: PodMutator | undefined) {
+/**
+ * Returns the Pods that a template may create, both mutated and unmutated, because a MutatingPolicy
+ * that fails open does not run during an outage.
+ */
+async function listTemplatePods(
+  template: Template,
+  members: Members,
+  mutate: PodMutator | undefined,
+) {
   const { pod: sent, owned } = createNextPod(template.object)
   const job = owned?.kind === 'Job' ? owned : undefined
   const { pod: mutated = sent } = (await mutate?.({ pod: sent, job }, template.self.kind)) ?? {}
-  const shown = findShown(template, { sent, mutated }, members)
+  const example = findExamplePod(template, { sent, mutated }, members)
   const sender = owned ? String(owned.kind) : template.self.kind
   const all = [...new Set([mutated, sent])].flatMap((pod) => {
     const plain = expectPod(pod, sender, [], [])
-    if (shown === undefined) return plain
-    const [whole, own] = [addInjected(pod, shown), listImages(pod)]
+    if (example === undefined) return plain
+    const [whole, own] = [addInjected(pod, example), listImages(pod)]
     const foreign = listImages(whole).filter((image) => !own.includes(image))
     const injected = expectPod(whole, sender, foreign, members.running)
     // A Pod of an older template may have a container that has been removed since.
@@ -107,12 +118,14 @@ async function make(template: Template, members: Members, mutate: PodMutator | u
   return { job, pods: groupsOf(all, getName).map(([first]) => first) }
 }
 
-/** A running or finished Pod of this very template or, failing that, one that has all of its containers. */
-function findShown(
+/**
+ * Finds a running or finished Pod of exactly this template, or else one with all of its containers.
+ */
+function findExamplePod(
   { sample, finished }: Template,
   { sent, mutated }: Record<'sent' | 'mutated', JsonObject>,
   { templates, running }: Members,
-): Shown | undefined {
+): ExamplePod | undefined {
   const listNames = (pod: JsonObject) => listImageItems(pod).map(({ name }) => name)
   const findImage = (pod: JsonObject, name: string) =>
     listImageItems(pod).find((each) => each.name === name)?.image
@@ -135,7 +148,7 @@ function findShown(
   }
 }
 
-/** A Pod without our annotation has not passed the webhook that pins, so it came with its digests. */
+/** A Pod without the outcomes annotation was not pinned by us, so its creator wrote its digests. */
 function expectPod(
   object: JsonObject,
   sender: string,

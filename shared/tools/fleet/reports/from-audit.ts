@@ -31,8 +31,8 @@ const RESULTS: Readonly<Record<AuditFindingType, Pick<Outcome, 'result' | 'rule'
 
 /**
  * The report of one top owner, or undefined if no policy is about it. It names no Pods, so that a
- * restart does not change it. Of `stored`, it keeps what admission found by a policy that the audit
- * skips.
+ * restart does not change it. From `stored`, it keeps the admission results of policies that the
+ * audit skips.
  */
 export function toWorkloadReport(
   workload: AuditedWorkload,

@@ -29,10 +29,10 @@ export const WRITE_REPORTS_VERBS = ['list', 'create', 'patch', 'delete']
 /** What `writeReports` needs. */
 export const WRITE_REPORTS_RULES = toRules(REPORTS, WRITE_REPORTS_VERBS)
 
-/** What it needs as well if ValidatingPolicies may match cluster-scoped objects. */
+/** What `writeReports` also needs if ValidatingPolicies may match cluster-scoped objects. */
 export const WRITE_CLUSTER_REPORTS_RULES = toRules(CLUSTER_REPORTS, WRITE_REPORTS_VERBS)
 
-/** What the sink needs in that case. */
+/** What the event sink needs if ValidatingPolicies may match cluster-scoped objects. */
 export const SINK_CLUSTER_REPORTS_RULES = toRules(CLUSTER_REPORTS, ['get', 'create', 'patch'])
 
 /** What the `kubernetes` event sink needs for Events. */

@@ -21,7 +21,7 @@ import type { ClusterAudit } from '../audit/report.ts'
 import { type AuditContext, toWorkloadReport } from './from-audit.ts'
 import { WRITE_REPORTS_VERBS } from './rights.ts'
 
-/** Writes under way at once. More would only queue in the API server's priority and fairness. */
+/** How many writes run at once. More would only queue in the API server's priority and fairness. */
 const CONCURRENT_WRITES = 8
 
 export interface WriteReportsOptions extends AuditContext {
@@ -73,7 +73,7 @@ export async function writeReports(
     if (report?.owner === undefined) continue
     const why = explainForbiddenNamespace(options.platform, report.namespace ?? '')
     if (why !== undefined) {
-      // That the platform's own Pods are not covered is no news.
+      // The platform's own Pods are expected to be skipped, so only other results cause a warning.
       const warning = `${why}, so it gets no reports`
       const isEvaluated = report.results.some(({ result }) => result !== 'skip')
       if (isEvaluated && !tally.result.warnings.includes(warning))
@@ -119,7 +119,10 @@ async function listOurs(
   return all.filter(({ namespace = '' }) => !explainForbiddenNamespace(platform, namespace))
 }
 
-/** The error counts only if a cluster-scoped report has to be written. */
+/**
+ * Lists the cluster-scoped reports. The error matters only if a cluster-scoped report has to be
+ * written.
+ */
 async function listClusterScoped(
   client: KubeClient,
   api: ReportApi,
@@ -138,9 +141,9 @@ async function listClusterScoped(
 }
 
 /**
- * Whether to remove a report that the audit has nothing for. One from admission may be about a
- * workload without Pods, such as a CronJob, and stays for as long as one of its policies does.
- * One about an object that could not be listed stays too.
+ * Whether to remove a report that the audit has nothing for. A report from admission may be about a
+ * workload without Pods, such as a CronJob, and stays for as long as one of its policies does. A
+ * report about an object that could not be listed stays too.
  */
 function isStale(
   { writer, results }: StoredReport,

@@ -7,7 +7,7 @@ export interface KeylessSigner {
   issuer: string
   subject: string
   cosign: CosignSpec
-  /** Sentences about what the attestor accepts, where that is not every release and no more. */
+  /** Sentences that say what the attestor accepts, if that is more or less than all releases. */
   notes: readonly string[]
 }
 
@@ -22,10 +22,10 @@ interface Match {
 /** A workflow, and the ref or commit of its file. */
 const WORKFLOW = /^(https:\/\/[^@]+@)(.+)$/s
 
-/** `lint` takes a `*` in an exact name for a mistake, and other characters can pass for ASCII. */
+/** `lint` takes a `*` in an exact name for a mistake, and other characters can look like ASCII. */
 const NEEDS_PATTERN = /\*|[^ -~]/
 
-/** The longest attestor name that is made from a subject, characters: it is typed in expressions. */
+/** How many characters a suggested attestor name may have. People type it in expressions. */
 const MAX_NAME_CHARS = 48
 
 /**
@@ -64,7 +64,7 @@ export function toKeylessSigner(
 /** Signers that one attestor accepts, such as the releases of one workflow, have the same key. */
 export const toSignerKey = ({ cosign }: KeylessSigner) => JSON.stringify(cosign)
 
-/** Extensions of a certificate by what they say, each as its name and value. */
+/** The extensions of a certificate, keyed by their meaning. Each is a name and a value. */
 type Run = Partial<Record<'repository' | 'ref' | 'trigger' | 'config' | 'name', Extension>>
 type Extension = readonly [name: string, value: string]
 
@@ -93,7 +93,7 @@ function isNamedBy(subject: string, { repository, ref, config }: Run): boolean {
   return !ref || (subject.endsWith(`@${ref[1]}`) && subject.includes(`${repository?.[1]}/`))
 }
 
-/** For a subject that names the run itself. Only the version in its ref is left open. */
+/** Matches a subject that names the workflow that ran. Only the version in its ref is left open. */
 function matchWorkflow(version: string | undefined, { repository, ref, trigger }: Run): Match {
   const extensions = pin(repository)
   if (version === undefined) return { extensions, notes: [] }
@@ -111,8 +111,9 @@ function matchWorkflow(version: string | undefined, { repository, ref, trigger }
 }
 
 /**
- * For a reusable workflow. Extensions name its caller, and they are compared exactly. The version
- * of the reusable workflow is the caller's choice, so it is left open once the caller is named.
+ * Matches a reusable workflow. The certificate's extensions name its caller, and they are compared
+ * exactly. The version of the reusable workflow is the caller's choice, so it is left open once the
+ * caller is named.
  */
 function matchCaller(version: string | undefined, run: Run): Match {
   const { repository, ref, trigger, config, name } = run

@@ -35,7 +35,7 @@ export async function examineAttestations(
   const keyless = signatures.filter((each) => each.kind === 'keyless')
   const signed = signatures.map(({ attestation }) => attestation)
   const stored = distinct([...signed, ...search.attestations])
-  // An attestor with a source of its own may find what the search beside the image does not.
+  // An attestor with its own `source` may find attestations that are not stored beside the image.
   const elsewhere = ports.trust.attestors.flatMap((known) => listElsewhere(known))
   const first = keyless[0]?.attestation
   const errors = [...search.errors]

@@ -63,7 +63,7 @@ export async function examineImage(
     ...search.errors,
     ...(attested?.errors ?? []),
     ...(search.sourceError === undefined || isSigned || attestation ? [] : [search.sourceError]),
-    // An attestor that cannot be asked hides nothing once every signature has its signer.
+    // An attestor's error is left out if every signature already has a known signer.
     ...results.flatMap(({ attestor, names, verdict }) =>
       verdict.status === 'inconclusive' &&
       (open.length > 0 || (looksElsewhere(attestor) && !isSigned))
@@ -101,7 +101,9 @@ export async function examineImage(
   }
 }
 
-/** What remains to be said of a signature. Undefined if its signer is known and it verifies. */
+/**
+ * Explains a signature that has no known signer or does not verify. Otherwise it returns undefined.
+ */
 function explainSignature(
   signature: Signature,
   checked: readonly { known: KnownAttestor; candidate: Candidate }[],

@@ -57,7 +57,10 @@ export async function identifySigner(
   return { kind: 'unverified', reason: furthest.reason }
 }
 
-/** Tells a new log or form of a trusted Sigstore, which hides a signer, from a Sigstore that nobody trusts. */
+/**
+ * True if a trusted root issued the certificate. An unknown log or format then hides a real signer,
+ * which is an error. A certificate from an untrusted Sigstore is only unverified.
+ */
 async function isIssuedUnder(roots: readonly Trust[], certificate: Certificate): Promise<boolean> {
   const issued = { signing: { times: [certificate.notBefore] }, untrusted: [] }
   const chains = await Promise.all(roots.map((root) => findChain(certificate, root, issued)))

@@ -5,7 +5,10 @@ import { IDENTITIES_ANNOTATION } from '../../../signature/notary/attestor.ts'
 import type { Attestor, CosignAttestor } from '../../../signature/types.ts'
 import { type NamedRoot, toTrustFields } from './trust.ts'
 
-/** The entry of `spec.attestors` that compiles to this attestor, beside `toAnnotations`. */
+/**
+ * The entry of `spec.attestors` that compiles to this attestor. `toAnnotations` gives the settings
+ * that are not fields.
+ */
 export function toAttestorFields(attestor: Attestor, roots: readonly NamedRoot[]): AttestorFields {
   const { name } = attestor
   if (attestor.kind === 'notary') {

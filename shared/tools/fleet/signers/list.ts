@@ -10,10 +10,10 @@ import { SIGNERS_CAUTION, type SignersReport, type SigningIdentity } from './rep
 import { type PodSource, RunningImages } from './running.ts'
 import { collectTrust, type NamedRoot } from './trust.ts'
 
-/** Clusters whose Pods are listed at once. Each holds a page of Pods in memory. */
+/** How many clusters are listed at once. Each holds a page of Pods in memory. */
 const CONCURRENT_LISTS = 3
 
-/** Images that are examined at once: hides latency, and does not flood a registry. */
+/** How many images are examined at once, to hide latency without flooding a registry. */
 const CONCURRENT_IMAGES = 8
 
 export interface SignersOptions extends Omit<ExaminePorts, 'trust'> {

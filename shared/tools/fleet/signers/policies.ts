@@ -7,7 +7,9 @@ import { getRepositoryName, takeName } from './names.ts'
 import type { AttestationType, ListedImage, SignersReport, SigningIdentity } from './report.ts'
 import { collectTrust, type KnownAttestor, type NamedRoot } from './trust.ts'
 
-/** The longest name that is made for a policy, characters: with a number, it fits a label's value. */
+/**
+ * How many characters a suggested policy name may have. With a number added, it fits a label value.
+ */
 const MAX_NAME_CHARS = 58
 
 /** A policy that the signed images of some repositories pass. */
@@ -41,7 +43,8 @@ interface Repository {
 
 /**
  * Drafts policies for the repositories in which an image is signed or attested. A signer is trusted
- * only for the repositories that it was seen in, so those share a policy only if they share all.
+ * only for the repositories that it was seen in, so repositories share a policy only if they have
+ * the same signers.
  */
 export async function draftPolicies(
   report: SignersReport,

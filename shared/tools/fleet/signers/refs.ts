@@ -9,7 +9,7 @@ const MAIN_BRANCH = /^refs\/heads\/(main|master|trunk|develop|release|stable)$/
 /** `release-1.2`, `1.x`, `v3` or `stable/2026`. */
 const RELEASE_BRANCH = /\d\.[\dx]|[-/_](v|releases?[-/_]?|stable[-/_]?)\d/
 
-/** A version in the name of a branch. The digit of `k8s` is none. */
+/** A version in the name of a branch. The digit in `k8s` does not count. */
 const VERSION = /(?<=[^a-z0-9]v?|release|stable)\d+(?:[._-](?:\d+|x\b))*/
 
 /** The tags of one part of a monorepo, such as `server@1.0.0` or `server/v1.0.0`. */
@@ -29,7 +29,8 @@ export function toPattern(text: string): string {
 
 /**
  * RE2 for a tag or release branch and those of later releases. Undefined if it has no version to
- * leave open. No pattern takes a further `@refs/`, by which a branch or file could pass for a tag.
+ * leave open. No pattern matches a second `@refs/`, with which a branch or a file could pose as a
+ * tag.
  */
 export function toReleasesPattern(ref: string): string | undefined {
   if (isTag(ref)) {

@@ -17,7 +17,9 @@ export type SignerStatus = (typeof SIGNER_STATUSES)[number]
 /** The predicate type of a statement, or the type of a signed referrer, as a policy names them. */
 export type AttestationType = { intoto: string } | { referrer: string }
 
-/** Part of every output, because a list of signers is easily taken for a list of whom to trust. */
+/**
+ * Every output has this, because a list of signers is easily mistaken for a list of whom to trust.
+ */
 export const SIGNERS_CAUTION =
   'A signature shows who signed an image, not who should have. Before you trust an identity, compare it with the one that the publisher documents.'
 
@@ -42,7 +44,7 @@ export interface RepositoryOwner {
 }
 
 export interface ListedImage extends RunningPlaces {
-  /** As the spec names it. */
+  /** The image as the Pod's spec names it. */
   image: string
   /** The digest whose signatures were examined. */
   digest?: string | undefined
@@ -51,7 +53,7 @@ export interface ListedImage extends RunningPlaces {
   attestation?: AttestationType
   /** Those of its `attestors` whose signature can make a validation fail, as on a block list. */
   blocking?: readonly string[]
-  /** The login of a policy that it was read with, if the config's own could not. */
+  /** The policy credentials with which it was read, if the config's own could not read it. */
   credentials?: CredentialNames | undefined
   /** The names of the report's `identities` that signed it. */
   identities: readonly string[]
@@ -66,16 +68,16 @@ export interface ListedImage extends RunningPlaces {
 /** Where an image runs. */
 export interface RunningPlaces {
   pods: number
-  /** `cluster/namespace`. */
+  /** Each is written as `cluster/namespace`. */
   namespaces: readonly string[]
 }
 
 /** The keyless signers that one attestor accepts. */
 export interface SigningIdentity {
-  /** That of the attestor, unique in the report. */
+  /** The name of the attestor, which is unique in the report. */
   name: string
   issuer: string
-  /** As the certificates have them. */
+  /** The subjects as the certificates have them. */
   subjects: readonly string[]
   /** An entry for `spec.attestors`. */
   attestor: CosignFields

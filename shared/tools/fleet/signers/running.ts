@@ -6,7 +6,7 @@ import { type Container, type RunningPod, readPod } from '../audit/pod.ts'
 import type { ObjectSource } from '../audit/resources.ts'
 import type { RunningPlaces, SignersReport } from './report.ts'
 
-/** A cluster, and the way to its Pods. */
+/** A cluster, and how to read its Pods. */
 export interface PodSource {
   name: string
   open(): Promise<ObjectSource>
@@ -32,7 +32,7 @@ export class RunningImages {
     }
   }
 
-  /** In the order of their names. */
+  /** Lists the images in the order of their names. */
   list(): (RunningPlaces & { container: Container })[] {
     return [...this.#images]
       .sort(([a], [b]) => compareTexts(a, b))

@@ -21,10 +21,14 @@ import type { Identify, Search } from './search.ts'
 
 const PROVENANCE = 'https://slsa.dev/provenance/v1'
 
-/** Types of each kind whose signers are looked for: an image with more has the same ones on all. */
+/**
+ * How many types of each kind are searched for signers. Further types rarely have other signers.
+ */
 const MAX_TYPES = 5
 
-/** The last attestations of a type that are enough to tell its signer: one may be megabytes. */
+/**
+ * How many of the latest attestations of a type are read to find its signer. Each may be megabytes.
+ */
 const ENOUGH_ATTESTATIONS = 3
 
 /** A signature on an attestation of this type. */
@@ -80,7 +84,10 @@ function isPredicateType(type: string): boolean {
   return URL.canParse(type) || WITHOUT_SCHEME.test(type)
 }
 
-/** A check that passes the keyless signatures that `accepts` does, and collects all that it sees. */
+/**
+ * Returns a check that passes the keyless signatures that `accepts` allows, and collects all in
+ * `seen`.
+ */
 function createCheck(
   identify: Identify,
   seen: Signature[],
@@ -138,7 +145,7 @@ async function searchStatements(type: string, searching: Searching): Promise<unk
   return others.flat()
 }
 
-/** The types of the referrers that are no signatures: the image's own, or else a platform's. */
+/** The types of the referrers that are not signatures: the image's own, or else a platform's. */
 async function listReferrerTypes(image: ResolvedImage, registry: RegistrySession) {
   const list = async (digest: string) => {
     const { descriptors, error } = await registry.referrers(image.repository, digest)
@@ -154,7 +161,10 @@ async function listReferrerTypes(image: ResolvedImage, registry: RegistrySession
   return platform === undefined ? [] : list(platform.digest)
 }
 
-/** Records who has signed referrers of a type. A keyless signer counts only as an attestor would. */
+/**
+ * Records who has signed referrers of a type. A keyless signer counts only if an attestor for that
+ * signer would verify.
+ */
 async function searchReferrers(type: string, searching: Searching): Promise<void> {
   const { image, registry, finder, identify, found } = searching
   const verify = async (check: SignatureCheck) => {

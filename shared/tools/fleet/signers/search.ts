@@ -13,20 +13,23 @@ import type { AttestationType } from './report.ts'
 
 /** The signatures that are stored with an image. */
 export interface Search<Found extends Signature = Signature> {
-  /** Those of the image itself are by location, as `Candidate` has it. */
+  /** The signatures of the image itself are keyed by their location, as in `Candidate`. */
   signatures: Map<string, Found>
   /** The types of its attestations, if those were searched. */
   attestations: AttestationType[]
   errors: string[]
-  /** Why not all of its mirrors and its origin have answered. One valid signature makes up for it. */
+  /**
+   * Why a mirror or the origin did not answer. It does not matter if a valid signature was found.
+   */
   sourceError?: string
 }
 
 export type Identify = (content: SignedContent) => Promise<Signature>
 
 /**
- * Runs a search on the sources of an image. As at admission, a mirror can only show that a valid one
- * exists: that there is none takes the answers of all mirrors and of the origin. Never throws.
+ * Runs a search on the sources of an image. As at admission, one mirror can prove that a valid
+ * signature exists, but proving that none exists needs the answers of all mirrors and of the
+ * origin. Never throws.
  */
 export async function searchSources<Found extends Signature>(
   image: ResolvedImage,
@@ -82,7 +85,8 @@ export async function searchSignatures(
         find: async () => withLocations(await find()),
         async check({ location, content }) {
           signatures.set(location, await read(content))
-          // After a success, a signature that is listed but missing would no longer be an error.
+          // The check always rejects, because a success would hide the error of a listed but
+          // missing signature.
           return { kind: 'rejected', detail: '' }
         },
       },

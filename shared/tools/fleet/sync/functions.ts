@@ -11,7 +11,7 @@ import { askThroughCluster, isAboutOtherFiles } from '../inspect/functions/throu
 import { formatProblem } from '../inspect/problems.ts'
 import type { Findings, SyncRun } from './types.ts'
 
-// How a sync learns what the functions run, and what it says about that.
+// These are the steps in which a sync asks the functions what they run.
 
 interface Answer extends Findings {
   /** What the functions run. It is empty if the sync must not rely on their answer. */
@@ -33,7 +33,10 @@ export async function checkFunctions(
   }
 }
 
-/** Asks functions that cannot be called from here. `deployed` is empty if validate has webhooks and does not report. */
+/**
+ * Asks the functions through the cluster, if they cannot be called directly. `deployed` is empty if
+ * validate has webhooks and does not report.
+ */
 export async function checkThroughCluster(
   run: SyncRun,
   stored: readonly JsonObject[],
@@ -42,7 +45,7 @@ export async function checkThroughCluster(
   const { mode = 'apply' } = run
   if (stored.length === 0) return { deployed: [] }
   const { state, reports, problems, outcomes } = await askStored(run, stored, namespaces)
-  // A rollout reports what its own Pod meets.
+  // When it writes, a sync sends its own dry-run Pod afterwards, and reports that Pod's failures.
   const told = problems.filter(
     mode === 'apply' ? isAboutOtherFiles : ({ level }) => level !== 'note',
   )
@@ -56,8 +59,8 @@ export async function checkThroughCluster(
 }
 
 /**
- * Whether the functions run the tokens of these files. They are asked with this token, or else
- * through the stored webhooks. Undefined if they do not say.
+ * Whether the functions accept exactly the tokens of these files. They are asked with this token,
+ * or else through the stored webhooks. Undefined if they do not say.
  */
 export async function areTokensDeployed(
   run: SyncRun,

@@ -13,15 +13,18 @@ import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../replacements/role.ts'
 import { isOwn, ListStore, THE_ROLE } from '../replacements/store.ts'
 import type { Findings, Run, SyncResult, SyncRun } from './types.ts'
 
-// What a sync and a removal do to the list of verified Pods.
+// These are the steps of a sync and a removal that change the verified list.
 
-/** The binding goes first, so that it never gives away a role that somebody else creates. */
+/**
+ * The binding goes first, so that it cannot grant a role that somebody else creates under the same
+ * name.
+ */
 const LIST_OBJECTS = [
   { kind: 'ClusterRoleBinding', collection: CLUSTER_ROLE_BINDINGS, name: VERIFIED_BINDING },
   { kind: 'ClusterRole', collection: CLUSTER_ROLES, name: VERIFIED_ROLE },
 ]
 
-/** Refreshes the list, if the cluster has one and the run is to refresh it. */
+/** Refreshes the verified list, if the cluster has one and the caller has passed a `refresher`. */
 export async function refresh(
   run: SyncRun,
   mode: NonNullable<RefreshOptions['mode']>,
@@ -40,8 +43,8 @@ export async function refresh(
 }
 
 /**
- * The entries of a new hash are written before the webhooks that ask for them. Any other change of
- * the webhooks may be urgent, and does not wait for images to be verified.
+ * Refreshes before the webhooks are written, if they will look up entries under a new hash. Any
+ * other change of the webhooks may be urgent, so it does not wait for images to be verified.
  */
 export async function prepareList(
   run: SyncRun,
@@ -63,7 +66,7 @@ export async function prepareList(
   return isNew && refusal === undefined ? refresh(run, 'apply', applied) : {}
 }
 
-/** Refreshes after the webhooks, whatever came of them, unless `prepareList` has. */
+/** Refreshes after the webhooks were written or failed, unless `prepareList` has done so. */
 export async function finishList(
   run: SyncRun,
   applied: Applied,
@@ -75,7 +78,10 @@ export async function finishList(
   return isDone || signal.aborted ? {} : refresh(run, mode === 'apply' ? mode : 'check', applied)
 }
 
-/** Nothing revokes the entries once the key is off, and they would count again if it is set. */
+/**
+ * Empties the verified list once `replacements` is removed from the config. Nothing revokes its
+ * entries any more, and they would be valid again if `replacements` came back.
+ */
 async function emptyList(run: SyncRun): Promise<string[]> {
   const store = new ListStore({ ...run, now: () => 0 })
   try {
@@ -104,13 +110,15 @@ export async function planListRemoval(run: Run, { all, own }: Applied): Promise<
       changes.push({ action: 'delete', kind, name, before: { kind, metadata: { name } } })
     }
   } catch (thrown) {
-    // Without the key, a login rightly has no right on them.
+    // Without `replacements`, the login is not expected to have a right on these objects.
     if (cluster.replacements !== undefined) return { changes, warnings: [describeKept(thrown)] }
   }
   return { changes, warnings: [] }
 }
 
-/** Returns the deletions that were made. Without webhooks, what stays has no effect. */
+/**
+ * Returns the deletions that were made. An object that stays has no effect without the webhooks.
+ */
 export async function removeList(run: Run, changes: readonly Change[]): Promise<Deletions> {
   const done: Change[] = []
   try {

@@ -15,12 +15,14 @@ import {
 } from '../inspect/functions/compare.ts'
 import type { Plan, SyncRun } from './types.ts'
 
-// What the new webhooks take from the stored ones.
+// These functions find out what the stored webhooks enforce and the new ones would not.
 
-/** Stands for the policies of a URL without names. */
+/** This stands for all policies, which a webhook URL without names evaluates. */
 const ALL = '*'
 
-/** Says what the wanted webhooks take from policies that the functions may enforce, if anything. */
+/**
+ * Describes the loss if the new webhooks enforce less, and the functions may have newer policies.
+ */
 export function describeLoss(
   run: SyncRun,
   { stored, wanted }: Plan,
@@ -38,7 +40,8 @@ export function describeLoss(
 function explainMayBeNewer(run: SyncRun, deployed: readonly Deployed[]): string | undefined {
   if (deployed.length === 0)
     return 'the functions did not say which policies they run, directly or to a dry-run Pod'
-  // Such an instance says nothing of the others, which may have any bundle.
+  // An instance without a bundle tells nothing about the other instances, which may have any
+  // bundle.
   if (deployed.some(({ source }) => source === 'fallback' || source === 'none'))
     return 'a function has not loaded its policy bundle'
   const { sequence } = run
@@ -50,8 +53,9 @@ function explainMayBeNewer(run: SyncRun, deployed: readonly Deployed[]): string 
 }
 
 /**
- * The policies that the wanted webhooks send fewer requests than the applied ones, or enforce less
- * strictly. Webhooks do not say which of their rules a policy needs, so each is taken to need all.
+ * Lists the policies that would get fewer requests, or be enforced less strictly, with the wanted
+ * webhooks. A webhook does not say which of its rules a policy needs, so each policy is assumed to
+ * need all of them.
  */
 export function findLosingPolicies(
   applied: readonly JsonObject[],

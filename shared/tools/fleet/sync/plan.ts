@@ -20,17 +20,19 @@ export interface Write {
 }
 
 /**
- * The writes from one list of contents to another, in stages. Admission works after each write,
- * and API servers must have seen one stage before the next begins.
+ * Plans the writes that turn the applied objects into the wanted ones, in stages. Admission works
+ * after each write, and API servers must have seen one stage before the next begins.
  *
  * Validate denies a tag that mutate has not pinned. So mutate first covers what the old and the new
- * validating webhooks need, then those change, and only then does mutate let go of the old. A
- * companion policy fits one set of mutating webhooks, so it is not bound while they change.
+ * validating webhooks need, then those change, and only then are the old mutating webhooks removed.
+ * A companion policy fits one set of mutating webhooks, so it is not bound while they change.
  *
- * Two mutating configurations would run a MutatingPolicy twice, or after the other's pin. So under
- * a new base name, the old one is deleted just before the new one is written.
+ * Two mutating configurations would run a MutatingPolicy twice, or after the other configuration
+ * has pinned the images. So under a new base name, the old one is deleted just before the new one
+ * is written.
  *
- * The configuration that sorts last runs no mutation, so pinning overlaps while it moves there or back.
+ * The configuration that sorts last runs no MutatingPolicy. So while pinning moves into or out of
+ * it, both configurations may pin.
  */
 export function planWrites(
   applied: readonly JsonObject[],
@@ -104,7 +106,8 @@ function withOldWebhooks(after: JsonObject, before: JsonObject | undefined): Jso
 
 /**
  * The webhooks of MutatingPolicies divide the policies among them, so old and new ones are never
- * mixed. If policies are only removed, the old ones stay, since validate may still ask for their work.
+ * mixed. If policies are only removed, the old ones stay, since validate may still require what
+ * they add.
  */
 function chooseMutations(after: JsonObject, before: JsonObject | undefined): JsonObject[] {
   const wanted = getWebhooks(after).filter(runsMutations)

@@ -13,7 +13,7 @@ export interface RollOutOptions extends DryRunOptions {
 /** `none`: nothing had been written. `skipped`: somebody else has written since. */
 export type Rollback = 'done' | 'none' | 'skipped' | 'failed'
 
-/** Writes what differs and tests the result. If either fails, it puts the cluster back. */
+/** Writes what differs and tests the result. If either fails, it rolls the cluster back. */
 export async function rollOut(
   stored: readonly JsonObject[],
   wanted: readonly JsonObject[],
@@ -36,12 +36,12 @@ export async function rollOut(
     const error = toAdmissionError(thrown, 'syncing').message
     if (stages.length === 0) return { error, rollback: 'none' }
     if (thrown instanceof ConcurrentWriteError) return { error, rollback: 'skipped' }
-    const { rollback, text } = await putBack(before, writer, options)
+    const { rollback, text } = await rollBack(before, writer, options)
     return { error: `${error}; ${text}`, rollback }
   }
 }
 
-async function putBack(
+async function rollBack(
   before: readonly JsonObject[],
   writer: Writer,
   { client, platform, settle, read }: RollOutOptions,

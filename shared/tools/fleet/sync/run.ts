@@ -9,9 +9,12 @@ import { TokenMask } from '../inspect/mask.ts'
 import { rollOut } from './roll-out.ts'
 import type { Findings, Plan, Run, SyncResult } from './types.ts'
 
-// The steps that a sync and a removal share.
+// These are the steps that a sync and a removal share.
 
-/** How long all API servers of a cluster get to see a write, milliseconds. A watch takes far less. */
+/**
+ * How long all API servers of a cluster get to see a write, in milliseconds. Their watches usually
+ * take far less.
+ */
 const SETTLE_MS = 1000
 
 /** The result for a cluster of which nothing is known. */
@@ -81,7 +84,10 @@ export function describeApplied({ own, others }: Applied): Findings {
   return { paused, warnings }
 }
 
-/** Writes what differs, and tests it in these namespaces. If either fails, it puts the cluster back, and returns the `error`. */
+/**
+ * Writes what differs, and tests it in these namespaces. If either fails, it rolls the cluster
+ * back, and returns the `error`.
+ */
 export async function write(
   run: Run,
   { stored, wanted }: Plan,

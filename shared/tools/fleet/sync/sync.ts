@@ -16,9 +16,9 @@ import { chooseSyncToken } from './token.ts'
 import type { Findings, Plan, RemovalOptions, SyncOptions, SyncResult, SyncRun } from './types.ts'
 
 interface SyncPlan extends Plan {
-  /** False while a rotation waits for another sync. */
+  /** False if a token rotation needs another sync to finish. */
   isTokenCurrent: boolean
-  /** What the functions told a direct call. Empty if they could not be asked from here. */
+  /** What the functions answered to a direct call. It is empty if they could not be called. */
   deployed: readonly Deployed[]
 }
 
@@ -36,13 +36,16 @@ export function syncCluster(
     try {
       return await syncWebhooks(run, applied, result)
     } finally {
-      // A sync that fails, or is paused, must not keep a revocation from the list.
+      // Revoked images must leave the verified list even if the sync fails or is paused.
       record(result, await finishList(run, applied, result.replacements))
     }
   })
 }
 
-/** Refreshes one cluster's list, without reading its webhooks. It reports failures and never throws. */
+/**
+ * Refreshes one cluster's verified list, without reading its webhooks. It reports failures and
+ * never throws.
+ */
 export function refreshCluster(
   deployment: Deployment,
   cluster: ClusterConfig,
@@ -92,7 +95,7 @@ async function syncWebhooks(
   const { mode = 'apply', client, cluster, isController } = run
   const isUnattended = isController && mode === 'apply'
   if (isUnattended && result.paused) return 'paused'
-  // The controller has nobody to tell, and would ask again in every run.
+  // The controller skips these notes, because nobody reads them and they cost calls in every run.
   if (!isUnattended)
     record(result, { warnings: (await notePlatform(client, cluster)).map(formatProblem) })
   const plan = await planSync(run, applied, result)
@@ -125,7 +128,7 @@ async function planSync(run: SyncRun, applied: Applied, result: SyncResult): Pro
   return { stored: applied.own, wanted, isTokenCurrent: isCurrent, deployed }
 }
 
-/** A function cannot read `webhooks.caFile`, so the applied CA stays unless one is given. */
+/** The controller cannot read `webhooks.caFile`, so the applied CA stays unless one is given. */
 function chooseCaBundle({ cluster, caBundle }: SyncRun, applied: Applied): string | undefined {
   if (caBundle !== undefined || !cluster.webhooks?.caFile) return caBundle
   if (applied.caBundle !== undefined) return applied.caBundle
@@ -178,7 +181,7 @@ async function apply(
   return hasChanges ? 'synced' : 'unchanged'
 }
 
-/** An operator is only warned, since files may be synced before they are deployed. */
+/** The command line only warns, because files may be synced before they are deployed. */
 function warnOfLoss(loss: string): Findings {
   return { warnings: [`${loss}: if these files are outdated, sync the current ones`] }
 }

@@ -7,12 +7,13 @@ import { chooseToken, rankToken, type Subject } from '../inspect/wanted.ts'
 import { areTokensDeployed } from './functions.ts'
 import type { SyncRun } from './types.ts'
 
-// Which token a sync writes: the given one, or else the newer of the applied and the saved one.
+// A sync writes one token into the webhooks: the given one, or else the newer of the applied and
+// the saved one.
 
 export interface TokenChoice {
-  /** Absent if the sync has none that it may write. */
+  /** The token is absent if the sync has none that it may write. */
   token?: string
-  /** False while a rotation waits for another sync. */
+  /** False if a token rotation needs another sync to finish. */
   isCurrent: boolean
   warnings: string[]
   /** Why there is no token. */
@@ -24,7 +25,7 @@ export function describeUnlistedToken(source: string, { name }: ClusterConfig): 
   return `${source} does not match cluster ${name}: its hash is not in the config, so it was revoked, belongs to another cluster, or was created with another config`
 }
 
-/** How to come by a token that is neither applied nor saved. */
+/** Says how to get a token that is neither applied nor saved. */
 export function describeGettingToken({ name }: ClusterConfig): string {
   return `run \`countersign sync\` with it in tokens/${name}.token beside the config, or in --token-file. If nobody has it, run \`countersign tokens rotate --cluster ${name}\` and follow its steps`
 }
@@ -55,7 +56,7 @@ export async function chooseSyncToken(
   }
   const warning =
     'the given token counts as the older one, because the config lists its hash first, and `tokens revoke` drops that one: sync the newer token before, or list this hash last if it is the newer'
-  // Who replaces the newer token by hand has chosen between the two.
+  // A user who replaces the newer token by hand has chosen this one, so nothing is left to sync.
   return { token: given, isCurrent: hasNewer, warnings: [warning] }
 }
 
@@ -69,7 +70,8 @@ async function chooseSaved(
   const saved = chooseToken(run, tokens.filter(isUrlToken))
   const hasWebhooks = listUrls(stored).length > 0
   const file = savedTokens.find(({ token }) => token === saved?.token)?.file
-  // The order in which tokens were saved tells their age better than that of their hashes.
+  // The order in which tokens were saved shows their age better than the order of hashes in the
+  // config.
   const mayBeOlder = applied?.isSuperseded && applied.token !== tokens[0]
   const isNewer = saved && (!applied || (mayBeOlder && !saved.isSuperseded))
   if (saved !== undefined) mask.add(saved.token)
@@ -77,7 +79,8 @@ async function chooseSaved(
   if (isNewer && hasWebhooks) {
     // The order of the hashes tells nothing if these files are outdated, or not yet deployed.
     const isDeployed = await areTokensDeployed(run, { token: saved.token, caBundle }, stored)
-    // A token that the config does not list may get no answer, and has to be replaced all the same.
+    // If the functions do not answer, an applied token that the config does not list is replaced
+    // anyway, because it may be the reason.
     if (!(isDeployed ?? applied === undefined)) {
       const why = `the token in ${file} is not written, because the functions ${isDeployed === false ? 'run another config' : 'did not say which config they run'}: update these files if they are outdated, or else deploy them first. To write it all the same, give it with --token-file`
       if (applied !== undefined) return { token: applied.token, isCurrent: false, warnings: [why] }

@@ -20,8 +20,9 @@ export interface RemovalOptions {
 
 export interface SyncOptions extends RemovalOptions, Pick<Caller, 'fetch' | 'trustingFetch'> {
   /**
-   * Nobody watches the controller, and its files and token may lag. So it writes nothing to a paused
-   * cluster, keeps a newer token, and takes nothing from policies that may be newer than its own.
+   * The controller runs unattended, and its files and token may be outdated. So it writes nothing
+   * to a paused cluster, keeps a newer token, and does not weaken the webhooks of policies that may
+   * be newer than its own.
    */
   isController?: boolean
   /** The sequence of the policy bundle that the policies are from. */
@@ -32,11 +33,11 @@ export interface SyncOptions extends RemovalOptions, Pick<Caller, 'fetch' | 'tru
   savedTokens?: readonly { file: string; token: string }[]
   /** `webhooks.caFile` as base64 of PEM. Without it, the applied one stays. */
   caBundle?: string | undefined
-  /** Without it, the list of verified Pods is not refreshed. */
+  /** The verified list is refreshed only if this is given. */
   refresher?: RefreshPorts | undefined
 }
 
-/** What came of one cluster. It contains no token. */
+/** The result of syncing one cluster. It contains no token. */
 export interface SyncResult {
   cluster: string
   /** `drift`: the cluster still differs from the config, by `changes` or by a superseded token. */
@@ -46,7 +47,7 @@ export interface SyncResult {
   paused: boolean
   /** True if a dry-run Pod was answered in every phase that has webhooks. */
   tested: boolean
-  /** Absent if the functions were not asked. */
+  /** The state of the functions. It is absent if they were not asked. */
   functions?: FunctionsState
   warnings: string[]
   error?: string
@@ -54,7 +55,10 @@ export interface SyncResult {
   isOutdated?: true
   /** Present if writing or the dry-run Pod failed, so that a rollout should stop. */
   rollback?: Rollback
-  /** The list of verified Pods, if the cluster has one. Its failure does not undo the webhooks. */
+  /**
+   * The result of the refresh, if the cluster has a verified list. Its failure does not undo the
+   * webhooks.
+   */
   replacements?: ListResult
 }
 

@@ -19,7 +19,9 @@ import {
 import { type Expected, withPlatformTerms } from '../inspect/cluster/platform-terms.ts'
 import type { Write } from './plan.ts'
 
-/** Tries of a write while only the status or a platform's selectors change under it. */
+/**
+ * How often a write is tried if its conflicts come only from the status or a platform's selectors.
+ */
 const MAX_TRIES = 4
 
 /** No object has this version, so an apply with it creates the object or fails with a conflict. */
@@ -57,7 +59,7 @@ export class Writer {
     }
   }
 
-  /** An object that is no longer as this writer left it, given our objects as they are now. */
+  /** Finds an object in `current` that is no longer as this writer left it. */
   findOverwritten(current: readonly JsonObject[]): JsonObject | undefined {
     return [...current, ...this.#stored].find((object) => {
       const now = this.#findContent(current, object)
@@ -114,7 +116,10 @@ export class Writer {
     this.#remember(object, await this.#client.apply(collection, body, { force: true }))
   }
 
-  /** The stored object, once all of its body is ours. This changes nothing that admission reads. */
+  /**
+   * Makes the sync the field manager of the whole stored object, and returns that object. This
+   * changes nothing that admission reads.
+   */
   async #takeOver(object: JsonObject): Promise<JsonObject | undefined> {
     const stored = findObject(this.#stored, object)
     const managedFields = stored && takeOverFields(stored)

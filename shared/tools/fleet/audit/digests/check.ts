@@ -9,10 +9,13 @@ import { TagLookup } from '../tags.ts'
 import { type Evaluated, listNeededDigests, type NeededDigest } from './needed.ts'
 import { type DigestState, readDigestState } from './state.ts'
 
-/** Digests of one cluster that are looked up at once: hides latency, and does not flood a registry. */
+/** How many digests are looked up at once, to hide latency without flooding a registry. */
 const CONCURRENT_DIGESTS = 8
 
-/** The time for all digests of one cluster, milliseconds, so that warnings cannot use up a controller's run. */
+/**
+ * How long all lookups of one cluster may take, in milliseconds. They must not use up the
+ * controller's run.
+ */
 const DIGESTS_TIMEOUT_MS = 60_000
 
 export interface DigestPorts extends EvaluationPorts {
@@ -26,7 +29,7 @@ export interface CheckedDigest extends NeededDigest {
 
 /**
  * Looks up each needed digest once. Anybody who writes a Pod chooses its registry, so the audit
- * calls only those that the config names, and those of the images that policies are about.
+ * calls only the registries that the config names, and those of images that a policy covers.
  */
 export async function checkDigests(
   evaluated: Evaluated,

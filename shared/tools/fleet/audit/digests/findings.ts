@@ -6,7 +6,9 @@ import { WorkloadIndex } from '../workloads.ts'
 import type { CheckedDigest } from './check.ts'
 import { toKeepTag } from './state.ts'
 
-/** Adds a finding for each deleted digest, and a warning for each that is or may be without a tag. */
+/**
+ * Adds a finding for each deleted digest, and a warning for each that has no tag, or may have none.
+ */
 export function addDigests(
   workloads: readonly AuditedWorkload[],
   checked: readonly CheckedDigest[],
@@ -73,7 +75,8 @@ function toWarning(
     }
   }
   const { exists, error } = state
-  // The config rules the question out, or a finding has the same error.
+  // No warning is needed if the config forbids calling the registry, or a finding has the same
+  // error.
   if (error.code === 'REGISTRY_FORBIDDEN_ADDRESS') return undefined
   if (!exists && findings.some((each) => isUnknownFor(each, image))) return undefined
   return {

@@ -12,7 +12,7 @@ import type { RunningImage } from '../report.ts'
 import { getTemplate, type Template } from '../templates/list.ts'
 import type { EvaluatedPod } from '../workloads.ts'
 
-/** An image with a digest that a workload cannot start again without. */
+/** An image digest that a workload needs in order to start a new Pod. */
 export interface NeededDigest {
   namespace: string
   /** The top owner. */
@@ -20,7 +20,9 @@ export interface NeededDigest {
   image: string
   /** The key of a policy that covers or exempts the image, and whose login can read it. */
   policy: string | undefined
-  /** Absent if only running Pods tell what a new Pod gets. */
+  /**
+   * The template that has the digest. It is absent if the digest is known only from running Pods.
+   */
   template?: { kind: string; name: string }
   /** Admission may have added the digest to a tag that an operator asks for. */
   mayBeTag: boolean
@@ -31,7 +33,7 @@ export interface NeededDigest {
 /** A template, and what the image policies say about its next Pod. */
 export interface NextImages {
   template: Template
-  /** Those of the next Pod's containers. Absent if they are the template's own. */
+  /** The images of the next Pod's containers. They are absent if they are those of the template. */
   images?: readonly RunningImage[]
   verdict: PodVerdict
 }
@@ -42,8 +44,8 @@ export interface Evaluated {
 }
 
 /**
- * Lists the digests in templates, and in the Pods of owners without a known template. Whatever the
- * webhooks leave out on purpose is somebody else's to look after.
+ * Lists the digests in templates, and in the Pods of owners without a known template. Workloads
+ * that the webhooks leave out on purpose are skipped.
  */
 export function listNeededDigests({ pods, templates }: Evaluated): NeededDigest[] {
   const known = new Set(templates.map(({ template }) => getKey(template)))

@@ -11,16 +11,22 @@ import {
   type RegistrySession,
 } from '../../../../registry/types.ts'
 
-/** Tags of one repository that are compared with a digest. Each costs a HEAD request in every audit. */
+/**
+ * How many tags of one repository are compared with a digest. Each costs a HEAD request in every
+ * audit.
+ */
 export const MAX_COMPARED_TAGS = 300
 
-/** Indexes of one repository that are read. Docker Hub counts each as a pull, of 100 in six hours. */
+/**
+ * How many indexes of one repository are read. Docker Hub counts each as a pull, and allows 100 in
+ * six hours.
+ */
 export const MAX_READ_INDEXES = 20
 
 /** cosign and the referrers' fallback name these tags after the digest that they are about. */
 const SIGNATURE_TAG = /^sha256-[0-9a-f]{64}(\.|$)/
 
-/** The digits of a digest in the tag that is advised for it: twelve, as Docker shows. */
+/** How many digits of a digest go into the suggested tag. Docker shows twelve too. */
 const TAG_DIGITS = 12
 
 /** The tag that the audit advises for a digest that may have none. */
@@ -52,7 +58,8 @@ export async function readDigestState(
     const manifest = await (session.searchSources?.(repository, read, false) ?? read(session))
     if (manifest === undefined) return { status: 'deleted' }
     exists = true
-    // Following the advice has to end the warning, also where the tags cannot be searched.
+    // The suggested tag is tried first, so that adding it ends the warning even if tags cannot be
+    // listed.
     const kept = await resolveTag({ ...reference, tag: toKeepTag(digest) }, session)
     if (kept?.digest === digest) return { status: 'tagged' }
     const search = { reference, wanted: manifest.descriptor, session }
@@ -69,7 +76,7 @@ interface Search {
   session: RegistrySession
 }
 
-/** Undefined if the tag is gone. */
+/** Returns undefined if the tag no longer exists. */
 async function resolveTag(
   reference: ImageReference,
   session: RegistrySession,

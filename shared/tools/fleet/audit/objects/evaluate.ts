@@ -20,17 +20,19 @@ import { markNew } from '../what-if.ts'
 import type { VariantPlan } from './plan.ts'
 import type { StoredObject } from './stored.ts'
 
-/** The time for what policies look up about one object, milliseconds: a webhook's longest timeout. */
+/** How long the lookups for one object may take, in milliseconds: the longest webhook timeout. */
 export const OBJECT_TIMEOUT_MS = 30_000
 
-/** Objects of one cluster that are judged at once: hides the latency of what policies look up. */
+/**
+ * How many objects of one cluster are evaluated at once, to hide the latency of policies' lookups.
+ */
 const CONCURRENT_OBJECTS = 8
 
 const READS_USER = 'the policy reads request.userInfo, and an object does not record who created it'
 
 /**
- * Returns the function that judges an object as it is written. It never rejects: an error is
- * an `unknown` finding. `current` has the policies in force, if those of `plan` are only proposed.
+ * Returns the function that evaluates an object as it is written. It never rejects: an error is an
+ * `unknown` finding. In a what-if, `current` has the policies that are in force.
  */
 export function createObjectEvaluator(
   plan: VariantPlan,
@@ -106,7 +108,9 @@ function createEvaluator(plan: VariantPlan, { live, context, now, signal }: Eval
   }
 }
 
-/** One result for each policy: the first that does not pass, or else that needs an exception. */
+/**
+ * Keeps the worse result of each policy: a failure, then a pass by exception, then a plain pass.
+ */
 function mergeResults(created: readonly AppliedPolicy[], debugged: readonly AppliedPolicy[]) {
   const weigh = ({ status, exceptions }: AppliedPolicy) =>
     status === 'pass' || status === 'skip' ? Math.min(exceptions.length, 1) : 2

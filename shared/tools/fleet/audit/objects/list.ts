@@ -14,10 +14,10 @@ import type { SharedSource } from '../shared-source.ts'
 import type { ObjectPlan } from './plan.ts'
 import { type Api, hasJobEnded, readObject, type StoredObject } from './stored.ts'
 
-/** A report about a report would be judged in the next audit, and so on without end. */
+/** A report about a report would be evaluated in the next audit, and so on without end. */
 const REPORT_GROUPS = Object.values(REPORT_APIS).map(({ apiVersion }) => apiVersion.split('/')[0])
 
-/** What keeps some policies from seeing a resource. */
+/** A resource that some policies need, and that cannot be listed. */
 interface Gap extends Omit<UnlistedResource, 'policies'> {
   needs: readonly ResourceNeed[]
 }
@@ -25,15 +25,15 @@ interface Gap extends Omit<UnlistedResource, 'policies'> {
 /** One list call, and the policies that its objects are for. */
 interface Listing {
   api: ApiResource
-  /** Empty for all namespaces. */
+  /** An empty string means all namespaces. */
   namespace: string
   needs: readonly ResourceNeed[]
 }
 
 /**
- * Lists what ValidatingPolicies match apart from Pods, which the audit has already. Whatever cannot
- * be listed is in `unlisted`, and the rest is still returned. What every audit lists is only
- * reserved, and the returned function collects it.
+ * Lists what ValidatingPolicies match apart from Pods, which the audit has already. A resource that
+ * cannot be listed goes into `unlisted`. Resources that the audit lists anyway are not listed
+ * twice: the returned function collects their objects from the shared list.
  */
 export async function startListingObjects(
   plan: ObjectPlan,
@@ -124,7 +124,7 @@ function whyNotListed({ group, isListable }: ApiResource): string | undefined {
 function explainFailure(resource: string, thrown: unknown): Pick<Gap, 'type' | 'message'> {
   const { message } = toAdmissionError(thrown, `listing ${resource}`)
   if (!isForbidden(thrown)) return { type: 'unknown', message }
-  // `countersign rbac` never grants this, so the refusal is no fault.
+  // `countersign rbac` never grants this, so the refusal is expected.
   if (resource === 'secrets')
     return { type: 'not-covered', message: 'the login may not list Secrets' }
   return { type: 'unknown', message: `${message}; \`countersign rbac\` prints the rights it needs` }
@@ -158,7 +158,10 @@ function findDiscoveryGaps(need: ResourceNeed, discovery: Discovery, isDump: boo
   return [{ type: 'not-covered', resource, message, needs: [need] }]
 }
 
-/** Under `--policies`, a gap hides what a changed policy would deny, unless its Pods show that. */
+/**
+ * In a what-if, an unlisted resource is `unknown` if a changed policy matches it. A resource that
+ * is matched only through autogen is not, because its Pods show the result.
+ */
 function mergeGaps(gaps: readonly Gap[], { changed }: ObjectPlan): UnlistedResource[] {
   return [...grouped(gaps, ({ resource, message }) => `${resource} ${message}`)]
     .sort(([a], [b]) => compareTexts(a, b))

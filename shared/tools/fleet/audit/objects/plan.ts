@@ -12,7 +12,7 @@ export interface VariantPlan extends AuditPlan {
 /** The ValidatingPolicies of one cluster. */
 export interface ObjectPlan extends VariantPlan {
   needs: readonly ResourceNeed[]
-  /** With `--policies`: the keys of those that would deny, and are new or changed. */
+  /** In a what-if, the keys of the policies that would deny, and are new or changed. */
   changed: ReadonlySet<string>
 }
 

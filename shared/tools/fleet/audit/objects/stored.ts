@@ -6,17 +6,17 @@ import type { JsonObject } from '../../../../json.ts'
 import type { ApiResource } from '../discovery.ts'
 import { toCreation } from '../pod.ts'
 
-/** An object that ValidatingPolicies judge as it is stored, like Kyverno's background scan. */
+/** An object that ValidatingPolicies evaluate as it is stored, like Kyverno's background scan. */
 export interface StoredObject {
   self: Owner
-  /** Empty for a cluster-scoped object. */
+  /** The namespace is empty for a cluster-scoped object. */
   namespace: string
   /** The controller of a Pod, ReplicaSet or Job. Any other object is a top owner itself. */
   controller: Owner | undefined
   request: AdmissionRequest
-  /** The keys of the policies that it was listed for; all if absent. */
+  /** The keys of the policies that it was listed for. Undefined means all policies. */
   granted: ReadonlySet<string> | undefined
-  /** A new Pod or Job as the MutatingPolicies in force make it, if the proposed ones make another. */
+  /** In a what-if, the new Pod or Job as the current MutatingPolicies make it, if that differs. */
   current?: StoredObject | undefined
 }
 

@@ -40,7 +40,7 @@ export function addObjects(
 
 type Result = Pick<AuditedWorkload, 'passed' | 'findings'>
 
-/** What a policy has found in the Pods is not repeated for their template. */
+/** A policy's finding about the Pods is not repeated for their template. */
 function merge(
   workload: AuditedWorkload,
   passed: readonly string[],

@@ -33,7 +33,7 @@ export async function toTemplateFindings(
   if (result.status !== 'fail') {
     const { containers } = run.pod
     const images = containers.map(({ image }) => image)
-    // A result has no images if one of the tags could not be resolved.
+    // A result has no images if one of the tags could not be resolved, so all images are assumed.
     const about = listEvaluatedImages(result).length > 0 ? result : { ...result, images }
     const created = { ...withResolvedDigests(about, run), containers }
     return [await explainRestart({ result, images }, created, policy, run)]

@@ -18,9 +18,12 @@ const FINISHED_PODS_OF_JOBS: ListOptions = {
 /** What is kept of a Job's finished Pod. A cluster may have thousands. */
 export interface FinishedPod {
   name: string
-  /** RFC 3339, so that the order of the texts is that of the times. */
+  /** The creation time in RFC 3339, which sorts correctly as text. */
   created: string
-  /** Only the names and images of its containers. An image that admission may have pinned is a tag again. */
+  /**
+   * It has only the names and images of the containers, without digests that admission may have
+   * added.
+   */
   object: JsonObject
 }
 
@@ -50,13 +53,13 @@ export function keepFinished(kept: FinishedPods, stored: JsonObject): void {
   kept.set(key, { name: stringAt(metadata, 'name'), created, object })
 }
 
-/** The first list of an API server's Pods leaves finished ones out, since a cluster may have thousands. */
+/** Lists the finished Pods of Jobs. The main list leaves them out, since there may be thousands. */
 export async function listFinished(kept: FinishedPods, client: KubeClient): Promise<void> {
   const pods = { apiVersion: 'v1', resource: 'pods', namespace: '' }
   try {
     await client.list(pods, (pod) => keepFinished(kept, pod), FINISHED_PODS_OF_JOBS)
   } catch (thrown) {
-    // The audit then knows as much as of a CronJob that has never run.
+    // Without that right, the CronJob is audited as if it had never run.
     if (!isForbidden(thrown)) throw thrown
   }
 }
@@ -70,7 +73,7 @@ export function listNames(pod: JsonObject): string[] {
   return LISTS.flatMap((list) => objectsAt(pod, 'spec', list)).map((each) => stringAt(each, 'name'))
 }
 
-/** Adds the injected containers to a next Pod, apart from those with these names. */
+/** Adds the injected containers to a template's Pod, except those whose names are `known`. */
 export function withInjected(
   next: JsonObject,
   { object, injected }: InjectedPod,
@@ -85,7 +88,7 @@ export function withInjected(
   return { ...next, spec }
 }
 
-/** Tells a next Pod's own images, and the findings about them, from what a finished Pod has shown. */
+/** Removes the injected images from a template's images, and marks the findings about them. */
 export function separateInjected<Verdict extends { findings: readonly PodFinding[] }>(
   images: readonly RunningImage[],
   verdict: Verdict,

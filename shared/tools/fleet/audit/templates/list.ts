@@ -16,7 +16,7 @@ import { formatResource, WORKLOAD_RESOURCES } from '../resources.ts'
 import type { SharedSource } from '../shared-source.ts'
 import { type FinishedPods, findInjected, type InjectedPod, listFinished } from './finished.ts'
 
-/** What a controller adds to the template that it copies from its owner. */
+/** The labels that a controller adds to the template that it copies from its owner. */
 const ADDED_LABELS = ['pod-template-hash', ...Object.keys(jobLabels('', ''))]
 
 /** A workload that may make Pods. */
@@ -30,9 +30,12 @@ interface Workload {
 
 /** One of the Pod templates of a top owner, which has several during a rollout. */
 export interface Template extends Workload {
-  /** A running Pod that was made from this very template, and so shows what admission adds. */
+  /** A running Pod that was created from exactly this template. It shows what webhooks add. */
   sample: ListedPod | undefined
-  /** Without a sample: the newest finished Pod, if other webhooks have added containers to it. */
+  /**
+   * If there is no sample, this is the newest finished Pod to which other webhooks added
+   * containers.
+   */
   finished?: InjectedPod
 }
 
@@ -85,7 +88,7 @@ export function reserveTemplates(
   }
 }
 
-/** Keeps the newest finished Pod of the Jobs that an injector treats alike. */
+/** Keeps the newest finished Pod among the Jobs that would get the same sidecars. */
 function noteFinished(newest: Map<string, InjectedPod>, job: Workload, pods: FinishedPods): void {
   const pod = pods.get(getOwnerKey(job.namespace, job.self))
   if (pod === undefined) return
@@ -126,7 +129,10 @@ function isOld({ self, owner, object }: Workload): boolean {
   return self !== owner && fieldAt(object, 'spec', 'replicas') === 0
 }
 
-/** Roles from before the audit listed workloads must keep working, except as a gate. */
+/**
+ * Roles from earlier releases may not list workloads. That fails only a what-if, so that other
+ * audits keep working.
+ */
 function explainFailure(
   resource: string,
   thrown: unknown,
@@ -140,7 +146,7 @@ function explainFailure(
   }
 }
 
-/** Equal templates of a top owner become one, which is named after the highest workload. */
+/** Merges the equal templates of a top owner, and names each after its highest workload. */
 function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPod[]): Template[] {
   const podsByOwner = grouped(pods, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   const findSamples = (workload: Workload) =>
@@ -156,7 +162,10 @@ function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPo
   )
 }
 
-/** A paused Deployment without replicas is scaled up by its newest ReplicaSet, however old that is. */
+/**
+ * Drops the ReplicaSets that are scaled to zero. The newest is kept if no other remains, because a
+ * paused Deployment would scale that one up.
+ */
 function dropOld(workloads: readonly Workload[]): Workload[] {
   const kept = workloads.filter((each) => !isOld(each))
   if (kept.some(({ self }) => self.kind === 'ReplicaSet')) return kept
@@ -180,7 +189,10 @@ function getOwnMetadata(object: JsonObject): JsonObject[] {
   return [Object.fromEntries(labels), annotations]
 }
 
-/** The template of a bare ReplicaSet or a ReplicationController changes without a trace in its Pods. */
+/**
+ * True if the Pod was created from the workload's current template. For a bare ReplicaSet or a
+ * ReplicationController that cannot be known, because their Pods record no revision.
+ */
 function isMadeFrom({ revision, isEdited }: ListedPod, { self, owner, object }: Workload): boolean {
   if (isEdited) return false
   if (self.kind === 'Job' || self !== owner) return true

@@ -30,7 +30,7 @@ import { createNextPod } from './next-pod.ts'
 
 export const CRON_JOB_CONTROLLER = toControllerUser('cronjob-controller')
 
-/** Pods of one cluster that are mutated at once: hides the latency of what policies look up. */
+/** How many Pods of one cluster are mutated at once, to hide the latency of policies' lookups. */
 const CONCURRENT_PODS = 8
 
 /** A new Pod, and the Job that has to be created before it. */
@@ -39,15 +39,15 @@ export interface Made {
   job?: JsonObject | undefined
 }
 
-/** What the MutatingPolicies make of both. An object that they leave alone keeps its identity. */
+/** The Pod and the Job after mutation. An unchanged object is returned as the same reference. */
 export interface MutatedPod extends Made {
-  /** The same under the policies in force, if the others are only proposed. */
+  /** In a what-if, the result of the current policies. Otherwise it is the same Pod and Job. */
   current: Made
-  /** Their errors, and the exceptions that were used. */
+  /** The errors of the MutatingPolicies, and the exceptions that were used. */
   verdict: PodVerdict
 }
 
-/** Mutates what a workload of this kind makes. It never rejects. */
+/** Mutates the Pod and the Job that a workload of this kind creates. It never rejects. */
 export type PodMutator = (made: Made, kind: string) => Promise<MutatedPod>
 
 export function planMutations(
@@ -70,13 +70,13 @@ export function planMutations(
   }
 }
 
-/** The audited policies of one kind, and those in force if the first are only proposed. */
+/** The audited policies of one kind and, in a what-if, those that are in force. */
 interface Plans<Plan> {
   plan: Plan
   current: Plan | undefined
 }
 
-/** Undefined if there is no MutatingPolicy. */
+/** Returns the function that mutates new Pods, or undefined if there is no MutatingPolicy. */
 export function createPodMutator(
   { plan, current }: Plans<VariantPlan>,
   images: Plans<AuditPlan>,

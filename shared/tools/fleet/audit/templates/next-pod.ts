@@ -10,13 +10,14 @@ import { withDefaultTolerations } from '../../../apiserver/kinds/plugins/taints.
 import { createJob } from '../../../apiserver/kinds/strategy/workloads.ts'
 
 /**
- * The Pod that a workload would make, as a webhook would get it, and the ReplicaSet or Job
- * that comes before it. Generated names are the same in every audit, so that a report does not change with them.
+ * Returns the Pod that a workload would create, as a webhook would get it, and the ReplicaSet or
+ * Job that is created before it. Generated names are the same in every audit, so that they do not
+ * change a report.
  */
 export function createNextPod(workload: JsonObject): { pod: JsonObject; owned?: JsonObject } {
   const cluster = { get: () => undefined, list: () => [] }
   const view = { random: fixedRandom(), startedAt: 0, cluster }
-  // A StatefulSet makes its claims first.
+  // The last dependent is taken, because a StatefulSet creates its volume claims first.
   const create = (owner: JsonObject) =>
     withMetadata(listDependents(owner, view).at(-1) ?? {}, { uid: generateUid(view) })
   const made = create(workload)
@@ -35,11 +36,12 @@ function complete(created: JsonObject, source: { random: () => number }): JsonOb
   const completed = withSpec(pod, {
     serviceAccountName: account,
     serviceAccount: account,
-    // A class's value is not known. Without the field, a policy that needs it cannot tell.
+    // The value of a PriorityClass is unknown. The field is left out, so a policy that reads it
+    // gives `unknown`.
     ...(stringAt(pod, 'spec', 'priorityClassName') === '' && { priority: 0 }),
     ...(hasToken && tokenFields(pod, source)),
   })
-  // The API server leaves out an empty list, which `has()` can tell.
+  // The API server leaves out an empty list, and a policy can see that with `has()`.
   const spec = Object.entries(objectAt(completed, 'spec')).filter(
     ([, value]) => !Array.isArray(value) || value.length > 0,
   )

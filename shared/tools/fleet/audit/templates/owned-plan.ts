@@ -5,9 +5,9 @@ import type { VariantPlan } from '../objects/plan.ts'
 import { type AuditPlan, planPolicy, whySkipped } from '../policies.ts'
 
 /**
- * Adds the autogen variants to a plan of image policies. Admission leaves an owned ReplicaSet or Job
- * to its Pods, except where a policy may treat those differently. It then judges the workload's
- * tags by their digests, and pins none of them.
+ * Adds the autogen variants to a plan of image policies. Admission normally skips an owned
+ * ReplicaSet or Job, because its Pods are evaluated. If a policy may treat those Pods differently,
+ * admission evaluates the workload too, with the digests of its tags, and pins nothing.
  */
 export function planOwned(all: readonly CompiledPolicy[], plan: AuditPlan): VariantPlan {
   const variants = all.flatMap((policy) => {
@@ -18,7 +18,9 @@ export function planOwned(all: readonly CompiledPolicy[], plan: AuditPlan): Vari
   return { ...plan, variants }
 }
 
-/** False if each policy treats all Pods of a namespace alike, and so leaves owned workloads to them. */
+/**
+ * False if each policy treats all Pods of a namespace alike, so owned workloads need no evaluation.
+ */
 export function mayTellPodsApart({ variants }: VariantPlan): boolean {
   return variants.some(
     (policy) =>

@@ -16,20 +16,20 @@ import { getTemplate, type Template } from './list.ts'
 import type { PodMutator } from './mutations.ts'
 import { createNextPod } from './next-pod.ts'
 
-/** What has to pass before a template runs. */
+/** The objects that have to be admitted before a template's Pod runs. */
 export interface NextPod {
   /** For the image policies. */
   group: PodGroup
   labels: ReturnType<typeof labelsIn>
-  /** What the MutatingPolicies have found while they made it. */
+  /** The findings of the MutatingPolicies that changed the Pod. */
   mutated: PodVerdict | undefined
-  /** For the ValidatingPolicies. */
+  /** The Pod as the ValidatingPolicies evaluate it. */
   stored: StoredObject | undefined
   /** The ReplicaSet or Job that the workload's controller has to create first. */
   owned: StoredObject | undefined
 }
 
-/** The keys of the policies that judge what templates make. */
+/** The keys of the policies that evaluate what templates make. */
 export function listTemplatePolicies({ plan, objects, mutations }: SharedPlan): string[] {
   const needs = objects.plan.needs.filter((need) => needsPods(need) || needsJobs(need))
   const keys = [...plan.routes, ...mutations.plan.routes].flatMap(({ granted = [] }) => [
@@ -42,7 +42,10 @@ function needsJobs(need: ResourceNeed): boolean {
   return need.policy.autogen === undefined && matchesResource(need, JOBS)
 }
 
-/** Returns the function that gives a template's Pod. Those that policies cannot tell apart share a group. */
+/**
+ * Returns the function that gives a template's Pod. Pods that policies cannot tell apart share a
+ * group.
+ */
 export function createPodMaker({ getKey, objects }: SharedPlan) {
   const { needs } = objects.plan
   const hasPodPolicy = needs.some(needsPods)
@@ -79,7 +82,7 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
   }
 }
 
-/** The object is new, so the autogen variants judge it although it has a controller. */
+/** The object is new, so the autogen variants evaluate it although it has a controller. */
 function readOwned(owned: JsonObject): StoredObject {
   return { ...readObject(owned, owned.kind === 'Job' ? JOBS : REPLICA_SETS), controller: undefined }
 }
@@ -100,7 +103,10 @@ function findImage(pod: JsonObject, name: string): string {
   )
 }
 
-/** A running Pod cannot stand for the next one if that gets other mutations. */
+/**
+ * Chooses the Pod that ValidatingPolicies evaluate. A running Pod cannot represent the next one if
+ * that one would be mutated differently.
+ */
 async function chooseValidated(
   { sample, self }: Template,
   { pod, other }: { pod: JsonObject; other: JsonObject | undefined },
@@ -114,8 +120,8 @@ async function chooseValidated(
 }
 
 /**
- * A running Pod shows what other webhooks add, so it stands for the next one. That one gets another
- * name unless a StatefulSet makes it, and has neither a node nor a status yet.
+ * Turns a running Pod into the next one, because it shows what other webhooks add. The next Pod has
+ * no node and no status yet, and gets a new name unless it belongs to a StatefulSet.
  */
 function renew(sample: Template['sample'], made: JsonObject): JsonObject {
   const running = sample?.stored?.request.object

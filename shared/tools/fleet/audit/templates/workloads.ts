@@ -7,13 +7,17 @@ import type { Template } from './list.ts'
 
 export interface EvaluatedTemplate {
   template: Pick<Template, 'self' | 'owner' | 'namespace'>
-  /** Of the image policies about its Pod. */
+  /** The verdict of the image policies on the template's Pod. */
   verdict: PodVerdict
-  /** Of the other kinds of policy about its Pod, and of all policies about its ReplicaSet or Job. */
+  /**
+   * The verdicts of the other policies on that Pod, and of all policies on its ReplicaSet or Job.
+   */
   validated: readonly { kind: string; verdict: PodVerdict }[]
 }
 
-/** Adds what policies say about the Pods that templates would make, unless it is known already. */
+/**
+ * Adds the findings about the Pods that templates would create, unless a workload has them already.
+ */
 export function addTemplates(
   workloads: readonly AuditedWorkload[],
   templates: readonly EvaluatedTemplate[],
@@ -34,7 +38,7 @@ function merge(workload: AuditedWorkload, evaluated: EvaluatedTemplate): Audited
     for (const finding of made.verdict.findings) {
       if (finding.type === 'not-covered' && !isIdle) continue
       if (findings.some((known) => covers(known, finding))) continue
-      findings.push(attribute(finding, made.kind, template, isIdle))
+      findings.push(attributeToTemplate(finding, made.kind, template, isIdle))
     }
   }
   const listPassed = (keys: readonly string[], isValidating: boolean) =>
@@ -61,8 +65,11 @@ function merge(workload: AuditedWorkload, evaluated: EvaluatedTemplate): Audited
   }
 }
 
-/** Beside Pods that run, a template that fails means that they cannot be replaced. */
-function attribute(
+/**
+ * Attributes a finding to a template. If the workload has running Pods, a failure becomes
+ * `cannot-restart`.
+ */
+function attributeToTemplate(
   finding: PodFinding,
   made: string,
   { self, owner }: EvaluatedTemplate['template'],
@@ -75,7 +82,7 @@ function attribute(
   return { ...attributed, type: isIdle ? 'fail' : 'cannot-restart', message }
 }
 
-/** True if fixing the known finding is the next step for the other one too. */
+/** True if the known finding already tells the user what to fix for the other one. */
 function covers(known: AuditFinding, finding: PodFinding): boolean {
   const identify = ({ type, policy, policyKind, exceptions }: PodFinding) =>
     JSON.stringify([type === 'cannot-restart' ? 'fail' : type, policy, policyKind, exceptions])
