@@ -78,7 +78,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
         unusedPolicies: ['mistyped'],
       },
       warnings: expect.arrayContaining([
-        expect.stringContaining('policy mistyped judges nothing'),
+        expect.stringContaining('policy mistyped covers nothing'),
         expect.stringMatching(/over ended 2020-01-01T00:00:00Z, and is still needed by 1 workload/),
       ]),
     })

@@ -56,7 +56,7 @@ interface AuditFlags extends InputOptions {
   writeReports?: ReportApi | true
 }
 
-/** `countersign audit`: judges Pods by the digests that they run, and what ValidatingPolicies match. */
+/** `countersign audit`: evaluates Pods by the digests that they run, and what ValidatingPolicies match. */
 export function auditCommand(cli: Cli): Command {
   return new Command('audit')
     .description('Check what runs in your clusters against the policies.')
@@ -154,9 +154,9 @@ function* renderYaml({
 }
 
 const HELP = `
-Each Pod is judged as if it were created now, with the digest in its spec or else the one that it
-runs. Workloads are also judged by the Pod that they would make, even if they have none just now.
-ValidatingPolicies also judge the other objects that they match, as those are stored.
+Each Pod is evaluated as if it were created now, with the digest in its spec or else the one that it
+runs. Workloads are also evaluated by the Pod that they would make, even if they have none just now.
+ValidatingPolicies also evaluate the other objects that they match, as those are stored.
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
 Findings are listed by top owner:

@@ -59,7 +59,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
       : await loadProposed(io, options.policies, options, clusters)
   const dump = options.filename && (await readDump(io, options.filename, clusters))
   const own = [...deployment.policies, ...(deployment.background ?? [])]
-  if (dump) refuseIfNothingToJudge(dump, options, proposed ?? own, first)
+  if (dump) refuseIfNothingToAudit(dump, options, proposed ?? own, first)
   const webhooks = new Map<string, AppliedWebhooks>()
   const connect = async (cluster: ClusterConfig) => {
     const client = await connectCluster(cluster, io, options)
@@ -142,7 +142,7 @@ async function readDump(io: Io, names: readonly string[], clusters: readonly Clu
 }
 
 /** Only a cluster whose policies are all about other objects can do without Pods. */
-function refuseIfNothingToJudge(
+function refuseIfNothingToAudit(
   dump: readonly JsonObject[],
   { filename = [], signers }: InputOptions,
   policies: readonly CompiledPolicy[],

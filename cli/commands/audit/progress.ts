@@ -17,7 +17,7 @@ export function createProgress(io: Io, total: number): AuditOptions['onProgress'
     if (step === 'listed') clusters++
     if (Date.now() < tickAt) return undefined
     tickAt = Date.now() + TICK_MS
-    const evaluated = `${numberText(pods.evaluated)} of ${counted(pods.listed, 'Pod')} judged`
+    const evaluated = `${numberText(pods.evaluated)} of ${counted(pods.listed, 'Pod')} audited`
     io.status?.(`auditing: ${clusters} of ${counted(total, 'cluster')} listed, ${evaluated}`)
     return setImmediate()
   }

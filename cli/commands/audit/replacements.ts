@@ -6,5 +6,5 @@ export function describeCount({ workloads, comeBack, listUnread }: ReplacementCo
   const count = `${numberText(comeBack)} of ${counted(workloads, 'workload')} would come back in an outage`
   return listUnread === undefined
     ? [count]
-    : [`${count}, once a refresh has listed them`, `the list was not read: ${listUnread}`]
+    : [`${count}, once a refresh has listed them`, `the verified list was not read: ${listUnread}`]
 }

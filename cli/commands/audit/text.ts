@@ -241,7 +241,7 @@ function printSummary(out: Printer, report: AuditReport): void {
   const names = [...new Set(unused.map(({ key }) => key))]
   if (names.length > 0) {
     const where = clusters.length > 1 ? ' in at least one cluster' : ''
-    out.line(['yellow', `Policies that judge nothing${where}: ${nameFirst(names, out)}`])
+    out.line(['yellow', `Policies that cover nothing${where}: ${nameFirst(names, out)}`])
   }
   const bare = clusters.filter(({ webhooks }) => webhooks === 'missing').length
   if (bare > 0) out.line(['red', `${counted(bare, 'cluster')} without webhooks`])

@@ -36,7 +36,7 @@ const WRITERS: Readonly<Record<string, Writer>> = {
 export function signersOption(): Option {
   return new Option(
     '--signers',
-    'list who signed each running image, with attestors to copy, instead of judging',
+    'list who signed each running image, with attestors to copy, instead of evaluating policies',
   ).conflicts(['policies', 'html', 'writeReports'])
 }
 

@@ -139,7 +139,7 @@ export function whySkipped(policy: CompiledPolicy): string | undefined {
   if (!isImagePolicy(policy))
     return listNeeds([policy]).length > 0 ? undefined : 'it does not match the creation of objects'
   if (matchesPodCreation(matchConstraints)) return undefined
-  const rest = coversDebugContainers(policy) ? ', and judges only debug containers' : ''
+  const rest = coversDebugContainers(policy) ? ', and covers only debug containers' : ''
   return `it does not match the creation of Pods${rest}`
 }
 

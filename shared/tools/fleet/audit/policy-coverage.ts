@@ -59,7 +59,7 @@ export function listUnusedPolicies(
 }
 
 function explainUnused(policy: CompiledPolicy, isExempt: boolean): string {
-  if (isExempt) return 'exceptions exempt all that it matches'
+  if (isExempt) return 'exceptions exempt everything that it matches'
   return isImagePolicy(policy)
     ? 'it matches no image of a Pod or workload that the webhooks cover; check its matchImageReferences, matchConstraints and matchConditions'
     : 'it matches no audited object that the webhooks cover; check its matchConstraints and matchConditions'
@@ -67,7 +67,7 @@ function explainUnused(policy: CompiledPolicy, isExempt: boolean): string {
 
 /** Returns a sentence for each policy that covers nothing in a cluster. */
 export function describeUnused({ unusedPolicies = [] }: ClusterAudit): string[] {
-  return unusedPolicies.map(({ key, message }) => `policy ${key} judges nothing: ${message}`)
+  return unusedPolicies.map(({ key, message }) => `policy ${key} covers nothing: ${message}`)
 }
 
 /** The sentence on how many running images are covered. There is none without an image policy. */

@@ -299,7 +299,9 @@ export function describeWebhooks({ name, webhooks }: ClusterAudit): string | und
 /** Returns sentences about what the audit cannot know of Pods that do not exist yet. */
 export function describeUnforeseen({ clusters, unforeseen }: AuditReport): string[] {
   const lacking = clusters.flatMap(({ notInDump }) =>
-    notInDump ? `The dump has no ${notInDump.join(', ')}: any without Pods are not judged` : [],
+    notInDump
+      ? `The dump has no ${notInDump.join(', ')}: those that have no Pods are not audited`
+      : [],
   )
   return [...lacking, ...(unforeseen ? [`Not foreseen: ${unforeseen.join('; ')}`] : [])]
 }

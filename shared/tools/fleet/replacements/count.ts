@@ -101,14 +101,14 @@ function getGroupKey({ reason, message }: Pick<Block, 'reason' | 'message'>): st
 }
 
 async function readStored(client: KubeClient | undefined, clock: ListClock): Promise<Stored> {
-  if (client === undefined) return { unread: 'a dump has no list' }
+  if (client === undefined) return { unread: 'a dump does not have it' }
   try {
     const list = await readList(client, clock)
     const isBound = list !== undefined && (await isListBound(client))
     if (isBound === undefined) return { unread: 'this login may not get its binding' }
     return list && isBound ? new Set(list.entries.map(getEntryKey)) : 'missing'
   } catch (thrown) {
-    return { unread: toAdmissionError(thrown, 'reading the list').message }
+    return { unread: toAdmissionError(thrown, 'reading the verified list').message }
   }
 }
 

@@ -12,7 +12,7 @@ type Texts = (about: { policy: string; cluster: string }) => [message: string, f
 
 const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
   'shared-webhook': ({ policy }) => [
-    `policy ${policy} shares its webhook with a policy that the list cannot stand in for`,
+    `policy ${policy} shares its webhook with a policy that cannot use the verified list`,
     'set webhookConfiguration.timeoutSeconds in this policy, which gives it a webhook of its own',
   ],
   'match-condition': ({ policy }) => [
@@ -20,8 +20,8 @@ const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
     "let the condition handle a missing field, as in object.metadata.?labels.?tier.orValue('')",
   ],
   job: ({ policy }) => [
-    `policy ${policy} is asked about each new Job, and the list has only Pods`,
-    'keep Jobs out of the policy, which for autogen means removing jobs from podControllers; an image policy still judges their Pods',
+    `policy ${policy} is evaluated for each new Job, and the verified list has only Pods`,
+    'keep Jobs out of the policy, which for autogen means removing jobs from podControllers; an image policy still evaluates their Pods',
   ],
   tag: ({ policy }) => [
     `the template has no digest for an image that policy ${policy} covers`,
@@ -33,32 +33,32 @@ const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
   ],
   'foreign-tag': ({ policy }) => [
     `another webhook or an operator writes an image that policy ${policy} covers, and may write it as a tag`,
-    'configure it with the digest, and then replace one Pod, which shows that it comes with the digest',
+    'configure it with the digest, and then restart one Pod, so that the audit sees the digest',
   ],
   'too-large': () => [
-    `the Pod has more than ${MAX_LISTED_ITEMS} containers and volumes, or an image that is no reference`,
+    `the Pod has more than ${MAX_LISTED_ITEMS} containers and volumes, or an invalid image reference`,
     'correct the image, or split the Pod',
   ],
   rejected: ({ policy }) => [
     policy === ''
       ? 'the images do not pass'
       : `policy ${policy} does not pass the images by itself and without exceptions`,
-    'run images that pass; an exception or a policy that only audits lists nothing',
+    'run images that pass; neither an exception nor the Audit action gets an image onto the verified list',
   ],
   unavailable: () => [
     'a registry or key service did not answer or needs a login, so the images could not be verified',
     'run the audit again when it answers, with a login that it accepts',
   ],
   'not-listed': ({ cluster }) => [
-    "the images pass, but are not in the cluster's list yet",
+    "the images pass, but are not on the cluster's verified list yet",
     `wait for the next refresh, or run \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
   'not-asked': ({ cluster }) => [
-    "the images pass, but the cluster's webhooks do not ask this list: they are outdated or static, or another Pod webhook runs after them",
+    "the images pass, but the cluster's webhooks do not use the verified list: they are outdated or static, or another Pod webhook runs after them",
     `run \`countersign status --cluster ${cluster}\`, which says what to change`,
   ],
   'no-list': ({ cluster }) => [
-    'the images pass, but the cluster lacks the role of the list or its binding',
+    'the images pass, but the cluster lacks the ClusterRole of the verified list, or its binding',
     `unless that is meant, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
 }

@@ -134,7 +134,7 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
 }
 
 function describeFailure(thrown: unknown, { known }: ListStore): Outcome {
-  const { message } = toAdmissionError(thrown, 'refreshing the list')
+  const { message } = toAdmissionError(thrown, 'refreshing the verified list')
   const level = thrown instanceof NoRightError ? 'excusable' : 'error'
   return { entries: known === null ? [] : known?.entries, problems: [{ level, message }] }
 }

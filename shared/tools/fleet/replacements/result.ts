@@ -124,6 +124,6 @@ export function describeEntries(
   return [
     ...describe('revoked', revoked, isForLog ? LIST_FAILING : undefined),
     ...describe('not verified', unverified, LIST_ALL),
-    ...describe('left out, because the list is full', leftOut, LIST_ALL),
+    ...describe('left out, because the verified list is full', leftOut, LIST_ALL),
   ]
 }

@@ -78,7 +78,8 @@ export async function createNameVerifier(
   }
   return async (name) => {
     const pod = readEntryPod(name)
-    if (pod === undefined) return { status: 'rejected', message: 'no Pod has such an entry' }
+    if (pod === undefined)
+      return { status: 'rejected', message: 'the name of the entry is not valid' }
     const key = JSON.stringify(pod.images) + getKey(pod)
     const verdict = verdicts.get(key) ?? limit(verify, pod)
     verdicts.set(key, verdict)
@@ -216,7 +217,7 @@ function listContainerImages({ containers }: EntryPod): string[] {
 
 function findWorst(verdicts: readonly EntryVerdict[]): EntryVerdict {
   const find = (wanted: EntryVerdict['status']) => verdicts.find(({ status }) => status === wanted)
-  const none = { status: 'rejected', message: 'the list has no policy' } as const
+  const none = { status: 'rejected', message: 'no policy uses the verified list' } as const
   const known = verdicts.find((each) => each.status === 'rejected' && !each.lacksLogin)
   return known ?? find('rejected') ?? find('unavailable') ?? find('pass') ?? none
 }

@@ -135,6 +135,6 @@ export async function removeList(run: Run, changes: readonly Change[]): Promise<
 }
 
 function describeKept(thrown: unknown): string {
-  const { message } = toAdmissionError(thrown, 'deleting the list')
-  return `the list of verified Pods stays (${message}): ${DELETE}`
+  const { message } = toAdmissionError(thrown, 'deleting the verified list')
+  return `the verified list was not deleted (${message}): ${DELETE}`
 }

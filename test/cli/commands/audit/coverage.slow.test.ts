@@ -61,7 +61,7 @@ describe('the running images that policies cover', () => {
   })
 })
 
-describe('a policy that judges nothing', () => {
+describe('a policy that covers nothing', () => {
   test.each<[string, object[], string | undefined]>([
     ['a mistyped glob', [MISTYPED], 'matches no image'],
     ['a match condition', [policy(NEVER)], 'matches no image'],
@@ -87,11 +87,11 @@ describe('a policy that judges nothing', () => {
   })
 
   test.each([
-    ['text', 'Policies that judge nothing: signed', 'covers 0 of 2 running images'],
+    ['text', 'Policies that cover nothing: signed', 'covers 0 of 2 running images'],
     ['yaml', 'unusedPolicies:', 'denying: 0'],
     ['csv', 'prod,,,,unused-policy,signed,', 'prod,,,,coverage,,,a denying policy covers 0 of 2'],
-    ['html', 'In cluster prod, policy signed judges nothing', 'covers 0 of 2 running images'],
-    ['openreports', 'cluster prod: policy signed judges nothing', 'covers 0 of 2 running images'],
+    ['html', 'In cluster prod, policy signed covers nothing', 'covers 0 of 2 running images'],
+    ['openreports', 'cluster prod: policy signed covers nothing', 'covers 0 of 2 running images'],
   ])('is named in %s, with the count, and changes no exit code', async (format, ...texts) => {
     const { code, out, err } = await run(PODS, { policies: [MISTYPED] }, '-o', format)
     for (const text of texts) expect(format === 'openreports' ? err : out).toContain(text)

@@ -671,7 +671,7 @@ describe('output', () => {
   test('a terminal shows progress, which is cleared at the end', async () => {
     const lines: string[] = []
     await run(pods(), { io: { status: (line) => lines.push(line) } })
-    expect(lines).toContain('auditing: 1 of 1 cluster listed, 0 of 2 Pods judged')
+    expect(lines).toContain('auditing: 1 of 1 cluster listed, 0 of 2 Pods audited')
     expect(lines.at(-1)).toBe('')
   })
 })

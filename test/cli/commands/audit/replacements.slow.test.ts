@@ -325,7 +325,7 @@ describe('the output', () => {
     expect(out.replaceAll(host, 'HOST').replace(/\s+/g, ' ')).toContain(
       [
         '1 of 6 workloads would come back in an outage, once a refresh has listed them',
-        'the list was not read: a dump has no list',
+        'the verified list was not read: a dump does not have it',
         '4 workloads the template has no digest for an image that policy signed covers',
         'shop/CronJob/a, shop/CronJob/b, shop/CronJob/c and 1 more (--verbose)',
         'To fix it, write the digest into the template, as IMAGE:TAG@sha256:…',

@@ -118,7 +118,7 @@ function prepareListing({ api, namespace, needs }: Listing, source: SharedSource
 
 function whyNotListed({ group, isListable }: ApiResource): string | undefined {
   if (!isListable) return 'the API server does not store them'
-  return REPORT_GROUPS.includes(group) ? 'an audit does not judge policy reports' : undefined
+  return REPORT_GROUPS.includes(group) ? 'an audit does not evaluate policy reports' : undefined
 }
 
 function explainFailure(resource: string, thrown: unknown): Pick<Gap, 'type' | 'message'> {
@@ -131,7 +131,7 @@ function explainFailure(resource: string, thrown: unknown): Pick<Gap, 'type' | '
 }
 
 function toWildcardGap(need: ResourceNeed): Gap {
-  const what = needsPods(need) ? 'only Pods are judged' : 'it is not followed'
+  const what = needsPods(need) ? 'only Pods are audited' : 'its resources are not audited'
   const message = `the wildcard is too wide to list, so ${what}: name the resources in the rule`
   return { type: 'not-covered', resource: '*', message, needs: [need] }
 }

@@ -215,7 +215,7 @@ test('workloads past the size of the list are named', async () => {
   const { replacements } = await cluster.sync({}, { step: refreshCluster, verify })
   expect(replacements).toMatchObject({ status: 'partial', entries: 99, leftOut: { length: 12 } })
   expect(describeEntries(replacements!).slice(-2)).toEqual([
-    'left out, because the list is full: shop/App/108',
+    'left out, because the verified list is full: shop/App/108',
     expect.stringMatching(/2 more, which `countersign sync --refresh-only --dry-run -o json`/),
   ])
   const again = await cluster.sync({}, { step: refreshCluster, verify, mode: 'dry-run' })
