@@ -99,7 +99,7 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     tasks?.includes('sync')
   )
     notes.push(
-      '`countersign sync` also refreshes the list of verified Pods: to allow that, add replacements to --for',
+      '`countersign sync` also refreshes the verified list: to allow that, add replacements to --for',
     )
   for (const note of notes) io.err(`countersign rbac: ${note}\n`)
   io.out(objects.map(kubernetesYaml).join('---\n'))
@@ -108,7 +108,7 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
 
 /** Roles of the list's name would replace it, and a right of the account that is asked about would count as an entry. */
 function refuseNamesOfList({ name, serviceAccount }: Flags): void {
-  const advice = 'belongs to the list of verified Pods: choose another name'
+  const advice = 'belongs to the verified list: choose another name'
   if (name === VERIFIED_ROLE || name === VERIFIED_ACCOUNT.name)
     throw badInput(`--name ${name} ${advice}`)
   if (serviceAccount === `${VERIFIED_ACCOUNT.namespace}/${VERIFIED_ACCOUNT.name}`)
@@ -143,7 +143,7 @@ kubernetes.io/service-account-token, whose token does not expire.
 For scripts of version 0.3.0, the roles are also bound to that version's account in kube-system,
 which gets no token. --service-account countersign-system/NAME leaves that account out.
 
-The task replacements refreshes the list of verified Pods. With it, the output also has the list's
+The task replacements refreshes the verified list. With it, the output also has the list's
 empty role and its binding.
 
 The roles cover what the policies match and read. Apply them again when that changes.

@@ -25,7 +25,7 @@ export interface ControllerRun {
     warnings?: number
   }
   /**
-   * The list of verified Pods as the run left it, also after a refresh that failed. `secondsLeft`
+   * The verified list as the run left it, also after a refresh that failed. `secondsLeft`
    * is the time until its first entry expires, and 0 if the list protects nothing.
    */
   replacements?: { entries: number; secondsLeft: number }

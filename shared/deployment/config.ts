@@ -203,7 +203,7 @@ export interface ControllerConfig extends ClusterApi {
   webhookTokenEnv?: string
   audit?: boolean
   reports?: boolean | 'policyreport' | 'openreports'
-  /** Refresh the list of verified Pods. */
+  /** Refresh the verified list. */
   replacements?: boolean
   intervalMinutes: number
 }

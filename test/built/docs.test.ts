@@ -49,7 +49,7 @@ const RUN_ELSEWHERE = [
   'Remove a cluster',
   'Render and scan',
   'Replace other policies that block',
-  'Revoke the list of verified Pods',
+  'Revoke the verified list',
   'Scan what a release installs',
   'See what would come back',
   'See what would come back',

@@ -10,7 +10,7 @@ import { DOWN, openShop, shop } from './parts/replacements/shop.ts'
 import { deployWorkloads, pushed } from './parts/replacements/workloads.ts'
 import { describeCluster, stage } from './parts/suite.ts'
 
-const REVOKE = 'Revoke the list of verified Pods'
+const REVOKE = 'Revoke the verified list'
 const BOTH = ['mutate', 'validate']
 
 /** Takes the steps while Pods are asked for, and expects no wrong verdict and no write to a workload or Pod. */

@@ -706,7 +706,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     })
   })
 
-  test('a list of verified Pods is written only when it changes, never created, and removed', async () => {
+  test('a verified list is written only when it changes, never created, and removed', async () => {
     const { one, images } = fleet
     const rbac = '/apis/rbac.authorization.k8s.io/v1'
     const role = `${rbac}/clusterroles/countersign-verified`

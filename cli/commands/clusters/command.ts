@@ -20,7 +20,7 @@ export function clustersCommand(cli: Cli): Command {
     )
     .option(
       '--with <logins>',
-      `create these accounts, or the list of verified Pods: ${WITH_WORDS.join(',')}`,
+      `create these accounts, or the verified list: ${WITH_WORDS.join(',')}`,
       readLogins,
     )
     .option('--pull-secret-namespaces <names>', 'for pull-secrets, separated by commas', splitList)

@@ -19,7 +19,7 @@ export class ControllerMetrics {
   readonly #pods = this.#gauge('audit_pods', 'Pods in the last audit.')
   readonly #findings = this.#gauge('audit_findings', 'Workloads that fail or could not restart.')
   readonly #unknown = this.#gauge('audit_unknown', 'Workloads that could not be checked.')
-  readonly #listed = this.#gauge('replacements_entries', 'Entries in the list of verified Pods.')
+  readonly #listed = this.#gauge('replacements_entries', 'Entries in the verified list.')
   readonly #listEnd = this.#gauge(
     'replacements_expiry_timestamp_seconds',
     'When the first entry of that list expires; in the past if the list protects nothing.',

@@ -52,10 +52,10 @@ export function syncCommand(cli: Cli): Command {
     .addOption(
       new Option(
         '--refresh-only',
-        'only refresh the lists of verified Pods, and leave the webhooks alone',
+        'only refresh the verified lists, and leave the webhooks alone',
       ).conflicts(['check', 'remove']),
     )
-    .option('--remove', 'delete the webhooks, their companions and the list of verified Pods')
+    .option('--remove', 'delete the webhooks, their companions and the verified list')
     .option('-y, --yes', 'do not ask before --remove')
     .addOption(formatOption())
     .addHelpText('after', HELP)
@@ -161,7 +161,7 @@ The flags of \`countersign webhooks\` have keys under clusters[].webhooks in the
 applied webhooks were made with such a flag and its key is not set, sync stops and names the key.
 
 With clusters[].replacements, sync also verifies the cluster's images with your access to registries
-and keys, and refreshes its list of verified Pods. --refresh-only does nothing else, and needs no
+and keys, and refreshes its verified list. --refresh-only does nothing else, and needs no
 right on webhooks. With --dry-run, it shows what a refresh would change.
 
 On a terminal, --remove asks first.

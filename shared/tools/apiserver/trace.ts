@@ -54,7 +54,7 @@ export type Mismatch =
   | { kind: 'resource' }
   /** Everything matches but the namespace. */
   | { kind: 'namespace' }
-  /** The list of verified Pods has the Pod. */
+  /** The verified list has the Pod. */
   | { kind: 'listed' }
   /** A namespace that was not given is assumed to lack a label. `needs` says what asks for it. */
   | { kind: 'assumed-namespace'; needs: string }

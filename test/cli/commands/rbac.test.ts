@@ -177,12 +177,12 @@ describe('rbac', () => {
     [{}, '--for pull-secrets', 'has no pullSecrets'],
     [{}, '--for audit --service-account a', 'expected namespace/name'],
     [{}, '--for replacements', 'has no list to refresh'],
-    [{ replacements: {} }, '--for audit --name countersign-verified', 'belongs to the list'],
-    [{ replacements: {} }, '--for replacements --name verified-images', 'belongs to the list'],
+    [{ replacements: {} }, '--for audit --name countersign-verified', 'belongs to the verified list'],
+    [{ replacements: {} }, '--for replacements --name verified-images', 'belongs to the verified list'],
     [
       { replacements: {} },
       '--for replacements --service-account countersign-system/verified-images',
-      'belongs to the list',
+      'belongs to the verified list',
     ],
     [{}, '--for audit --name A', 'expected lower-case letters'],
     [

@@ -27,7 +27,7 @@ import type { Entry } from '../entries.ts'
 import type { Inspected } from './inspect.ts'
 import type { AddFlags } from './types.ts'
 
-// Sets up the list of verified Pods in a cluster.
+// Sets up the verified list in a cluster.
 
 /** The ValidatingAdmissionPolicy of the built-in control GP-11, as the API server quotes it. */
 const WILDCARD_POLICY = "'countersign-rbac-wildcards'"

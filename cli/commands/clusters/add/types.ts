@@ -2,7 +2,7 @@ import { LOGINS, type LoginWord } from '#cli/common/logins/login-rbac.ts'
 import type { CommonFlags } from '../carry-out.ts'
 import type { Store } from '../credentials.ts'
 
-/** What `--with` can create: a login, or the list of verified Pods. */
+/** What `--with` can create: a login, or the verified list. */
 export type WithWord = LoginWord | 'replacements'
 
 export const WITH_WORDS = [...Object.keys(LOGINS), 'replacements'] as readonly WithWord[]

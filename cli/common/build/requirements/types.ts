@@ -84,6 +84,6 @@ export interface Schedule {
   intervalMinutes: number
   sync: boolean
   audit: boolean
-  /** Present if the controller refreshes the list of verified Pods. */
+  /** Present if the controller refreshes the verified list. */
   replacements?: { alarmSeconds: number }
 }

@@ -102,7 +102,7 @@ export const GOOD_PRACTICE_ROWS: readonly Row[] = [
   ['every verb fails', role({ verbs: ['get', '*'] }), { 'GP-11': 'rules[0].verbs[1]' }],
   ['every group fails', role({ apiGroups: ['*'] }, 'ClusterRole'), { 'GP-11': 'rules[0].apiGroups[0]' }],
   ['a subresource of everything fails', role({ resources: ['*/scale'] }), { 'GP-11': 'rules[0].resources[0]' }],
-  ["a wildcard in the group of the list of verified Pods passes", role({ apiGroups: ['verified.countersign.dev'], resources: ['*'], verbs: ['*'] }, 'ClusterRole'), {}],
+  ["a wildcard in the group of the verified list passes", role({ apiGroups: ['verified.countersign.dev'], resources: ['*'], verbs: ['*'] }, 'ClusterRole'), {}],
   ['that group beside another fails', role({ apiGroups: ['verified.countersign.dev', ''], verbs: ['*'] }, 'ClusterRole'), { 'GP-11': 'rules[0].verbs[0]' }],
   ['a role for URLs passes', role({ apiGroups: undefined, resources: undefined, nonResourceURLs: ['/metrics'] }, 'ClusterRole'), {}],
   ['a default role of Kubernetes is left out', role({ verbs: ['*'] }, 'ClusterRole', { metadata: DEFAULT }), {}],
