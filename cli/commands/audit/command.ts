@@ -56,7 +56,7 @@ interface AuditFlags extends InputOptions {
   writeReports?: ReportApi | true
 }
 
-/** `countersign audit`: evaluates Pods by the digests that they run, and what ValidatingPolicies match. */
+/** `countersign audit`: evaluates the policies on running Pods, templates and other objects. */
 export function auditCommand(cli: Cli): Command {
   return new Command('audit')
     .description('Check what runs in your clusters against the policies.')

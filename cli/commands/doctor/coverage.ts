@@ -127,7 +127,7 @@ function findOtherList({ webhook }: NeededWebhook, webhooks: readonly WebhookRea
   const isAsked = webhooks.some((each) => findNotListed(each)?.expression === needed)
   return needed === undefined || webhooks.length === 0 || isAsked
     ? []
-    : ['the verified list is not asked, so none comes back during an outage']
+    : ['the verified list is not used, so no Pod comes back during an outage']
 }
 
 /** Without cluster access, only the webhook enforces the policy's namespace selector. */

@@ -65,9 +65,9 @@ describe('a policy that covers nothing', () => {
   test.each<[string, object[], string | undefined]>([
     ['a mistyped glob', [MISTYPED], 'matches no image'],
     ['a match condition', [policy(NEVER)], 'matches no image'],
-    ['an exception for everything', [policy(), exception()], 'exceptions exempt all'],
+    ['an exception for everything', [policy(), exception()], 'exempt everything'],
     ['a ValidatingPolicy', [team(NEVER)], 'matches no audited object'],
-    ['an exempt one', [team(), exception({}, 'team', 'ValidatingPolicy')], 'exceptions exempt all'],
+    ['an exempt one', [team(), exception({}, 'team', 'ValidatingPolicy')], 'exempt everything'],
     ['not one that judges one image', [policy(SIGNED_ONLY)], undefined],
     ['not one that fails every Pod', [team()], undefined],
     ['not one whose objects the dump lacks', [policy(), team({}, 'services')], undefined],

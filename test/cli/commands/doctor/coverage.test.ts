@@ -218,7 +218,7 @@ describe('under replacements', () => {
       path.join(folder, 'countersign.yaml'),
       CONFIG + (isOn ? '    replacements: {}\n' : ''),
     )
-  const UNASKED = /^warn: .*the verified list is not asked/
+  const UNASKED = /^warn: .*the verified list is not used/
 
   test.each<[string, [boolean, boolean], Edit, RegExp]>([
     ['current webhooks cover all', [true, true], SAME, /^ok/],
