@@ -82,7 +82,8 @@ async function runCheck(
 ): Promise<Result[]> {
   const { phase, cluster, request, call, slot, deadline } = c.var
   const limited: Result[] = [{ type: 'call', name: '', state: 'limited' }]
-  if (slot.refused !== undefined) return limited
+  // `deploy` limits its own checks, and must not take a refused one for an answer.
+  if (slot.refused !== undefined && !c.env.trustedCaller) return limited
   const { now = Date.now } = base
   // Only a check that calls outside counts, and it counts once.
   const limit: { isMet?: boolean } = c.env.trustedCaller ? { isMet: true } : {}

@@ -13,6 +13,7 @@ import {
   auditFleet,
   listTarget,
 } from '#shared/tools/fleet/audit/fleet.ts'
+import { createNewPodLister } from '#shared/tools/fleet/audit/new-pods.ts'
 import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { createEntryVerifier } from '#shared/tools/fleet/replacements/entries.ts'
@@ -31,6 +32,14 @@ export async function auditClusters(
   options: Options,
 ): Promise<AuditReport> {
   return auditFleet([...policies, ...background], targets, await openPorts(config, options))
+}
+
+/** `createNewPodLister` with the adapters of the config. Throws as `auditClusters` does. */
+export async function openWhatIf(
+  { config, policies }: Pick<Deployment, 'config' | 'policies'>,
+  options: Options,
+): Promise<ReturnType<typeof createNewPodLister>> {
+  return createNewPodLister(policies, await openPorts(config, options))
 }
 
 /** One run's look at a cluster. It lists once, and asks each question of a registry or a key service once. */

@@ -1,10 +1,11 @@
 import { denied } from '#shared/admission/response.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import { decideUnfinished } from '#shared/engine/mutating/decision.ts'
-import type { Engine, StaleWebhook } from '#shared/engine/types.ts'
+import type { Engine, StaleWebhook, WebhookShare } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { describeNames, parseUrlRange } from '#shared/policy/mutation/url-range.ts'
 import { POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
+import type { HashPort } from '#shared/ports.ts'
 import {
   denyUnchecked,
   evaluate,
@@ -46,11 +47,6 @@ function readShare(
   { deployment, hash }: ReviewOptions,
 ): StaleWebhook | undefined {
   const { scope, policies: named, granted } = c.get('call')
-  const range = parseUrlRange(parseWebhookPath(c.req.path).hashes ?? '')
-  if (range === undefined) return undefined
-  const { isFirst, next, isReinvoked } = range
-  const from = isFirst ? '' : (named[0] ?? '')
-  const includes = (name: string) => name >= from && (next === undefined || name < next)
   const { namespace } = c.get('request')
   const names = deployment.policies
     .filter(
@@ -60,8 +56,27 @@ function readShare(
         granted?.has(policyKey(each)),
     )
     .map(({ name }) => name)
+  const share = findShare(
+    { policies: named, hashes: parseWebhookPath(c.req.path).hashes },
+    names,
+    hash,
+  )
+  return share && { selector, hasOtherSelectors: false, share }
+}
+
+/** Tells which of the MutatingPolicies with these names the stale webhook with this URL has to run. */
+export function findShare(
+  { policies: named, hashes = '' }: { policies: readonly string[]; hashes: string | undefined },
+  names: readonly string[],
+  hash: HashPort,
+): WebhookShare | undefined {
+  const range = parseUrlRange(hashes)
+  if (range === undefined) return undefined
+  const { isFirst, next, isReinvoked } = range
+  const from = isFirst ? '' : (named[0] ?? '')
+  const includes = (name: string) => name >= from && (next === undefined || name < next)
   const others = toHex(hash.sha256(utf8(describeNames(names.filter((name) => !includes(name))))))
   const mayHaveLost =
     named.some((name) => !names.includes(name)) && !others.startsWith(range.others)
-  return { selector, hasOtherSelectors: false, share: { includes, isReinvoked, mayHaveLost } }
+  return { includes, isReinvoked, mayHaveLost }
 }

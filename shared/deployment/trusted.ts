@@ -47,11 +47,18 @@ export function listTrusted(
       ...policy.exceptions.flatMap((each) => listExemptions(policy, each, config.clusters)),
     ]),
   ]
-  return entries.map(([name, content]) => {
-    // A checkout on Windows has other line ends in its PEM files.
-    const text = JSON.stringify(content).replaceAll('\\r', '')
-    return { id: toHex(hash.sha256(utf8(text))).slice(0, 16), name }
-  })
+  return entries.map(([name, content]) => ({ id: toId(content, hash), name }))
+}
+
+/** The `id` that a cluster's token has in the list. `token` is its SHA-256 hex, as in the config. */
+export function hashToken(cluster: string, token: string, hash: HashPort): string {
+  return toId([cluster, token], hash)
+}
+
+function toId(content: unknown, hash: HashPort): string {
+  // A checkout on Windows has other line ends in its PEM files.
+  const text = JSON.stringify(content).replaceAll('\\r', '')
+  return toHex(hash.sha256(utf8(text))).slice(0, 16)
 }
 
 /** The names of what `before` accepts, and `after` does not. */

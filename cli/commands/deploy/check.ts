@@ -1,222 +1,163 @@
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
-import { findRevoked } from '#shared/deployment/trusted.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { wait } from '#shared/timeout.ts'
-import { compareReplies, type Fault } from './compare.ts'
+import { type Baseline, checkFiles, listRevoked, readBaseline } from './check/baseline.ts'
+import { compareReplies } from './check/compare.ts'
+import { adviseOnForce, createFaultPrinter, type Fault, selectStopping } from './check/faults.ts'
+import { checkNewVersion, checkSample } from './check/new-version.ts'
+import { askVersion } from './check/sample.ts'
 import { isDryRun, type Job } from './job.ts'
-import { askVersion, prepareQuestions, type Questions, type Reply } from './questions.ts'
-import type { NewVersion, Rollout, Version } from './rollout.ts'
-import { listUntried, summarize } from './summary.ts'
+import type { NewVersion, Rollout } from './rollout.ts'
 
-/** The new version has failed its check. The reasons are printed, and the command exits with 1. */
-export class CheckFailed extends Error {}
+/** The check has stopped the deployment, and has printed why. */
+export class CheckFailed extends Error {
+  /** 2 if all that has stopped it is something that could not be looked at. */
+  readonly exitCode: 1 | 2
 
-/** What is known before anything is changed. */
-interface Baseline {
-  questions: Questions
-  serving: Version | undefined
-  reply: Reply | undefined
+  constructor(faults: readonly Fault[] = []) {
+    super('the check has stopped the deployment')
+    this.exitCode = faults.length > 0 && faults.every(({ kind }) => kind === 'unknown') ? 2 : 1
+  }
 }
 
-/** How the faults are printed that do not stop the deployment. */
-const LABELS: Record<Fault['kind'], string> = {
-  broken: 'warning',
-  rejection: 'warning, accepted by --force',
-  earlier: 'warning, as before this deployment',
-  note: 'warning',
+/** One checked deployment. */
+interface Run {
+  job: Job
+  rollout: Rollout
+  baseline: Baseline
+  print: ReturnType<typeof createFaultPrinter>
 }
 
 const WITHOUT_CHECK = 'To deploy anyway, set `deployCheck: warn` in the config for this deployment'
 
 /**
- * Asks the serving version, deploys, asks the new version the same, and compares. It ends by saying
+ * Compares the serving version with the files, deploys, and checks the new version. It ends by saying
  * which version serves. Throws `CheckFailed` if the config has `deployCheck: stop`.
  */
 export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
   if (job.isRepeat || isDryRun(job.args)) return rollout.deploy(false)
   if (job.config.deployCheck !== 'stop') return deployAndWarn(job, rollout)
-  const baseline = await askServing(job, rollout).catch((thrown) => {
-    const reason = explain(job, thrown)
+  const baseline = await readBaseline(job, rollout).catch(async (thrown) => {
+    await discard(job, rollout)
     throw new CommandError(
-      `nothing was deployed, because the serving version could not be asked: ${reason}. ${WITHOUT_CHECK}`,
+      `nothing was deployed, because the serving version could not be asked: ${explain(job, thrown)}. ${WITHOUT_CHECK}`,
     )
   })
-  if (reportLostPolicies(job, 'error', baseline)) {
-    job.io.err(
-      `Nothing was deployed. Serving now: the previous version (${baseline.serving?.name}).\n`,
-    )
-    reportRevoked(job, listRevoked(baseline))
-    throw new CheckFailed()
-  }
+  const run = { job, rollout, baseline, print: createFaultPrinter(job) }
+  const state: State = { end: 'Nothing was deployed' }
   try {
-    await rollout.deploy(baseline.serving !== undefined)
-    await checkNew(job, rollout, baseline)
+    await deployOrStop(run, state)
   } catch (thrown) {
-    if (!(thrown instanceof CheckFailed)) await reportUnfinished(job, rollout, baseline)
+    if (!(thrown instanceof CheckFailed) && state.end !== 'Nothing was deployed')
+      state.end = job.io.signal.aborted
+        ? 'The deployment was interrupted'
+        : 'The deployment did not finish'
+    await reportEnd(run, state)
+    refuseInterrupted(job.io.signal)
     throw thrown
   }
 }
 
-async function askServing(job: Job, rollout: Rollout): Promise<Baseline> {
-  const serving = await rollout.findServing()
-  const questions = await prepareQuestions(job, rollout)
-  for (const { subject, obstacle } of questions.clusters) {
-    if (obstacle) job.io.err(`warning: ${subject.cluster.name} is not checked: ${obstacle}\n`)
-  }
-  const reply = serving && (await askVersion(serving, questions))
-  if (reply?.state === 'too-old') {
-    job.io.err(
-      'note: the serving version is of an earlier release and cannot answer, so the new one is judged by itself\n',
-    )
-  }
-  if (reply?.state === 'down') job.io.err(`warning: the serving version fails: ${reply.reason}\n`)
-  return { questions, serving, reply }
+/** How far a deployment has come. */
+interface State {
+  /** What to say if it ends here. */
+  end: string
+  version?: NewVersion | undefined
+  /** What to do, if the new version keeps the traffic although it has failed. */
+  advice?: string | undefined
 }
 
-/** Tells of webhooks that would deny every Pod, as after going back from a policy. False if there are none. */
-function reportLostPolicies({ io }: Job, label: string, { serving, questions }: Baseline): boolean {
-  const clusters = questions.clusters.filter(({ lost = [] }) => serving && lost.length > 0)
-  for (const { subject, lost = [] } of clusters) {
-    io.err(
-      `${label}: ${subject.cluster.name}: the webhooks name ${lost.join(', ')}, which the new version lacks, so it would deny all that they send; run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/clusters.md#changing-policies)\n`,
-    )
+async function deployOrStop(run: Run, state: State): Promise<void> {
+  const { job, rollout, baseline } = run
+  stopFor(run, await checkFiles(job, baseline))
+  state.end = 'The deployment was stopped'
+  await rollout.deploy(baseline.serving !== undefined)
+  const version = await rollout.findNew()
+  if (version === undefined) {
+    const reason = 'the new version is not checked: it has no function that can be asked'
+    if (baseline.serving !== undefined) throw new CommandError(reason)
+    return job.io.err(`warning: ${reason}\n`)
   }
-  return clusters.length > 0
+  state.version = version
+  let hasTraffic = version.promote === undefined
+  try {
+    stopFor(run, await checkNewVersion(job, version, baseline))
+    if (version.promote !== undefined) {
+      await version.promote()
+      hasTraffic = true
+      // Only now has the role lost the rights that were kept for the previous version.
+      stopFor(run, selectStopping((await checkSample(job, version, baseline)).faults, job))
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof CheckFailed)) throw thrown
+    state.advice = hasTraffic ? await goBack(baseline, version) : undefined
+    if (state.advice === undefined) await reportLosses(run)
+    else state.end = 'The check failed'
+    throw thrown
+  }
+  const serving = await readServing(rollout, version)
+  if (serving !== version.name)
+    throw new CommandError(
+      `the version that was checked (${version.name}) does not serve, so somebody else may have deployed meanwhile: deploy again`,
+    )
+  job.io.out(`Serving now: the new version (${serving}).\n`)
+}
+
+/** Prints the faults, and throws `CheckFailed` if one of them stops the deployment. */
+function stopFor({ job, print }: Run, faults: readonly Fault[]): void {
+  print(faults)
+  const stopping = selectStopping(faults, job)
+  if (stopping.length === 0) return
+  const advice = adviseOnForce(stopping)
+  if (advice !== undefined) job.io.err(`${advice}\n`)
+  throw new CheckFailed(stopping)
 }
 
 /** Nothing that goes wrong with the check may change what a project without `deployCheck` does. */
 async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
   const { io } = job
+  const print = createFaultPrinter(job)
   const warn = (thrown: unknown) =>
     io.err(`warning: the new version is not checked: ${explain(job, thrown)}\n`)
-  const baseline = await askServing(job, rollout).catch(warn)
-  if (baseline !== undefined) reportLostPolicies(job, 'warning', baseline)
+  const baseline = await readBaseline(job, rollout).catch(warn)
+  const early = (baseline && (await checkFiles(job, baseline).catch(warn))) || []
+  print(early)
   await rollout.deploy(false)
   if (baseline === undefined) return
   try {
     const version = await rollout.findNew()
     if (version === undefined) throw new CommandError('it has no function that can be asked')
-    const faults = await judge(job, version, baseline)
-    printFaults(job, 'warning', faults)
-    if (faults.length > 0)
+    const faults = await checkNewVersion(job, version, baseline)
+    print(faults)
+    if (selectStopping([...early, ...faults], job).length > 0)
       io.err('With `deployCheck: stop` in the config, such a deployment fails.\n')
-    io.out(`Serving now: the new version (${version.name}).\n`)
+    io.out(`Serving now: ${nameVersion(await readServing(rollout, version), baseline, version)}.\n`)
   } catch (thrown) {
     warn(thrown)
   }
 }
 
-async function checkNew(job: Job, rollout: Rollout, baseline: Baseline): Promise<void> {
-  const { io } = job
-  const version = await rollout.findNew()
-  if (version === undefined) {
-    const reason = 'the new version is not checked: it has no function that can be asked'
-    if (baseline.serving !== undefined) throw new CommandError(reason)
-    return io.err(`warning: ${reason}\n`)
-  }
-  const faults = await judge(job, version, baseline)
-  if (faults.length > 0) return stop(job, version, baseline, faults)
-  if (version.promote !== undefined) {
-    await version.promote()
-    // Only now has the role lost the rights that were kept for the previous version.
-    const { stopping } = await askAndCompare(job, version, baseline)
-    const { promote: _, ...promoted } = version
-    if (stopping.length > 0) return stop(job, promoted, baseline, stopping)
-  }
-  io.out(`Serving now: the new version (${version.name}).\n`)
-}
-
-/** Checks the new version. It returns the faults that stop a deployment, and prints the others. */
-async function judge(job: Job, version: NewVersion, baseline: Baseline): Promise<Fault[]> {
-  const { reply, faults, stopping } = await askAndCompare(job, version, baseline)
-  if (reply.state === 'answered') {
-    job.io.out(`${summarize(reply.clusters)}\n`)
-    for (const note of listUntried(reply.clusters)) job.io.err(`note: ${note}\n`)
-  }
-  for (const fault of faults.filter((each) => !stopping.includes(each)))
-    printFaults(job, LABELS[fault.kind], [fault])
-  return stopping
-}
-
-async function askAndCompare(job: Job, version: NewVersion, baseline: Baseline) {
-  const ask = async () => {
-    const reply = await askVersion(version, baseline.questions)
-    const faults = compareReplies(baseline.reply, reply)
-    const stopping = faults.filter(
-      ({ kind }) => kind === 'broken' || (kind === 'rejection' && !job.isForced),
-    )
-    return { reply, faults, stopping }
-  }
-  const first = await ask()
-  if (first.stopping.length === 0) return first
-  // One failed call, or a right that is seconds old, is no reason to stop.
-  const isBroken = first.stopping.some(({ kind }) => kind === 'broken')
-  if (isBroken && version.settleMs)
-    await wait(version.settleMs, job.io.signal).catch(() => undefined)
-  refuseInterrupted(job.io.signal)
-  return ask()
-}
-
-/** Says why the deployment fails, goes back if that is safe, and says which version serves. */
-async function stop(
-  job: Job,
-  version: Omit<NewVersion, 'send'>,
-  baseline: Baseline,
-  faults: readonly Fault[],
-): Promise<never> {
-  const { io } = job
-  const { serving } = baseline
-  printFaults(job, 'error', faults)
-  if (faults.some(({ kind }) => kind === 'rejection')) {
-    io.err(
-      'If those images are meant to be denied, as after a key was revoked, run `npm run deploy -- --force`.\n',
-    )
-  }
-  const revoked = listRevoked(baseline, version)
-  const isServing = version.promote === undefined
-  const obstacle = isServing ? findObstacle(baseline, version, revoked) : undefined
-  if (serving === undefined || obstacle !== undefined) {
-    io.err(`The check failed. Serving now: the new version (${version.name}). ${obstacle}\n`)
-    throw new CheckFailed()
-  }
-  if (isServing) await version.goBack?.()
-  await reportLosses(job, serving, baseline)
-  io.err(`The deployment was stopped. Serving now: the previous version (${serving.name}).\n`)
-  if (!isServing) reportRevoked(job, revoked)
-  throw new CheckFailed()
-}
-
-/** What the serving version accepts and the new one does not. Undefined if the former cannot say. */
-function listRevoked(
-  { questions, reply }: Baseline,
-  { revoked = [] }: Pick<NewVersion, 'revoked'> = {},
-): string[] | undefined {
-  if (reply?.state !== 'answered' || reply.trusted === undefined) return undefined
-  return [...findRevoked(reply.trusted, questions.trusted), ...revoked]
-}
-
-/** Why a version that has the traffic keeps it. */
-function findObstacle(
-  { serving }: Baseline,
-  { goBack }: Pick<NewVersion, 'goBack'>,
-  revoked: readonly string[] | undefined,
-): string | undefined {
-  if (serving === undefined) return 'There is no earlier one. Fix the errors, and deploy again.'
+/** Gives the traffic back if that undoes no revocation. Otherwise it returns what to do. */
+async function goBack(baseline: Baseline, version: NewVersion): Promise<string | undefined> {
+  if (baseline.serving === undefined)
+    return 'There is no earlier one. Fix the errors, and deploy again.'
   const advice = 'Fix the errors and deploy again, or deploy the previous files.'
-  if (goBack === undefined) return advice
+  if (version.goBack === undefined) return advice
+  const revoked = listRevoked(baseline)?.concat(version.revoked ?? [])
   if (revoked === undefined)
     return `The previous one cannot say which keys, tokens and exceptions it would bring back, so it was not restored. ${advice}`
-  if (revoked.length === 0) return undefined
-  return `The previous one was not restored, because that would bring back ${revoked.join(', ')}. ${advice}`
+  if (revoked.length > 0)
+    return `The previous one was not restored, because that would bring back ${revoked.join(', ')}. ${advice}`
+  await version.goBack()
+  return undefined
 }
 
 /** The two versions share their rights and stored secrets, so the deployment may have hurt both. */
-async function reportLosses(job: Job, serving: Version, { questions, reply }: Baseline) {
-  if (reply?.state !== 'answered') return
+async function reportLosses({ job, baseline: { serving }, print }: Run): Promise<void> {
+  if (serving?.reply.state !== 'answered') return
   try {
-    const now = await askVersion(serving, questions)
-    const faults = compareReplies(reply, now).filter(({ kind }) => kind === 'broken')
-    printFaults(job, 'error: the previous version now fails too', faults)
+    const now = await askVersion(serving.version, serving.reply.clusters)
+    const faults = compareReplies(serving.reply, now).filter(({ kind }) => kind === 'broken')
+    print(faults, 'error: the previous version now fails too')
     if (faults.length === 0) return
     job.io.err(
       'Both versions have lost a right or a stored secret, and no change of version brings that back. Restore it now.\n',
@@ -226,7 +167,21 @@ async function reportLosses(job: Job, serving: Version, { questions, reply }: Ba
   }
 }
 
-function reportRevoked({ io }: Job, revoked: readonly string[] | undefined): void {
+/** A tool may have stopped halfway, and others may have deployed, so the platform is asked what serves. */
+async function reportEnd({ job, rollout, baseline }: Run, { end, version, advice }: State) {
+  const { io } = job
+  const before = baseline.serving?.version.name
+  const read = () => readServing(rollout, advice ? version : baseline.serving?.version)
+  let serving = await read().catch(() => undefined)
+  if (serving === undefined || serving !== version?.name) {
+    await discard(job, rollout)
+    serving = await read().catch(() => undefined)
+  }
+  if (before === undefined && serving === undefined) return
+  const now = nameVersion(serving, baseline, version)
+  io.err(`${end}. Serving now: ${now}.${advice ? ` ${advice}` : ''}\n`)
+  if (before === undefined || (serving !== undefined && serving !== before)) return
+  const revoked = listRevoked(baseline)?.concat(version?.revoked ?? [])
   if (revoked === undefined) {
     io.err('Any key, token or exception that you have removed still holds.\n')
   } else if (revoked.length > 0) {
@@ -235,19 +190,27 @@ function reportRevoked({ io }: Job, revoked: readonly string[] | undefined): voi
   }
 }
 
-/** A tool has failed or was interrupted, perhaps halfway, so the platform is asked what serves. */
-async function reportUnfinished(job: Job, rollout: Rollout, baseline: Baseline): Promise<void> {
-  if (baseline.serving === undefined) return
-  const before = baseline.serving.name
-  const now = await rollout.findServing().catch(() => undefined)
-  job.io.err(
-    `The deployment did not finish. Serving now: ${now?.name ?? 'unknown'}. Serving before: ${before}.\n`,
-  )
-  if (now === undefined || now.name === before) reportRevoked(job, listRevoked(baseline))
+async function readServing(rollout: Rollout, assumed: { name: string } | undefined) {
+  return rollout.readServing ? rollout.readServing() : assumed?.name
 }
 
-function printFaults({ io }: Job, label: string, faults: readonly Fault[]): void {
-  for (const { message } of faults) io.err(`${label}: ${message}\n`)
+function nameVersion(
+  name: string | undefined,
+  { serving }: Baseline,
+  next: NewVersion | undefined,
+) {
+  const before = serving?.version.name
+  if (name === undefined)
+    return `unknown${before ? `; before this deployment it was ${before}` : ''}`
+  if (name === before && name !== next?.name) return `the previous version (${name})`
+  if (name === next?.name) return `the new version (${name})`
+  return before ? `${name}; before this deployment it was ${before}` : name
+}
+
+async function discard({ io }: Job, rollout: Rollout): Promise<void> {
+  await rollout.discard?.().catch(({ message }: Error) => {
+    io.err(`warning: what was built or uploaded for the new version is left: ${message}\n`)
+  })
 }
 
 /** The reason why a version could not be asked. Rethrows an interruption or a bug. */

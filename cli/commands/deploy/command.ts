@@ -50,7 +50,7 @@ async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitC
   try {
     return await deploy(io, args, flags)
   } catch (thrown) {
-    if (thrown instanceof CheckFailed) return 1
+    if (thrown instanceof CheckFailed) return thrown.exitCode
     throw thrown
   }
 }

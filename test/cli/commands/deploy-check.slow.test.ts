@@ -116,7 +116,7 @@ async function deploy(scenario: Scenario) {
   const code = await deployChecked(job, rollout).then(
     () => 0,
     (thrown) => {
-      if (thrown instanceof CheckFailed) return 1
+      if (thrown instanceof CheckFailed) return thrown.exitCode
       if (!(thrown instanceof CommandError)) throw thrown
       ran.err += thrown.message
       return 2
@@ -133,7 +133,7 @@ function testRows(rows: Row[]): void {
   })
 }
 
-const [PASSES, STOPS] = ['0 deploy promote', '1 deploy']
+const [PASSES, STOPS, STOPS_EARLY] = ['0 deploy promote', '1 deploy', '1']
 
 describe('the new version gets traffic', () => {
   testRows([
@@ -141,7 +141,7 @@ describe('the new version gets traffic', () => {
       'if it answers as the serving one does',
       () => ({ after: good(), pods: ['signed', 'unsigned'] }),
       PASSES,
-      /^Checked .* 1 key, 0 stored secrets, 1 registry, and 2 running Pods from 1 of 1 cluster\.\nServing now: the new version \(v2\)\.\n$/,
+      /^Checked .* 1 key, 0 stored secrets, 1 registry, and 2 running Pods from 1 of 1 cluster\. Nothing that it changes can deny more\.\nServing now: the new version \(v2\)\.\n$/,
     ],
     [
       'if only a policy that audits rejects',
@@ -171,28 +171,28 @@ describe('the new version gets traffic', () => {
       /serving version fails: crashed.*warning: prod: policy signed cannot verify/s,
     ],
     [
-      'if the serving one is of an earlier release, beside one old unsigned workload',
-      () => ({ after: good(), serving: TOO_OLD, pods: ['signed', 'unsigned'] }),
+      'if the serving one is of an earlier release, and the new one admits all',
+      () => ({ after: good(), serving: TOO_OLD }),
       PASSES,
-      /earlier release and cannot answer/,
+      /earlier release, and cannot say what it admits/,
     ],
     [
       'if --force accepts its rejections',
       () => ({ after: wrongKey(), isForced: true }),
       PASSES,
-      /accepted by --force: prod: policy signed denies the running Pod shop\/signed/,
+      /accepted by --force: prod: policy signed denies Pod shop\/signed/,
     ],
     [
-      'if no Pod may be listed, and that is said',
-      () => ({ after: wrongKey(), pods: null }),
+      'if no Pod may be listed but nothing changes, and that is said',
+      () => ({ after: good(), pods: null }),
       PASSES,
       /prod: no running image was tried: this login may not list Pods.*from 0 of 1 cluster/s,
     ],
     [
-      'if it was too busy for a check, and that is said',
+      'if its cluster may have only one review at a time',
       () => ({ after: good({ cluster: { limits: { concurrentReviews: 1 } } }) }),
       PASSES,
-      /prod: the functions were too busy/,
+      /^Comparing .*\nChecked .* 1 running Pod .* Compared 1 workload /,
     ],
     [
       'if its policy covers nothing, and that is said',
@@ -211,19 +211,19 @@ describe('the deployment is stopped', () => {
     [
       'by a wrong key, and says that the removed one still holds',
       () => ({ after: wrongKey() }),
-      STOPS,
-      /error: prod: policy signed denies the running Pod shop\/signed.*--force.*previous version \(v1\).*still holds.*\n {2}a key or signer of attestor release in policy signed\n/s,
+      STOPS_EARLY,
+      /error: prod: policy signed denies Pod shop\/signed.*--force.*previous version \(v1\).*still holds.*\n {2}a key or signer of attestor release in policy signed\n/s,
     ],
     [
       'by going from Audit to Deny while an unsigned image runs',
       () => ({ before: { policies: [audited()] }, after: good(), pods: ['signed', 'unsigned'] }),
-      STOPS,
-      /denies the running Pod shop\/unsigned,/,
+      STOPS_EARLY,
+      /denies Pod shop\/unsigned,/,
     ],
     [
       'by a ValidatingPolicy that denies what runs',
       () => ({ after: { policies: [signed(), newRule] } }),
-      STOPS,
+      STOPS_EARLY,
       /policy vpol:team denies/,
     ],
     [
@@ -233,14 +233,14 @@ describe('the deployment is stopped', () => {
         after: good({ cluster: { tokens: [hashOf('next')] } }),
         pods: ['unsigned'],
       }),
-      STOPS,
+      STOPS_EARLY,
       /still holds.*\n {2}a token of cluster prod\n {2}the exception shop\/legacy\n/,
     ],
     [
       'by a registry that refuses it, despite --force',
       () => ({ after: good(REFUSED), isForced: true }),
       STOPS,
-      /^error: prod: policy signed cannot verify .*\nThe deployment was stopped.*\nChecked/,
+      /^error: prod: policy signed cannot verify .*\nThe deployment was stopped/,
     ],
     [
       'by a sealing key that it lacks, also without a cluster',
@@ -274,9 +274,9 @@ describe('the deployment is stopped', () => {
     ],
     [
       'if the new version cannot be asked',
-      () => ({ after: wrongKey(), next: failWith(new CommandError('no right')) }),
+      () => ({ after: wrongKey(), isForced: true, next: failWith(new CommandError('no right')) }),
       '2 deploy',
-      /did not finish\. Serving now: v1\..*still holds.*no right/s,
+      /did not finish\. Serving now: the previous version \(v1\)\..*still holds.*no right/s,
     ],
   ])
 
@@ -327,7 +327,7 @@ describe('a new version that has the traffic already and fails', () => {
     ],
     [
       'stays if it has removed a key',
-      () => ({ after: wrongKey(), platform }),
+      () => ({ after: wrongKey(REFUSED), isForced: true, platform }),
       STOPS,
       /would bring back a key or signer/,
     ],
@@ -390,7 +390,7 @@ describe('a webhook that names a policy which the new version lacks', () => {
       'stops nothing under evaluate',
       () => ({ after: evaluating(), route: `${route}/a-b-c-d-10${URL_HASH_SUFFIX}` }),
       PASSES,
-      /^Checked/,
+      /^Comparing/,
     ],
     [
       'stops nothing if it only pins',
@@ -399,10 +399,14 @@ describe('a webhook that names a policy which the new version lacks', () => {
       /^Checked/,
     ],
     [
-      'is said to be possible if the webhooks cannot be read',
-      () => ({ after: good(), route: null }),
-      PASSES,
-      /^note: prod: the webhooks may name a policy .* could not be read: .*403/,
+      'is assumed if a policy is removed and the webhooks cannot be read',
+      () => ({
+        before: { policies: [signed(), signed({ name: 'first' })] },
+        after: good(),
+        route: null,
+      }),
+      '2',
+      /^error: prod: its webhooks may still name first, .* could not be read: .*403/,
     ],
     [
       'is warned of without deployCheck',
@@ -413,9 +417,17 @@ describe('a webhook that names a policy which the new version lacks', () => {
   ])
 })
 
-test('a cluster that no version can be asked about is named, and stops nothing', async () => {
-  expect(await deploy({ after: wrongKey(), obstacle: 'no token' })).toEqual({
-    result: PASSES,
-    said: expect.stringMatching(/^warning: prod is not checked: no token\n.* 0 running Pods/),
+test('a denial counts as new where the serving version cannot be asked about the cluster', async () => {
+  expect(
+    await deploy({
+      after: good({ cluster: { pin: 'pods' } }),
+      pods: ['unsigned'],
+      obstacle: 'no token',
+    }),
+  ).toEqual({
+    result: STOPS_EARLY,
+    said: expect.stringMatching(
+      /cannot be asked about prod: no token\n.*serving version may admit/,
+    ),
   })
 })

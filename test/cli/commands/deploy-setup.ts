@@ -55,8 +55,9 @@ export async function createProject(
   }))
   const server = await listen(({ url = '' }, response) => {
     const admission = url.includes('/mutatingwebhookconfigurations') ? webhooks : []
-    const others = url.startsWith('/apis/admissionregistration') ? admission : namespaces
-    const items = url.includes('/pods') ? pods : others
+    const others = url.startsWith('/apis/admissionregistration') ? admission : []
+    const ofCore = url.includes('/pods') ? pods : namespaces
+    const items = /^\/api\/v1\/(pods|namespaces)/.test(url) ? ofCore : others
     response.writeHead(items ? 200 : 403, { 'content-type': 'application/json' })
     response.end(JSON.stringify(items ? { metadata: {}, items } : FORBIDDEN))
   })

@@ -24,7 +24,7 @@ import { separateInjected } from './templates/finished.ts'
 import type { Template } from './templates/list.ts'
 import { createPodMutator } from './templates/mutations.ts'
 import { mayTellPodsApart } from './templates/owned-plan.ts'
-import { createPodMaker, isShownBySample } from './templates/pods.ts'
+import { createPodMaker, isShownBySample, type NextPod } from './templates/pods.ts'
 import { addTemplates, type EvaluatedTemplate } from './templates/workloads.ts'
 import { addWarnings } from './warnings.ts'
 import { markNew } from './what-if.ts'
@@ -95,7 +95,7 @@ function getCoverage(
 }
 
 /** What judging the Pods, the templates and the other objects share. */
-interface AuditRun {
+export interface AuditRun {
   cluster: AuditedCluster
   shared: SharedPlan
   ports: ClusterOptions
@@ -107,7 +107,7 @@ interface AuditRun {
   evaluateByImages: AuditRun['evaluateObject']
 }
 
-async function startRun(listing: Listing, options: ClusterOptions): Promise<AuditRun> {
+export async function startRun(listing: Listing, options: ClusterOptions): Promise<AuditRun> {
   const { cluster, shared } = listing
   const { namespaces } = listing.contents
   const ports = toRunPorts(listing, options)
@@ -159,7 +159,7 @@ function isEvaluatedAnyway({ isBreakGlass }: Exclusion, isWhatIf: boolean): bool
   return isWhatIf && isBreakGlass === true
 }
 
-function evaluatePods(
+export function evaluatePods(
   { pods, findTopOwner }: Contents,
   run: AuditRun,
 ): Promise<(EvaluatedPod & { group: PodGroup; validated: PodVerdict | undefined })[]> {
@@ -175,10 +175,10 @@ function evaluatePods(
 }
 
 /** `isShown` marks a template that needs no verdict of its own, and has that of its running Pod. */
-async function evaluateTemplates(
+export async function evaluateTemplates(
   templates: readonly Template[],
   run: AuditRun,
-): Promise<(EvaluatedTemplate & NextImages & { isShown?: true })[]> {
+): Promise<(EvaluatedTemplate & NextImages & { isShown?: true; next?: NextPod['objects'] })[]> {
   const mutate = createPodMutator(run.shared.mutations, run.shared, run.ports)
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
@@ -193,7 +193,7 @@ async function evaluateTemplates(
     }
     const exclusion = run.findExclusion(namespace)
     const isCovered = !exclusion || isEvaluatedAnyway(exclusion, run.isWhatIf)
-    const { group, labels, stored, owned, mutated } = await makePod(
+    const { group, labels, stored, owned, mutated, objects } = await makePod(
       template,
       isCovered ? mutate : undefined,
     )
@@ -205,6 +205,7 @@ async function evaluateTemplates(
     return {
       template,
       validated,
+      next: objects,
       ...separateInjected(group.images, pod.verdict, template.finished),
     }
   })

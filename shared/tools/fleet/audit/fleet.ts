@@ -20,7 +20,7 @@ import { createApiSource, createDumpSource, type ObjectSource } from './resource
 import { hasUnknownEffect, ignoreBackground, UNFORESEEN } from './what-if.ts'
 
 /** Clusters that are audited at once. Each holds a page of Pods in memory. */
-const CONCURRENT_CLUSTERS = 3
+export const CONCURRENT_CLUSTERS = 3
 
 /** A cluster, and either the way to its API server or the objects of a dump. */
 export type AuditTarget = { cluster: ClusterConfig } & (

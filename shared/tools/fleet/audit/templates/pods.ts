@@ -20,6 +20,8 @@ import { createNextPod } from './next-pod.ts'
 export interface NextPod {
   /** For the image policies. */
   group: PodGroup
+  /** This template's own Pod, under the proposed MutatingPolicies and under those in force. */
+  objects: { pod: JsonObject; current: JsonObject }
   labels: ReturnType<typeof labelsIn>
   /** The findings of the MutatingPolicies that changed the Pod. */
   mutated: PodVerdict | undefined
@@ -38,7 +40,7 @@ export function listTemplatePolicies({ plan, objects, mutations }: SharedPlan): 
   return [...new Set([...keys, ...needs.map(({ policy }) => policyKey(policy))])].sort()
 }
 
-function needsJobs(need: ResourceNeed): boolean {
+export function needsJobs(need: ResourceNeed): boolean {
   return need.policy.autogen === undefined && matchesResource(need, JOBS)
 }
 
@@ -71,6 +73,7 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
     groups.set(key, group)
     return {
       group,
+      objects: { pod: first.object, current: (current ?? first).object },
       labels: labelsIn(pod),
       mutated: mutated?.verdict,
       stored: hasPodPolicy ? await chooseValidated(template, { pod, other }, mutate) : undefined,

@@ -1,50 +1,35 @@
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
-import type { PodAnswer } from '#shared/tools/fleet/inspect/check/ask.ts'
 import { type CheckFinding, listFindings } from '#shared/tools/fleet/inspect/check/findings.ts'
 import { describeFindings } from '#shared/tools/fleet/inspect/check/problems.ts'
 import { isRunning } from '#shared/tools/fleet/inspect/check/question.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
-import { type ClusterAnswers, hasResults, type Reply } from './questions.ts'
+import { listDenying } from './ask-pod.ts'
+import type { Fault } from './faults.ts'
+import { type ClusterAnswers, hasResults, type Reply } from './sample.ts'
 
-/** Something that is wrong with a version. */
-export interface Fault {
-  /**
-   * `broken`: it cannot do its work. `rejection`: it denies running images, which may be meant.
-   * `earlier`: it was so before this deployment. `note`: it may be harmless.
-   */
-  kind: 'broken' | 'rejection' | 'earlier' | 'note'
-  message: string
-}
-
-/** Lists the faults of a version. Without an answer from `before`, it is judged as `status` would. */
+/** Lists the faults of a version. Without an answer from `before`, they are those that `status` finds. */
 export function compareReplies(before: Reply | undefined, after: Reply): Fault[] {
-  const faults = listFaults(before?.state === 'answered' ? before.clusters : [], after)
-  // Whatever is wrong with it, a version that serves nobody is worse.
-  return before?.state === 'down' ? faults.map((each) => ({ ...each, kind: 'note' })) : faults
-}
-
-function listFaults(before: readonly ClusterAnswers[], after: Reply): Fault[] {
   if (after.state === 'down') return [{ kind: 'broken', message: after.reason }]
   if (after.state === 'too-old')
     return [{ kind: 'broken', message: 'the functions do not answer the questions of this check' }]
-  const found = after.clusters.flatMap((now) => {
-    const { name } = now.subject.cluster
-    const old = before.find(({ subject }) => subject.cluster.name === name)
-    return compareCluster(old, now).map((fault) => ({ ...fault, name }))
+  const earlier = before?.state === 'answered' ? before.clusters : []
+  const faults = after.clusters.flatMap((now) => {
+    const cluster = now.subject.cluster.name
+    const old = earlier.find(({ subject }) => subject.cluster.name === cluster)
+    return compareCluster(old, now).map((fault) => ({ ...fault, cluster }))
   })
-  return groupsOf(found, ({ kind, message }) => `${kind} ${message}`).map((same) => ({
-    kind: same[0].kind,
-    message: `${[...new Set(same.map(({ name }) => name))].join(', ')}: ${same[0].message}`,
-  }))
+  // If the serving version is down, any version that answers is better.
+  return before?.state === 'down' ? faults.map((each) => ({ ...each, kind: 'note' })) : faults
 }
 
 function compareCluster(old: ClusterAnswers | undefined, now: ClusterAnswers): Fault[] {
+  if (now.crash !== undefined) return [{ kind: 'broken', message: now.crash }]
   const before = old && hasResults(old) ? old : undefined
   if (!hasResults(now)) {
     const why = now.answers[0]?.message
     const wasSo = old !== undefined && !before && old.answers[0]?.message === why
-    const message = `the functions judge nothing${why ? `: ${why}` : ''}`
+    const message = `the functions evaluate nothing${why ? `: ${why}` : ''}`
     return now.answers.length === 0 ? [] : [{ kind: wasSo ? 'earlier' : 'broken', message }]
   }
   const findings = toFindings(now)
@@ -52,14 +37,14 @@ function compareCluster(old: ClusterAnswers | undefined, now: ClusterAnswers): F
     findings: toFindings(before),
     results: before.answers.flatMap(({ results }) => results),
   }
-  const judged = findings.flatMap((finding) =>
+  const described = findings.flatMap((finding) =>
     describeFindings([finding], now.subject, findings).map((problem) => ({
       finding,
       kind: classify(finding, problem.level === 'fail', earlier),
       message: formatProblem(problem),
     })),
   )
-  const broken = judged.filter(({ kind }) => kind === 'broken').map(({ finding }) => finding)
+  const broken = described.filter(({ kind }) => kind === 'broken').map(({ finding }) => finding)
   const denials = (before ? listNewDenials(before, now) : []).filter(
     ({ result }) =>
       !broken.some(
@@ -69,7 +54,7 @@ function compareCluster(old: ClusterAnswers | undefined, now: ClusterAnswers): F
   const isDenying = ({ type, name }: CheckFinding) =>
     type === 'policy' && denials.some(({ result }) => result.name === name)
   return [
-    ...judged.filter(({ finding }) => !isDenying(finding)),
+    ...described.filter(({ finding }) => !isDenying(finding)),
     ...groupsOf(denials, ({ result }) => result.name).map(describeDenials),
   ]
 }
@@ -98,7 +83,7 @@ function classify(
   if (!isFailure) return 'note'
   if (state === 'fails') return 'broken'
   // Where the serving version has answered, the Pods themselves are compared.
-  return before === undefined ? 'rejection' : 'note'
+  return before === undefined ? 'denial' : 'note'
 }
 
 function wasFailing({ id, type, evidence: [now] }: CheckFinding, before: Earlier): boolean {
@@ -124,20 +109,12 @@ interface Denial {
 function listNewDenials(before: ClusterAnswers, now: ClusterAnswers): Denial[] {
   return now.answers.flatMap((answer) => {
     const old = before.answers.find(({ pod }) => pod === answer.pod)
-    const wasAdmitted = old !== undefined && old.results.length > 0 && listDenying(old).length === 0
+    const wasAdmitted =
+      old !== undefined && old.results.length > 0 && listDenying(old.results).length === 0
     if (!isRunning(answer.pod) || !wasAdmitted) return []
-    const byPolicy = groupsOf(listDenying(answer), ({ name }) => name)
+    const byPolicy = groupsOf(listDenying(answer.results), ({ name }) => name)
     return byPolicy.map(([result]) => ({ pod: answer.pod.name, result }))
   })
-}
-
-/** Validate has less time than mutate, and needs none of it for what mutate has sealed. */
-function listDenying({ results }: PodAnswer): CheckResult[] {
-  const isLate = ({ phase, code, name }: CheckResult) =>
-    phase === 'validate' &&
-    code === 'DEADLINE_EXCEEDED' &&
-    results.some((each) => each.phase === 'mutate' && each.type === 'policy' && each.name === name)
-  return results.filter((each) => each.effect === 'deny' && !isLate(each))
 }
 
 function describeDenials(denials: readonly [Denial, ...Denial[]]): Fault {
@@ -145,7 +122,7 @@ function describeDenials(denials: readonly [Denial, ...Denial[]]): Fault {
   const why = message ?? code
   const pods = `${denials.length === 1 ? 'Pod' : 'Pods'} ${denials.map(({ pod }) => pod).join(', ')}`
   return {
-    kind: 'rejection',
-    message: `policy ${name} denies the running ${pods}, which the previous version admitted${why ? `: ${why}` : ''}`,
+    kind: 'denial',
+    message: `policy ${name} denies the running ${pods}, which the serving version admits${why ? `: ${why}` : ''}`,
   }
 }

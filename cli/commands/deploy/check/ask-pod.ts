@@ -1,0 +1,57 @@
+import { type CheckResult, listCheckResults } from '#shared/admission/dry-run/checks.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import { objectAt, withMetadata } from '#shared/json/fields.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { listImages } from '#shared/tools/fleet/audit/new-pods.ts'
+import { type AskedPod, createCheckPod } from '#shared/tools/fleet/inspect/check/question.ts'
+import { type Version, VersionDown } from '../rollout.ts'
+
+/** Pods that a version is asked about at once. The questions take concurrency from real reviews. */
+export const PODS_AT_ONCE = 8
+
+export interface PodReply {
+  /** The results that deny the Pod. */
+  denying: CheckResult[]
+  /** Why the version has evaluated nothing. */
+  failure?: string
+}
+
+/** Has a version evaluate one Pod. Throws if this machine cannot ask. */
+export async function askAboutPod(
+  version: Pick<Version, 'send'>,
+  cluster: ClusterConfig,
+  { namespace, object }: Pick<AskedPod, 'namespace' | 'object'>,
+): Promise<PodReply> {
+  const own = objectAt(object, 'metadata', 'annotations')
+  const { [SEAL_ANNOTATION]: _, [OUTCOMES_ANNOTATION]: __, ...annotations } = own
+  const pod = Object.keys(own).length > 0 ? withMetadata(object, { annotations }) : object
+  const asked = { name: '', workload: '', namespace, object: pod, images: listImages({ object }) }
+  try {
+    const reply = await version.send(cluster, createCheckPod(asked, namespace.name))
+    const results = listCheckResults(reply.warnings, () => true)
+    if (results.some(({ state }) => state === 'limited'))
+      return { denying: [], failure: 'the functions were too busy' }
+    if (results.length === 0)
+      return { denying: [], failure: reply.message || 'the functions have evaluated nothing' }
+    return { denying: listDenying(results) }
+  } catch (thrown) {
+    if (thrown instanceof VersionDown) return { denying: [], failure: thrown.message }
+    throw thrown
+  }
+}
+
+/** Validate has less time than mutate, and needs none of it for what mutate has sealed. */
+export function listDenying(results: readonly CheckResult[]): CheckResult[] {
+  const isLate = ({ phase, code, name }: CheckResult) =>
+    phase === 'validate' &&
+    code === 'DEADLINE_EXCEEDED' &&
+    results.some((each) => each.phase === 'mutate' && each.type === 'policy' && each.name === name)
+  return results.filter((each) => each.effect === 'deny' && !isLate(each))
+}
+
+/** Asks once more after an error, because one failed call says nothing about a version. */
+export async function askPatiently(...call: Parameters<typeof askAboutPod>): Promise<PodReply> {
+  const first = await askAboutPod(...call)
+  const hasFailed = first.failure !== undefined || first.denying.some(({ code }) => code)
+  return hasFailed ? askAboutPod(...call) : first
+}

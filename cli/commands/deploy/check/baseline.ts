@@ -1,0 +1,100 @@
+import { loadDeployment } from '#cli/common/deployment.ts'
+import { packageVersion } from '#cli/common/package.ts'
+import { BUILD } from '#functions/adapters/build.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { type Changes, findChanges, findCluster } from '#shared/deployment/changes.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { type Description, describeDeployment } from '#shared/deployment/description.ts'
+import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
+import { counted } from '#shared/numbers.ts'
+import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import type { Job } from '../job.ts'
+import type { Rollout } from '../rollout.ts'
+import { compareCallers } from './callers.ts'
+import { type ReadCluster, readClusters } from './clusters.ts'
+import type { Fault } from './faults.ts'
+import { askServing, getAdmission, type Serving } from './serving.ts'
+import { checkAppliedWebhooks } from './stale-webhooks.ts'
+import { Workloads } from './workloads.ts'
+
+/** What is known before anything is changed. */
+export interface Baseline {
+  /** The new files. */
+  deployment: Deployment
+  clusters: readonly ReadCluster[]
+  /** Absent before the first deployment. */
+  serving: Serving | undefined
+  workloads: Workloads
+}
+
+/** Reads the clusters, and asks the serving version. Throws if this machine cannot ask it. */
+export async function readBaseline(job: Job, rollout: Rollout): Promise<Baseline> {
+  // The build has printed the warnings about the files.
+  const { deployment } = await loadDeployment(job.configFile, () => undefined)
+  const version = await rollout.findServing()
+  const read = await readClusters(job, deployment)
+  const asked = version && (await askServing(job, rollout, version, read))
+  const { serving, clusters = read } = asked ?? {}
+  const workloads = new Workloads(job, deployment, serving)
+  return {
+    deployment,
+    clusters: clusters.map((each) => doubtContext(each, serving)),
+    serving,
+    workloads,
+  }
+}
+
+/** A context that has changed, and leads to a cluster without our webhooks, may be a typo. */
+function doubtContext(read: ReadCluster, serving: Serving | undefined): ReadCluster {
+  const { subject, sample, applied } = read
+  const { name, context = name } = subject.cluster
+  const old = serving?.description && findCluster(serving.description, name)
+  const hasNoWebhooks = applied?.flatMap(getWebhooks).length === 0
+  if (old === undefined || (old.context ?? name) === context || !hasNoWebhooks) return read
+  const reason = `its context has changed to ${context}, and that cluster has no webhooks of ours`
+  return { subject, sample, unreadWebhooks: reason, unreadPods: reason }
+}
+
+/** Finds the faults that show without the new version, so that those change nothing on the platform. */
+export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]> {
+  const { deployment, clusters, serving, workloads } = baseline
+  const answered = clusters.filter((read) => getAdmission(serving, read) !== 'none')
+  const callers = serving ? await compareCallers(job, deployment, clusters, serving) : []
+  const stale = answered.flatMap((read) => checkAppliedWebhooks(read, serving?.description))
+  const { faults, open } = await workloads.compare(listChanges(baseline))
+  const all = [...callers, ...stale, ...faults]
+  if (open === 0 || all.every(({ kind }) => kind === 'note' || kind === 'earlier')) return all
+  const message = `only the new version can tell about ${counted(open, 'more workload')}, and --force would accept their denials too`
+  return job.isForced || job.config.deployCheck !== 'stop'
+    ? all
+    : [...all, { kind: 'note', message }]
+}
+
+/**
+ * The clusters in which the deployment could deny more. `next` is the new version's description,
+ * which also has what the files do not show: its code, its pinned keys and its variables.
+ */
+export function listChanges(
+  { deployment, clusters, serving }: Baseline,
+  next?: Description,
+): Map<ReadCluster, Changes> {
+  const after = next ?? describeFiles(deployment)
+  const entries = clusters.flatMap((read): [ReadCluster, Changes][] => {
+    const admission = getAdmission(serving, read)
+    if (admission === 'none') return []
+    const changes = findChanges(serving?.description, after, read.subject.cluster.name, Date.now())
+    if (admission === 'answered') return changes.reasons.length > 0 ? [[read, changes]] : []
+    const reasons = ['answers webhooks that have failed open until now']
+    return [[read, { ...changes, reasons, affectsAll: true }]]
+  })
+  return new Map(entries)
+}
+
+function describeFiles(deployment: Deployment): Description {
+  return describeDeployment(deployment, { version: packageVersion(), build: BUILD }, nodeHash)
+}
+
+/** What the serving version accepts and the new files do not. Undefined if the former cannot say. */
+export function listRevoked({ deployment, serving }: Baseline): string[] | undefined {
+  return serving?.trusted && findRevoked(serving.trusted, listTrusted(deployment, nodeHash))
+}

@@ -1,0 +1,182 @@
+import pLimit from 'p-limit'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { isInRange, parseRange } from '#functions/middleware/address.ts'
+import { toHex, utf8 } from '#shared/bytes.ts'
+import type { KubeClient } from '#shared/cluster/kube-client.ts'
+import { findCluster } from '#shared/deployment/changes.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import type { DescribedCluster } from '#shared/deployment/description.ts'
+import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
+import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import type { Job } from '../job.ts'
+import { type ReadCluster, tryCluster } from './clusters.ts'
+import { listClusterNames } from './description.ts'
+import type { Fault } from './faults.ts'
+import { acceptsToken, listAppliedTokens, type Serving } from './serving.ts'
+import { hasStaticWebhooks, usesImagePolicyWebhook } from './static-callers.ts'
+
+/** Clusters that are looked into at once, where the config alone cannot tell who calls. */
+const CLUSTERS_AT_ONCE = 20
+
+type Found = Omit<Fault, 'cluster'>
+
+/** Finds the clusters that can call the serving version, and that the new one would refuse. */
+export async function compareCallers(
+  job: Job,
+  deployment: Deployment,
+  clusters: readonly ReadCluster[],
+  serving: Serving,
+): Promise<Fault[]> {
+  const limit = pLimit(CLUSTERS_AT_ONCE)
+  const inCluster = async (cluster: string, find: () => Promise<Found[]>) =>
+    (await limit(find)).map((found) => ({ ...found, cluster }))
+  const kept = clusters.map(({ subject }) => subject.cluster.name)
+  const known = listClusterNames(serving)
+  const dropped = known?.filter((name) => !kept.includes(name)) ?? []
+  const found = await Promise.all([
+    ...clusters
+      .filter(({ subject }) => known?.includes(subject.cluster.name) ?? true)
+      .map((read) => inCluster(read.subject.cluster.name, () => compareKept(job, read, serving))),
+    ...dropped.map((name) => inCluster(name, () => checkDropped(job, deployment, name, serving))),
+  ])
+  const message =
+    'the serving version cannot say which clusters it answers, so one that the config has dropped is not noticed'
+  return [...found.flat(), ...(known === undefined ? [{ kind: 'note' as const, message }] : [])]
+}
+
+const ROTATE = 'docs/guides/rotate-token.md'
+
+async function compareKept(job: Job, read: ReadCluster, serving: Serving): Promise<Found[]> {
+  const { cluster } = read.subject
+  const old = serving.description && findCluster(serving.description, cluster.name)
+  const isReviewed = (old?.hasImageReview ?? true) && cluster.imageReview !== undefined
+  const hasWebhooks = (read.applied ?? []).flatMap(getWebhooks).length > 0
+  const locks = old ? listNewLocks(old, cluster) : []
+  const { isAnyRemoved, isAnyKept } = compareTokens(read, serving)
+  const byConfig = isAnyKept ? locks : ['keeps none of its tokens', ...locks]
+  const found = findRefusedToken(read, serving)
+  if (old?.hasImageReview && cluster.imageReview === undefined)
+    found.push(...(await checkImageReviews(job, cluster, 'has no `imageReview` for it')))
+  if (!isAnyRemoved && locks.length === 0) return found
+  if (read.applied === undefined) {
+    const what = byConfig[0] ?? 'removes one of its tokens'
+    const message = `the config ${what}, and its webhooks could not be read: ${read.unreadWebhooks}`
+    return [...found, { kind: byConfig.length > 0 ? 'caller' : 'unknown', message }]
+  }
+  const isStatic = hasWebhooks ? false : await mayHaveStaticWebhooks(job, read)
+  if (!isStatic && !isReviewed) return [...found, ...(hasWebhooks ? locks.map(describeLock) : [])]
+  const files = isStatic ? 'static webhooks' : 'the kubeconfig of ImagePolicyWebhook'
+  if (byConfig.length > 0) return [...found, ...byConfig.map(describeLock)]
+  const message = `the config removes one of its tokens, and ${files} cannot be read: make sure that every API server has the remaining one`
+  return [...found, { kind: 'note', message }]
+}
+
+async function mayHaveStaticWebhooks(job: Job, { subject, client }: ReadCluster) {
+  if (client === undefined) return true
+  return hasStaticWebhooks(subject, client).catch(() => !job.io.signal.aborted)
+}
+
+function describeLock(what: string): Found {
+  return {
+    kind: 'caller',
+    message: `the config ${what}, and the cluster may not be ready for that, so all of its calls could be refused. Keep what it uses today beside the new value for one deployment (${ROTATE})`,
+  }
+}
+
+/** A token that the serving version refuses too is an outage from before. */
+function findRefusedToken(read: ReadCluster, serving: Serving): Found[] {
+  const { name, tokens } = read.subject.cluster
+  const refused = listAppliedTokens(read).filter((token) => !tokens.includes(token))
+  if (refused.length === 0) return []
+  if (refused.every((token) => acceptsToken(serving, name, token) === false)) {
+    const message = `its webhooks have a token that neither version accepts: run \`countersign sync --cluster ${name}\``
+    return [{ kind: 'earlier', message }]
+  }
+  const message = `its webhooks call with a token that the config no longer lists, so the new version would refuse them. Put the hash ${refused.join(' and ')} back into clusters[].tokens, or rotate the token (${ROTATE})`
+  return [{ kind: 'caller', message }]
+}
+
+function compareTokens({ subject }: ReadCluster, serving: Serving) {
+  const { deployment, cluster } = subject
+  const { name, tokens } = cluster
+  // A version that is down accepts no token, and any other that cannot say may lose one.
+  if (serving.trusted === undefined)
+    return { isAnyRemoved: serving.reply.state !== 'down', isAnyKept: true }
+  const old = serving.description && findCluster(serving.description, name)
+  const isAnyRemoved = old
+    ? old.tokens.some((token) => !tokens.includes(token))
+    : findRevoked(serving.trusted, listTrusted(deployment, nodeHash)).includes(
+        `a token of cluster ${name}`,
+      )
+  return { isAnyRemoved, isAnyKept: tokens.some((token) => acceptsToken(serving, name, token)) }
+}
+
+/** The conditions for callers that an API server meets in its own files, which nobody can read. */
+function listNewLocks(old: DescribedCluster, next: ClusterConfig): string[] {
+  const isReplaced = (before?: readonly string[], after?: readonly string[]) =>
+    after !== undefined && !before?.some((each) => after.includes(each))
+  const hasEnded = ({ notAfter }: { notAfter?: string }) =>
+    notAfter !== undefined && Date.parse(notAfter) <= Date.now()
+  return [
+    isReplaced(old.bearer, next.bearer) && 'requires a new bearer token',
+    (isReplaced(old.mtls?.fingerprints, next.mtls?.fingerprints) ||
+      isReplaced(old.mtls?.subjects, next.mtls?.subjects)) &&
+      'requires a new client certificate',
+    next.cidrs !== undefined &&
+      !covers(next.cidrs, old.cidrs) &&
+      'allows fewer addresses in `cidrs`',
+    hasEnded(next) && !hasEnded(old) && 'has a `notAfter` that has passed',
+  ].filter((each) => typeof each === 'string')
+}
+
+function covers(after: readonly string[], before: readonly string[] | undefined): boolean {
+  const parse = (texts: readonly string[]) => texts.flatMap((text) => parseRange(text) ?? [])
+  return parse(before ?? ['0.0.0.0/0']).every(({ network, bits }) =>
+    parse(after).some((range) => range.bits <= bits && isInRange(network, range)),
+  )
+}
+
+/** A cluster that the config has dropped or renamed must have stopped calling. */
+async function checkDropped(
+  job: Job,
+  deployment: Deployment,
+  name: string,
+  serving: Serving,
+): Promise<Found[]> {
+  const old = serving.description && findCluster(serving.description, name)
+  const cluster = { name, tokens: [], timeouts: {}, ...(old?.context && { context: old.context }) }
+  const findCaller = async (client: KubeClient) => {
+    const hasWebhooks = listUrls(await listAdmissionObjects(client)).some(
+      (url) =>
+        url.cluster === name &&
+        acceptsToken(serving, name, toHex(nodeHash.sha256(utf8(url.token)))),
+    )
+    if (hasWebhooks) return 'its webhooks still call'
+    const isStatic = await hasStaticWebhooks({ deployment, cluster, hash: nodeHash }, client)
+    return isStatic ? 'its static webhooks still call' : undefined
+  }
+  const read = await tryCluster(job, cluster, findCaller)
+  const lacking = 'the config no longer has this cluster'
+  if ('reason' in read)
+    return [{ kind: 'unknown', message: `${lacking}, and it may still call: ${read.reason}` }]
+  if (read.result === undefined)
+    return old?.hasImageReview ? checkImageReviews(job, cluster, 'no longer has this cluster') : []
+  const message = `${lacking}, but ${read.result} the functions, which would refuse them. Put its entry back, and remove it with \`countersign clusters remove ${name}\` (docs/guides/leaving.md)`
+  return [{ kind: 'caller', message }]
+}
+
+async function checkImageReviews(
+  job: Job,
+  cluster: Pick<ClusterConfig, 'name' | 'context'>,
+  what: string,
+): Promise<Found[]> {
+  const read = await usesImagePolicyWebhook(job, cluster)
+  if ('reason' in read) {
+    const message = `the config ${what}, and its API server may still ask for image reviews: ${read.reason}`
+    return [{ kind: 'unknown', message }]
+  }
+  const message = `the config ${what}, but its API server still has the plugin ImagePolicyWebhook, which would refuse every Pod. Turn the plugin off first`
+  return read.result ? [{ kind: 'caller', message }] : []
+}

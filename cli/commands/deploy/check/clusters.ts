@@ -1,0 +1,86 @@
+import pLimit from 'p-limit'
+import { refuseInterrupted } from '#cli/common/errors.ts'
+import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { KubeClient } from '#shared/cluster/kube-client.ts'
+import { isForbidden } from '#shared/cluster/kube-client.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { withTimeout } from '#shared/timeout.ts'
+import {
+  NO_SAMPLE,
+  type Sample,
+  sampleRunningPods,
+} from '#shared/tools/fleet/inspect/check/sample.ts'
+import { listPodPolicies } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
+import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
+import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { Job } from '../job.ts'
+
+/** Clusters that are read at once. Each costs a kubectl process. */
+const CLUSTERS_READ_AT_ONCE = 20
+/** For the login to one cluster, its webhooks and a sample of its Pods, milliseconds. */
+const READ_TIMEOUT_MS = 30_000
+
+/** What `deploy` has read of a cluster before it changes anything. */
+export interface ReadCluster {
+  subject: Subject
+  /** Absent if the cluster could not be reached, or its context leads to another cluster. */
+  client?: KubeClient
+  /** Our webhook configurations in it. Absent if they could not be read. */
+  applied?: JsonObject[]
+  /** The running Pods that both versions are asked about. */
+  sample: Sample
+  /** Why `applied` is absent. */
+  unreadWebhooks?: string
+  /** Why the sample has no running Pods. */
+  unreadPods?: string
+}
+
+export function readClusters(job: Job, deployment: Deployment): Promise<ReadCluster[]> {
+  return pLimit(CLUSTERS_READ_AT_ONCE).map(deployment.config.clusters, async (cluster) => {
+    const subject = { deployment, cluster, hash: nodeHash }
+    const read = await tryCluster(job, cluster, (client) => readCluster(subject, client))
+    if ('result' in read) return read.result
+    return { subject, sample: NO_SAMPLE, unreadWebhooks: read.reason, unreadPods: read.reason }
+  })
+}
+
+/** Logs in to a cluster, and returns the result of `work` or else why it has failed. */
+export async function tryCluster<Result>(
+  { io }: Job,
+  cluster: Parameters<typeof connectCluster>[0],
+  work: (client: KubeClient) => Promise<Result>,
+): Promise<{ result: Result } | { reason: string }> {
+  const givenUp = new AbortController()
+  const signal = AbortSignal.any([io.signal, givenUp.signal])
+  try {
+    const result = await withTimeout(io.signal, READ_TIMEOUT_MS, 'reading it', async () =>
+      work(await connectCluster(cluster, { ...io, signal })),
+    )
+    return { result }
+  } catch (thrown) {
+    givenUp.abort()
+    refuseInterrupted(io.signal)
+    return { reason: toAdmissionError(thrown, 'reading it').message }
+  }
+}
+
+async function readCluster(subject: Subject, client: KubeClient): Promise<ReadCluster> {
+  const webhooks = await readApplied(subject, client).then(
+    ({ own }) => ({ applied: own }),
+    (thrown) => {
+      // A login need not have the right to read webhooks, which hold the token.
+      if (!isForbidden(thrown)) throw thrown
+      return { unreadWebhooks: toAdmissionError(thrown, 'reading them').message }
+    },
+  )
+  const read = { subject, client, ...webhooks }
+  if (listPodPolicies(subject).length === 0) return { ...read, sample: NO_SAMPLE }
+  const namespaces = await listNamespaces(client)
+  const sample = await sampleRunningPods({ ...subject, client, now: Date.now() }, namespaces)
+  if (sample.seen !== 'none') return { ...read, sample }
+  return { ...read, sample, unreadPods: 'this login may not list Pods' }
+}

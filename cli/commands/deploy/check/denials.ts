@@ -1,0 +1,61 @@
+import { counted } from '#shared/numbers.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
+import type { Fault } from './faults.ts'
+
+/** Workloads that one line names. The what-if of `audit` lists all of them. */
+const MAX_NAMED = 20
+
+/** A workload that the new version denies, or about which it has said nothing. */
+export interface Outcome {
+  cluster: string
+  /** Such as `Deployment shop/web`. */
+  workload: string
+  /**
+   * The serving version has `admitted` it, is `failing` for it, or could not say (`unasked`).
+   * `unanswered`: the new version has evaluated nothing.
+   */
+  state: 'admitted' | 'failing' | 'unasked' | 'unanswered'
+  policy?: string
+  message: string
+}
+
+/** One fault for each cluster, policy and state, with the reason of its first workload. */
+export function describeWorkloads(all: readonly Outcome[]): Fault[] {
+  const getKey = ({ cluster, workload }: Outcome) => `${cluster} ${workload}`
+  const admitted = new Set(all.filter(({ state }) => state === 'admitted').map(getKey))
+  const outcomes = all.filter((each) => each.state === 'admitted' || !admitted.has(getKey(each)))
+  return groupsOf(outcomes, ({ cluster, policy, state }) => `${cluster} ${policy} ${state}`).map(
+    (same): Fault => {
+      const [{ cluster, state, policy, message }] = same
+      const names = listNames([...new Set(same.map(({ workload }) => workload))])
+      const toFault = (kind: Fault['kind'], text: string) => ({
+        kind,
+        cluster,
+        message: message ? `${text}: ${message}` : text,
+      })
+      switch (state) {
+        case 'admitted':
+          return toFault(
+            'denial',
+            `policy ${policy} denies ${names}, which the serving version admits`,
+          )
+        case 'unasked':
+          return toFault(
+            'denial',
+            `policy ${policy} denies ${names}, which the serving version may admit`,
+          )
+        case 'failing':
+          return toFault('earlier', `neither version can give a Pod to ${names}`)
+        default:
+          return toFault('unknown', `the new version has not evaluated ${names}`)
+      }
+    },
+  )
+}
+
+function listNames(names: readonly string[]): string {
+  const named = names.slice(0, MAX_NAMED).join(', ')
+  if (names.length <= MAX_NAMED) return named
+  const more = counted(names.length - MAX_NAMED, 'more workload')
+  return `${named} and ${more} (\`countersign audit --policies FOLDER\` lists them)`
+}

@@ -1,0 +1,78 @@
+import * as z from 'zod'
+import type { Description } from '#shared/deployment/description.ts'
+import type { Trusted } from '#shared/deployment/trusted.ts'
+import { distinct } from '#shared/tools/grouped.ts'
+
+/** What a version has said about itself. */
+export interface Described {
+  /** Absent for functions of 0.4.0 and earlier, and for a Worker that `deploy` cannot call directly. */
+  trusted?: Trusted[]
+  /** Absent for those too, for functions of 0.5.0, and if the functions run different versions. */
+  description?: Description
+}
+
+const STRINGS = z.array(z.string())
+const CLUSTER = z.object({
+  name: z.string(),
+  context: z.string().exactOptional(),
+  mode: z.enum(['enforce', 'audit']).exactOptional(),
+  policies: STRINGS.exactOptional(),
+  exceptions: STRINGS.exactOptional(),
+  tokens: STRINGS,
+  bearer: STRINGS.exactOptional(),
+  mtls: z
+    .object({ fingerprints: STRINGS.exactOptional(), subjects: STRINGS.exactOptional() })
+    .exactOptional(),
+  cidrs: STRINGS.exactOptional(),
+  notAfter: z.string().exactOptional(),
+  hasImageReview: z.boolean(),
+  settings: z.string(),
+})
+const POLICY = z.object({
+  id: z.string(),
+  key: z.string(),
+  effect: z.enum(['deny', 'mutate', 'audit']),
+  hash: z.string(),
+  exemptions: z.array(
+    z.object({ exception: z.string(), hash: z.string(), expiresAt: z.number().optional() }),
+  ),
+})
+const DESCRIPTION = z.object({
+  version: z.string(),
+  build: z.string().optional(),
+  clusters: z.array(CLUSTER),
+  policies: z.array(POLICY),
+  pinnedKeys: z.string().optional(),
+  variables: z.record(z.string(), z.string()).optional(),
+})
+const ANSWERS = z
+  .array(
+    z.object({
+      trusted: z.array(z.object({ id: z.string(), name: z.string() })),
+      description: DESCRIPTION.optional().catch(undefined),
+    }),
+  )
+  .min(1)
+
+/** Joins the answers of a version's functions to the question `trusted`. */
+export function readAnswers(answers: unknown): Described {
+  const parsed = ANSWERS.safeParse(answers).data
+  if (parsed === undefined) return {}
+  const trusted = distinct(parsed.flatMap((each) => each.trusted))
+  const descriptions = parsed.map((each) => each.description)
+  const [first] = descriptions
+  const contents = distinct(descriptions.map((each) => ({ ...each, variables: undefined })))
+  if (first === undefined || contents.length > 1) return { trusted }
+  // Each function has only the variables that it needs.
+  const all = descriptions.map((each) => each?.variables).filter((each) => each !== undefined)
+  const names = all.length === descriptions.length ? Object.keys(all[0] ?? {}) : []
+  const variables = names.map((name) => [name, all.map((each) => each[name]).join()])
+  return { trusted, description: { ...first, variables: Object.fromEntries(variables) } }
+}
+
+/** Undefined if the version cannot say. Functions of 0.5.0 name their clusters only in `trusted`. */
+export function listClusterNames({ trusted, description }: Described): string[] | undefined {
+  if (description !== undefined) return description.clusters.map(({ name }) => name)
+  const names = trusted?.flatMap(({ name }) => /^a token of cluster (.+)$/.exec(name)?.[1] ?? [])
+  return names && [...new Set(names)]
+}

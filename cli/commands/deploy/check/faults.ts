@@ -1,0 +1,57 @@
+import { groupsOf } from '#shared/tools/grouped.ts'
+import type { Job } from '../job.ts'
+
+/** Something that is wrong with a deployment. */
+export interface Fault {
+  /**
+   * - `broken`: the new version cannot do its work.
+   * - `denial`: it denies workloads that the serving version admits.
+   * - `caller`: it refuses a cluster that calls the functions.
+   * - `unknown`: something that the deployment may break could not be looked at.
+   * - `earlier`: the serving version has the same fault.
+   * - `note`: it may be harmless.
+   */
+  kind: 'broken' | 'denial' | 'caller' | 'unknown' | 'earlier' | 'note'
+  /** Absent if the fault is the same for all clusters. */
+  cluster?: string
+  message: string
+}
+
+/** What `--force` accepts, and the reason that somebody may have for it. */
+const FORCEABLE: Partial<Record<Fault['kind'], string>> = {
+  denial: 'those workloads are meant to be denied, as after a key was revoked',
+  caller: 'those clusters are meant to be refused, as after a token has leaked',
+  unknown: 'you accept not knowing, as for a cluster that no longer exists',
+}
+
+/** The faults that stop this deployment under `deployCheck: stop`. */
+export function selectStopping(faults: readonly Fault[], { isForced }: Job): Fault[] {
+  return faults.filter(({ kind }) => kind === 'broken' || (kind in FORCEABLE && !isForced))
+}
+
+/** Undefined if `--force` would not get past these faults. */
+export function adviseOnForce(faults: readonly Fault[]): string | undefined {
+  if (faults.some(({ kind }) => kind === 'broken')) return undefined
+  const reasons = new Set(faults.flatMap(({ kind }) => FORCEABLE[kind] ?? []))
+  return `If ${[...reasons].join(', and if ')}, run \`npm run deploy -- --force\`.`
+}
+
+/** Returns the function that prints faults. It prints each once, and one line for all of its clusters. */
+export function createFaultPrinter(job: Job) {
+  const printed = new Set<string>()
+  const getLabel = (fault: Fault) => {
+    if (fault.kind === 'earlier') return 'warning, as before this deployment'
+    if (fault.kind === 'note' || job.config.deployCheck !== 'stop') return 'warning'
+    return selectStopping([fault], job).length > 0 ? 'error' : 'warning, accepted by --force'
+  }
+  return (faults: readonly Fault[], label?: string): void => {
+    const lines = faults
+      .map((fault) => ({ ...fault, label: label ?? getLabel(fault) }))
+      .filter((line) => !printed.has(JSON.stringify(line)) && printed.add(JSON.stringify(line)))
+      .sort((a, b) => Number(a.label === 'error') - Number(b.label === 'error'))
+    for (const same of groupsOf(lines, (line) => `${line.label} ${line.message}`)) {
+      const clusters = same.flatMap(({ cluster }) => cluster ?? []).join(', ')
+      job.io.err(`${same[0].label}: ${clusters && `${clusters}: `}${same[0].message}\n`)
+    }
+  }
+}

@@ -1,0 +1,123 @@
+import pLimit from 'p-limit'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { toHex, utf8 } from '#shared/bytes.ts'
+import { hashToken } from '#shared/deployment/trusted.ts'
+import type { Sample } from '#shared/tools/fleet/inspect/check/sample.ts'
+import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { selectForPods } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
+import { grouped } from '#shared/tools/grouped.ts'
+import type { Job } from '../job.ts'
+import type { Rollout, Version } from '../rollout.ts'
+import { askAboutPod, PODS_AT_ONCE } from './ask-pod.ts'
+import type { ReadCluster } from './clusters.ts'
+import { type Described, listClusterNames } from './description.ts'
+import { askVersion, countFailures, type Reply } from './sample.ts'
+
+/** What the serving version has said before anything was changed. */
+export interface Serving extends Described {
+  version: Version
+  reply: Reply
+  /** By cluster: why this machine cannot ask the version about it. */
+  obstacles: ReadonlyMap<string, string>
+  /** The registries that do not answer it. */
+  silentRegistries: ReadonlySet<string>
+}
+
+/** After these errors, each further Pod of the registry would only wait as long. */
+const NO_ANSWER = ['DEADLINE_EXCEEDED', 'REGISTRY_UNREACHABLE']
+
+/** How many Pods must get no answer from a registry before it counts as down. */
+const TRIES_OF_A_REGISTRY = 2
+
+/** Asks the serving version. It also returns the clusters, with the samples that it was asked about. */
+export async function askServing(
+  { io }: Job,
+  rollout: Rollout,
+  version: Version,
+  read: readonly ReadCluster[],
+): Promise<{ serving: Serving; clusters: ReadCluster[] }> {
+  const obstacles = new Map<string, string>()
+  await pLimit(PODS_AT_ONCE).map(read, async ({ subject: { cluster } }) => {
+    const obstacle = await rollout.findObstacle?.(cluster)
+    if (obstacle === undefined) return
+    obstacles.set(cluster.name, obstacle)
+    io.err(`note: the serving version cannot be asked about ${cluster.name}: ${obstacle}\n`)
+  })
+  const canAsk = ({ subject }: ReadCluster) => !obstacles.has(subject.cluster.name)
+  const silentRegistries = await findSilentRegistries(version, read.filter(canAsk))
+  const clusters = read.map((each) => ({ ...each, sample: without(each.sample, silentRegistries) }))
+  let reply = await askVersion(version, clusters.filter(canAsk))
+  if (countFailures(reply) > 0) {
+    // Whatever fails here is excused in the new version, so one failed call must not count.
+    const again = await askVersion(version, clusters.filter(canAsk))
+    if (countFailures(again) < countFailures(reply)) reply = again
+  }
+  if (reply.state === 'too-old')
+    io.err('note: the serving version is of an earlier release, and cannot say what it admits\n')
+  if (reply.state === 'down') io.err(`warning: the serving version fails: ${reply.reason}\n`)
+  for (const registry of silentRegistries)
+    io.err(
+      `warning, as before this deployment: registry ${registry} does not answer the functions, so its images are not checked\n`,
+    )
+  const { trusted, description } = reply.state === 'answered' ? reply : {}
+  const described = { ...(trusted && { trusted }), ...(description && { description }) }
+  return { serving: { version, reply, obstacles, silentRegistries, ...described }, clusters }
+}
+
+/** An emergency deployment must not wait for a registry that is down once for each Pod of the fleet. */
+async function findSilentRegistries(version: Version, clusters: readonly ReadCluster[]) {
+  const pods = clusters.flatMap(({ subject, sample }) =>
+    sample.groups.flatMap(({ registry, pods }) =>
+      pods.map((pod) => ({ registry, pod, cluster: subject.cluster })),
+    ),
+  )
+  const byRegistry = grouped(pods, ({ registry }) => registry)
+  byRegistry.delete('')
+  const found = await pLimit(PODS_AT_ONCE).map(byRegistry, async ([registry, same]) => {
+    for (let tries = 0; tries < TRIES_OF_A_REGISTRY; tries++) {
+      const { cluster, pod } = same[tries] ?? same[0]
+      const { denying } = await askAboutPod(version, cluster, pod)
+      if (!denying.some(({ code = '', host }) => NO_ANSWER.includes(code) && host === registry))
+        return []
+    }
+    return registry
+  })
+  return new Set(found.flat())
+}
+
+function without(sample: Sample, registries: ReadonlySet<string>): Sample {
+  return { ...sample, groups: sample.groups.filter(({ registry }) => !registries.has(registry)) }
+}
+
+/** Whether the serving version accepts a token, given as its SHA-256 hex. Undefined if it cannot say. */
+export function acceptsToken({ trusted }: Described, cluster: string, token: string) {
+  const id = hashToken(cluster, token, nodeHash)
+  return trusted?.some((each) => each.id === id)
+}
+
+export function listAppliedTokens({ applied = [] }: Pick<ReadCluster, 'applied'>): string[] {
+  const tokens = new Set(listUrls(applied).map(({ token }) => token))
+  return [...tokens].map((token) => toHex(nodeHash.sha256(utf8(token))))
+}
+
+/**
+ * What a cluster's Pods meet today. `answered`: the serving version decides. `ignored`: the call
+ * fails, and the webhooks admit. `none`: the cluster does not call, or gets no Pod in any case.
+ */
+export function getAdmission(
+  serving: Serving | undefined,
+  read: ReadCluster,
+): 'answered' | 'ignored' | 'none' {
+  const { name } = read.subject.cluster
+  const tokens = listAppliedTokens(read)
+  const isAnswered =
+    serving !== undefined &&
+    serving.reply.state !== 'down' &&
+    (listClusterNames(serving)?.includes(name) ?? true) &&
+    (tokens.length === 0 || tokens.some((each) => acceptsToken(serving, name, each) !== false))
+  if (isAnswered) return 'answered'
+  const webhooks = selectForPods(listDenyingWebhooks(read.applied ?? []))
+  const failsOpen = webhooks.every(({ failurePolicy }) => failurePolicy === 'Ignore')
+  return webhooks.length > 0 && failsOpen ? 'ignored' : 'none'
+}

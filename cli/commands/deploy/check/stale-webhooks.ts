@@ -1,0 +1,171 @@
+import { findShare } from '#functions/middleware/mutating.ts'
+import { parseWebhookPath } from '#functions/middleware/review.ts'
+import { readStaleUrl, type StaleUrl } from '#functions/middleware/stale-webhook.ts'
+import { findCluster, listPolicies } from '#shared/deployment/changes.ts'
+import { getClusterPolicies } from '#shared/deployment/deployment.ts'
+import type { Description } from '#shared/deployment/description.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { selectorKey } from '#shared/policy/selector.ts'
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  isMutatingKind,
+  isMutatingScope,
+  POLICY_SCOPES,
+  policyId,
+  policyKeys,
+} from '#shared/policy/types.ts'
+import { selectsByLabels } from '#shared/policy/url-hashes.ts'
+import { listPodPolicies } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
+import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { selectForPods } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
+import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
+import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
+import type { ReadCluster } from './clusters.ts'
+import type { Fault } from './faults.ts'
+
+// Until the next sync, the new version is called by the webhooks of the previous policies.
+// docs/reference/stale-webhooks.md says what it denies then.
+
+const GUIDE = 'docs/guides/clusters.md#changing-policies'
+
+/** Finds what the new version would deny only because the applied webhooks are not its own. */
+export function checkAppliedWebhooks(read: ReadCluster, before: Description | undefined): Fault[] {
+  const { subject, applied } = read
+  const { deployment, cluster } = subject
+  // With a bundle, the files do not say which policies the functions have.
+  if (deployment.config.policyBundle !== undefined || cluster.mode === 'audit') return []
+  const toFault = (kind: Fault['kind'], names: readonly string[], say: (list: string) => string) =>
+    names.length > 0 ? [{ kind, cluster: cluster.name, message: say(names.join(', ')) }] : []
+  if (applied === undefined)
+    return toFault(
+      'unknown',
+      listRemoved(subject, before),
+      (list) =>
+        `its webhooks may still name ${list}, which the new version lacks, and they could not be read: ${read.unreadWebhooks}`,
+    )
+  const webhooks = listDenyingWebhooks(applied)
+  const stale = selectForStale(subject, webhooks)
+  return [
+    ...toFault(
+      'broken',
+      listLost(subject, webhooks),
+      (list) =>
+        `the webhooks name ${list}, which the new version lacks, so it would deny all that they send; run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (${GUIDE})`,
+    ),
+    ...toFault(
+      'denial',
+      policyKeys(stale.flatMap((url) => listUndecidable(subject, url))),
+      (list) =>
+        `until the next sync, policy ${list} would deny Pods in every namespace, because it selects namespaces by labels that the functions cannot read. Run \`countersign sync\` first, or set clusters[].api (${GUIDE})`,
+    ),
+    ...toFault(
+      'denial',
+      policyKeys(stale.flatMap((url) => listUnordered(subject, url))),
+      (list) =>
+        `until the next sync, policy ${list} would deny Pods, because the applied webhooks might not run it exactly once. Run \`countersign sync\` first (${GUIDE})`,
+    ),
+    ...toFault(
+      'denial',
+      policyKeys(listUnpinned(subject, applied, stale)),
+      (list) =>
+        `until the next sync, policy ${list} would deny every Pod with a tag, because no applied webhook pins images. Deploy it with \`validationActions: [Audit]\` first, and sync (${GUIDE})`,
+    ),
+  ]
+}
+
+/** The policies of the serving version that the new one lacks, where a webhook that names one denies. */
+function listRemoved({ deployment, cluster, hash }: Subject, before: Description | undefined) {
+  const old = before && findCluster(before, cluster.name)
+  if (old === undefined || before === undefined) return []
+  if (deployment.config.staleWebhooks === 'evaluate') return []
+  const kept = selectPolicies(deployment, cluster, hash).map(policyId)
+  return listPolicies(before, old).flatMap(({ id, key }) => (kept.includes(id) ? [] : key))
+}
+
+function readUrl({ deployment, cluster, hash }: Subject, webhook: JsonObject) {
+  const url = parseWebhookUrl(webhook)
+  if (url === undefined) return undefined
+  const { scope } = url
+  const { policies, hashes } = parseWebhookPath(url.path)
+  const { names } = getClusterPolicies(deployment, cluster, hash)
+  const unknown = policies.filter((name) => !names[scope].has(name))
+  return { scope, policies, hashes, unknown, hasUnknownPolicies: unknown.length > 0 }
+}
+
+function listLost(subject: Subject, webhooks: readonly JsonObject[]): string[] {
+  const evaluates = subject.deployment.config.staleWebhooks === 'evaluate'
+  const lost = webhooks.flatMap((webhook) => {
+    const url = readUrl(subject, webhook)
+    if (url === undefined) return []
+    // Without hashes, a webhook of MutatingPolicies runs what it names, as under `deny`.
+    const isEvaluated = !isMutatingScope(url.scope) || url.hashes !== undefined
+    return evaluates && isEvaluated ? [] : url.unknown
+  })
+  return [...new Set(lost)]
+}
+
+/** The URLs of those webhooks for Pods on which the new version would evaluate all of its policies. */
+function selectForStale(subject: Subject, webhooks: readonly JsonObject[]): StaleUrl[] {
+  const { deployment, cluster, hash } = subject
+  if (deployment.config.staleWebhooks !== 'evaluate') return []
+  const { policySet } = getClusterPolicies(deployment, cluster, hash)
+  return webhooks
+    .filter((webhook) => selectForPods([webhook]).length > 0)
+    .flatMap((webhook) => readUrl(subject, webhook) ?? [])
+    .filter(({ hashes }) => !hashes?.startsWith(`${policySet}-`))
+}
+
+/** The policies for Pods that a stale webhook runs, and whose error denies. */
+function listRun(subject: Subject, { scope }: StaleUrl): CompiledPolicy[] {
+  return listPodPolicies(subject).filter(({ kind, validationActions, failurePolicy }) =>
+    isMutatingKind(kind)
+      ? POLICY_SCOPES[kind] === scope && failurePolicy === 'Fail'
+      : !isMutatingScope(scope) && validationActions.includes('Deny'),
+  )
+}
+
+function listUndecidable(subject: Subject, url: StaleUrl): CompiledPolicy[] {
+  const { deployment, cluster, hash } = subject
+  if (cluster.api !== undefined) return []
+  const stale = readStaleUrl(url, deployment, getClusterPolicies(deployment, cluster, hash), hash)
+  const share = isMutatingScope(url.scope) ? findOwnShare(subject, url) : undefined
+  if (isMutatingScope(url.scope) ? share === undefined : stale.hasOtherSelectors) return []
+  return listRun(subject, url).filter(
+    (policy) =>
+      selectsByLabels(policy) &&
+      (share?.includes(policy.name) ?? true) &&
+      selectorKey(policy.matchConstraints.namespaceSelector) !== stale.selector,
+  )
+}
+
+function listUnordered(subject: Subject, url: StaleUrl): CompiledPolicy[] {
+  const share = isMutatingScope(url.scope) ? findOwnShare(subject, url) : undefined
+  if (share === undefined) return []
+  return listRun(subject, url).filter(({ name, isReinvoked }) =>
+    share.includes(name) ? share.isReinvoked && !isReinvoked : share.mayHaveLost,
+  )
+}
+
+function findOwnShare({ deployment, cluster, hash }: Subject, url: StaleUrl) {
+  const { names } = getClusterPolicies(deployment, cluster, hash)
+  return findShare(url, [...names[url.scope]], hash)
+}
+
+/** Validate evaluates a new image policy on any route, but only the route of image policies pins. */
+function listUnpinned(
+  subject: Subject,
+  applied: readonly JsonObject[],
+  stale: readonly StaleUrl[],
+) {
+  const validating = stale.find(({ scope }) => !isMutatingScope(scope))
+  const pins = listUrls(applied).some(
+    ({ phase, scope }) => phase === 'mutate' && !isMutatingScope(scope),
+  )
+  if (validating === undefined || pins) return []
+  return listRun(subject, validating).filter(
+    (policy) => isImagePolicy(policy) && policy.mutateDigest && policy.verifyDigest,
+  )
+}

@@ -1,0 +1,54 @@
+import { counted } from '#shared/numbers.ts'
+import { policyKey } from '#shared/policy/types.ts'
+import { isLimited } from '#shared/tools/fleet/inspect/check/ask.ts'
+import { listFindings } from '#shared/tools/fleet/inspect/check/findings.ts'
+import { isRunning } from '#shared/tools/fleet/inspect/check/question.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
+import type { ClusterAnswers } from './sample.ts'
+
+/** Says how much the new version was asked, and how many workloads of the `changed` clusters were compared. */
+export function summarize(
+  clusters: readonly ClusterAnswers[],
+  workloads: ReadonlyMap<string, number>,
+  changed: number,
+): string {
+  const tried = clusters
+    .flatMap(({ subject, sample, answers }) => listFindings(subject, sample, answers))
+    .filter(({ state }) => state !== 'not-tried')
+  const countTried = (...types: string[]) =>
+    new Set(
+      tried.filter(({ type }) => types.includes(type)).map((each) => each.registry ?? each.id),
+    ).size
+  const pods = clusters.flatMap(({ answers }) =>
+    answers.filter((each) => isRunning(each.pod) && !isLimited(each)),
+  )
+  const read = clusters.filter(({ unreadPods }) => unreadPods === undefined)
+  const parts = [
+    counted(countTried('key', 'seal'), 'key'),
+    counted(countTried('secret'), 'stored secret'),
+    counted(countTried('registry'), 'registry', 'registries'),
+  ]
+  const total = [...workloads.values()].reduce((sum, count) => sum + count, 0)
+  const compared =
+    changed === 0
+      ? 'Nothing that it changes can deny more.'
+      : `Compared ${counted(total, 'workload')} in ${workloads.size} of ${counted(changed, 'cluster')}.`
+  return `Checked the new version: ${parts.join(', ')}, and ${counted(pods.length, 'running Pod')} from ${read.length} of ${counted(clusters.length, 'cluster')}. ${compared}`
+}
+
+/** Names what the check could not look at. */
+export function listUntried(clusters: readonly ClusterAnswers[]): string[] {
+  const notes = clusters.flatMap(({ subject: { cluster }, sample, unreadPods, answers }) => {
+    const reasons =
+      unreadPods === undefined
+        ? sample.idle.map(
+            (each) => `policy ${policyKey(each)} covers no image that was seen to run`,
+          )
+        : [`no running image was tried: ${unreadPods}`]
+    if (answers.some(isLimited)) reasons.push('the functions were too busy for some of the checks')
+    return reasons.map((reason) => ({ cluster: cluster.name, reason }))
+  })
+  return groupsOf(notes, ({ reason }) => reason).map(
+    (same) => `${same.map(({ cluster }) => cluster).join(', ')}: ${same[0].reason}`,
+  )
+}

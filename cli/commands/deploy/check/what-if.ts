@@ -1,0 +1,55 @@
+import pLimit from 'p-limit'
+import { refuseInterrupted } from '#cli/common/errors.ts'
+import { createAuditPorts } from '#cli/common/local/audit-ports.ts'
+import { openWhatIf } from '#functions/fleet/audit.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import { once } from '#shared/lazy.ts'
+import { matchesPodCreation } from '#shared/policy/match.ts'
+import { type CompiledPolicy, isImagePolicy, policyId } from '#shared/policy/types.ts'
+import { CONCURRENT_CLUSTERS } from '#shared/tools/fleet/audit/fleet.ts'
+import type { NewPods } from '#shared/tools/fleet/audit/new-pods.ts'
+import { needsJobs } from '#shared/tools/fleet/audit/templates/pods.ts'
+import { listNeeds } from '#shared/tools/fleet/needs.ts'
+import type { Job } from '../job.ts'
+import type { ReadCluster } from './clusters.ts'
+
+/** Returns the function that runs the what-if of the new files in a cluster, once. It never rejects. */
+export function createWhatIf({ io }: Job, deployment: Deployment) {
+  const needed = new Set(deployment.policies.filter(canStopPods).map(policyId))
+  const policies = deployment.policies.filter((each) => needed.has(policyId(each)))
+  const open = once(async () => {
+    const [cluster] = deployment.config.clusters
+    if (cluster === undefined) throw new TypeError('a config has a cluster')
+    const { platform, live } = await createAuditPorts(io, deployment, cluster)
+    return openWhatIf(
+      { config: deployment.config, policies },
+      { platform, live, signal: io.signal },
+    )
+  })
+  const limit = pLimit(CONCURRENT_CLUSTERS)
+  const results = new Map<ReadCluster, Promise<NewPods>>()
+  const run = async ({ subject: { cluster }, client, unreadPods = '' }: ReadCluster) => {
+    if (client === undefined) return { pods: [], gaps: [unreadPods] }
+    if (policies.length === 0) return { pods: [], gaps: [] }
+    try {
+      return await (await open())({ cluster, connect: async () => client })
+    } catch (thrown) {
+      return { pods: [], gaps: [toAdmissionError(thrown, 'listing its workloads').message] }
+    }
+  }
+  return async (read: ReadCluster): Promise<NewPods> => {
+    const result = results.get(read) ?? limit(run, read)
+    results.set(read, result)
+    await result
+    refuseInterrupted(io.signal)
+    return result
+  }
+}
+
+/** A CronJob gets its Pod through a Job. */
+function canStopPods(policy: CompiledPolicy): boolean {
+  if (policy.autogen !== undefined) return false
+  if (matchesPodCreation(policy.matchConstraints)) return true
+  return !isImagePolicy(policy) && listNeeds([policy]).some(needsJobs)
+}

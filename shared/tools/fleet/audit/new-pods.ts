@@ -1,0 +1,205 @@
+import { findController, type Owner } from '../../../admission/owner.ts'
+import { toImageReviewCluster } from '../../../deployment/image-review-policies.ts'
+import { objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
+import { isJsonEqual, type JsonObject } from '../../../json.ts'
+import type { Labels } from '../../../policy/selector.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
+import { getAnnotation } from '../../../seal/annotation.ts'
+import { AttestorTally } from './attestors.ts'
+import {
+  type AuditRun,
+  type ClusterOptions,
+  evaluatePods,
+  evaluateTemplates,
+  startRun,
+} from './cluster.ts'
+import { type AuditTarget, openSource } from './fleet.ts'
+import { type Listing, listCluster } from './listing.ts'
+import { createPlanner } from './plans.ts'
+import { dropDebugContainers, getRunningReference, readPod, toCreateRequest } from './pod.ts'
+import type { ListedPod } from './pod-groups.ts'
+import type { PodFinding } from './report.ts'
+import { formatResource, type ObjectSource, WORKLOAD_RESOURCES } from './resources.ts'
+import { listRestartImages } from './restart.ts'
+import { createPodMutator } from './templates/mutations.ts'
+import { ignoreBackground } from './what-if.ts'
+
+/** A Pod that a cluster may be asked to admit, and what the what-if has found about it. */
+export interface NewPod {
+  /** The top owner, or the Pod itself. */
+  owner: Owner
+  namespace: { name: string; labels: Labels }
+  /** As the MutatingPolicies make it. */
+  object: JsonObject
+  /** It is made from a template, and is not the copy of a running Pod. */
+  isTemplate: boolean
+  /** What other MutatingPolicies may make of the same template: itself, and a Pod that runs. */
+  alternatives: { written?: JsonObject; running?: JsonObject }
+  findings: readonly PodFinding[]
+  /** About the Job that a CronJob has to create first. */
+  jobFindings: readonly PodFinding[]
+  /** The keys of the image policies that have passed it. */
+  passed: readonly string[]
+  /** The same object for all Pods, in any cluster, that the image policies cannot tell apart. */
+  verdict: object
+}
+
+export interface NewPods {
+  pods: NewPod[]
+  /** Why some workloads could not be listed. */
+  gaps: string[]
+}
+
+export type NewPodOptions = Omit<ClusterOptions, 'getPlan' | 'tally'>
+
+/**
+ * Returns the function that runs the what-if of these policies in one cluster, and gives its result
+ * for each Pod that runs or that a template would make. That function throws if Pods cannot be listed.
+ */
+export function createNewPodLister(
+  policies: readonly CompiledPolicy[],
+  ports: NewPodOptions,
+): (target: AuditTarget) => Promise<NewPods> {
+  // No policy counts as being in force, since only the serving functions know theirs.
+  const getPlan = createPlanner(policies.map(ignoreBackground), [])
+  const options = { ...ports, getPlan, tally: new AttestorTally() }
+  return async (target) => {
+    const { cluster } = target
+    const { source, findStored } = keepPods(await openSource(target))
+    const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
+    const listing = await listCluster({ ...cluster, reviewed }, source, options)
+    const run = await startRun(listing, options)
+    const running = await listRunning(listing, run, findStored)
+    const templates = await listTemplates(listing, run, findStored)
+    const resources = WORKLOAD_RESOURCES.map((each) => formatResource(each.group, each.resource))
+    const gaps = listing.contents.unlisted.filter(
+      ({ type, resource }) => type === 'unknown' && resources.includes(resource),
+    )
+    return { pods: [...templates, ...running], gaps: gaps.map(({ message }) => message) }
+  }
+}
+
+type FindStored = (pod: Pick<ListedPod, 'namespace' | 'name'>) => JsonObject | undefined
+
+/**
+ * Keeps one Pod for each controller and set of images. The audit keeps only one of all the Pods that
+ * its policies cannot tell apart, and the policies in force may treat those differently.
+ */
+function keepPods(given: ObjectSource): { source: ObjectSource; findStored: FindStored } {
+  const byContent = new Map<string, JsonObject>()
+  const byName = new Map<string, JsonObject>()
+  const keepPod = (stored: JsonObject) => {
+    const pod = readPod(stored)
+    // A kubelet runs a static Pod whether or not its mirror is admitted.
+    if (pod === undefined || getAnnotation(stored, 'kubernetes.io/config.mirror')) return
+    const { name, namespace, containers } = pod
+    const owner = findController(stored) ?? name
+    const key = JSON.stringify([namespace, owner, containers.map(getRunningReference)])
+    if (!byContent.has(key)) byContent.set(key, stored)
+    byName.set(`${namespace}/${name}`, byContent.get(key) ?? stored)
+  }
+  const list: ObjectSource['list'] = (kind, keep) =>
+    given.list(kind, (object) => {
+      if (kind === 'Pod') keepPod(object)
+      return keep(object)
+    })
+  return {
+    source: { ...given, list },
+    findStored: ({ namespace, name }) => byName.get(`${namespace}/${name}`),
+  }
+}
+
+/** Each running Pod with the digests that it runs, and as it would be created again if that differs. */
+async function listRunning(listing: Listing, run: AuditRun, findStored: FindStored) {
+  const { contents, shared } = listing
+  const mutate = createPodMutator(shared.mutations, shared, run.ports)
+  const withTemplates = new Set(contents.templates.map((each) => getKey(each)))
+  const evaluated = await evaluatePods(contents, run)
+  const lists = evaluated.map(async (each): Promise<NewPod[]> => {
+    const stored = findStored(each)
+    if (stored === undefined || stringAt(stored, 'metadata', 'name') !== each.name) return []
+    const { owner, group, verdict, validated } = each
+    const findings = [...verdict.findings, ...(validated?.findings ?? [])]
+    const common = {
+      ...{ owner, namespace: getNamespace(listing, each.namespace), isTemplate: false },
+      ...{ alternatives: {}, jobFindings: [], passed: verdict.passed, verdict },
+    }
+    const [running, restarted] = [toCreated(stored), toCreated(stored, group)]
+    if (isJsonEqual(running, restarted) && (!mutate || withTemplates.has(getKey(each))))
+      return [{ ...common, object: running, findings }]
+    const isAboutRestart = ({ type }: PodFinding) => type === 'cannot-restart'
+    const pods: NewPod[] = [
+      { ...common, object: running, findings: findings.filter((found) => !isAboutRestart(found)) },
+      { ...common, object: restarted, findings: findings.map(doubtIfAboutDigest) },
+    ]
+    // An operator's Pod has no template that the audit could read, so the Pod itself is mutated.
+    if (!mutate || withTemplates.has(getKey(each)) || !findController(stored)) return pods
+    const { pod: object, verdict: mutated } = await mutate({ pod: restarted }, owner.kind)
+    const found = object === restarted ? mutated.findings : [...mutated.findings, NOT_EVALUATED]
+    const alternatives = { running: restarted }
+    return [...pods, { ...common, object, alternatives, findings: found, verdict: mutated }]
+  })
+  return (await Promise.all(lists)).flat()
+}
+
+const NOT_EVALUATED: PodFinding = {
+  type: 'unknown',
+  message: 'the MutatingPolicies change the Pod',
+  images: [],
+  reasons: [],
+}
+
+/** A finding about the digest that runs may not hold for the one that its tag has now. */
+function doubtIfAboutDigest(finding: PodFinding): PodFinding {
+  return finding.type === 'fail' && !finding.policyKind ? { ...finding, type: 'unknown' } : finding
+}
+
+async function listTemplates(listing: Listing, run: AuditRun, findStored: FindStored) {
+  const evaluated = await evaluateTemplates(listing.contents.templates, run)
+  return evaluated.flatMap(({ template, verdict, validated, next }): NewPod[] => {
+    // Without `next`, a running Pod that has passed is exactly what the template makes.
+    if (next === undefined) return []
+    const { owner, namespace, sample } = template
+    const stored = sample && findStored(sample)
+    const listFindings = (kind: string) =>
+      validated.flatMap((each) => (each.kind === kind ? each.verdict.findings : []))
+    return [
+      {
+        owner,
+        namespace: getNamespace(listing, namespace),
+        object: next.pod,
+        isTemplate: true,
+        alternatives: { written: next.current, ...(stored && { running: toCreated(stored) }) },
+        findings: [...verdict.findings, ...listFindings('Pod')],
+        jobFindings: listFindings('Job'),
+        passed: verdict.passed,
+        verdict,
+      },
+    ]
+  })
+}
+
+/** The stored Pod as it is sent to a webhook: with the digests that it runs, or as its replacement. */
+function toCreated(stored: JsonObject, replacement?: ListedPod['group']): JsonObject {
+  const read = readPod(stored)
+  if (read === undefined) return stored
+  const pod = dropDebugContainers(read)
+  const images = replacement
+    ? listRestartImages(pod, replacement)
+    : pod.containers.map(getRunningReference)
+  return objectAt(toCreateRequest(pod, images).object)
+}
+
+function getNamespace({ contents }: Listing, name: string): NewPod['namespace'] {
+  return { name, labels: contents.namespaces.getLastingLabels(name) ?? {} }
+}
+
+function getKey({ namespace, owner }: { namespace: string; owner: Owner }): string {
+  return `${namespace}/${owner.kind}/${owner.name}`
+}
+
+export function listImages({ object }: Pick<NewPod, 'object'>): string[] {
+  return ['containers', 'initContainers']
+    .flatMap((list) => objectsAt(object, 'spec', list))
+    .map((container) => stringAt(container, 'image'))
+}
