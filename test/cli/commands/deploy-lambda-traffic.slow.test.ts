@@ -203,7 +203,8 @@ describe('Terraform, when a stopped deployment from another folder has published
   async function prepare() {
     const opened = await openDeployed('terraform', { rights: ['new key'] }, OLD_KEY)
     const other = await opened.checkOut()
-    await other.edit('theirs', { key: 'other', rights: ['their key'] })
+    const outcomes = { key: { secrets: [{ id: 'a', env: 'UNSET' }] } }
+    await other.edit('theirs', { config: { outcomes }, rights: ['their key'] })
     const deployOther = once(async () => expect(await other.deploy()).toMatchObject({ code: 1 }))
     return { ...opened, deployOther }
   }
