@@ -2,7 +2,13 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { stringAt } from '../../../json/fields.ts'
 import { type CompiledPolicy, isImagePolicy, policyId, policyKeys } from '../../../policy/types.ts'
 import { explainForbiddenNamespace } from '../../webhook/platforms.ts'
-import { askForChecks, isLimited, type PodAnswer, type SendPod } from '../inspect/check/ask.ts'
+import {
+  type AskOptions,
+  askForChecks,
+  isLimited,
+  type PodAnswer,
+  type SendPod,
+} from '../inspect/check/ask.ts'
 import { type CheckFinding, listFindings } from '../inspect/check/findings.ts'
 import { describeFindings } from '../inspect/check/problems.ts'
 import type { Sample } from '../inspect/check/sample.ts'
@@ -18,7 +24,20 @@ export async function askForVerdicts(
   sample: Sample,
   outcomes: readonly DryRunOutcome[],
 ): Promise<Pick<ClusterStatus, 'checks' | 'problems'>> {
-  const { client, cluster } = subject
+  const answers = await askForChecks(subject, sample, createAskOptions(subject, outcomes))
+  const findings = listFindings(subject, sample, answers)
+  const context = { subject, sample, answers, findings, outcomes }
+  return {
+    checks: findings.map(({ id: _id, evidence: _evidence, isLimited: _limited, ...rest }) => rest),
+    problems: [...describeFindings(findings, subject), ...noteUntried(context)],
+  }
+}
+
+/** Returns the options with which questions go through the cluster's API server. */
+export function createAskOptions(
+  { client, cluster }: Subject & { client: KubeClient },
+  outcomes: readonly DryRunOutcome[],
+): AskOptions & Required<Pick<AskOptions, 'isOwn'>> {
   const send: SendPod = async (pod) => {
     const namespace = stringAt(pod, 'metadata', 'namespace')
     if (explainForbiddenNamespace(cluster.platform, namespace))
@@ -26,18 +45,11 @@ export async function askForVerdicts(
     const { warnings, refusal } = await createAsDryRun(pod, client)
     return { allowed: refusal === undefined, message: refusal ?? '', warnings }
   }
-  // The last group is called last, so a Pod that has reached it has passed everything else.
-  const answered = outcomes.filter(({ result }) => result === 'answered')
-  const answers = await askForChecks(subject, sample, {
+  return {
     send,
     isOwn: (hash) => outcomes.some(({ group }) => group.isOwnReport(hash)),
-    fallback: answered.at(-1)?.namespace,
-  })
-  const findings = listFindings(subject, sample, answers)
-  const context = { subject, sample, answers, findings, hasAnswered: answered.length > 0 }
-  return {
-    checks: findings.map(({ id: _id, evidence: _evidence, isLimited: _limited, ...rest }) => rest),
-    problems: [...describeFindings(findings, subject), ...noteUntried(context)],
+    // The last group is called last, so a Pod that has reached it has passed everything else.
+    fallback: outcomes.findLast(({ result }) => result === 'answered')?.namespace,
   }
 }
 
@@ -46,12 +58,12 @@ interface Asked {
   sample: Sample
   answers: readonly PodAnswer[]
   findings: readonly CheckFinding[]
-  /** The functions have answered the ordinary dry-run Pod. */
-  hasAnswered: boolean
+  /** What came of the ordinary dry-run Pod. */
+  outcomes: readonly DryRunOutcome[]
 }
 
 /** Names the policies that were not tried, and why. */
-function noteUntried({ subject, sample, answers, findings, hasAnswered }: Asked): Problem[] {
+function noteUntried({ subject, sample, answers, findings, outcomes }: Asked): Problem[] {
   const policies = listPodPolicies(subject)
   const describe = (why: string, some: readonly CompiledPolicy[], fix?: string) =>
     some.length === 0
@@ -59,10 +71,13 @@ function noteUntried({ subject, sample, answers, findings, hasAnswered }: Asked)
       : [note('policy-not-tried', `${why}: ${policyKeys(some).join(', ')}`, fix)]
   const rbac = `countersign rbac --cluster ${subject.cluster.name} --for sync audit`
   const results = answers.flatMap((each) => each.results)
+  // Functions that report their build also answer checks.
+  const isOld = ({ result, reports }: DryRunOutcome) =>
+    result === 'answered' && reports.every(({ build }) => build === undefined)
   if (results.length === 0)
-    return hasAnswered
+    return outcomes.some(isOld)
       ? describe('the functions are too old to try their keys and these policies', policies, DEPLOY)
-      : describe('no dry-run Pod was answered, so these policies were not tried', policies)
+      : describe('no check reached the functions, so these policies were not tried', policies)
   if (answers.some(isLimited))
     return describe(
       'the functions have had too many checks, so these policies were not tried in full',
@@ -71,7 +86,7 @@ function noteUntried({ subject, sample, answers, findings, hasAnswered }: Asked)
     )
   if (sample.seen === 'none')
     return describe(
-      'this login could not list Pods, so these policies were not tried on running images',
+      'this login could not list Pods, so it is not known which running images these policies cover and pass',
       policies.filter(isImagePolicy),
       `use a login that may, such as that of \`${rbac}\``,
     )

@@ -75,10 +75,7 @@ export async function askForChecks(
       if (pod === undefined || (!wanted.has(pod) && left-- <= 0)) continue
       // No Pod is asked about twice, so its answer has to serve every group that has it.
       const sharing = groups.filter(({ pods }) => pods.includes(pod))
-      wanted.set(
-        pod,
-        sharing.map(({ policy }) => policy),
-      )
+      wanted.set(pod, [...new Set(sharing.map(({ policy }) => policy))])
     }
     await askAll(wanted)
     wanted = new Map()
@@ -93,7 +90,7 @@ function listTestPods(
 ): Map<AskedPod, string[]> {
   const distinct = new Map<string, [AskedPod, string[]]>()
   for (const policy of selectPolicies(deployment, cluster, hash).filter((each) => !each.autogen)) {
-    const pod = createTestPod(policy, namespaces)
+    const pod = createTestPod(policy, namespaces, cluster)
     const key = stringifyJson([pod.object, pod.namespace.labels])
     const entry = distinct.get(key) ?? [pod, []]
     entry[1].push(policyId(policy))

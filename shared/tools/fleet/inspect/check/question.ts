@@ -1,9 +1,11 @@
 import type { CheckQuestion } from '../../../../admission/dry-run/checks.ts'
 import { CHECK_ANNOTATION, DRY_RUN_POD } from '../../../../admission/dry-run/pod.ts'
+import type { ClusterConfig } from '../../../../deployment/config.ts'
 import { objectsAt, withMetadata } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../../../json.ts'
 import { labelsIn, matchesLabels, NAMESPACE_NAME_LABEL } from '../../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
+import { mergeSelectors } from '../../../webhook/selectors.ts'
 import { chooseLabels, type Namespace } from '../dry-run/namespaces.ts'
 import { createDryRunPod, DRY_RUN_IMAGE } from '../dry-run/pod.ts'
 import type { SampledPod } from './sampled-pod.ts'
@@ -16,10 +18,11 @@ export function isRunning(pod: AskedPod): boolean {
   return pod.workload !== undefined
 }
 
-/** The test Pod that a policy selects, in the first of these namespaces, or else in a made-up one. */
+/** The test Pod that a policy and the cluster's webhooks select, in the first of these namespaces, or else in a made-up one. */
 export function createTestPod(
   { namespace: own, matchConstraints }: CompiledPolicy,
   namespaces: readonly Namespace[],
+  { webhooks }: ClusterConfig,
 ): AskedPod {
   const { namespaceSelector = {}, objectSelector = {} } = matchConstraints
   const chosen = chooseLabels(namespaceSelector)
@@ -27,7 +30,10 @@ export function createTestPod(
   const namespace = namespaces.find(
     (each) => (own ?? each.name) === each.name && matchesLabels(namespaceSelector, each.labels),
   ) ?? { name, labels: { ...chosen, [NAMESPACE_NAME_LABEL]: name } }
-  const labels = { app: DRY_RUN_POD, ...chooseLabels(objectSelector) }
+  const labels = {
+    app: DRY_RUN_POD,
+    ...chooseLabels(mergeSelectors(objectSelector, webhooks?.objectSelector) ?? {}),
+  }
   const object = withUsualFields(createDryRunPod(namespace.name, labels))
   return { name: `${namespace.name}/${DRY_RUN_POD}`, namespace, object, images: [DRY_RUN_IMAGE] }
 }
