@@ -1,5 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { parse } from 'yaml'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { listCommands } from '#cli/common/status/commands.ts'
@@ -8,11 +9,13 @@ import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { readStatus } from '#shared/tools/fleet/status/status.ts'
+import { getStatusLabel, type StatusLabel } from '#shared/tools/fleet/status/table.ts'
+import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import type { Outage } from './parts/functions.ts'
-import { pod, workload } from './parts/objects.ts'
+import { ownedBy, pod, workload } from './parts/objects.ts'
 import { exception, trusting } from './parts/policies.ts'
 import { MISSING } from './parts/programs.ts'
 import { ADMISSION, type Files, type Fleet, startFleet, TOKENS } from './parts/sync.ts'
@@ -68,6 +71,8 @@ interface Break {
   row?: Partial<ClusterStatus>
   /** The command in the first problem's advice fixes it. */
   isFixed?: true
+  /** The word in the table, if it is not that of `status`. */
+  label?: StatusLabel
 }
 
 const BREAKS: Break[] = [
@@ -107,6 +112,7 @@ const BREAKS: Break[] = [
     code: 1,
     problems: ['fail paused'],
     row: { webhooks: 'paused' },
+    label: 'differs',
     isFixed: true,
   },
   {
@@ -122,6 +128,7 @@ const BREAKS: Break[] = [
     change: () => fleet.write({ one: { tokens: [hashOf(TOKENS.rotated)] } }),
     code: 1,
     problems: ['fail token', 'fail other-config'],
+    label: 'differs',
   },
   {
     name: 'a replaced sealing key that is not deployed',
@@ -129,6 +136,7 @@ const BREAKS: Break[] = [
       fleet.write({ config: { outcomes: { key: { secrets: [{ id: '2', env: 'NEXT' }] } } } }),
     code: 1,
     problems: ['fail other-config'],
+    label: 'differs',
   },
   {
     name: 'a validate function that is down',
@@ -152,6 +160,7 @@ const BREAKS: Break[] = [
     },
     code: 1,
     problems: ['fail other-policies'],
+    label: 'differs',
     row: { webhooks: 'current', dryRun: 'answered' },
   },
   {
@@ -159,6 +168,7 @@ const BREAKS: Break[] = [
     synced: { one: { mode: 'audit' } },
     code: 1,
     problems: ['fail other-mode', 'note audit-only'],
+    label: 'differs',
   },
   {
     name: 'the functions of 0.3.0',
@@ -197,6 +207,7 @@ const BREAKS: Break[] = [
     change: () => fleet.write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) } }),
     code: 1,
     problems: ['note token', 'fail other-config'],
+    label: 'differs',
   },
   {
     name: 'a namespace that a platform leaves out',
@@ -315,9 +326,10 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       const look = async () => {
         const found = await status()
         advice = found.problems[0]?.fix
-        return { ...found, problems: listProblems(found) }
+        return { ...found, problems: listProblems(found), label: getStatusLabel(found) }
       }
-      const expected = { code: row.code, problems: row.problems, ...row.row }
+      const { label = ['protected', 'not-protected', 'unknown'][row.code] } = row
+      const expected = { code: row.code, label, problems: row.problems, ...row.row }
       // An API server needs a moment to see a change of its webhooks.
       await fleet.functions.while(row.outage ?? {}, () => expect.poll(look).toMatchObject(expected))
       if (!row.isFixed) return
@@ -354,7 +366,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     })
   })
 
-  test('notes a policy that judges nothing, and an ended exception while its Pod runs', async () => {
+  test('notes a policy that covers nothing, and an ended exception while its Pod runs', async () => {
     const { one, images } = fleet
     const ended = (name: string, image: string) =>
       exception(name, { images: [image], expiresAt: '2020-01-01T00:00:00Z' })
@@ -381,12 +393,12 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       const said = problems.filter(({ type }) => /^(unused|exception)-/.test(type))
       return [code, ...said.map(({ message }) => message)]
     }
-    const unused = (pods: string) =>
-      `policy mistyped judges nothing in the ${pods} that the webhooks cover`
+    const unused = (workloads: string) =>
+      `policy mistyped covers nothing in the ${workloads} that the webhooks get`
     expect(await Promise.all([look(), look('sync')])).toEqual([
       [
         0,
-        unused('2 running Pods'),
+        unused('2 workloads'),
         'exception default/needed ended at 2020-01-01T00:00:00.000Z, so it no longer exempts the running Pod default/legacy',
       ],
       [
@@ -396,7 +408,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       ],
     ])
     await one.send('DELETE', `${RUNNING}/legacy`)
-    expect(await look()).toEqual([0, unused('1 running Pod')])
+    expect(await look()).toEqual([0, unused('1 workload')])
   })
 
   test(
@@ -448,7 +460,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       ['unknown functions-too-old'],
     ],
   ])(
-    'judges static webhooks whose functions %s by the Pod alone',
+    'tests static webhooks whose functions %s by the Pod alone',
     async (_, outage, expected, problems) => {
       const { deployment } = await loadDeployment(
         `${workspace.folder}/countersign.yaml`,
@@ -574,6 +586,82 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     expect(page).toMatch(
       /<main class="report">\s*<section class="card" id="status">.*?>one<.*?>missing<.*?>two<.*?>protected</s,
     )
+  })
+
+  test('is quiet about the project of init, and names the mistakes that leave it open or stop it', async () => {
+    const { one, registry, images } = fleet
+    succeeded(await shell('countersign init fresh --local-key'))
+    const read = (file: string) => readFileSync(`${workspace.folder}/${file}`, 'utf8')
+    const { pin, staleWebhooks, trialUntilDeny } = parse(read('fresh/countersign.yaml'))
+    const config = { pin, staleWebhooks, trialUntilDeny }
+    const starter = (action: string) => {
+      const policy = parse(read('fresh/policies/signed-images.yaml'))
+      policy.spec.validationActions = [action]
+      policy.spec.attestors[0].cosign.key.data = read('team.pub')
+      return policy
+    }
+    const through = (path: string) => {
+      const policy = rewriting('origin.example/', `${registry.host}/${path}`)
+      return {
+        ...policy,
+        spec: { ...policy.spec, autogen: { podControllers: { controllers: [] } } },
+      }
+    }
+    const release = async (policies: object[], webhooks = {}) => {
+      await deploy({ policies, config, webhooks })
+      await install({ policies, config, webhooks })
+    }
+    const look = async () => {
+      const found = await status(`--cluster one --kubeconfig ${writeLogin(fleet)}`)
+      const { denying, images: all } = found.coverage ?? {}
+      const said = found.problems.filter(({ type }) => type !== 'certificate')
+      const row = `${found.code} ${getStatusLabel(found)}${all ? ` ${denying} of ${all}` : ''}`
+      return [row, ...said.map(({ type }) => type)]
+    }
+    const create = async (path: string, object: object) => {
+      const created = JSON.parse(await one.api('POST', path, object))
+      onTestFinished(
+        async () => void (await one.send('DELETE', `${path}/${created.metadata.name}`)),
+      )
+      return created
+    }
+    onTestFinished(() => deploy())
+    await create('/api/v1/namespaces/kube-system/pods', pod('registry.k8s.invalid/coredns:1'))
+    await release([starter('Audit')])
+    expect(await look()).toEqual(['0 audit-only', 'audit-only', 'failing-open'])
+
+    const enforcing = [starter('Deny'), through('')]
+    await release(enforcing)
+    expect(await look()).toEqual(['0 protected'])
+    const written = 'origin.example/signed:1'
+    const set = workload('ReplicaSet', written)
+    // The workload is older than the webhooks, so its template names the origin.
+    await one.clear()
+    await expect.poll(async () => (await one.verdicts()).unsigned).toBe('admitted')
+    const owner = await create('/apis/apps/v1/namespaces/default/replicasets', set)
+    await install({ policies: enforcing, config })
+    const running = await create(RUNNING, pod(written, { name: 'web-1', ...ownedBy(owner) }))
+    expect(running.spec.containers[0].image).toBe(images.signed.pinned)
+    expect(await look()).toEqual(['0 protected 1 of 1'])
+
+    const mistyped = [starter('Deny'), through('cahce/')]
+    fleet.write({ policies: mistyped, config })
+    expect(await look()).toEqual(['1 differs', 'webhooks-drifted', 'other-policies'])
+    await release(mistyped)
+    expect(await look()).toEqual(['1 not-protected 1 of 1', 'rewrite-fails'])
+    const next = await one.send('POST', `${RUNNING}?dryRun=All`, pod(written, { name: 'next' }))
+    expect(next.text).toMatch(/denied the request.*cahce/)
+
+    const term = { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['default'] }
+    await release([starter('Deny')], { namespaceSelector: { matchExpressions: [term] } })
+    expect(await look()).toEqual(['0 covers-nothing 0 of 1', 'unused-selector', 'excluded-images'])
+    const objectSelector = { matchExpressions: [{ key: 'verify', operator: 'Exists' }] }
+    await release([starter('Deny')], { objectSelector })
+    expect(await look()).toEqual(['0 covers-nothing 0 of 1', 'unused-selector'])
+    const policyRefs = [{ kind: 'ImageValidatingPolicy', name: 'signed-images' }]
+    await release([starter('Deny'), exception('all', { policyRefs })])
+    expect(await look()).toEqual(['0 covers-nothing 0 of 1', 'exception-too-wide'])
+    expect((await one.verdicts()).unsigned).toBe('admitted')
   })
 
   // This comes last, because it leaves Pods, quotas and other functions behind.

@@ -55,9 +55,13 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
 const HELP = `
 For all clusters at once, status compares the webhooks with the files, looks for break-glass
 namespaces, and creates a Pod as a dry run. The functions answer that Pod through the cluster's API
-server, and say which version, policies and mode they run. A cluster with static webhooks is judged
-by the Pod alone. Further dry runs have the functions try their keys, and judge a sample of the
-running Pods without their caches. Status writes nothing and needs no token.
+server, and say which version, policies and mode they run. Static webhooks are tested by the Pod
+alone. Further dry runs have the functions try their keys, and verify a sample of the running Pods,
+as the MutatingPolicies would make them now. Status writes nothing and needs no token.
+
+The table says how many of the running images a denying policy covers. A cluster that is as the
+files say but denies no image is audit-only or covers-nothing. One that denies unsigned images but
+is not as the files say differs.
 
 For a cluster with replacements, status also says until when its list of verified Pods holds, and
 which policies would stop those Pods during an outage.

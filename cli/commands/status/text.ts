@@ -1,15 +1,23 @@
 import type { Io } from '#cli/common/io.ts'
-import { counted } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
 import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
-import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
-import { listStatusCells, listStatusColumns } from '#shared/tools/fleet/status/table.ts'
+import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
+import {
+  getStatusLabel,
+  listStatusCells,
+  listStatusColumns,
+  type StatusLabel,
+  summarizeStatus,
+} from '#shared/tools/fleet/status/table.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
 
-const STATUS_STYLES: Readonly<Record<ClusterStatus['status'], Style>> = {
+const STATUS_STYLES: Readonly<Record<StatusLabel, Style>> = {
   protected: 'green',
+  differs: 'yellow',
+  'audit-only': 'yellow',
+  'covers-nothing': 'yellow',
   'not-protected': 'red',
   unknown: 'magenta',
 }
@@ -32,7 +40,7 @@ export function renderText({ clusters }: StatusReport, io: Io): string {
     const cells = listStatusCells(cluster)
     return columns.map((title, at) =>
       title === 'Status'
-        ? out.quote(STATUS_STYLES[cluster.status], cells[at] ?? '')
+        ? out.quote(STATUS_STYLES[getStatusLabel(cluster)], cells[at] ?? '')
         : printable(cells[at] ?? ''),
     )
   })
@@ -50,16 +58,6 @@ export function renderText({ clusters }: StatusReport, io: Io): string {
     }
   }
   out.gap()
-  out.line(['bold', summarize(clusters)])
+  out.line(['bold', summarizeStatus(clusters)])
   return `${table.join('\n')}\n\n${out}`
-}
-
-function summarize(clusters: readonly ClusterStatus[]): string {
-  const count = (status: ClusterStatus['status']) =>
-    clusters.filter((each) => each.status === status).length
-  const idle = clusters.filter(
-    ({ status, files }) => status === 'protected' && files.deny.length === 0,
-  ).length
-  const auditing = idle === 0 ? '' : ` (${idle} only auditing)`
-  return `${counted(clusters.length, 'cluster')}: ${count('protected')} protected as the files say${auditing}, ${count('not-protected')} not protected, ${count('unknown')} unknown`
 }

@@ -34,6 +34,11 @@ const WELL_KNOWN = new Map<string, readonly [plugin: string, workload: RegExp]>(
   ['vmware-system-csi', ['vSphere CSI', /^vsphere-csi-node$/]],
 ])
 
+/** True if a well-known network, DNS or storage plugin installs itself in this namespace. */
+export function isPluginNamespace(name: string): boolean {
+  return WELL_KNOWN.has(name)
+}
+
 /**
  * The namespaces of network, DNS and storage plugins that the safe selectors of this platform still
  * cover. Anybody can give a workload a plugin's name or volumes, so a plugin counts as well known

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
 import { sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
-import { noteCoverage } from '#shared/tools/fleet/status/coverage.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { podWith } from '#test/fakes/world.ts'
 import {
@@ -325,21 +324,5 @@ describe('what a check finds', () => {
     }
     expect(await sample(10)).toEqual(['all', 1, 5, 'shop/last', ['idle']])
     expect(await sample(3000)).toEqual(['some', 2, 5, 'shop/last', ['idle']])
-  })
-
-  test.each([
-    ['a selector that leaves only empty namespaces gets a note', 'shop', ['unused-policy']],
-    [
-      'a cluster that runs only Pods of Kubernetes gets no note on its selectors',
-      'kube-system',
-      [],
-    ],
-  ])('%s', async (_, namespace, types) => {
-    const selector = 'matchConstraints:\n    namespaceSelector: { matchLabels: { tier: prd } }'
-    const policies = [signed().replace('matchConstraints:', selector)]
-    const subject = { ...(await startFunctions(world, { policies })).subject, now: 0 }
-    const client = listing([running('web', images.signed, { namespace })])
-    const sample = await sampleRunningPods({ ...subject, client }, NAMESPACES)
-    expect(noteCoverage(subject, sample).map(({ type }) => type)).toEqual(types)
   })
 })

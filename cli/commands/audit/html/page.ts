@@ -12,6 +12,7 @@ import {
 } from '#shared/tools/fleet/audit/report.ts'
 import { describeWarnings } from '#shared/tools/fleet/audit/warnings.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
+import { getStatusLabel } from '#shared/tools/fleet/status/table.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import {
   renderFindingsPage,
@@ -70,8 +71,8 @@ function listStatuses({ exceptions }: AuditReport) {
 
 /** Under `--policies`, exit code 0 says only that the other policies break nothing more. */
 function getOutcome({ exitCode, isWhatIf }: AuditReport, status: StatusReport | undefined) {
-  if (exitCode === 0 && !isWhatIf && status?.exitCode)
-    return { title: 'No findings', tone: 'passed' }
+  const isOpen = status?.clusters.some((each) => getStatusLabel(each) !== 'protected')
+  if (exitCode === 0 && !isWhatIf && isOpen) return { title: 'No findings', tone: 'passed' }
   return isWhatIf && exitCode === 0 ? { title: 'Nothing new', tone: 'passed' } : OUTCOMES[exitCode]
 }
 

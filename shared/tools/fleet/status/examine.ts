@@ -5,7 +5,6 @@ import type { JsonObject } from '../../../json.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
-import { sampleRunningPods } from '../inspect/check/sample.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
 import { notePlatform, noteVersion } from '../inspect/cluster/platform.ts'
 import {
@@ -35,11 +34,10 @@ import type { TokenMask } from '../inspect/mask.ts'
 import { type Commands, fail, type Problem, unknown } from '../inspect/problems.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
-import { noteCoverage } from './coverage.ts'
 import { listSettingsProblems } from './differences.ts'
 import { judgeList, STATIC_SKIP_NOTHING } from './replacements.ts'
 import type { ClusterStatus, ListStatus } from './report.ts'
-import { askForVerdicts } from './verdicts.ts'
+import { examineRunningPods, type Known } from './running/examine.ts'
 import { judgeStaticWebhooks, judgeWebhooks } from './webhooks.ts'
 
 /** How long a direct call may take that only explains a failure, milliseconds. */
@@ -94,11 +92,12 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
   const breakGlass = listBreakGlass(namespaces, wanted)
   record({ breakGlass, problems: notLast ? [notLast] : [] })
   const ofBreakGlass = breakGlass.map((name) => describeBreakGlass(name, commands))
+  const known = { namespaces, wanted, stored: applied.all }
   if (applied.own.length === 0) {
     record({ problems: ofBreakGlass })
     const { fit, ...found } = await testStaticWebhooks(run, applied, wanted, namespaces)
     record(found)
-    return fit && record(await checkRunningPods(run, fit, namespaces))
+    return fit && record(await checkRunningPods(run, fit, { ...known, applied: wanted }))
   }
   const differences = compareObjects(applied, wanted, cluster)
   const { state, problems } = judgeWebhooks(applied, wanted, differences, commands)
@@ -111,7 +110,7 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
   const search = { ...run, cluster: cluster.name, namespaces, platform, image }
   const [later] = await Promise.all([
     noteLaterWebhooks(applied.all, search),
-    checkRunningPods(run, fit, namespaces).then(record),
+    checkRunningPods(run, fit, { ...known, applied: applied.own }).then(record),
   ])
   record({ problems: later })
 }
@@ -142,14 +141,12 @@ async function checkVerifiedList(run: Run, { own }: Applied): Promise<Findings> 
 async function checkRunningPods(
   run: Run,
   fit: DryRunFit,
-  namespaces: readonly Namespace[],
+  known: Omit<Known, 'outcomes'>,
 ): Promise<Findings> {
   const isPointless = ({ type }: Problem) =>
     type === 'functions-down' || type === 'functions-too-old' || type === 'other-cluster'
   if (fit.problems.some(isPointless)) return {}
-  const sample = await sampleRunningPods(run, namespaces)
-  const { checks, problems } = await askForVerdicts(run, sample, fit.outcomes)
-  return { checks, problems: [...problems, ...noteCoverage(run, sample)] }
+  return examineRunningPods(run, { ...known, outcomes: fit.outcomes })
 }
 
 /** Sends the dry-run Pod. If a webhook fails open, a direct call finds out why. */

@@ -16,6 +16,10 @@ export interface StatusReport {
 export interface ClusterStatus {
   name: string
   status: 'protected' | 'not-protected' | 'unknown'
+  /** What the cluster does about images, whether or not it is as the files say. */
+  enforcement: Enforcement
+  /** It is absent if no Pods could be read, or if the functions run other policies than the files. */
+  coverage?: Coverage
   webhooks: WebhooksState
   /** What came of the dry-run Pod. */
   dryRun: 'answered' | 'failed' | 'unknown'
@@ -36,6 +40,26 @@ export interface ClusterStatus {
   /** Only for a cluster that has `replacements`. */
   replacements?: ListStatus
   problems: Problem[]
+}
+
+/**
+ * - `denies`: an image policy denies, and it covers a running image unless none is known to run.
+ * - `audits`: the policies only audit or warn.
+ * - `covers-nothing`: policies deny, but no image policy among them covers a running image.
+ * - `unknown`: none of these could be shown.
+ */
+export type Enforcement = 'denies' | 'audits' | 'covers-nothing' | 'unknown'
+
+/** Counts distinct images, without those of the system namespaces that the webhooks leave out. */
+export interface Coverage {
+  /** The running images that status has looked at. */
+  images: number
+  /** Those that a denying image policy covers in each Pod that runs them. */
+  denying: number
+  /** Those that one covers in only some of their Pods. */
+  partly: number
+  /** The cluster has more Pods than were read. */
+  isSample: boolean
 }
 
 /** The list of verified Pods. The figures are absent if its role was not read. */

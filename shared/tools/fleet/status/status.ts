@@ -6,6 +6,7 @@ import { TokenMask } from '../inspect/mask.ts'
 import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
 import { examine, type Findings, type StatusOptions } from './examine.ts'
 import { judgeFiles, listActions, listEndingExceptions, noteRewrites } from './files.ts'
+import { noteGaps } from './gaps.ts'
 import { judgeObstacles } from './replacements.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
 
@@ -18,6 +19,7 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
   let result: ClusterStatus = {
     name: cluster.name,
     status: 'unknown',
+    enforcement: 'unknown',
     webhooks: 'unknown',
     dryRun: 'unknown',
     functions: [],
@@ -47,9 +49,11 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
   } catch (thrown) {
     record({ problems: [describeError(thrown, result, commands)] })
   }
-  const problems = [...result.problems, ...judgeFiles(result, policies, cluster, now)].map(
-    (problem) => ({ ...problem, message: mask.apply(problem.message) }),
-  )
+  const problems = [
+    ...result.problems,
+    ...judgeFiles(result, policies, cluster, now),
+    ...noteGaps(options),
+  ].map((problem) => ({ ...problem, message: mask.apply(problem.message) }))
   return { ...result, status: getStatus(problems), problems }
 }
 

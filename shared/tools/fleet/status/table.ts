@@ -1,5 +1,7 @@
+import { counted, numberText } from '../../../numbers.ts'
 import { differsIn } from '../inspect/functions/compare.ts'
 import { formatVersion } from '../inspect/functions/version.ts'
+import type { ProblemType } from '../inspect/problems.ts'
 import type { ClusterStatus } from './report.ts'
 
 const COLUMNS = [
@@ -11,8 +13,50 @@ const COLUMNS = [
   'Policies',
   'Deny',
   'Audit',
+  'Images covered',
   'Certificate',
 ] as const
+
+/** The word in the column `Status`. It tells apart clusters that have the same `status` in JSON. */
+export type StatusLabel = ClusterStatus['status'] | 'audit-only' | 'covers-nothing' | 'differs'
+
+/** These failures say only that the cluster or its functions are not as the files are. */
+const DIFFERENCES: readonly ProblemType[] = [
+  'webhooks-drifted',
+  'other-policies',
+  'other-mode',
+  'other-config',
+  'token',
+  'paused',
+]
+
+export function getStatusLabel({ status, enforcement, problems }: ClusterStatus): StatusLabel {
+  if (status === 'protected' && enforcement === 'audits') return 'audit-only'
+  if (status === 'protected' && enforcement === 'covers-nothing') return 'covers-nothing'
+  const onlyDiffers = problems.every(
+    ({ level, type }) => level === 'note' || (level === 'fail' && DIFFERENCES.includes(type)),
+  )
+  return status === 'not-protected' && enforcement === 'denies' && onlyDiffers ? 'differs' : status
+}
+
+/** How the summary calls the clusters of each label, and whether it also says that there are none. */
+const SUMMARY: readonly [StatusLabel, string, isAlwaysShown?: true][] = [
+  ['protected', 'protected as the files say', true],
+  ['differs', 'enforcing but not as the files say'],
+  ['audit-only', 'only auditing'],
+  ['covers-nothing', 'with no image covered'],
+  ['not-protected', 'not protected', true],
+  ['unknown', 'unknown', true],
+]
+
+export function summarizeStatus(clusters: readonly ClusterStatus[]): string {
+  const labels = clusters.map(getStatusLabel)
+  const parts = SUMMARY.flatMap(([label, text, isAlwaysShown]) => {
+    const { length } = labels.filter((each) => each === label)
+    return length > 0 || isAlwaysShown ? `${length} ${text}` : []
+  })
+  return `${counted(clusters.length, 'cluster')}: ${parts.join(', ')}`
+}
 
 /** The columns of the status table, in a terminal and on the audit's page. */
 export function listStatusColumns(clusters: readonly ClusterStatus[]): readonly string[] {
@@ -21,7 +65,7 @@ export function listStatusColumns(clusters: readonly ClusterStatus[]): readonly 
 
 /** One cluster's cells, for all columns that a table can have. What is not known is a dash. */
 export function listStatusCells(cluster: ClusterStatus): string[] {
-  const { name, status, webhooks, dryRun, functions, files, certificates } = cluster
+  const { name, webhooks, dryRun, functions, files, certificates } = cluster
   const distinct = (texts: readonly string[]) => [...new Set(texts)].join(',') || '-'
   const wanted = { cluster: name, policySet: files.policySet, mode: files.mode }
   const isCurrent =
@@ -34,15 +78,24 @@ export function listStatusCells(cluster: ClusterStatus): string[] {
   const [ends = '-'] = certificates.map(({ expiresAt }) => expiresAt.slice(0, 10)).sort()
   return [
     name,
-    status,
+    getStatusLabel(cluster),
     webhooks,
     dryRun,
     distinct(functions.map(formatVersion)),
     distinct(sets),
     ...counts,
+    describeCoverage(cluster),
     ends,
     describeList(cluster),
   ]
+}
+
+function describeCoverage({ coverage }: ClusterStatus): string {
+  if (coverage === undefined) return '-'
+  const { images, denying, partly, isSample } = coverage
+  const sampled = isSample ? ' sampled' : ''
+  const more = partly > 0 ? ` (${numberText(partly)} partly)` : ''
+  return `${numberText(denying)} of ${numberText(images)}${sampled}${more}`
 }
 
 function describeList({ replacements: list }: ClusterStatus): string {

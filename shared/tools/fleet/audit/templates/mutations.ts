@@ -76,11 +76,14 @@ interface Plans<Plan> {
   current: Plan | undefined
 }
 
+/** Without `live`, a policy that reads from a registry ends in an error. */
+type MutatorPorts = Omit<EvaluationPorts, 'live'> & Partial<Pick<EvaluationPorts, 'live'>>
+
 /** Returns the function that mutates new Pods, or undefined if there is no MutatingPolicy. */
 export function createPodMutator(
   { plan, current }: Plans<VariantPlan>,
   images: Plans<AuditPlan>,
-  ports: EvaluationPorts,
+  ports: MutatorPorts,
 ): PodMutator | undefined {
   if (plan.variants.length === 0 && !current?.variants.length) return undefined
   const mutate = createRunner(plan, images.plan, ports)
@@ -101,7 +104,7 @@ export function createPodMutator(
 function createRunner(
   plan: VariantPlan,
   images: AuditPlan,
-  { live, context, now, signal: outer }: EvaluationPorts,
+  { live, context, now, signal: outer }: MutatorPorts,
   isCurrent = false,
 ) {
   const { variants, exceptions } = plan
@@ -115,7 +118,8 @@ function createRunner(
         policy.admission === false ? [] : policy,
       ),
     ],
-    live: async () => live,
+    live: async () =>
+      live ?? Promise.reject(new AdmissionError('REGISTRY_UNREACHABLE', 'no registry is called')),
     context: async () => context,
     outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
     now,

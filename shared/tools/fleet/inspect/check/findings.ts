@@ -17,8 +17,11 @@ import { getRegistry, listPodPolicies } from './sampled-pod.ts'
 /** What the answers say about one thing. Findings of two versions are comparable by their `id`. */
 export interface CheckFinding {
   id: string
-  /** A `registry` is that of one policy's running images. */
-  type: 'key' | 'seal' | 'secret' | 'registry' | 'policy'
+  /**
+   * A `registry` is that of one policy's running images. A `rewrite` stands for the images that
+   * MutatingPolicies send to a new place, as far as one policy verifies them.
+   */
+  type: 'key' | 'seal' | 'secret' | 'registry' | 'rewrite' | 'policy'
   /** A `policyId`, or the variable of a secret. */
   name: string
   registry?: string
@@ -59,9 +62,10 @@ export function listFindings(
   )
   const ofPolicies = listPodPolicies(subject).flatMap((policy) => {
     const name = policyId(policy)
-    const own = all.filter(
+    const telling = all.filter(
       (each) => each.type === 'policy' && each.name === name && isTelling(each, policy, subject),
     )
+    const own = telling.filter((each) => !isImagePolicy(policy) || !isDueToRewrite(each))
     const groups = sample.groups.filter((group) => group.policy === name)
     // A Pod that got no verdict, as past the rate limit, might have passed.
     const sampled = new Set(groups.flatMap(({ pods }) => pods.map((pod) => pod.name)))
@@ -69,15 +73,18 @@ export function listFindings(
       (answer) => sampled.has(answer.pod.name) && lacksVerdict(answer, name),
     )
     const registries = groups.flatMap(({ registry, pods }) => {
-      const asked = own.filter(({ answer }) => pods.some((pod) => pod.name === answer.pod.name))
-      return registry ? judgeRegistry(name, registry, asked, isCutShort) : []
+      if (registry === '') return []
+      const isAsked = ({ answer }: Evidence) => pods.some((pod) => pod.name === answer.pod.name)
+      return pods[0]?.rewrites
+        ? summarizeRewrite(name, registry, telling.filter(isAsked), isCutShort)
+        : judgeRegistry(name, registry, own.filter(isAsked), isCutShort)
     })
     const found = judgePolicy(
       policy,
       own,
       groups.some(({ hasMore }) => hasMore),
     )
-    const isUntried = groups.length > 0 && !own.some(({ answer }) => isRunning(answer.pod))
+    const isUntried = groups.length > 0 && !telling.some(({ answer }) => isRunning(answer.pod))
     const isCertain = found.state === 'fails' || found.state === 'rejects-all'
     const lesser = isCutShort && isCertain ? 'doubtful' : found.state
     const state = isUntried && found.state === 'ok' ? 'not-tried' : lesser
@@ -107,7 +114,9 @@ function lacksVerdict(answer: PodAnswer, policy: string): boolean {
 /** False for a result that says nothing about the policy, since it is due to how it was asked. */
 function isTelling(result: Evidence, policy: CompiledPolicy, { cluster }: Subject): boolean {
   const { state, code, cause, phase, answer } = result
-  if (state === 'withheld' || state === 'exempt' || cause === 'image-not-found') return false
+  if (state === 'withheld' || state === 'exempt') return false
+  // A running image may have left its registry, but the target of a rewrite has to exist.
+  if (cause === 'image-not-found') return answer.pod.rewrites !== undefined
   // The test Pod's image is in no registry.
   if (isImagePolicy(policy) && !isRunning(answer.pod)) return state === 'error' && !code
   // Validate has less time than mutate, and as a rule needs none of it.
@@ -157,6 +166,31 @@ function judgeRegistry(
       (isAll && pod.hasDigests),
   )
   return { ...about, state: isLost ? 'fails' : 'doubtful', evidence }
+}
+
+/** True if the image that runs was fine, and its rewritten name cannot be read or has no signature. */
+function isDueToRewrite(result: Evidence): boolean {
+  const { rewrites, sealedImages = [] } = result.answer.pod
+  if (rewrites === undefined) return false
+  if (result.state === 'rejected') return sealedImages.length > 0
+  return result.cause === 'image-not-found' || isRegistryError(result)
+}
+
+function summarizeRewrite(
+  name: string,
+  registry: string,
+  results: readonly Evidence[],
+  isCutShort: boolean,
+): CheckFinding {
+  const about = { id: `rewrite ${name} ${registry}`, type: 'rewrite' as const, name, registry }
+  const asked = byPod(results)
+  const evidence = asked.filter(isDueToRewrite)
+  if (evidence.length === 0)
+    return { ...about, state: asked.length > 0 ? 'ok' : 'not-tried', evidence }
+  // An image that has never been pulled may have a mistyped tag of its own.
+  const hasRun = evidence.some(({ answer }) => answer.pod.hasDigests)
+  const isCertain = hasRun && !isCutShort && !asked.some(({ state }) => state === 'ok')
+  return { ...about, state: isCertain ? 'fails' : 'doubtful', evidence }
 }
 
 function judgePolicy(

@@ -101,6 +101,16 @@ function describeOfPolicy(
       `${name} cannot verify, because ${who} cannot use the key of attestor ${first.attestor}: ${why}`,
       advice,
     ]
+  if (type === 'rewrite' && first.answer.pod.rewrites) {
+    const [{ from, to, policies }] = first.answer.pod.rewrites
+    const mutating = `MutatingPolicy ${policies.join(' or ')}`
+    const isMissing = first.state === 'rejected' || first.cause === 'image-not-found'
+    return [
+      'rewrite-fails',
+      `${mutating} ${from ? `rewrites ${from} to` : 'adds the image'} ${to}, so ${name} would not pass the replacement of ${pod}: ${why}`,
+      `correct ${mutating} and deploy; if the new name is right, ${isMissing ? 'copy the image there with its signatures' : advice}`,
+    ]
+  }
   if (first.code === 'REGISTRY_REFUSED')
     return ['registry-fails', `${name} cannot verify ${pod}: ${why}`, advice]
   if (type === 'registry')

@@ -4,7 +4,7 @@ import { getClusterPolicies } from '../../../../deployment/deployment.ts'
 import { AdmissionError } from '../../../../errors.ts'
 import { fieldAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { matchesLabels } from '../../../../policy/selector.ts'
+import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import {
   type CompiledPolicy,
   compareTexts,
@@ -16,7 +16,13 @@ import { readReach } from '../../../webhook/reach.ts'
 import { getWebhooks } from '../cluster/objects.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
 import { generateObjects, type Subject } from '../wanted.ts'
-import { createCoverage, listPodPolicies, type SampledPod, toSampledPod } from './sampled-pod.ts'
+import {
+  createCoverage,
+  isEvaluated,
+  listPodPolicies,
+  type SampledPod,
+  toSampledPod,
+} from './sampled-pod.ts'
 
 /** Pods in the one page that is read of the whole cluster. */
 const PAGE_PODS = 500
@@ -24,6 +30,9 @@ const PAGE_PODS = 500
 /** Where that page is not all: the further namespaces that are looked into, and the Pods of each. */
 const MAX_FURTHER_NAMESPACES = 10
 const NAMESPACE_PODS = 30
+
+/** In such a cluster, this many namespaces that the webhooks leave out are looked into as well. */
+const MAX_EXCLUDED_NAMESPACES = 10
 
 /** Workloads that are kept for one policy and registry: enough to tell one old workload from a wrong key. */
 export const MAX_SAMPLED_WORKLOADS = 5
@@ -43,10 +52,8 @@ export interface Sample {
   groups: SampleGroup[]
   /** `all` running Pods were seen, only `some`, or `none` because the login may not list them. */
   seen: 'all' | 'some' | 'none'
-  /** How many running Pods were seen in the namespaces that the webhooks cover. */
+  /** How many running Pods were seen that the selectors of the webhooks match. */
   pods: number
-  /** How many Pods were seen in other namespaces, apart from those of Kubernetes itself. */
-  elsewhere?: number
   /** The image policies for Pods that cover no image of those. An exempt image counts as covered. */
   idle: CompiledPolicy[]
   /** For each exception that has ended, one Pod of each workload that it would exempt. */
@@ -58,32 +65,69 @@ export interface Sample {
 /** The sample where no cluster can be read. With it, only keys and secrets are tried. */
 export const NO_SAMPLE: Sample = { groups: [], seen: 'none', pods: 0, idle: [], namespaces: [] }
 
-/** Chooses running Pods for each policy and registry, in a number of requests that has a bound. */
+/** The running Pods that were read, in any namespace, whether or not the webhooks cover it. */
+export interface RunningPods extends Pick<Sample, 'seen' | 'namespaces'> {
+  pods: SampledPod[]
+}
+
+type Reader = Subject & { client: KubeClient; now: number }
+
+/** Chooses running Pods for each policy and registry, in a limited number of requests. */
 export async function sampleRunningPods(
-  subject: Subject & { client: KubeClient; now: number },
+  reader: Reader,
   all: readonly Namespace[],
 ): Promise<Sample> {
-  const { deployment, cluster, hash, client, now } = subject
+  if (listPodPolicies(reader).length === 0)
+    return { ...NO_SAMPLE, namespaces: await selectCovered(reader, all) }
+  return chooseSample(reader, await readRunningPods(reader, all))
+}
+
+/**
+ * Reads the Pods of a small cluster, and some of those of a large one. In a large one it also looks
+ * into the first namespaces that the webhooks leave out and for which `isOfInterest` is true.
+ */
+export async function readRunningPods(
+  reader: Reader,
+  all: readonly Namespace[],
+  isOfInterest: (excluded: Namespace) => boolean = () => false,
+): Promise<RunningPods> {
+  const namespaces = await selectCovered(reader, all)
+  const covered = new Set(namespaces)
+  const excluded = all.filter((each) => !covered.has(each) && isOfInterest(each))
+  const { stored, seen } = await listSomePods(reader, namespaces, excluded)
+  const byName = new Map(all.map((each) => [each.name, each]))
+  const pods = stored.flatMap((each) => toSampledPod(each, byName) ?? []).sort(comparePods)
+  return { pods, seen, namespaces }
+}
+
+/** Chooses, for each policy and registry, some of the Pods that the webhooks would get. */
+export async function chooseSample(
+  subject: Subject & { now: number },
+  { pods, seen, namespaces }: RunningPods,
+): Promise<Sample> {
+  const { deployment, cluster, hash, now } = subject
   const policies = listPodPolicies(subject)
-  const namespaces = await selectCovered(subject, all)
-  if (policies.length === 0) return { ...NO_SAMPLE, namespaces }
-  const byName = new Map(namespaces.map((each) => [each.name, each]))
   const { exceptions } = getClusterPolicies(deployment, cluster, hash)
   const cover = await createCoverage(policies, { now, exceptions })
-  const { stored, seen } = await listSomePods(client, namespaces, policies)
-  const running = stored.flatMap((each) => toSampledPod(each, byName) ?? []).sort(comparePods)
+  const names = new Set(namespaces.map(({ name }) => name))
+  const { objectSelector = {} } = cluster.webhooks ?? {}
+  const running = pods.filter(
+    ({ namespace, object }) =>
+      names.has(namespace.name) && matchesLabels(objectSelector, labelsIn(object)),
+  )
   const workloads = [...grouped(running, ({ workload }) => workload).values()]
   const covered = workloads.flatMap(([pod]) => cover(pod).map((each) => ({ ...each, pod })))
-  const judged = covered.filter(({ isExempt }) => !isExempt)
+  const judged = covered.filter(isEvaluated)
   for (const { pod, policy, wasVerified } of judged) if (wasVerified) pod.verifiedBy.add(policy)
-  const groups = [...grouped(judged, (each) => `${each.policy} ${each.registry}`).values()].map(
-    (same) => ({
-      policy: same[0].policy,
-      registry: same[0].registry,
-      pods: same.slice(0, MAX_SAMPLED_WORKLOADS).map(({ pod }) => pod),
-      hasMore: same.length > MAX_SAMPLED_WORKLOADS,
-    }),
-  )
+  // The Pods of a group pass or fail together, so each target of a rewrite has its own group.
+  const getGroup = ({ policy, registry, pod }: (typeof judged)[number]) =>
+    [policy, registry, ...(registry ? listRewriteTargets(pod) : [])].join(' ')
+  const groups = [...grouped(judged, getGroup).values()].map((same) => ({
+    policy: same[0].policy,
+    registry: same[0].registry,
+    pods: same.slice(0, MAX_SAMPLED_WORKLOADS).map(({ pod }) => pod),
+    hasMore: same.length > MAX_SAMPLED_WORKLOADS,
+  }))
   const busy = new Set(covered.map(({ policy }) => policy))
   const idle = policies.filter((each) => isImagePolicy(each) && !busy.has(policyId(each)))
   const ended = new Map<string, SampledPod[]>()
@@ -96,12 +140,14 @@ export async function sampleRunningPods(
     seen,
     ended,
     pods: running.length,
-    elsewhere: stored
-      .map((pod) => stringAt(pod, 'metadata', 'namespace'))
-      .filter((name) => !byName.has(name) && !name.startsWith('kube-')).length,
     idle: seen === 'none' ? [] : idle,
     namespaces,
   }
+}
+
+/** The registries and paths to which a Pod's images are rewritten, without the images' own names. */
+function listRewriteTargets({ rewrites }: SampledPod): string[] {
+  return [...new Set(rewrites?.map(({ to }) => to.replace(/[^/]*$/, '')))]
 }
 
 async function selectCovered(subject: Subject, all: readonly Namespace[]): Promise<Namespace[]> {
@@ -120,18 +166,20 @@ function comparePods(a: SampledPod, b: SampledPod): number {
 }
 
 async function listSomePods(
-  client: KubeClient,
+  reader: Reader,
   namespaces: readonly Namespace[],
-  policies: readonly CompiledPolicy[],
+  excluded: readonly Namespace[],
 ): Promise<{ stored: JsonObject[]; seen: Sample['seen'] }> {
+  const { client } = reader
   const first = await listPage(client, '', PAGE_PODS)
   if (first?.isAll) return { stored: first.items, seen: 'all' }
   // A list is sorted by namespace. A login that may not list all may still list some.
   const last = stringAt(first?.items.at(-1), 'metadata', 'namespace')
-  const further = chooseNamespaces(
-    namespaces.filter(({ name }) => name > last),
-    policies,
-  )
+  const isUnread = ({ name }: Namespace) => name > last
+  const further = [
+    ...chooseNamespaces(namespaces.filter(isUnread), listPodPolicies(reader)),
+    ...excluded.filter(isUnread).slice(0, MAX_EXCLUDED_NAMESPACES),
+  ]
   const pages = await Promise.all(further.map(({ name }) => listPage(client, name, NAMESPACE_PODS)))
   const read = [first, ...pages].flatMap((page) => page ?? [])
   return { stored: read.flatMap(({ items }) => items), seen: read.length > 0 ? 'some' : 'none' }

@@ -43,6 +43,18 @@ export interface SampledPod {
   /** Each image was pinned or pulled, and so has existed. */
   hasDigests: boolean
   created: string
+  /** It is set if MutatingPolicies would give the next Pod other images than those that run. */
+  rewrites?: readonly [ImageRewrite, ...ImageRewrite[]]
+}
+
+export interface ImageRewrite {
+  /** The image of the running container. It is undefined if a policy adds the container. */
+  running: string | undefined
+  /** The image as the workload's template has it, or else the running one. */
+  from: string | undefined
+  to: string
+  /** The keys of the MutatingPolicies that rewrite images of this Pod. */
+  policies: readonly string[]
 }
 
 /** The cluster's policies that judge the creation of a Pod, without their variants. */
@@ -103,11 +115,23 @@ export interface Covered {
   /** A `policyId`. */
   policy: string
   registry: string
+  /** An exception exempts the whole Pod from the policy. */
   isExempt: boolean
+  /** The images that an image policy matches. */
+  matched: readonly string[]
+  /** Those among them that it verifies, because no exception exempts them. */
+  images: readonly string[]
+  /** The exceptions that exempt the Pod, or may exempt some of its images. */
+  exceptions: readonly string[]
   /** The Pod's seal has each image that the policy covers. */
   wasVerified: boolean
   /** The exceptions that would exempt the Pod, had they not ended. */
   ended: readonly string[]
+}
+
+/** False if exceptions leave the policy nothing to evaluate in the Pod. */
+export function isEvaluated({ isExempt, matched, images }: Covered): boolean {
+  return !isExempt && (matched.length === 0 || images.length > 0)
 }
 
 /** Returns the function that tells which policies cover a Pod, and by the images of which registries. */
@@ -143,10 +167,14 @@ export async function createCoverage(
       lookups,
     })
     const judging = [
-      ...applied.policies.map((prepared) => ({ prepared, isExempt: false })),
-      ...applied.findings.map(({ prepared, exempt }) => ({ prepared, isExempt: !!exempt })),
+      ...applied.policies.map((prepared) => ({ prepared, isExempt: false, by: [] })),
+      ...applied.findings.map(({ prepared, exempt, exceptions: by = [] }) => ({
+        prepared,
+        isExempt: !!exempt,
+        by,
+      })),
     ]
-    return judging.flatMap(({ prepared, isExempt }) => {
+    return judging.flatMap(({ prepared, isExempt, by }) => {
       const ended = isExempt
         ? []
         : listEndedExceptions({ prepared, reasons: [] }, view, now, exceptions).map(
@@ -157,15 +185,34 @@ export async function createCoverage(
       const images = found?.status === 'ok' ? found.all : undefined
       const wasVerified =
         sealedImages.length > 0 && (images ?? []).every((each) => sealedImages.includes(each))
+      const partial = applied.exemptions.get(prepared)
+      const verified = isExempt ? [] : (images ?? []).filter((each) => !partial?.namesImage(each))
       return [...new Set(images?.map(getRegistry) ?? [''])].map((registry) => ({
         wasVerified,
         policy,
         registry,
         isExempt,
+        matched: images ?? [],
+        images: verified,
+        exceptions: partial?.exceptions ?? by,
         ended,
       }))
     })
   }
+}
+
+/** Returns the Pod with the image that `choose` gives for each container and init container. */
+export function withImages(
+  pod: JsonObject,
+  choose: (image: string, container: string) => string,
+): JsonObject {
+  const spec = { ...objectAt(pod, 'spec') }
+  for (const list of ['containers', 'initContainers'].filter((each) => spec[each]))
+    spec[list] = objectsAt(spec, list).map((each) => ({
+      ...each,
+      image: choose(stringAt(each, 'image'), stringAt(each, 'name')),
+    }))
+  return { ...pod, spec }
 }
 
 export function getRegistry(image: string): string {

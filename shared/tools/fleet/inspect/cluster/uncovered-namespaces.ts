@@ -29,7 +29,7 @@ export function listBreakGlass(
 }
 
 /** The chart's namespace has the label for good, so that the server can start while it is down. */
-const SERVER_NAMESPACE = 'countersign'
+export const SERVER_NAMESPACE = 'countersign'
 
 export function describeBreakGlass(namespace: string, { kubectl, sync }: Commands): Problem {
   const remove = `run \`${kubectl} label namespace ${namespace} ${BREAK_GLASS_LABEL}-\``

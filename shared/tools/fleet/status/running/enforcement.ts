@@ -1,0 +1,118 @@
+import { listCheckResults } from '../../../../admission/dry-run/checks.ts'
+import { withoutDigest } from '../../../../image/pin.ts'
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  isMutatingKind,
+  policyId,
+} from '../../../../policy/types.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { selectPolicies } from '../../../webhook/cluster-options.ts'
+import { type AskedPod, createCheckPod, createTestPod } from '../../inspect/check/question.ts'
+import { getRegistry, type SampledPod, withImages } from '../../inspect/check/sampled-pod.ts'
+import { DRY_RUN_IMAGE } from '../../inspect/dry-run/pod.ts'
+import type { Subject } from '../../inspect/wanted.ts'
+import { pickTestImage } from '../../test-image.ts'
+import { listWideExceptions } from '../gaps.ts'
+import type { Coverage, Enforcement } from '../report.ts'
+import type { createAskOptions } from '../verdicts.ts'
+import type { Survey, SurveyedPod } from './survey.ts'
+
+/** The Pods that are tried until one is denied. Each counts towards the functions' limit on checks. */
+const MAX_TRIED_PODS = 4
+
+/** No manifest has this digest, so nobody has signed it. */
+const UNSIGNED_DIGEST = `sha256:${'0'.repeat(64)}`
+
+function denies({ validationActions }: CompiledPolicy): boolean {
+  return validationActions.includes('Deny')
+}
+
+/** Counts the running images. `unchecked` has the Pods that nothing denies, whatever their policies. */
+export function countCoverage(survey: Survey, unchecked: ReadonlySet<SampledPod>): Coverage {
+  const denying = new Set(survey.policies.filter(denies).map(policyId))
+  const [covered, open] = [new Set<string>(), new Set<string>()]
+  for (const each of survey.pods.filter(({ isSystem }) => !isSystem)) {
+    const { pod, exclusion } = each
+    const policies = exclusion || unchecked.has(pod) ? [] : each.covered
+    const verified = policies.flatMap(({ policy, images }) => (denying.has(policy) ? images : []))
+    for (const image of pod.images) {
+      const running = pod.rewrites?.find(({ to }) => to === image)?.running ?? image
+      const own = verified.includes(image) ? covered : open
+      own.add(running)
+    }
+  }
+  const partly = [...covered].filter((image) => open.has(image)).length
+  return {
+    images: covered.size + open.size - partly,
+    denying: covered.size - partly,
+    partly,
+    isSample: survey.seen === 'some',
+  }
+}
+
+/** Tells what functions in enforce mode do that run the policies of the files. */
+export function getEnforcement(
+  subject: Subject & { now: number },
+  { policies }: Survey,
+  coverage: Coverage | undefined,
+): Enforcement {
+  const { deployment, cluster, hash } = subject
+  const all = selectPolicies(deployment, cluster, hash).filter(({ kind }) => !isMutatingKind(kind))
+  if (all.length > 0 && !all.some(denies)) return 'audits'
+  const canDeny = policies.some(
+    (each) => isImagePolicy(each) && denies(each) && listWideExceptions(each, subject).length === 0,
+  )
+  const coversNone = coverage && coverage.images > 0 && coverage.denying + coverage.partly === 0
+  return canDeny && !coversNone ? 'denies' : 'covers-nothing'
+}
+
+/**
+ * The files say nothing about functions that run other policies. This asks the functions whether they
+ * would deny a running Pod if its images had digests that nobody has signed.
+ */
+export async function deniesUnsignedImage(
+  subject: Subject,
+  survey: Survey,
+  { send, isOwn, fallback }: ReturnType<typeof createAskOptions>,
+): Promise<boolean> {
+  for (const pod of listCandidates(subject, survey, fallback).slice(0, MAX_TRIED_PODS)) {
+    const unsign = (image: string) => `${withoutDigest(image)}@${UNSIGNED_DIGEST}`
+    const asked = { ...pod, object: withImages(pod.object, unsign), images: pod.images.map(unsign) }
+    for (const namespace of new Set([pod.namespace.name, fallback ?? pod.namespace.name])) {
+      const results = listCheckResults(
+        (await send(createCheckPod(asked, namespace))).warnings,
+        isOwn,
+      )
+      // Only the validate phase denies. The ID of an image policy is the only one without a prefix.
+      if (!results.some(({ phase }) => phase === 'validate')) continue
+      if (results.some(({ name, effect }) => effect === 'deny' && !name.includes(':'))) return true
+      break
+    }
+  }
+  return false
+}
+
+/** One Pod for each set of registries, or the test Pods if no Pod is known to run. */
+function listCandidates(
+  subject: Subject,
+  survey: Survey,
+  fallback: string | undefined,
+): AskedPod[] {
+  const pods = survey.pods.filter(({ isSystem }) => !isSystem)
+  const isCovered = ({ covered }: SurveyedPod) => covered.some(({ images }) => images.length > 0)
+  const getKey = (each: SurveyedPod) => `${isCovered(each)} ${each.pod.images.map(getRegistry)}`
+  if (pods.length > 0)
+    return groupsOf(pods, getKey)
+      .flatMap((same) => same.map((each, rank) => ({ each, rank })))
+      .sort((a, b) => a.rank - b.rank || Number(isCovered(b.each)) - Number(isCovered(a.each)))
+      .map(({ each }) => each.pod)
+  const namespaces = survey.namespaces.toSorted(
+    (a, b) => Number(b.name === fallback) - Number(a.name === fallback),
+  )
+  return survey.policies.filter(isImagePolicy).map((policy) => {
+    const pod = createTestPod(policy, namespaces, subject.cluster)
+    const image = pickTestImage([policy]) ?? DRY_RUN_IMAGE
+    return { ...pod, object: withImages(pod.object, () => image), images: [image] }
+  })
+}

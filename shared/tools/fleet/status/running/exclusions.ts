@@ -1,0 +1,60 @@
+import { counted } from '../../../../numbers.ts'
+import { type Commands, note, type Problem } from '../../inspect/problems.ts'
+import type { Exclusion, Survey, SurveyedPod } from './survey.ts'
+
+/** A note lists this many names, and counts the others. */
+const MAX_NAMES = 5
+
+export function listSome(all: readonly string[]): string {
+  const names = [...new Set(all)].sort()
+  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
+  return names.slice(0, MAX_NAMES).join(', ') + more
+}
+
+/** Names the selectors of the webhooks that match nothing, and the images that they keep from a policy. */
+export function noteExclusions(survey: Survey, { sync }: Commands): Problem[] {
+  const pods = survey.pods.filter(({ isSystem }) => !isSystem)
+  const where = survey.seen === 'all' ? 'running Pods' : 'Pods that were read'
+  const noteUnused = (field: Exclusion, some: readonly SurveyedPod[]) =>
+    some.length > 0 && some.every(({ exclusion }) => exclusion === field)
+      ? note(
+          'unused-selector',
+          `webhooks.${field} matches none of the ${where}, so none of them is checked`,
+          `correct it in the config or add the labels, and run \`${sync}\``,
+        )
+      : undefined
+  const inCovered = pods.filter(({ exclusion }) => !exclusion || exclusion === 'objectSelector')
+  const byLabels = noteUnused('objectSelector', inCovered)
+  const outsideSafe = pods.filter(({ exclusion }) => exclusion !== 'safeSelectors')
+  const noteLeftOut = (exclusion: Exclusion, who: string, fix: string) => {
+    const found = survey.pods
+      .filter((each) => each.exclusion === exclusion)
+      .flatMap((each) => listLostImages(each, survey))
+    const [first] = found
+    if (first === undefined) return undefined
+    const namespaces = found.map(({ pod }) => pod.namespace.name)
+    const images = counted(new Set(found.map(({ image }) => image)).size, 'image')
+    return note(
+      'excluded-images',
+      `${who} ${new Set(namespaces).size > 1 ? 'namespaces' : 'namespace'} ${listSome(namespaces)}, so ${images} that a policy matches can run there unverified, such as ${first.image} of Pod ${first.pod.name} (policy ${first.policy})`,
+      `${fix}; if that is meant, say so with a PolicyException for those Pods, and deploy`,
+    )
+  }
+  const widen = `let the selector match them, and run \`${sync}\``
+  // A break-glass label has a problem of its own.
+  return [
+    noteUnused('namespaceSelector', outsideSafe),
+    noteLeftOut('namespaceSelector', 'webhooks.namespaceSelector leaves out', widen),
+    byLabels ?? noteLeftOut('objectSelector', 'webhooks.objectSelector leaves out Pods of', widen),
+    noteLeftOut('safeSelectors', 'the webhooks leave out the system', 'move those workloads'),
+  ].filter((problem) => problem !== undefined)
+}
+
+/** A policy for all images also matches those of the cluster itself, which are left out on purpose. */
+function listLostImages({ pod, covered, isSystem }: SurveyedPod, survey: Survey) {
+  const verifying = covered.filter(({ images }) => images.length > 0)
+  const catchAll = isSystem && verifying.length > 0 ? survey.listCatchAll(pod) : []
+  return verifying
+    .filter(({ policy }) => !catchAll.includes(policy))
+    .flatMap(({ policy, images }) => images.map((image) => ({ pod, policy, image })))
+}

@@ -1,0 +1,156 @@
+import type { KubeClient } from '../../../../cluster/kube-client.ts'
+import { withoutDigest } from '../../../../image/pin.ts'
+import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
+import { isJsonEqual, type JsonObject } from '../../../../json.ts'
+import { policyKeys } from '../../../../policy/types.ts'
+import { getAnnotation } from '../../../../seal/annotation.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { createNextPod } from '../../audit/templates/next-pod.ts'
+import { getRepository } from '../../audit/templates/pods.ts'
+import { type ImageRewrite, type SampledPod, withImages } from '../../inspect/check/sampled-pod.ts'
+import { fail, note, type Problem } from '../../inspect/problems.ts'
+import type { Subject } from '../../inspect/wanted.ts'
+import {
+  createMutator,
+  listMutatingPolicies,
+  type Mutated,
+  type Mutator,
+  mayRewriteImages,
+  readImages,
+} from './mutator.ts'
+import { readOwners } from './owners.ts'
+import { noteUnusedTargets } from './rewrite-targets.ts'
+
+// Admission mutates a Pod first, and then verifies it. A running Pod shows what earlier policies
+// have made of it, so the Pod that would replace it is worked out from its owner's template.
+
+/** The API server sets this annotation when a LimitRange has filled in resources. */
+const LIMIT_RANGER = 'kubernetes.io/limit-ranger'
+
+export interface NextPods {
+  /** The Pod that would replace each running Pod, as far as it is known. */
+  next: ReadonlyMap<SampledPod, SampledPod>
+  problems: Problem[]
+}
+
+/** Works out what the MutatingPolicies of the files make of the Pods that replace these. */
+export async function mutatePods(
+  reader: Subject & { client: KubeClient; now: number; signal: AbortSignal },
+  pods: readonly SampledPod[],
+  hasOtherWebhooks: boolean,
+): Promise<NextPods> {
+  const mutator = pods.length > 0 ? await createMutator(reader) : undefined
+  if (mutator === undefined) return { next: new Map(), problems: [] }
+  const { byPod, isForbidden } = await readOwners(reader.client, pods)
+  const isAlone = !hasOtherWebhooks && !mutator.isPartial
+  const results = await Promise.all(
+    pods.map(async (pod) => ({
+      pod,
+      ...(await replacePod(pod, byPod.get(pod), mutator, isAlone)),
+    })),
+  )
+  const denied = results.flatMap(({ pod, denial }) => (denial ? { pod, ...denial } : []))
+  const denials = groupsOf(denied, ({ policy }) => policy).map(([{ pod, policy, message }]) =>
+    fail(
+      'rewrite-fails',
+      `MutatingPolicy ${policy} would have the replacement of Pod ${pod.name} denied: ${message}`,
+      `correct MutatingPolicy ${policy}, or the image policy if the new name is right, and deploy`,
+    ),
+  )
+  const next = new Map(results.map(({ pod, next: made = pod }) => [pod, made]))
+  const unused = denials.length > 0 ? [] : await noteUnusedTargets(mutator, [...next.values()])
+  return {
+    next,
+    problems: [...denials, ...unused, ...(isForbidden ? noteUnreadOwners(reader) : [])],
+  }
+}
+
+function noteUnreadOwners(subject: Subject): Problem[] {
+  const rewriting = listMutatingPolicies(subject).filter(mayRewriteImages)
+  if (rewriting.length === 0) return []
+  return [
+    note(
+      'policy-not-tried',
+      `this login could not list workloads, so these policies were not tried on their templates: ${policyKeys(rewriting).join(', ')}`,
+      `use a login that may, such as that of \`countersign rbac --cluster ${subject.cluster.name} --for sync audit\``,
+    ),
+  ]
+}
+
+/** `isAlone` says that nothing but these policies changes new Pods. */
+async function replacePod(
+  running: SampledPod,
+  owner: JsonObject | undefined,
+  mutator: Mutator,
+  isAlone: boolean,
+): Promise<{ next?: SampledPod } & Pick<Mutated, 'denial'>> {
+  const kind = stringAt(owner, 'kind') || 'Pod'
+  const again = await mutateAgain(running.object, kind, mutator)
+  const sent = owner ? createNextPod(owner).pod : running.object
+  const { pod: mutated, denial } = owner ? await mutator.mutate(sent, kind) : again
+  if (mutated === undefined) return { denial }
+  // The running Pod also shows what others add, so it is used unless only the template can tell.
+  const isOutdated = again.pod !== undefined && !isJsonEqual(again.pod, running.object)
+  const usesTemplate =
+    owner && isOutdated && isAlone && !getAnnotation(running.object, LIMIT_RANGER)
+  const base = usesTemplate ? withIdentity(mutated, running.object) : (again.pod ?? running.object)
+  const [now, written, made] = [readImages(running.object), readImages(sent), readImages(mutated)]
+  const changes: Omit<ImageRewrite, 'policies'>[] = []
+  const object = withImages(base, (image, name) => {
+    const [current, to] = [now.get(name), made.get(name)]
+    const from = written.get(name) ?? current
+    if (to === undefined) return current ?? image
+    // No policy rewrites this image now. An earlier policy has done so, or another webhook does.
+    if (to === from)
+      return current && (!isAlone || getRepository(to) === getRepository(current)) ? current : to
+    if (current && from && !isNewName(current, from, to)) return current
+    changes.push({ running: current, from, to })
+    return to
+  })
+  const images = [...new Set(readImages(object).values())]
+  const policies = changes.length > 0 ? await findRewriters(sent, kind, mutator) : []
+  const [first, ...others] = changes.map((each) => ({ ...each, policies }))
+  if (first) return { next: { ...running, object, images, rewrites: [first, ...others] } }
+  const hasDigests = running.hasDigests && images.every((each) => running.images.includes(each))
+  return { next: { ...running, object, images, hasDigests } }
+}
+
+/** If no policy changes an image by itself, they do so together. */
+async function findRewriters(pod: JsonObject, kind: string, mutator: Mutator): Promise<string[]> {
+  const alone = (await mutator.listRewrites(pod, kind)).map(({ policy }) => policy)
+  return policyKeys(alone.length > 0 ? alone : mutator.policies)
+}
+
+/**
+ * Mutates a Pod that may have been mutated before. If the policies change their own result, as one
+ * does that always adds a prefix, this would apply them twice, so no Pod is returned.
+ */
+async function mutateAgain(pod: JsonObject, kind: string, mutator: Mutator): Promise<Mutated> {
+  const once = await mutator.mutate(pod, kind)
+  if (once.pod === undefined || isJsonEqual(once.pod, pod)) return once
+  const twice = await mutator.mutate(once.pod, kind)
+  return twice.pod && isJsonEqual(twice.pod, once.pod) ? once : { pod: undefined }
+}
+
+/** False if the running image is at the same place, and only a rollout or a pin tells the two apart. */
+function isNewName(running: string, from: string, to: string): boolean {
+  if (getRepository(to) !== getRepository(running)) return true
+  const getTag = (image: string) => /:[^:/]+$/.exec(withoutDigest(image))?.[0]
+  return getTag(to) !== getTag(from) && getTag(to) !== getTag(running)
+}
+
+/** Gives a template's Pod the running Pod's name, and the pull secrets of its service account. */
+function withIdentity(pod: JsonObject, running: JsonObject): JsonObject {
+  const own = objectsAt(pod, 'spec', 'imagePullSecrets')
+  const imagePullSecrets = [
+    ...own,
+    ...objectsAt(running, 'spec', 'imagePullSecrets').filter(
+      ({ name }) => !own.some((each) => each.name === name),
+    ),
+  ]
+  const spec = {
+    ...objectAt(pod, 'spec'),
+    ...(imagePullSecrets.length > 0 && { imagePullSecrets }),
+  }
+  return withMetadata({ ...pod, spec }, { name: getName(running) })
+}

@@ -1,0 +1,54 @@
+import pLimit from 'p-limit'
+import { findController } from '../../../../admission/owner.ts'
+import { toApiVersion } from '../../../../admission/workloads.ts'
+import { type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { WORKLOAD_RESOURCES } from '../../audit/resources.ts'
+import { getRepository } from '../../audit/templates/pods.ts'
+import type { SampledPod } from '../../inspect/check/sampled-pod.ts'
+
+/** Each owner costs a request, so this many are read in one cluster, and this many at once. */
+const MAX_OWNERS = 50
+const OWNERS_AT_ONCE = 8
+
+export interface Owners {
+  /** The ReplicaSet, Job or other workload whose template has made each Pod. */
+  byPod: ReadonlyMap<SampledPod, JsonObject>
+  /** The login may not list one of them. */
+  isForbidden: boolean
+}
+
+/** Reads the owners of these Pods. If there are too many, it takes Pods from different places first. */
+export async function readOwners(client: KubeClient, pods: readonly SampledPod[]): Promise<Owners> {
+  const owned = pods.flatMap((pod) => {
+    const owner = findController(pod.object)
+    const known = WORKLOAD_RESOURCES.find(
+      ({ group, kind }) => kind === owner?.kind && toApiVersion(group) === owner.apiVersion,
+    )
+    return owner && known ? { pod, owner, resource: known.resource } : []
+  })
+  const getPaths = ({ images }: SampledPod) =>
+    images.map((image) => getRepository(image).replace(/[^/]*$/, '')).join()
+  const chosen = groupsOf(owned, ({ pod }) => getPaths(pod))
+    .flatMap((same) => same.map((each, rank) => ({ ...each, rank })))
+    .sort((a, b) => a.rank - b.rank)
+    .slice(0, MAX_OWNERS)
+  const byPod = new Map<SampledPod, JsonObject>()
+  let isForbidden = false
+  await pLimit(OWNERS_AT_ONCE).map(chosen, async ({ pod, owner, resource }) => {
+    const { apiVersion, kind, name } = owner
+    const collection = { apiVersion, resource, namespace: pod.namespace.name }
+    try {
+      // The role of an audit may list workloads, but not get them.
+      const [found] = await client.list(collection, (item) => item, {
+        fieldSelector: `metadata.name=${name}`,
+      })
+      if (found) byPod.set(pod, { ...found, apiVersion, kind })
+    } catch (thrown) {
+      if (!(thrown instanceof KubeStatusError)) throw thrown
+      isForbidden ||= thrown.status === 403
+    }
+  })
+  return { byPod, isForbidden }
+}

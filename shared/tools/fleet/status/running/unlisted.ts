@@ -1,0 +1,41 @@
+import { counted } from '../../../../numbers.ts'
+import { isImagePolicy } from '../../../../policy/types.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { createCoverage } from '../../inspect/check/sampled-pod.ts'
+import { note, type Problem } from '../../inspect/problems.ts'
+import type { Subject } from '../../inspect/wanted.ts'
+import { LIST_POLICY, listUnlistedPolicies } from '../gaps.ts'
+import { type Survey, withUnknownImages } from './survey.ts'
+
+/** Names the project's policies that are written for running images which none of the cluster's covers. */
+export async function noteUnlistedPolicies(
+  subject: Subject & { now: number },
+  { pods, policies }: Survey,
+): Promise<Problem[]> {
+  const unlisted = listUnlistedPolicies(subject)
+  // A cluster without any image policy has a note of its own.
+  if (unlisted.length === 0 || !policies.some(isImagePolicy)) return []
+  const cover = await createCoverage(unlisted, { now: subject.now, exceptions: undefined })
+  const found = pods
+    .filter(({ exclusion }) => exclusion === undefined)
+    .flatMap(({ pod, covered }) => {
+      // An image that an exception exempts was not forgotten.
+      const isKnown = (image: string) => covered.some(({ matched }) => matched.includes(image))
+      // A policy for all images is a stricter choice for other clusters.
+      const catchAll = cover(withUnknownImages(pod)).map(({ policy }) => policy)
+      return cover(pod)
+        .filter(({ policy }) => !catchAll.includes(policy))
+        .flatMap(({ policy, images }) =>
+          images.filter((each) => !isKnown(each)).map((image) => ({ pod, policy, image })),
+        )
+    })
+  return groupsOf(found, ({ policy }) => policy).map((same) => {
+    const [{ pod, policy, image }] = same
+    const images = counted(new Set(same.map((each) => each.image)).size, 'running image')
+    return note(
+      'missing-policy',
+      `clusters[].policies does not list ${policy}, which matches ${images} that no policy of the cluster covers, such as ${image} of Pod ${pod.name}`,
+      LIST_POLICY,
+    )
+  })
+}

@@ -1,0 +1,113 @@
+import { counted } from '../../../../numbers.ts'
+import { isExpired } from '../../../../policy/exemption.ts'
+import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  isValidatingKind,
+  policyId,
+  policyKey,
+} from '../../../../policy/types.ts'
+import type { Sample } from '../../inspect/check/sample.ts'
+import { isEvaluated } from '../../inspect/check/sampled-pod.ts'
+import { note, type Problem } from '../../inspect/problems.ts'
+import type { Subject } from '../../inspect/wanted.ts'
+import { listWideExceptions } from '../gaps.ts'
+import { listSome } from './exclusions.ts'
+import type { Survey } from './survey.ts'
+
+/** `now` is epoch milliseconds. */
+type Timed = Subject & { now: number }
+
+/** Names the policies that cover no running Pod, and the ended exceptions that one may still need. */
+export function noteUnused(subject: Timed, survey: Survey, sample: Sample): Problem[] {
+  const audit = `\`countersign audit --cluster ${subject.cluster.name}\``
+  const unused = survey.policies
+    // An exception without conditions has a note of its own.
+    .filter((policy) => listWideExceptions(policy, subject).length === 0)
+    .flatMap((policy) => {
+      const found = explainUnused(policy, survey)
+      if (found === undefined) return []
+      const first =
+        found.isCertain || survey.seen === 'all' ? '' : `run ${audit}, which reads all Pods, and `
+      return note('unused-policy', `policy ${policyKey(policy)} ${found.why}`, first + found.fix)
+    })
+  return [...unused, ...noteEnded(subject, survey.policies, sample, audit)]
+}
+
+function explainUnused(
+  policy: CompiledPolicy,
+  { pods: all, seen, namespaces }: Survey,
+): { why: string; fix: string; isCertain?: true } | undefined {
+  const { namespaceSelector = {}, objectSelector = {} } = policy.matchConstraints
+  // A new cluster does not have its namespaces yet.
+  if (seen === 'all' && all.every(({ isSystem }) => isSystem)) return undefined
+  if (!namespaces.some(({ labels }) => matchesLabels(namespaceSelector, labels)))
+    return {
+      why: 'covers nothing, because its namespaceSelector matches no namespace',
+      fix: 'correct its namespaceSelector and deploy, or label the namespaces',
+      isCertain: true,
+    }
+  const pods = all.filter(({ exclusion }) => exclusion === undefined)
+  const own = pods
+    .flatMap(({ covered }) => covered)
+    .filter((each) => each.policy === policyId(policy))
+  if (pods.length === 0 || own.some(isEvaluated)) return undefined
+  const workloads = counted(new Set(pods.map(({ pod }) => pod.workload)).size, 'workload')
+  const why = `covers nothing in the ${workloads} ${seen === 'all' ? 'that the webhooks get' : 'that were read'}`
+  const selected = pods.filter(({ pod }) => matchesLabels(namespaceSelector, pod.namespace.labels))
+  const blame = (field: string) => ({
+    why: `${why}, because its ${field} matches none of them`,
+    fix: `correct its ${field} and deploy, or add the labels`,
+  })
+  if (selected.length === 0) return blame('namespaceSelector')
+  if (!selected.some(({ pod }) => matchesLabels(objectSelector, labelsIn(pod.object))))
+    return blame('objectSelector')
+  if (!isImagePolicy(policy) && !isAboutPodsOnly(policy)) return undefined
+  if (own.length > 0)
+    return {
+      why: `${why}, because exceptions exempt all that it matches`,
+      fix: `narrow or delete ${listSome(own.flatMap(({ exceptions }) => exceptions))}, and deploy`,
+    }
+  const fields = isImagePolicy(policy)
+    ? 'matchImageReferences, matchConstraints'
+    : 'matchConstraints'
+  return { why, fix: `check its ${fields} and matchConditions` }
+}
+
+/** The sample cannot tell whether a policy judges objects of other kinds. */
+function isAboutPodsOnly({ kind, matchConstraints }: CompiledPolicy): boolean {
+  return (
+    isValidatingKind(kind) &&
+    matchConstraints.resourceRules.every(({ resources }) =>
+      resources.every((each) => each.split('/')[0] === 'pods'),
+    )
+  )
+}
+
+/** Where not all Pods were seen, the note stays until the exception is deleted. */
+function noteEnded(
+  { cluster, now }: Timed,
+  policies: readonly CompiledPolicy[],
+  { ended, seen }: Sample,
+  audit: string,
+): Problem[] {
+  const exceptions = policies
+    .flatMap((policy) => policy.exceptions)
+    .filter((each) => isExpired(each, now) && (cluster.exceptions?.includes(each.name) ?? true))
+  const ends = new Map(exceptions.map(({ name, expiresAt = now }) => [name, expiresAt]))
+  return [...ends].flatMap(([name, expiresAt]) => {
+    const [first, ...others] = ended?.get(name) ?? []
+    if (first === undefined && seen === 'all') return []
+    const more =
+      others.length > 0 ? ` and those of ${counted(others.length, 'other workload')}` : ''
+    const effect = first
+      ? `so it no longer exempts the running Pod ${first.name}${more}`
+      : 'and not all Pods were read, so one may still depend on it'
+    return note(
+      'exception-ended',
+      `exception ${name} ended at ${new Date(expiresAt).toISOString()}, ${effect}`,
+      `run ${audit} to see what fails without it, then extend or delete the exception`,
+    )
+  })
+}
