@@ -1,10 +1,13 @@
-/** The token segment of any webhook URL. */
+/** Matches the token in the URL of any webhook. */
 const IN_URL = /(\/v1\/[^/\s]+\/)([^/\s]+)(?=\/n?(?:i?v|m)pol\/)/g
 
-/** Shorter texts are no generated tokens, and replacing them everywhere would garble a message. */
+/** A shorter text is not a generated token, and replacing it everywhere would garble a message. */
 const MIN_TOKEN_CHARS = 16
 
-/** Stands for a token that a comparison can do without. */
+/**
+ * The webhooks are generated with this token if the real one is unknown. They can still be
+ * compared.
+ */
 export const UNKNOWN_TOKEN = '0'.repeat(40)
 
 /** Hides the tokens in URLs, for a caller that cannot tell the current one from older ones. */
@@ -12,10 +15,13 @@ export function hideUrlTokens(text: string): string {
   return text.replace(IN_URL, '$1<token>')
 }
 
-/** Hides tokens in diffs and messages: API servers quote URLs in theirs. */
+/** Hides tokens in diffs and messages, because API servers quote webhook URLs in their errors. */
 export class TokenMask {
   readonly #tokens = new Set<string>()
-  /** The token that the webhooks are to have. Any other is shown as old, so a diff has a rotation. */
+  /**
+   * The token that the webhooks should have. Any other token is shown as old, so that a diff shows
+   * a rotation.
+   */
   #current: string | undefined
 
   add(token: string): void {

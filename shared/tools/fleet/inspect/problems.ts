@@ -52,11 +52,14 @@ export type ProblemType =
   | 'replacements-unread'
 
 export interface Problem {
-  /** `fail`: the cluster is not protected as the files say. `unknown`: that could not be told. */
+  /**
+   * `fail` means that the cluster is not protected as the files say, and `unknown` that this could
+   * not be told.
+   */
   level: 'fail' | 'unknown' | 'note'
   type: ProblemType
   message: string
-  /** What fixes it, with the command. */
+  /** What the operator should do, with the command if there is one. */
   fix?: string | undefined
 }
 
@@ -74,7 +77,7 @@ export const fail = atLevel('fail')
 export const unknown = atLevel('unknown')
 export const note = atLevel('note')
 
-/** A problem and its fix as one line. */
+/** Formats a problem and its fix as one line. */
 export function formatProblem({ message, fix }: Problem): string {
   return fix ? `${message}: ${fix}` : message
 }

@@ -25,18 +25,21 @@ export interface Subject {
   hash: HashPort
 }
 
-/** The place of a token among the cluster's, oldest first; -1 if it is not one of them. */
+/**
+ * Returns the index of a token among the cluster's tokens, oldest first, or -1 if it is not one of
+ * them.
+ */
 export function rankToken({ cluster, hash }: Subject, token: string): number {
   return cluster.tokens.indexOf(toHex(hash.sha256(utf8(token))))
 }
 
 export interface ListedToken {
   token: string
-  /** The config lists a newer one. */
+  /** The config also lists a newer token. */
   isSuperseded: boolean
 }
 
-/** The newest of these tokens that the config lists for the cluster, if there is one. */
+/** Returns the newest of these tokens that the config lists for the cluster, if there is one. */
 export function chooseToken(
   subject: Subject,
   candidates: readonly string[],
@@ -50,8 +53,9 @@ export function chooseToken(
 }
 
 /**
- * The objects that the cluster needs, and their risks. Throws `CONFIG_INVALID` if it would refuse them.
- * `notLast` says why they skip no listed Pod, because of a webhook in `stored`.
+ * Generates the objects that the cluster needs, with warnings about their risks. Throws
+ * `CONFIG_INVALID` if the API server would refuse them. `notLast` is set if another webhook in
+ * `stored` is called later, so that Pods on the verified list must not skip ours.
  */
 export async function generateObjects(
   { deployment, cluster, hash }: Subject,
@@ -75,7 +79,8 @@ export async function generateObjects(
   const refused = [...errors, ...companion.errors].map(({ path, message }) => `${path}: ${message}`)
   if (refused.length > 0) throw new AdmissionError('CONFIG_INVALID', refused.join('; '))
   const objects = JSON.parse(JSON.stringify([...configurations, ...companion.objects]))
-  // Under Kyverno's names too, so that a configuration without webhooks is still known as ours.
+  // The label is also set under Kyverno's names, so that a configuration without webhooks is still
+  // known as ours.
   const wanted = objectsAt(objects).map((object) =>
     withMetadata(object, {
       labels: { ...objectAt(object, 'metadata', 'labels'), [CLUSTER_LABEL]: cluster.name },

@@ -40,7 +40,7 @@ import type { ClusterStatus, ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
 import { judgeStaticWebhooks, judgeWebhooks } from './webhooks.ts'
 
-/** How long a direct call may take that only explains a failure, milliseconds. */
+/** The time for a direct call that only explains a failure, in milliseconds. */
 const EXPLAIN_MS = 5000
 
 /** The first version of Kubernetes with manifest-based admission. */
@@ -54,7 +54,7 @@ export interface StatusOptions extends Caller, CodeVersion {
   commands: Commands
   /** Epoch milliseconds. */
   now: number
-  /** For everything that is asked about this cluster. */
+  /** The time for everything that is asked about this cluster. */
   timeoutMs: number
 }
 
@@ -115,7 +115,10 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
   record({ problems: later })
 }
 
-/** Goes on with the applied CA if the file is unusable: it may have expired together with the endpoint's certificate. */
+/**
+ * Falls back on the applied CA if the file is unusable, because the file may have expired together
+ * with the endpoint's certificate.
+ */
 async function getCaBundle(
   { readCaBundle, commands }: Run,
   applied: Applied,
@@ -213,7 +216,10 @@ function isUnmarked({ result }: DryRunOutcome): boolean {
   return result === 'unmarked'
 }
 
-/** A webhook that fails open hides why there was no answer: the functions may be too old, or throttled. */
+/**
+ * Calls the functions directly, because a webhook that fails open hides whether they are too old or
+ * throttled.
+ */
 function askWhy(run: Run, credentials: Credentials): Promise<Fit | undefined> {
   const ask = (signal: AbortSignal) => askDirectly({ ...run, signal }, credentials)
   return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).catch(() => undefined)

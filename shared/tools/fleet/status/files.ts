@@ -5,7 +5,10 @@ import { fail, note, type Problem } from '../inspect/problems.ts'
 import { findUnverifiedRewrites } from '../rewrites.ts'
 import type { ClusterStatus } from './report.ts'
 
-/** What ends within this time gets a note: long enough to act in, short enough to matter. Milliseconds. */
+/**
+ * Whatever ends within this many milliseconds gets a note. That leaves time to act, without a note
+ * that stays for months.
+ */
 export const ENDS_SOON_MS = 14 * 86_400_000
 
 /** Sorts a cluster's policies into those that deny, and those that only audit or warn. */
@@ -18,7 +21,9 @@ export function listActions(policies: readonly CompiledPolicy[], { mode }: Clust
   }
 }
 
-/** The cluster's exceptions that end soon, the earliest first. `now` is epoch milliseconds. */
+/**
+ * Lists the cluster's exceptions that end soon, the earliest first. `now` is epoch milliseconds.
+ */
 export function listEndingExceptions(
   policies: readonly CompiledPolicy[],
   { exceptions: enabled }: ClusterConfig,
@@ -34,7 +39,7 @@ export function listEndingExceptions(
     .sort((a, b) => compareTexts(a.expiresAt, b.expiresAt))
 }
 
-/** What the files themselves leave open, or let end soon. */
+/** Lists the settings in the files that admit without a check, and those that end soon. */
 export function judgeFiles(
   { files, exceptions }: Pick<ClusterStatus, 'files' | 'exceptions'>,
   policies: readonly CompiledPolicy[],

@@ -16,7 +16,7 @@ import { getAlarmSeconds } from '../replacements/remaining.ts'
 import { findFirstEnd, isListBound, readList, type StoredList } from '../replacements/role.ts'
 import type { ListStatus } from './report.ts'
 
-// What status says about the list of verified Pods.
+// This file finds the problems of a cluster's verified list.
 
 const THE_LIST = 'the list of verified Pods'
 
@@ -38,7 +38,10 @@ interface Judged {
   problems: Problem[]
 }
 
-/** The policies that stop listed Pods during an outage. The files alone tell that. */
+/**
+ * Lists the policies that would stop Pods on the verified list during an outage. It needs only the
+ * files.
+ */
 export async function judgeObstacles(
   subject: Subject,
 ): Promise<{ obstacles: ListStatus['obstacles']; problems: Problem[] }> {
@@ -64,7 +67,10 @@ function describeObstacles(same: readonly [Obstacle, ...Obstacle[]]): Problem {
   )
 }
 
-/** Reads and judges the list. `stored` has our objects in the cluster, and is empty for static webhooks. */
+/**
+ * Reads the verified list and finds its problems. `stored` has our objects in the cluster, and is
+ * empty for static webhooks.
+ */
 export async function judgeList(
   reader: Reader,
   config: NonNullable<ClusterConfig['replacements']>,
@@ -100,7 +106,8 @@ export async function judgeList(
     )
     return { list: { ...list, state: 'unbound' }, problems: [problem, ...problems] }
   }
-  // Drift, static webhooks, a later webhook or a policy is the cause, and has a problem of its own.
+  // If no webhook uses the list, the cause is drift, static webhooks, a later webhook or a policy.
+  // Each of those has a problem of its own.
   const isAsked = hashes.some((hash) => asksFor(stored, hash))
   return { list: isAsked ? list : { ...list, state: 'unused' }, problems }
 }

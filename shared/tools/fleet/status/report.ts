@@ -6,7 +6,10 @@ import type { Problem } from '../inspect/problems.ts'
 
 /** What `countersign status -o json` prints. */
 export interface StatusReport {
-  /** 0: every cluster is protected. 1: one is not. 2: of one, it could not be told. */
+  /**
+   * It is 0 if every cluster is protected as the files say, 1 if one is not, and 2 if that could
+   * not be told.
+   */
   exitCode: 0 | 1 | 2
   /** When the clusters were asked, RFC 3339. */
   time: string
@@ -21,7 +24,7 @@ export interface ClusterStatus {
   /** It is absent if no Pods could be read, or if the functions run other policies than the files. */
   coverage?: Coverage
   webhooks: WebhooksState
-  /** What came of the dry-run Pod. */
+  /** The result of the dry-run Pod. */
   dryRun: 'answered' | 'failed' | 'unknown'
   /** What each function that answered says it runs. Instances that differ have one entry each. */
   functions: FunctionReport[]
@@ -35,9 +38,12 @@ export interface ClusterStatus {
   certificates: { host: string; expiresAt: string }[]
   /** The logins that were tried. */
   logins: LoginResult[]
-  /** What came of each key, stored secret, registry and policy that the functions were asked to try. */
+  /**
+   * The result for each key, stored secret, registry and policy that the functions were asked to
+   * try.
+   */
   checks: Omit<CheckFinding, 'id' | 'evidence'>[]
-  /** Only for a cluster that has `replacements`. */
+  /** It is set only for a cluster that has `replacements`. */
   replacements?: ListStatus
   problems: Problem[]
 }
@@ -62,13 +68,19 @@ export interface Coverage {
   isSample: boolean
 }
 
-/** The list of verified Pods. The figures are absent if its role was not read. */
+/** The state of the verified list. The figures are absent if its ClusterRole was not read. */
 export interface ListStatus {
-  /** `missing` has no role, and `unbound` no binding. No webhook asks for a list that is `unused`. */
+  /**
+   * `missing` means that the role is missing, and `unbound` that its binding is. `unused` means
+   * that no webhook looks Pods up in the list.
+   */
   state: 'in-force' | 'empty' | 'expired' | 'missing' | 'unbound' | 'unused' | 'unknown'
-  /** Those that have not expired, for the policies and settings of the files. */
+  /**
+   * The number of entries that have not expired and were made for the policies and settings of the
+   * files.
+   */
   entries?: number
-  /** Those for other policies or settings. */
+  /** The number of entries that were made for other policies or settings. */
   outdated?: number
   /** When the first of `entries` expires, RFC 3339. */
   until?: string
@@ -76,7 +88,7 @@ export interface ListStatus {
   obstacles: { kind: string; policy: string; reason: ObstacleReason }[]
 }
 
-/** `static`: the cluster stores no webhooks of ours, and yet calls the functions. */
+/** `static` means that the cluster stores no webhooks of ours, and yet calls the functions. */
 export type WebhooksState =
   | 'current'
   | 'static'
@@ -86,7 +98,7 @@ export type WebhooksState =
   | 'paused'
   | 'unknown'
 
-/** One known failure decides, whatever else could not be told. */
+/** One failure makes the cluster not protected, even if other things could not be told. */
 export function getStatus(problems: readonly Problem[]): ClusterStatus['status'] {
   const has = (level: Problem['level']) => problems.some((each) => each.level === level)
   if (has('fail')) return 'not-protected'

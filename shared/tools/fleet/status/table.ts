@@ -58,12 +58,12 @@ export function summarizeStatus(clusters: readonly ClusterStatus[]): string {
   return `${counted(clusters.length, 'cluster')}: ${parts.join(', ')}`
 }
 
-/** The columns of the status table, in a terminal and on the audit's page. */
+/** Lists the columns of the status table, for a terminal and for the audit's page. */
 export function listStatusColumns(clusters: readonly ClusterStatus[]): readonly string[] {
   return clusters.some(({ replacements }) => replacements) ? [...COLUMNS, 'Listed'] : COLUMNS
 }
 
-/** One cluster's cells, for all columns that a table can have. What is not known is a dash. */
+/** Lists one cluster's cells for all columns that a table can have. An unknown value is a dash. */
 export function listStatusCells(cluster: ClusterStatus): string[] {
   const { name, webhooks, dryRun, functions, files, certificates } = cluster
   const distinct = (texts: readonly string[]) => [...new Set(texts)].join(',') || '-'
@@ -73,7 +73,8 @@ export function listStatusCells(cluster: ClusterStatus): string[] {
   const sets = functions.map(
     (each) => each.policySet + (differsIn(each, wanted, 'policy-set') ? ' (other)' : ''),
   )
-  // Only the files say what a policy does, so other policies cannot be counted.
+  // Only the files say whether a policy denies, so policies that differ from the files cannot be
+  // counted.
   const counts = [files.deny, files.audit].map(({ length }) => (isCurrent ? `${length}` : '-'))
   const [ends = '-'] = certificates.map(({ expiresAt }) => expiresAt.slice(0, 10)).sort()
   return [

@@ -18,7 +18,10 @@ import { DEPLOY, note, type Problem } from '../inspect/problems.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import type { ClusterStatus } from './report.ts'
 
-/** Has the functions try their keys and judge the sample, by dry-run Pods through the cluster. */
+/**
+ * Has the functions try their keys and evaluate the sample, by dry-run Pods that go through the
+ * cluster.
+ */
 export async function askForVerdicts(
   subject: Subject & { client: KubeClient },
   sample: Sample,
@@ -58,7 +61,7 @@ interface Asked {
   sample: Sample
   answers: readonly PodAnswer[]
   findings: readonly CheckFinding[]
-  /** What came of the ordinary dry-run Pod. */
+  /** The results of the ordinary dry-run Pod. */
   outcomes: readonly DryRunOutcome[]
 }
 

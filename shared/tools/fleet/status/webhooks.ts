@@ -16,7 +16,10 @@ import {
 import { type Commands, fail, note, type Problem, type ProblemType } from '../inspect/problems.ts'
 import type { WebhooksState } from './report.ts'
 
-/** Judges the stored webhooks of a cluster that has some. */
+/**
+ * Lists the problems of a cluster's stored webhooks, and returns the state that the worst of them
+ * gives.
+ */
 export function judgeWebhooks(
   { own: stored, listed }: Applied,
   wanted: readonly JsonObject[],
@@ -38,7 +41,7 @@ export function judgeWebhooks(
         fix,
       ),
     isRevoked && fail('token', 'the webhooks have a token that the config does not list', fix),
-    // Another token makes every webhook differ.
+    // A different token makes every webhook differ, so drift is not reported beside it.
     !isRevoked &&
       drifted.length > 0 &&
       fail(
@@ -58,7 +61,10 @@ export function judgeWebhooks(
   return { state: (worst && STATES[worst.type]) ?? 'current', problems }
 }
 
-/** Static webhooks cannot be read, but the functions see from their URLs that a trial has opened them. */
+/**
+ * Static webhooks cannot be read, but the functions can tell from their URLs that they were made
+ * for a trial, and so fail open.
+ */
 export function judgeStaticWebhooks(
   reports: readonly FunctionReport[],
   { name, webhooks }: ClusterConfig,
@@ -94,8 +100,8 @@ function describePause(object: JsonObject, kubectl: string): Problem {
 }
 
 /**
- * The names of the webhooks that fail open against the files. `--force-ignore` and a trial give them
- * other names, so they are also known by the policies that they name.
+ * Lists the webhooks that fail open although the files say that they should not. `--force-ignore`
+ * and a trial give webhooks other names, so they are also matched by the policies in their URLs.
  */
 function findOpened(stored: readonly JsonObject[], wanted: readonly JsonObject[]): string[] {
   const closed = listDenyingWebhooks(wanted).filter((each) => !failsOpen(each))
@@ -109,7 +115,10 @@ function findOpened(stored: readonly JsonObject[], wanted: readonly JsonObject[]
     .map((each) => stringAt(each, 'name'))
 }
 
-/** Namespaced policies of one name differ in the namespace that their webhooks select. */
+/**
+ * Namespaced policies can share a name, so they are told apart by the namespace that their webhooks
+ * select.
+ */
 function listPolicies(webhook: JsonObject): string[] {
   const [scope, , ...names] = getRoute(webhook)
   const { matchExpressions = [] } = readReach(webhook).namespaceSelector

@@ -5,11 +5,11 @@ import type { Subject } from '../wanted.ts'
 import type { Evidence } from './findings.ts'
 import { getRegistry } from './sampled-pod.ts'
 
-// Says what to do about a failed check, from the fields of its result.
+// This file says what to do about a failed check. It decides by the fields of the check's result.
 
 const ECR_HOST = /^(\d{12})\.dkr[.-]ecr(?:-fips)?\.([a-z0-9-]+)\./
 
-/** By the scheme of a key's reference. */
+/** The right that the functions need on a key, by the scheme of the key's reference. */
 const KEY_RIGHTS: Readonly<Record<string, string>> = {
   awskms:
     "allow the functions' roles kms:GetPublicKey on it, in its key policy too if it is in another account",

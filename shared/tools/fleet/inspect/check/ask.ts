@@ -7,11 +7,16 @@ import type { Subject } from '../wanted.ts'
 import { type AskedPod, createCheckPod, createTestPod, isRunning } from './question.ts'
 import { MAX_SAMPLED_WORKLOADS, type Sample, type SampleGroup } from './sample.ts'
 
-/** Test Pods, and running Pods, that are asked about in one cluster. Together they stay below the functions' rate limit. */
+/**
+ * At most this many test Pods and running Pods are asked about in one cluster. Together they stay
+ * below the functions' rate limit.
+ */
 const MAX_TEST_PODS = 8
 const MAX_RUNNING_PODS = 20
 
-/** Dry runs under way in one cluster, so that they start few instances. */
+/**
+ * This many dry runs are under way at once in one cluster, so that they start few new instances.
+ */
 const PODS_AT_ONCE = 4
 
 export interface CheckReply {
@@ -26,29 +31,44 @@ export type SendPod = (pod: JsonObject) => Promise<CheckReply>
 
 export interface AskOptions {
   send: SendPod
-  /** Tells the answers of these functions by their `hashCaller`. All count when absent. */
+  /**
+   * Recognizes the answers of these functions by their `hashCaller`. If it is absent, all answers
+   * count.
+   */
   isOwn?: (hash: string) => boolean
-  /** Where a dry run is known to reach the functions. It is used if a Pod's own namespace refuses. */
+  /**
+   * A namespace from which a dry run is known to reach the functions. It is used if a Pod's own
+   * namespace refuses the dry run.
+   */
   fallback?: string | undefined
-  /** Goes on after a Pod has passed, so that two versions are asked the same. */
+  /**
+   * If this is set, further Pods are asked about even after one has passed, so that two versions
+   * get the same questions.
+   */
   asksAll?: boolean
 }
 
-/** What came of asking about one Pod. Without a result, the reply is an ordinary one, or a refusal. */
+/**
+ * The answer about one Pod. If it has no results, the dry run was refused, or the functions treated
+ * it as an ordinary Pod.
+ */
 export interface PodAnswer extends Omit<CheckReply, 'warnings'> {
   pod: AskedPod
   results: AskedResult[]
 }
 
-/** The name of a secret is that of its variable, if the config has it. */
+/**
+ * A result in which a secret is named by its variable instead of a hash, if the config has that
+ * variable.
+ */
 export interface AskedResult extends CheckResult {
-  /** The question came from another namespace than its Pod's, so no pull secret was used. */
+  /** The dry run was made in another namespace than the Pod's own, so no pull secret was used. */
   isRelayed: boolean
 }
 
 /**
- * Has the functions try their keys and stored secrets, and judge a test Pod and the sample. A policy
- * is asked about further Pods only until one passes. It throws what `send` throws.
+ * Has the functions try their keys and stored secrets, and evaluate the test Pods and the sample. A
+ * policy is asked about further Pods only until one passes. It throws what `send` throws.
  */
 export async function askForChecks(
   subject: Subject,
@@ -83,7 +103,7 @@ export async function askForChecks(
   return [...answers.values()]
 }
 
-/** The distinct test Pods, each with the policies that it is for. */
+/** Returns the distinct test Pods, each with the policies that it is meant for. */
 function listTestPods(
   { deployment, cluster, hash }: Subject,
   namespaces: Sample['namespaces'],
@@ -127,7 +147,10 @@ export function isLimited({ results }: PodAnswer): boolean {
   return results.some(({ state }) => state === 'limited')
 }
 
-/** What each function has said of one policy, unless it was withheld. */
+/**
+ * Lists each function's result for one policy, unless the function declined to evaluate that
+ * policy.
+ */
 export function listResults({ results }: PodAnswer, policy: string): CheckResult[] {
   return results.filter(
     ({ type, name, state }) => type === 'policy' && name === policy && state !== 'withheld',

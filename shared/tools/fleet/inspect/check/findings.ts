@@ -14,7 +14,10 @@ import { isRunning } from './question.ts'
 import type { Sample } from './sample.ts'
 import { getRegistry, listPodPolicies } from './sampled-pod.ts'
 
-/** What the answers say about one thing. Findings of two versions are comparable by their `id`. */
+/**
+ * What the answers say about one key, secret, registry or policy. Findings of two versions can be
+ * compared by their `id`.
+ */
 export interface CheckFinding {
   id: string
   /**
@@ -27,9 +30,10 @@ export interface CheckFinding {
   registry?: string
   attestor?: string
   /**
-   * `fails`: it cannot be used, or ends in an error for every Pod. `rejects-all`: it rejects all
-   * that it covers. `rejects-some`: it rejects Pods that it has verified before, and passes others.
-   * `doubtful`: it failed, but may work for other Pods.
+   * `fails` means that it cannot be used, or ends in an error for every Pod. `rejects-all` means
+   * that the policy rejects every Pod that was tried, and `rejects-some` that it rejects Pods which
+   * it has verified before, but passes others. `doubtful` means that it failed, but may work for
+   * other Pods.
    */
   state: 'ok' | 'fails' | 'rejects-all' | 'rejects-some' | 'doubtful' | 'not-tried'
   /** It is only `doubtful` because the functions have had too many checks. */
@@ -42,7 +46,7 @@ export interface Evidence extends AskedResult {
   answer: PodAnswer
 }
 
-/** Sums the answers up, for each key, stored secret, registry and policy. */
+/** Summarizes the answers for each key, stored secret, registry and policy. */
 export function listFindings(
   subject: Subject,
   sample: Sample,
@@ -67,7 +71,7 @@ export function listFindings(
     )
     const own = telling.filter((each) => !isImagePolicy(policy) || !isDueToRewrite(each))
     const groups = sample.groups.filter((group) => group.policy === name)
-    // A Pod that got no verdict, as past the rate limit, might have passed.
+    // A Pod that got no verdict, for example because of the rate limit, might have passed.
     const sampled = new Set(groups.flatMap(({ pods }) => pods.map((pod) => pod.name)))
     const isCutShort = answers.some(
       (answer) => sampled.has(answer.pod.name) && lacksVerdict(answer, name),
@@ -95,7 +99,9 @@ export function listFindings(
   return [...ofKeys, ...ofPolicies]
 }
 
-/** The results of functions or replicas that seal with different keys under one ID. */
+/**
+ * Returns the results of functions or replicas that have different sealing keys under the same ID.
+ */
 function listOtherKeys(results: readonly Evidence[]): Evidence[] {
   const getId = ({ fingerprint }: Evidence) => fingerprint?.split('.')[0]
   return results.filter((a) =>
@@ -103,7 +109,10 @@ function listOtherKeys(results: readonly Evidence[]): Evidence[] {
   )
 }
 
-/** A Pod that the policy does not match has no result either, and lacks nothing. */
+/**
+ * True if the policy was not evaluated for the Pod. A policy that does not match the Pod has no
+ * result either, but that does not count.
+ */
 function lacksVerdict(answer: PodAnswer, policy: string): boolean {
   const { results } = answer
   const isWithheld = results.some(({ name, state }) => name === policy && state === 'withheld')
@@ -111,7 +120,10 @@ function lacksVerdict(answer: PodAnswer, policy: string): boolean {
   return isUnasked && listResults(answer, policy).length === 0
 }
 
-/** False for a result that says nothing about the policy, since it is due to how it was asked. */
+/**
+ * False for a result that comes from the way in which the question was asked, and so says nothing
+ * about the policy.
+ */
 function isTelling(result: Evidence, policy: CompiledPolicy, { cluster }: Subject): boolean {
   const { state, code, cause, phase, answer } = result
   if (state === 'withheld' || state === 'exempt') return false
@@ -119,7 +131,8 @@ function isTelling(result: Evidence, policy: CompiledPolicy, { cluster }: Subjec
   if (cause === 'image-not-found') return answer.pod.rewrites !== undefined
   // The test Pod's image is in no registry.
   if (isImagePolicy(policy) && !isRunning(answer.pod)) return state === 'error' && !code
-  // Validate has less time than mutate, and as a rule needs none of it.
+  // The validate phase has less time than the mutate phase, and usually needs no registry because
+  // of the seal.
   const isJudgedByMutate = answer.results.some(
     (each) => each.phase === 'mutate' && each.type === 'policy' && each.name === result.name,
   )
@@ -135,7 +148,10 @@ function isRegistryError({ code }: CheckResult): boolean {
   return code?.startsWith('REGISTRY_') === true || code === 'DEADLINE_EXCEEDED'
 }
 
-/** The worst result for each Pod, since each function has its own rights. */
+/**
+ * Returns the worst result for each Pod. The two functions can differ, because each has its own
+ * rights.
+ */
 function byPod(results: readonly Evidence[]): Evidence[] {
   return groupsOf(results, ({ answer }) => answer).map(
     (same) =>
@@ -157,8 +173,8 @@ function judgeRegistry(
     return { ...about, state: results.length > 0 ? 'ok' : 'not-tried', evidence }
   const pods = evidence.map(({ answer }) => answer.pod)
   const isAll = !isCutShort && results.every(({ answer }) => pods.includes(answer.pod))
-  // A registry may refuse a repository that has never existed as it refuses a wrong password.
-  // An image that it withholds on purpose says nothing about the others.
+  // A registry may answer for a repository that has never existed as it does for a wrong password.
+  // And if it withholds one image on purpose, that says nothing about the other images.
   const isLost = evidence.some(
     ({ code, answer: { pod } }) =>
       (code !== 'REGISTRY_REFUSED' &&
@@ -216,7 +232,8 @@ function judgePolicy(
     return { state: isCertain && !isSpared ? 'fails' : 'doubtful', evidence }
   }
   if (!isImagePolicy(policy)) {
-    // One old workload is for the audit. The question has another creator, and may lack values.
+    // A single old workload that fails is left to the audit. A rejection also proves nothing if the
+    // policy reads who creates the Pod, or if the Pod's values were left out of the question.
     const isAsCreated = !readsCreator(policy) && !evidence.some(({ isRelayed }) => isRelayed)
     const isAll = running.length > 1 && isAsCreated
     return isAll ? { state: 'rejects-all', evidence } : { state: 'ok', evidence: [] }
@@ -231,7 +248,10 @@ function readsCreator(policy: CompiledPolicy): boolean {
   return everyExpression(policy).some((each) => readsRequest(each, 'userInfo'))
 }
 
-/** An error about one Pod may come from what only that Pod lacks, such as a label. */
+/**
+ * True if every Pod would get this error. Other errors may come from something that only this Pod
+ * lacks, such as a label.
+ */
 function isIndependentOfPod({ cause, code, status, answer }: Evidence, policy: CompiledPolicy) {
   if (code !== undefined) return isRunning(answer.pod) || status === 401 || status === 403
   if (namesUnknownField(policy)) return true

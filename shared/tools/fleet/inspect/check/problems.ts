@@ -11,7 +11,10 @@ import { adviseOnError, adviseOnSeal, adviseOnSecret } from './advice.ts'
 import type { CheckFinding, Evidence } from './findings.ts'
 import { isRunning } from './question.ts'
 
-/** The problems of these findings, which are some of `all`, with their fixes. One that was not tried has none. */
+/**
+ * Turns these findings, which are some of `all`, into problems with their fixes. A finding that was
+ * not tried gives no problem.
+ */
 export function describeFindings(
   findings: readonly CheckFinding[],
   subject: Subject,
@@ -42,7 +45,7 @@ function denies({ validationActions }: CompiledPolicy, { cluster }: Subject): bo
   return cluster.mode !== 'audit' && validationActions.includes('Deny')
 }
 
-/** A policy whose key cannot be read has that one problem. */
+/** True if the policy fails only because its key cannot be read, which is reported by itself. */
 function isExplainedByKey({ type, name, evidence }: CheckFinding, all: readonly CheckFinding[]) {
   const codes = all
     .filter((each) => each.type === 'key' && each.name === name)
@@ -50,7 +53,7 @@ function isExplainedByKey({ type, name, evidence }: CheckFinding, all: readonly 
   return type === 'policy' && evidence.every(({ code }) => codes.includes(code))
 }
 
-/** Names the function if the other one has not failed. */
+/** Names the one function that has failed, or both. */
 function nameFunctions({ evidence }: CheckFinding): string {
   const [phase, other] = new Set(evidence.map((each) => each.phase))
   return other === undefined ? `the ${phase} function` : 'the functions'
@@ -66,7 +69,8 @@ function describeShared(
   const isSeal = finding.type === 'seal'
   const affected = isSeal ? policies.filter(isImagePolicy) : policies
   const level = affected.some((policy) => denies(policy, subject)) ? fail : note
-  // Validate verifies again what it cannot open, unless it has to deny that.
+  // The validate function verifies the images again if it cannot open a seal, unless
+  // `outcomes.onMissing` is `deny`.
   if (isSeal && first.state === 'ok')
     return (config.outcomes.onMissing === 'deny' ? level : note)(
       'key-fails',

@@ -10,7 +10,7 @@ import { chooseLabels, type Namespace } from '../dry-run/namespaces.ts'
 import { createDryRunPod, DRY_RUN_IMAGE } from '../dry-run/pod.ts'
 import type { SampledPod } from './sampled-pod.ts'
 
-/** A Pod that the functions are asked about: a running one, or the test Pod. */
+/** A Pod that the functions are asked about. It is a running Pod or a test Pod. */
 export type AskedPod = Pick<SampledPod, 'name' | 'namespace' | 'object' | 'images'> &
   Partial<SampledPod>
 
@@ -18,7 +18,10 @@ export function isRunning(pod: AskedPod): boolean {
   return pod.workload !== undefined
 }
 
-/** The test Pod that a policy and the cluster's webhooks select, in the first of these namespaces, or else in a made-up one. */
+/**
+ * Returns a test Pod that the policy and the cluster's webhooks select. It is in the first of these
+ * namespaces that the policy selects, or else in a made-up one.
+ */
 export function createTestPod(
   { namespace: own, matchConstraints }: CompiledPolicy,
   namespaces: readonly Namespace[],
@@ -38,7 +41,10 @@ export function createTestPod(
   return { name: `${namespace.name}/${DRY_RUN_POD}`, namespace, object, images: [DRY_RUN_IMAGE] }
 }
 
-/** No API server fills in the defaults of a Pod that is only asked about, and policies count on them. */
+/**
+ * Adds the usual defaults, because policies count on them, and no API server fills them in for a
+ * Pod that is only asked about.
+ */
 function withUsualFields(pod: JsonObject): JsonObject {
   const amounts = { cpu: '100m', memory: '128Mi' }
   const containers = objectsAt(pod, 'spec', 'containers').map((container) => ({
@@ -57,8 +63,9 @@ function withUsualFields(pod: JsonObject): JsonObject {
 }
 
 /**
- * The dry-run Pod that asks about a Pod. It has that Pod's labels and images, so that it reaches the
- * same webhooks, and nothing that Pod Security or a missing object could refuse.
+ * Returns the dry-run Pod that carries the question about another Pod. It has that Pod's labels and
+ * images, so that it reaches the same webhooks, and it has nothing else that the API server could
+ * refuse.
  */
 export function createCheckPod(asked: AskedPod, namespace: string): JsonObject {
   const question: CheckQuestion = {
@@ -71,7 +78,10 @@ export function createCheckPod(asked: AskedPod, namespace: string): JsonObject {
   })
 }
 
-/** Webhooks of another namespace are not to see the variables and arguments, which may hold secrets. */
+/**
+ * Blanks variables and arguments. They may hold secrets, which the webhooks of another namespace
+ * must not see.
+ */
 function withoutValues(object: JsonObject): JsonObject {
   const blank = (key: string, value: JsonValue): JsonValue => {
     if (Array.isArray(value)) return value.map((item) => blank(key, item))

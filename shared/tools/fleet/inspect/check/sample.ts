@@ -24,17 +24,23 @@ import {
   toSampledPod,
 } from './sampled-pod.ts'
 
-/** Pods in the one page that is read of the whole cluster. */
+/** One page of this many Pods is read from the whole cluster. */
 const PAGE_PODS = 500
 
-/** Where that page is not all: the further namespaces that are looked into, and the Pods of each. */
+/**
+ * If the cluster has more Pods, this many further namespaces are read, with this many Pods from
+ * each.
+ */
 const MAX_FURTHER_NAMESPACES = 10
 const NAMESPACE_PODS = 30
 
 /** In such a cluster, this many namespaces that the webhooks leave out are looked into as well. */
 const MAX_EXCLUDED_NAMESPACES = 10
 
-/** Workloads that are kept for one policy and registry: enough to tell one old workload from a wrong key. */
+/**
+ * This many workloads are kept for one policy and registry. That is enough to tell one old workload
+ * from a wrong key.
+ */
 export const MAX_SAMPLED_WORKLOADS = 5
 
 /** Running Pods of different workloads that one policy covers, those most likely to pass first. */
@@ -44,7 +50,7 @@ export interface SampleGroup {
   /** The registry of their images. It is empty for a policy of another kind. */
   registry: string
   pods: SampledPod[]
-  /** The policy covers further workloads there. */
+  /** The policy covers more workloads of that registry than `pods` has. */
   hasMore: boolean
 }
 
@@ -54,7 +60,7 @@ export interface Sample {
   seen: 'all' | 'some' | 'none'
   /** How many running Pods were seen that the selectors of the webhooks match. */
   pods: number
-  /** The image policies for Pods that cover no image of those. An exempt image counts as covered. */
+  /** The image policies that match no image of those Pods. An exempt image counts as matched. */
   idle: CompiledPolicy[]
   /** For each exception that has ended, one Pod of each workload that it would exempt. */
   ended?: ReadonlyMap<string, readonly SampledPod[]>
@@ -62,7 +68,7 @@ export interface Sample {
   namespaces: readonly Namespace[]
 }
 
-/** The sample where no cluster can be read. With it, only keys and secrets are tried. */
+/** The sample of a cluster that cannot be read. With it, only keys and secrets are tried. */
 export const NO_SAMPLE: Sample = { groups: [], seen: 'none', pods: 0, idle: [], namespaces: [] }
 
 /** The running Pods that were read, in any namespace, whether or not the webhooks cover it. */
@@ -156,7 +162,10 @@ async function selectCovered(subject: Subject, all: readonly Namespace[]): Promi
   return all.filter(({ labels }) => selectors.some((selector) => matchesLabels(selector, labels)))
 }
 
-/** What the functions have verified before comes first, then what has run, then the newest. */
+/**
+ * Sorts the Pods that the functions have verified before first, then those whose images were
+ * pulled, and then the newest.
+ */
 function comparePods(a: SampledPod, b: SampledPod): number {
   return (
     Number(b.sealedImages.length > 0) - Number(a.sealedImages.length > 0) ||
@@ -173,7 +182,8 @@ async function listSomePods(
   const { client } = reader
   const first = await listPage(client, '', PAGE_PODS)
   if (first?.isAll) return { stored: first.items, seen: 'all' }
-  // A list is sorted by namespace. A login that may not list all may still list some.
+  // The API server sorts a list by namespace. A login that may not list all Pods may still list
+  // those of some namespaces.
   const last = stringAt(first?.items.at(-1), 'metadata', 'namespace')
   const isUnread = ({ name }: Namespace) => name > last
   const further = [
@@ -185,7 +195,7 @@ async function listSomePods(
   return { stored: read.flatMap(({ items }) => items), seen: read.length > 0 ? 'some' : 'none' }
 }
 
-/** One namespace for each policy, and then others at even distances. */
+/** Chooses one namespace for each policy, and then others that are spread evenly over the list. */
 function chooseNamespaces(
   namespaces: readonly Namespace[],
   policies: readonly CompiledPolicy[],
@@ -202,7 +212,7 @@ function chooseNamespaces(
   return [...new Set([...ofPolicies, ...spread])].slice(0, MAX_FURTHER_NAMESPACES)
 }
 
-/** Undefined if the API server refuses, as it does to a login that may not list these Pods. */
+/** Returns undefined if the API server refuses, as it does if the login may not list these Pods. */
 async function listPage(client: KubeClient, namespace: string, limit: number) {
   const path = collectionPath({ apiVersion: 'v1', resource: 'pods', namespace })
   try {

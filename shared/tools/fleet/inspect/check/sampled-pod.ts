@@ -17,7 +17,10 @@ import { dropDebugContainers, readPod, toCreation } from '../../audit/pod.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
 import type { Subject } from '../wanted.ts'
 
-/** A Pod that is asked about, characters: all annotations of the dry-run Pod may have 256 KiB. */
+/**
+ * The largest Pod that is asked about, in characters. It travels in an annotation, and all
+ * annotations of a Pod may have 256 KiB.
+ */
 const MAX_POD_CHARS = 128 * KIB
 
 const DROPPED_ANNOTATIONS = [
@@ -32,13 +35,13 @@ export interface SampledPod {
   name: string
   namespace: Namespace
   object: JsonObject
-  /** As its spec has them. */
+  /** The images as the Pod's spec names them. */
   images: string[]
-  /** Equal for the Pods of one workload, whatever their images. */
+  /** A key that is equal for all Pods of one workload, whatever their images are. */
   workload: string
-  /** The images that its seal names, if no policy has failed it. */
+  /** The images that the Pod's seal names. There are none if a policy has failed the Pod. */
   sealedImages: string[]
-  /** The `policyId` of each policy whose images are all among those. */
+  /** The `policyId` of each policy that matches only sealed images of the Pod. */
   verifiedBy: Set<string>
   /** Each image was pinned or pulled, and so has existed. */
   hasDigests: boolean
@@ -57,14 +60,19 @@ export interface ImageRewrite {
   policies: readonly string[]
 }
 
-/** The cluster's policies that judge the creation of a Pod, without their variants. */
+/**
+ * Lists the cluster's policies that match the creation of a Pod, without their autogen variants.
+ */
 export function listPodPolicies({ deployment, cluster, hash }: Subject): CompiledPolicy[] {
   return selectPolicies(deployment, cluster, hash).filter(
     ({ autogen, matchConstraints }) => !autogen && matchesPodCreation(matchConstraints),
   )
 }
 
-/** Undefined for a Pod that has finished, mirrors a node's, or is in none of these namespaces. */
+/**
+ * Returns undefined for a Pod that has finished, is a mirror Pod, is too large, or is in none of
+ * these namespaces.
+ */
 export function toSampledPod(
   stored: JsonObject,
   namespaces: ReadonlyMap<string, Namespace>,
@@ -95,7 +103,10 @@ export function toSampledPod(
   }
 }
 
-/** The seal is read without its key. A Pod of which no policy covered an image has one too. */
+/**
+ * Returns the images that the Pod's seal names, without verifying the seal. Having a seal is not
+ * enough, because a Pod gets one even if no policy covers its images.
+ */
 function selectSealed(images: readonly string[], pod: JsonObject): string[] {
   if (/"status":"(fail|error)"/.test(getAnnotation(pod, OUTCOMES_ANNOTATION) ?? '')) return []
   const [, , body = ''] = getAnnotation(pod, SEAL_ANNOTATION)?.split('.') ?? []
@@ -103,7 +114,7 @@ function selectSealed(images: readonly string[], pod: JsonObject): string[] {
   return images.filter((image) => text.includes(JSON.stringify(image)))
 }
 
-/** The ReplicaSets of a Deployment, and the Jobs of a CronJob, differ in the end of their names. */
+/** Drops the suffix in which the ReplicaSets of a Deployment, or the Jobs of a CronJob, differ. */
 function getWorkloadName(owner: JsonObject | undefined): string | undefined {
   if (owner === undefined) return undefined
   const [kind, name] = [stringAt(owner, 'kind'), stringAt(owner, 'name')]
@@ -134,7 +145,10 @@ export function isEvaluated({ isExempt, matched, images }: Covered): boolean {
   return !isExempt && (matched.length === 0 || images.length > 0)
 }
 
-/** Returns the function that tells which policies cover a Pod, and by the images of which registries. */
+/**
+ * Returns a function that lists the policies which cover a Pod, once for each registry of the
+ * matched images.
+ */
 export async function createCoverage(
   policies: readonly CompiledPolicy[],
   { now, exceptions }: { now: number; exceptions: ReadonlySet<string> | undefined },

@@ -22,7 +22,7 @@ import {
 } from './installation.ts'
 import { findObject, getContent, getKind, getWebhooks, isSameContent } from './objects.ts'
 
-// Reads what a cluster has, and compares it with the files.
+// This file reads the webhooks and policies that a cluster has, and compares them with the files.
 
 export interface Applied extends Installation {
   /** All objects of the kinds that a sync writes, whoever made them. */
@@ -45,7 +45,10 @@ export interface Change {
 export interface Differences {
   /** What a sync would change. */
   changes: Change[]
-  /** What `findUnstatedChoices` gives. A sync stops until the config states these. */
+  /**
+   * The choices in the applied webhooks that the config does not mention. A sync stops until it
+   * does.
+   */
   unstated: string[]
 }
 
@@ -66,7 +69,7 @@ export async function readApplied(
   return { all, own, others, listed: chooseToken(subject, tokens), caBundle }
 }
 
-/** How to recognize this cluster's objects. */
+/** Returns the names and tests by which this cluster's objects are recognized. */
 function getIdentity(subject: Subject): Identity {
   const { deployment, cluster } = subject
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
@@ -89,7 +92,10 @@ function getIdentity(subject: Subject): Identity {
   }
 }
 
-/** Throws `CLUSTER_REFUSED` if somebody else's object has a wanted name. */
+/**
+ * Compares the applied objects with the wanted ones. Throws `CLUSTER_REFUSED` if somebody else's
+ * object has a wanted name.
+ */
 export function compareObjects(
   { all, own }: Applied,
   wanted: readonly JsonObject[],
@@ -104,7 +110,7 @@ export function compareObjects(
   }
 }
 
-/** The differences between two lists of contents. */
+/** Lists the changes that turn the applied objects into the wanted ones. */
 export function listChanges(
   applied: readonly JsonObject[],
   wanted: readonly JsonObject[],

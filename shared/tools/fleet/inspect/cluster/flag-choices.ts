@@ -23,9 +23,9 @@ import {
 type Choices = NonNullable<ClusterConfig['webhooks']>
 
 /**
- * The choices that somebody made with the flags of `countersign webhooks`, and on which the config
- * is silent, each as a sentence that names the key to set. What a sync wrote came from the config,
- * so removing a key is asking for its default.
+ * Lists the choices that somebody made with the flags of `countersign webhooks` and that the config
+ * does not mention. Each is a sentence that names the key to set. Objects that a sync wrote are
+ * left out: they came from the config, so a removed key means its default.
  */
 export function findUnstatedChoices(
   stored: readonly JsonObject[],
@@ -50,7 +50,7 @@ export function findUnstatedChoices(
     webhooks.length > 0 &&
     !webhooks.some((webhook) => hasSafeSelector(readReach(webhook).namespaceSelector))
   const hasCa = clients.some(({ caBundle }) => caBundle !== undefined)
-  // Each row: the key, what was found, the value that keeps it, and the value that undoes it.
+  // Each row has the key, what was found, the value that keeps it, and the value that undoes it.
   const found: [keyof Choices, string | false | undefined, unknown, unknown][] = [
     ['baseName', baseName && `have the base name ${baseName}`, baseName, DEFAULT_BASE_NAME],
     ['service', service && 'call a Service (--service)', service, false],

@@ -12,7 +12,7 @@ import {
   RESOURCES,
 } from './objects.ts'
 
-/** All objects of the kinds that a sync writes, whoever made them. */
+/** Lists all objects of the kinds that a sync writes, whoever made them. */
 export async function listAdmissionObjects(client: KubeClient): Promise<JsonObject[]> {
   const lists = Object.keys(RESOURCES).map(async (kind) => {
     const collection = getCollection(kind)
@@ -32,7 +32,7 @@ export async function listAdmissionObjects(client: KubeClient): Promise<JsonObje
   return (await Promise.all(lists)).flat()
 }
 
-/** What tells our objects from those of others. */
+/** The facts by which our objects are told apart from those of others. */
 export interface Identity {
   cluster: string
   /** The names of all clusters in the config. */
@@ -58,7 +58,8 @@ export interface Installation {
 export function findInstallation(objects: readonly JsonObject[], identity: Identity): Installation {
   const { cluster, names, isOwnDeployment } = identity
   const configurations = objects.filter(isWebhookConfiguration)
-  // The configurations of a base name are judged together, since one may have no webhooks.
+  // The mutating and validating configurations of a base name are looked at together, because one
+  // may have no webhooks.
   const pairOf = (object: JsonObject) =>
     configurations.filter((each) => getPairName(each) === getPairName(object))
   const clusterOf = (object: JsonObject) =>
@@ -87,7 +88,8 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
       `${describeObject(stranger)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it`,
     )
   const others = named.filter((each) => !own.includes(each))
-  // Some companions have the same name under every base name, so only the config tells whose they are.
+  // Some companion policies have the same name under every base name, so only the config tells
+  // whose they are.
   const isOthers = (name: string) =>
     others.some((other) => name.endsWith(`.${getName(other)}`)) ||
     (others.length > 0 &&
@@ -100,19 +102,22 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
   return { own: [...own, ...companions], others }
 }
 
-/** The error for an object that has one of our names and is not ours. */
+/** Returns the error for somebody else's object that has one of our names. */
 export function nameTaken(object: JsonObject): AdmissionError {
   return refusal(
     `${describeObject(object)} exists and was not made by Countersign for this cluster: delete it, or set webhooks.baseName`,
   )
 }
 
-/** The URLs of those webhooks in the objects that call Countersign. */
+/** Lists the URLs of the webhooks in these objects that call Countersign. */
 export function listUrls(objects: readonly JsonObject[]): WebhookUrl[] {
   return objects.flatMap(getWebhooks).flatMap((webhook) => parseWebhookUrl(webhook) ?? [])
 }
 
-/** A Service names no endpoint, so only a URL can show another deployment. */
+/**
+ * A webhook that calls a Service names no endpoint, so only one with a URL can be seen to call
+ * another deployment.
+ */
 function callsOtherDeployment(pair: readonly JsonObject[], { isOwnDeployment }: Identity): boolean {
   const webhooks = pair.flatMap(getWebhooks).filter((each) => parseWebhookUrl(each) !== undefined)
   return (
@@ -125,7 +130,10 @@ function getPairName(object: JsonObject): string {
   return fromLastName(getName(object)).replace(/mutat|validat/, '')
 }
 
-/** By the label, or else by the URLs: under Kyverno's names, `countersign webhooks` sets none. */
+/**
+ * Reads the cluster's name from the label, or else from the URLs, because `countersign webhooks`
+ * sets no label under Kyverno's names.
+ */
 function getCluster(configuration: JsonObject): string | undefined {
   const label = stringAt(configuration, 'metadata', 'labels', CLUSTER_LABEL)
   if (label !== '') return label

@@ -3,13 +3,16 @@ import type { JsonObject } from '../../../../json.ts'
 
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
 
-/** Characters of that annotation: all annotations of an object may have 256 KiB together. */
+/**
+ * The limit for that annotation, in characters. All annotations of an object may have 256 KiB
+ * together.
+ */
 const MAX_LAST_APPLIED_CHARS = 200_000
 
 /**
- * kubectl's record of what was applied. A later `kubectl apply`, as in an emergency, removes only
- * the webhooks and fields that it lists. Their values do not matter for that, so the token and the
- * long ones are left out.
+ * Returns the annotation in which kubectl records what was applied. A later `kubectl apply`, as in
+ * an emergency, removes only the webhooks and fields that it lists. Their values do not matter for
+ * that, so the token and long values are left out.
  */
 export function recordLastApplied(webhooks: readonly JsonObject[]): JsonObject {
   const outline = webhooks.map((webhook) =>
@@ -31,14 +34,20 @@ export function recordLastApplied(webhooks: readonly JsonObject[]): JsonObject {
   return { [LAST_APPLIED]: JSON.stringify({ webhooks: outline.map(({ name }) => ({ name })) }) }
 }
 
-/** The same record for a companion policy, of which only the namespace selector is read again. */
+/**
+ * Returns that annotation for a companion policy. It holds only the namespace selector, because
+ * nothing else is read again.
+ */
 export function recordSelector(policy: JsonObject): JsonObject {
   const { namespaceSelector } = objectAt(policy, 'spec', 'matchConstraints')
   if (namespaceSelector === undefined) return {}
   return { [LAST_APPLIED]: JSON.stringify({ spec: { matchConstraints: { namespaceSelector } } }) }
 }
 
-/** The object as kubectl or a sync last applied it. Empty if there is no such record. */
+/**
+ * Returns the object as kubectl or a sync last applied it, or an empty object if that was not
+ * recorded.
+ */
 export function readLastApplied(stored: JsonObject): JsonObject {
   try {
     const text = stringAt(stored, 'metadata', 'annotations', LAST_APPLIED)

@@ -2,7 +2,9 @@ import { FIELD_MANAGER } from '../../../../cluster/kube-client.ts'
 import { objectAt, objectsAt, withFields } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject } from '../../../../json.ts'
 
-/** The members of `fieldsV1` that a sync decides alone. Metadata is shared with others. */
+/**
+ * A sync owns these members of `fieldsV1` alone. It shares the metadata with other field managers.
+ */
 const BODY = ['f:webhooks', 'f:spec']
 
 function isOwn({ manager, operation }: JsonObject): boolean {
@@ -25,9 +27,10 @@ export function isWrittenBySync(stored: JsonObject): boolean {
 }
 
 /**
- * The `managedFields` that make the whole body ours; undefined if it is already. Server-side apply
- * removes only what its own manager had set, so a webhook from an earlier `kubectl apply` would
- * stay for ever. kubectl does the same when it moves an object to server-side apply.
+ * Returns the `managedFields` that make a sync the owner of all webhooks or the whole spec, or
+ * undefined if it already is. Server-side apply removes only what its own manager has set, so a
+ * webhook from an earlier `kubectl apply` would stay for ever. kubectl does the same when it moves
+ * an object to server-side apply.
  */
 export function takeOverFields(stored: JsonObject): JsonObject[] | undefined {
   const entries = getEntries(stored)

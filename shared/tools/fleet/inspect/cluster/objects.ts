@@ -21,7 +21,9 @@ export const RESOURCES: Readonly<Record<string, string>> = {
   [BINDING]: 'validatingadmissionpolicybindings',
 }
 
-/** All that a sync needs to be allowed, as the rules of a ClusterRole. Pods are only dry runs. */
+/**
+ * The rights that a sync needs, as the rules of a ClusterRole. It creates Pods only as dry runs.
+ */
 export const SYNC_RULES = [
   {
     apiGroups: [GROUP],
@@ -47,7 +49,7 @@ export function getKind(object: JsonObject): string {
   return stringAt(object, 'kind')
 }
 
-/** `Kind name`: identifies an object, in messages too. */
+/** Returns `Kind name`, which identifies an object in comparisons and in messages. */
 export function describeObject(object: JsonObject): string {
   return `${getKind(object)} ${getName(object)}`
 }
@@ -66,20 +68,25 @@ export function runsMutations(webhook: JsonObject): boolean {
   return url !== undefined && isMutatingScope(url.scope)
 }
 
-/** The validating webhooks and those of MutatingPolicies. The ones that pin never deny. */
+/**
+ * Lists the validating webhooks and those of MutatingPolicies. The webhooks that pin digests never
+ * deny.
+ */
 export function listDenyingWebhooks(objects: readonly JsonObject[]): JsonObject[] {
   return objects.flatMap((each) =>
     getWebhooks(each).filter((webhook) => getKind(each) === VALIDATING || runsMutations(webhook)),
   )
 }
 
-/** Any value but `false` pauses, so that it can say who did it and why. */
+/** Any value but `false` pauses the controller, so that the value can say who paused it and why. */
 export function isPaused(object: JsonObject | undefined): boolean {
   const value = objectAt(object, 'metadata', 'annotations')[PAUSED_ANNOTATION]
   return value !== undefined && value !== 'false'
 }
 
-/** The part of a stored object that a sync decides, in the form that it is generated in. */
+/**
+ * Returns the part of a stored object that a sync writes, in the same form as a generated object.
+ */
 export function getContent(stored: JsonObject, expected: Expected): JsonObject {
   const pick = (field: string, keys: readonly string[]) =>
     Object.entries(objectAt(stored, 'metadata', field)).filter(([key]) => keys.includes(key))
@@ -96,7 +103,7 @@ export function getContent(stored: JsonObject, expected: Expected): JsonObject {
   }
 }
 
-/** Compares two contents, either of which may be absent. */
+/** Compares two results of `getContent`, either of which may be absent. */
 export function isSameContent(a: JsonObject | undefined, b: JsonObject | undefined): boolean {
   return a === undefined || b === undefined ? a === b : toComparable(a) === toComparable(b)
 }
@@ -108,7 +115,7 @@ function toComparable(content: JsonObject): string {
   const webhooks = getWebhooks(content).toSorted((a, b) =>
     compareTexts(stringAt(a, 'name'), stringAt(b, 'name')),
   )
-  // Only the place of a webhook that runs mutations changes what is stored.
+  // The order of webhooks matters only for those that run MutatingPolicies.
   const order = getWebhooks(content).map((each) => runsMutations(each) && stringAt(each, 'name'))
   return canonicalJson({ ...content, metadata: { ...metadata, labels }, webhooks, order })
 }

@@ -19,15 +19,18 @@ export interface AppliedWebhooks {
   state?: 'present' | 'missing' | 'unknown' | undefined
   /** For each validating webhook, the terms that a platform has added to its namespace selector. */
   addedTerms?: readonly (readonly Term[])[] | undefined
-  /** The expressions by which they ask a list of verified Pods. Absent if they could not be read. */
+  /**
+   * The match conditions by which the webhooks look a Pod up in the verified list. They are absent
+   * if they could not be read.
+   */
   listConditions?: readonly string[] | undefined
 }
 
 /**
  * Tells whether the cluster stores validating webhooks that call the functions as this cluster.
- *
- * Throws `CLUSTER_REFUSED` if the webhooks show that the client reaches another cluster of the config,
- * whose Pods would be judged by the wrong policies. `key` is the config key that led there.
+ * Throws `CLUSTER_REFUSED` if the webhooks show that the client reaches another cluster of the
+ * config, whose Pods would be evaluated by the wrong policies. `key` is the config key that led
+ * there.
  */
 export async function checkWebhooks(
   client: KubeClient,
@@ -70,7 +73,7 @@ async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
   try {
     const webhooks = await client.list(WEBHOOKS, read)
     const validating = webhooks.flat()
-    // With only MutatingPolicies, our validating configuration is empty.
+    // If the cluster has only MutatingPolicies, our validating configuration is empty.
     if (validating.some(({ cluster }) => cluster) || webhooks.every((each) => each.length > 0))
       return validating
     const mutating = { ...WEBHOOKS, resource: 'mutatingwebhookconfigurations' }

@@ -4,24 +4,26 @@ import { isPlatformTerm, type PlatformName, type Term } from '../../../webhook/p
 import { readTerm } from '../../../webhook/reach.ts'
 import { readLastApplied } from './last-applied.ts'
 
-// Tells the terms that a platform has added to namespace selectors from ours. Any other added term
-// is drift, because it lets Pods pass unchecked.
+// This file tells our terms in a namespace selector apart from those that a platform has added. Any
+// other added term is drift, because it lets Pods pass unchecked.
 
 /** What the config says of a cluster's objects. */
 export interface Expected {
   platform?: PlatformName | undefined
-  /** A term that these have too is ours, although it may look like a platform's. */
+  /** A term that the wanted objects have too is ours, even if it looks like a platform's. */
   wanted?: readonly JsonObject[]
 }
 
-/** The terms that a platform has added to each webhook of a stored configuration. */
+/** Lists the terms that a platform has added to each webhook of a stored configuration. */
 export function listAddedTerms(stored: JsonObject, expected: Expected): Term[][] {
   return objectsAt(stored, 'webhooks').map((webhook) =>
     findAdded(webhook, stored, expected).map(readTerm),
   )
 }
 
-/** The body of a stored object, as it was before a platform added to it. */
+/**
+ * Returns the webhooks or the spec of a stored object, without the terms that a platform has added.
+ */
 export function withoutPlatformTerms(stored: JsonObject, expected: Expected): JsonObject {
   const strip = (part: JsonObject) => {
     const added = findAdded(part, stored, expected)
@@ -37,7 +39,10 @@ export function withoutPlatformTerms(stored: JsonObject, expected: Expected): Js
   return { spec: withFields(spec, { matchConstraints }) }
 }
 
-/** These webhooks with what a platform has added to the stored ones, so that a write keeps it. */
+/**
+ * Adds the platform's terms from the stored webhooks to these, so that writing them keeps those
+ * terms.
+ */
 export function withPlatformTerms(
   webhooks: readonly JsonObject[],
   stored: JsonObject,

@@ -5,11 +5,15 @@ import { findPlatformRisks, PLATFORMS } from '../../../webhook/platforms.ts'
 import { listShownPlatforms, readVersion } from '../../recognize.ts'
 import { note, type Problem } from '../problems.ts'
 
-/** Says if a cluster shows another platform than its config names, and what cannot work on that. */
+/**
+ * Returns a note if the cluster runs on another platform than its config names, and one for each
+ * setting that cannot work on its platform.
+ */
 export async function notePlatform(client: KubeClient, cluster: ClusterConfig): Promise<Problem[]> {
   const { platform } = cluster
   const risks = findPlatformRisks(cluster).map(({ message, fix }) => note('platform', message, fix))
-  // This is advice, and the requests that follow report a cluster that does not answer.
+  // An error is ignored here, because the requests that follow report a cluster that does not
+  // answer.
   const { platforms } = await listShownPlatforms(client).catch((thrown) => {
     if (thrown instanceof AdmissionError) return { platforms: [] }
     throw thrown
@@ -28,7 +32,10 @@ export async function notePlatform(client: KubeClient, cluster: ClusterConfig): 
   ]
 }
 
-/** Says if `clusters[].kubernetes` is not the version that the cluster runs, as after an upgrade. */
+/**
+ * Returns a note if `clusters[].kubernetes` is not the version that the cluster runs, as after an
+ * upgrade.
+ */
 export async function noteVersion(client: KubeClient, cluster: ClusterConfig): Promise<Problem[]> {
   if (cluster.kubernetes === undefined) return []
   const { kubernetes } = await readVersion(client).catch((thrown) => {

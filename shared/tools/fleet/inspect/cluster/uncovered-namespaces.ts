@@ -8,7 +8,9 @@ import { type Commands, fail, note, type Problem } from '../problems.ts'
 import { getContent, getKind, listDenyingWebhooks, MUTATING } from './objects.ts'
 import { type Expected, listAddedTerms } from './platform-terms.ts'
 
-/** Returns a function that counts the webhooks that may deny, and select a namespace with these labels. */
+/**
+ * Returns a function that counts the denying webhooks which select a namespace with these labels.
+ */
 function createCounter(objects: readonly JsonObject[]): (labels: Labels) => number {
   const selectors = listDenyingWebhooks(objects).map(
     (webhook) => readReach(webhook).namespaceSelector,
@@ -16,7 +18,7 @@ function createCounter(objects: readonly JsonObject[]): (labels: Labels) => numb
   return (labels) => selectors.filter((selector) => matchesLabels(selector, labels)).length
 }
 
-/** The namespaces that the wanted webhooks would cover without their break-glass label. */
+/** Lists the namespaces that the wanted webhooks would cover if they had no break-glass label. */
 export function listBreakGlass(
   namespaces: readonly Namespace[],
   wanted: readonly JsonObject[],
@@ -28,7 +30,10 @@ export function listBreakGlass(
   })
 }
 
-/** The chart's namespace has the label for good, so that the server can start while it is down. */
+/**
+ * The Helm chart's namespace always has the label, so that the server's own Pods can start while it
+ * is down.
+ */
 export const SERVER_NAMESPACE = 'countersign'
 
 export function describeBreakGlass(namespace: string, { kubectl, sync }: Commands): Problem {
@@ -42,7 +47,7 @@ export function describeBreakGlass(namespace: string, { kubectl, sync }: Command
   )
 }
 
-/** The namespaces that the stored webhooks cover, and the wanted ones do not. */
+/** Lists the namespaces that the stored webhooks cover and the wanted ones do not. */
 export function listUncovered(
   namespaces: readonly Namespace[],
   stored: readonly JsonObject[],

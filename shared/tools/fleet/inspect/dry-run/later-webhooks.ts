@@ -15,7 +15,10 @@ import { DRY_RUN_IMAGE } from './pod.ts'
 import { createAsDryRun, type DryRunOptions } from './send.ts'
 import { groupWebhooks } from './webhook-groups.ts'
 
-/** How long all dry runs may take, milliseconds. They give only notes, so they must not use up a status. */
+/**
+ * The time for all of these dry runs, in milliseconds. They lead only to notes, so they must not
+ * use up the timeout of status.
+ */
 const SEARCH_MS = 8000
 
 /** Somebody else's mutating webhook that gets new Pods after ours has pinned them. */
@@ -27,7 +30,7 @@ export interface LaterWebhook {
 
 interface SearchOptions extends Omit<DryRunOptions, 'settle'> {
   cluster: string
-  /** One that the policies match, since only those are pinned. */
+  /** An image that the policies match, because no other image is pinned. */
   image: string | undefined
   signal: AbortSignal
 }
@@ -41,7 +44,10 @@ function listPinning(configuration: JsonObject, cluster: string): JsonObject[] {
   )
 }
 
-/** The API server calls configurations in the order of their names. */
+/**
+ * Lists the webhooks that are called after ours. The API server calls configurations in the order
+ * of their names.
+ */
 export function listLaterWebhooks(all: readonly JsonObject[], cluster: string): LaterWebhook[] {
   const [own] = all
     .filter((each) => listPinning(each, cluster).length > 0)
@@ -51,8 +57,9 @@ export function listLaterWebhooks(all: readonly JsonObject[], cluster: string): 
 }
 
 /**
- * Says why listed Pods must not skip this pinning configuration, if other webhooks follow it. They
- * could add a tag, and the API server never reinvokes a webhook that it has skipped.
+ * Returns a note if other webhooks are called after the configuration that pins. Pods on the
+ * verified list must not skip it then: a later webhook could add a tag, and the API server never
+ * reinvokes a webhook that it has skipped.
  */
 export function noteNotLast(all: readonly JsonObject[], name: string): Problem | undefined {
   const later = listWebhooksAfter(all, name).map((each) => each.name)
@@ -143,7 +150,10 @@ async function search(
   ]
 }
 
-/** Returns the function that gives the names which a Pod's image has from the pin on. There are none if that is unknown. */
+/**
+ * Returns a function that sends a Pod, and lists the names that its image had when it was pinned
+ * and afterwards. The list is empty if the dry run does not show them.
+ */
 function createWatcher(
   webhooks: JsonObject[],
   { client, hash, image = DRY_RUN_IMAGE }: SearchOptions,
@@ -180,7 +190,7 @@ function selects(
   return matchesLabels(namespaceSelector, labels) && matchesLabels(objectSelector, labelsIn(pod))
 }
 
-/** Describes the Pods that both webhooks get. */
+/** Returns the selectors and conditions that match the Pods which both webhooks get. */
 function intersect(a: WebhookReach, b: WebhookReach): WebhookReach {
   const join = (...selectors: LabelSelector[]): LabelSelector => ({
     matchExpressions: selectors.flatMap(({ matchLabels = {}, matchExpressions = [] }) => [

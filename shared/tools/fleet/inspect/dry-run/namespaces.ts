@@ -8,7 +8,7 @@ import { readReach, type WebhookReach } from '../../../webhook/reach.ts'
 import { matchesWorkload, PODS } from '../../../webhook/workloads.ts'
 import { createDryRunPod, meetsConditions } from './pod.ts'
 
-// Chooses the namespaces and labels with which a dry-run Pod reaches a webhook.
+// This file chooses the namespaces and labels with which a dry-run Pod reaches a webhook.
 
 export function selectForPods(webhooks: readonly JsonObject[]): WebhookReach[] {
   return webhooks.map(readReach).filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
@@ -19,7 +19,10 @@ export interface Namespace {
   labels: Labels
 }
 
-/** `default` comes first, since it is the least likely to have rules of its own. */
+/**
+ * Lists the active namespaces. `default` comes first, because it is the least likely to have
+ * admission rules of its own.
+ */
 export async function listNamespaces(client: KubeClient): Promise<Namespace[]> {
   const all = await client.list(
     { apiVersion: 'v1', resource: 'namespaces', namespace: '' },
@@ -34,7 +37,10 @@ export function readUserOnce(client: KubeClient): () => Promise<JsonObject | und
   return () => (user ??= readUser(client))
 }
 
-/** Who the API server takes us for, which every user may ask. Undefined before Kubernetes 1.28. */
+/**
+ * Asks the API server for our user name and groups, which every user may do. Returns undefined
+ * before Kubernetes 1.28.
+ */
 async function readUser(client: KubeClient): Promise<JsonObject | undefined> {
   const apiVersion = 'authentication.k8s.io/v1'
   const collection = { apiVersion, resource: 'selfsubjectreviews', namespace: '' }
@@ -47,7 +53,7 @@ async function readUser(client: KubeClient): Promise<JsonObject | undefined> {
   }
 }
 
-/** Pods that the API server would send to one of the webhooks. */
+/** Yields, for each namespace, a Pod that the API server would send to one of the webhooks. */
 export async function* generatePods(
   webhooks: readonly WebhookReach[],
   namespaces: readonly Namespace[],

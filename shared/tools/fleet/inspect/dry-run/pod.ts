@@ -12,7 +12,10 @@ import { createDryRunRequest } from './request.ts'
 /** The functions refuse this host without calling it, so the test needs no registry. */
 export const DRY_RUN_IMAGE = 'countersign.localhost/probe:1'
 
-/** A Pod that the restricted level of Pod Security admits, since that is checked before webhooks. */
+/**
+ * Returns a Pod that passes the restricted level of Pod Security, which is checked before the
+ * validating webhooks.
+ */
 export function createDryRunPod(
   namespace: string,
   labels: Labels,
@@ -43,7 +46,8 @@ export async function meetsConditions(
   all: readonly WebhookCondition[],
   getUser: () => Promise<JsonObject | undefined>,
 ): Promise<boolean> {
-  // We are not the API server, and a policy on all resources may deny the question who we are.
+  // The condition that skips the API server's own requests always holds for us. Evaluating it would
+  // need a SelfSubjectReview, which a policy on all resources may deny.
   const conditions = all.filter((each) => !skipsOnlyOwnRequests(each))
   const readsUser = conditions.some(({ expression }) => expression.includes('userInfo'))
   const user = readsUser ? await getUser() : {}

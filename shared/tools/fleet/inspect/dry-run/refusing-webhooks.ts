@@ -6,22 +6,29 @@ import { readReach } from '../../../webhook/reach.ts'
 import { getCollection, getWebhooks, MUTATING, VALIDATING } from '../cluster/objects.ts'
 import type { Namespace } from './namespaces.ts'
 
-// Gets a dry-run Pod past another webhook, such as a verifier that cannot resolve its image.
+// This file gets a dry-run Pod past another webhook, such as a verifier that cannot resolve the
+// Pod's image.
 
-/** The Pods that are read to find running images, and how many of those are tried. */
+/** This many Pods are read to find running images, and this many of those images are tried. */
 const MAX_READ_PODS = 50
 const MAX_TRIED_IMAGES = 3
 
-/** The namespaces that a field selector leaves out. More would make the URL too long. */
+/**
+ * A field selector leaves out at most this many namespaces, because more would make the URL too
+ * long.
+ */
 const MAX_LEFT_OUT = 50
 
-/** The webhooks of a cluster, whoever made them. Throws if the login may not list them. */
+/** Lists the webhooks of a cluster, whoever made them. Throws if the login may not list them. */
 export async function listAllWebhooks(client: KubeClient): Promise<JsonObject[]> {
   const lists = [MUTATING, VALIDATING].map((kind) => client.list(getCollection(kind), getWebhooks))
   return (await Promise.all(lists)).flat(2)
 }
 
-/** The namespace in which a webhook's server runs. Empty if the webhook calls a URL. */
+/**
+ * Returns the namespace in which a webhook's server runs, or an empty string if the webhook calls a
+ * URL.
+ */
 export function getServiceNamespace(webhook: JsonObject): string {
   return stringAt(webhook, 'clientConfig', 'service', 'namespace')
 }
@@ -48,7 +55,7 @@ export class RefusingWebhooks {
     return this.#hasFailedCall
   }
 
-  /** The API server names the webhook only in its message. */
+  /** Remembers the webhook behind a refusal. The API server names it only in its message. */
   add(refusal = ''): void {
     const [, how, name] = /(admission|failed calling) webhook "([^"]+)"/.exec(refusal) ?? []
     if (how === 'failed calling') this.#hasFailedCall = true
@@ -84,8 +91,8 @@ export class RefusingWebhooks {
 }
 
 /**
- * Dry-run Pods with images that run in their namespaces, which the other webhook has probably
- * admitted before. There are none if the login may not list Pods.
+ * Yields dry-run Pods with images that already run in their namespaces, because the other webhook
+ * has probably admitted those before. It yields none if the login may not list Pods.
  */
 export async function* generateWithRunningImages(
   client: KubeClient,

@@ -1,6 +1,9 @@
 import type { JsonObject } from '../../../../json.ts'
 
-/** The request that an API server makes of a dry run of this Pod, without its uid. */
+/**
+ * Returns the admission request that an API server sends for a dry run of this Pod, without its
+ * uid.
+ */
 export function createDryRunRequest<Pod>(
   object: Pod,
   { name, namespace }: { name: string; namespace: string },
@@ -24,7 +27,7 @@ export function createDryRunRequest<Pod>(
   }
 }
 
-/** An AdmissionReview as an API server sends it for a dry run of this Pod. */
+/** Returns the AdmissionReview that an API server sends for a dry run of this Pod. */
 export function createDryRunReview(
   object: Readonly<Record<string, unknown>>,
   name = 'countersign-doctor',

@@ -26,7 +26,10 @@ import { DRY_RUN_IMAGE } from './pod.ts'
 import { generateWithRunningImages, RefusingWebhooks } from './refusing-webhooks.ts'
 import { groupWebhooks, type WebhookGroup } from './webhook-groups.ts'
 
-/** Rounds of dry runs, a pause apart. A broken webhook blocks Pods meanwhile, so they are few. */
+/**
+ * The dry runs are tried this many times, with a pause in between. A broken webhook blocks Pods
+ * meanwhile, so the number is small.
+ */
 const MAX_ROUNDS = 4
 
 /** After this many namespaces have refused the Pod, running images are tried before the other namespaces. */
@@ -35,7 +38,10 @@ const FIRST_REFUSALS = 5
 /** The dry runs that are under way at once when all remaining namespaces are tried. */
 const NAMESPACES_AT_ONCE = 8
 
-/** How RBAC refuses. That is quick and not counted, since a role may allow a single namespace. */
+/**
+ * The text of a refusal by RBAC. Such refusals are quick and are not counted, because a role may
+ * allow only a single namespace.
+ */
 const NOT_ALLOWED = 'cannot create resource "pods"'
 
 export type DryRunResult =
@@ -53,17 +59,17 @@ export type DryRunResult =
   /** The Pod was admitted, or denied by one of our webhooks, without the functions' warning. */
   | 'unmarked'
 
-/** What came of the dry-run Pod in one group of webhooks. */
+/** The result of the dry-run Pod for one group of webhooks. */
 export interface DryRunOutcome {
   group: WebhookGroup
   result: DryRunResult
-  /** Where the Pod was sent. */
+  /** The namespace to which the Pod was sent. */
   namespace?: string
-  /** Says what happened, unless the Pod was answered. It may quote a token. */
+  /** A sentence on what happened to the Pod. It may quote a token. */
   text: string
   /** What the functions of the group's phase say that they run. */
   reports: FunctionReport[]
-  /** What came of the functions' logins, if they were asked to try them. */
+  /** The results of the functions' logins, if the functions were asked to try them. */
   logins?: LoginResult[]
 }
 
@@ -108,7 +114,7 @@ export async function testWebhooks(
   }
 }
 
-/** The distinct reports in the outcomes. */
+/** Lists the distinct reports of the functions in these outcomes. */
 export function listReports(outcomes: readonly DryRunOutcome[]): FunctionReport[] {
   const all = outcomes.flatMap(({ reports }) => reports)
   return [...new Map(all.map((report) => [JSON.stringify(report), report])).values()]
@@ -138,7 +144,7 @@ export async function testGroups(
 interface Sender {
   client: KubeClient
   all: readonly Namespace[]
-  /** Those in which the platform allows writes. */
+  /** The namespaces in which the platform allows writes. */
   namespaces: readonly Namespace[]
   getUser: () => Promise<JsonObject | undefined>
   /** It sends each Pod only once, and remembers the result. */
@@ -208,7 +214,10 @@ export function askForLogins(pod: JsonObject): JsonObject {
   return withMetadata(pod, { annotations: { [TRY_LOGINS_ANNOTATION]: 'true' } })
 }
 
-/** Goes on to the next namespace while something else refuses the Pod. Undefined without a Pod. */
+/**
+ * Sends one Pod after the other, until one is not refused by something else. Returns undefined if
+ * there is no Pod to send.
+ */
 async function tryPods(
   group: WebhookGroup,
   pods: AsyncIterable<JsonObject>,

@@ -8,20 +8,29 @@ import { parseWebhookUrl, type WebhookUrl } from '../../../webhook/url.ts'
 import { listUrls } from '../cluster/installation.ts'
 import { getWebhooks } from '../cluster/objects.ts'
 
-/** Webhooks of which one has to answer. A gateway can route one group and lack the other. */
+/**
+ * The webhooks of one kind of policy and one phase. One of each group has to answer, because a
+ * gateway can have the route of one group and lack another's.
+ */
 export interface WebhookGroup extends Pick<WebhookUrl, 'phase'> {
   name: string
   webhooks: readonly JsonObject[]
   isStatic?: true
   /** Tells the group's answers from those of other webhooks, by the hash in their warning. */
   isOwnAnswer: (hash: string) => boolean
-  /** The same for the reports of the functions. */
+  /** Tells the reports of these functions from those of other deployments, by their hash. */
   isOwnReport: (hash: string) => boolean
-  /** True for the name of any of our webhooks, since one that fails ends the request. */
+  /**
+   * True for the name of any of our webhooks, because a failed call to any of them ends the
+   * request.
+   */
   isOurWebhook: (name: string) => boolean
 }
 
-/** In the order of their calls: what denies in the mutate phase comes before images are pinned. */
+/**
+ * The groups, in the order in which they are called. MutatingPolicies come before images are
+ * pinned.
+ */
 const GROUPS = Object.entries(POLICY_KINDS)
   .toSorted(([, a], [, b]) => compareTexts(a.decidingPhase, b.decidingPhase))
   .flatMap(([scope, { kind, phases }]) =>
@@ -51,8 +60,9 @@ export function groupWebhooks(stored: readonly JsonObject[], hash: HashPort): We
 }
 
 /**
- * Groups the webhooks that a cluster with manifest-based admission would have. Those are no objects,
- * and their token is unknown, so whatever answers counts unless it is one of the `stored` webhooks.
+ * Groups the webhooks that a cluster with manifest-based admission would have. Such webhooks are
+ * not stored as objects and their token is unknown, so every answer counts unless it comes from one
+ * of the `stored` webhooks.
  */
 export function groupStaticWebhooks(
   wanted: readonly JsonObject[],

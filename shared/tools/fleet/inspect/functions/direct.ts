@@ -43,14 +43,14 @@ import {
   listPolicyProblems,
 } from './through-cluster.ts'
 
-/** How to call the functions of a cluster from this machine. */
+/** What is needed to call the functions of a cluster from this machine. */
 export interface Caller extends Subject {
   fetch: FetchPort
   trustingFetch?: TrustingFetch | undefined
   signal: AbortSignal
 }
 
-/** What the webhooks call with. `caBundle` is base64 of PEM. */
+/** The token and the CA that the webhooks use. `caBundle` is base64 of PEM. */
 export interface Credentials {
   token: string
   caBundle: string | undefined
@@ -58,7 +58,7 @@ export interface Credentials {
 
 type Call = Caller & Pick<Credentials, 'token'>
 
-/** Without an image, so that no registry is asked. */
+/** This Pod has no image, so that the functions call no registry. */
 const POD = {
   apiVersion: 'v1',
   kind: 'Pod',
@@ -70,11 +70,15 @@ const POD = {
 const NO_WORKER =
   "Cloudflare reaches no Worker there (error 1042), and a controller's Worker needs a service binding for it"
 
-/** Sends a dry-run Pod to the route of each kind of policy that the cluster has, as its webhooks would. */
+/**
+ * Returns a function that sends a dry-run Pod to the route of each kind of policy that the cluster
+ * has, as its webhooks would.
+ */
 export async function connectDirectly(caller: Caller, credentials: Credentials): Promise<SendPod> {
   const call = await toCall(caller, credentials)
   const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
-  // Without names, a route has all policies of its kind, also those that only an older version has.
+  // A URL without policy names evaluates all policies of its kind, including those that only an
+  // older version has.
   const routes = listNamedPolicies(names)
     .filter((each) => each.names.length > 0)
     .flatMap(({ scope }) => getPhases(scope).map((phase) => ({ scope, phase })))
@@ -116,7 +120,8 @@ export async function askDirectly(caller: Caller, credentials: Credentials): Pro
     return await comparePolicies(call, groups, reports)
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError && thrown.code === 'HTTP_UNAVAILABLE')) throw thrown
-    // Such a deployment may rightly be out of this machine's reach.
+    // A deployment behind an address filter or a Service may rightly be out of this machine's
+    // reach.
     if (cidrs !== undefined || webhooks?.service) return skip(thrown.message)
     const type = thrown.status === 404 ? 'token' : 'functions-down'
     return { ...stop('down', fail(type, thrown.message), reports), httpStatus: thrown.status }
@@ -137,7 +142,7 @@ function listPhases({ ivpol, nivpol, mpol, nmpol }: ClusterPolicies['names']): P
   return mutates ? ['validate', 'mutate'] : ['validate']
 }
 
-/** What one function runs, or else why nothing more is asked. */
+/** Returns what one function runs, or else the result that ends the test. */
 async function readReport(call: Call, phase: Phase): Promise<Deployed | Fit> {
   const { warnings, auditAnnotations } = await review(call, phase)
   const path = getWebhookPath(call.cluster.name, call.token, phase)
@@ -155,7 +160,10 @@ async function readReport(call: Call, phase: Phase): Promise<Deployed | Fit> {
   return report ?? { policySet: String(auditAnnotations[AUDIT_POLICY_SET]) }
 }
 
-/** Other policies are an obstacle only if the functions would deny for a name that they lack. */
+/**
+ * Compares the deployed policies with the files. A difference stops a sync only if the functions
+ * would deny requests because a URL names a policy that they lack.
+ */
 async function comparePolicies(
   call: Call,
   groups: readonly NamedPolicies[],
@@ -171,8 +179,8 @@ async function comparePolicies(
   })
   const other = reports.find((each) => differsIn(each, files, 'policy-set'))
   if (other === undefined) return withProblems()
-  // The files may say `evaluate` while the deployed config still denies, so the functions are asked.
-  // Without hashes, they never evaluate a URL of MutatingPolicies as stale.
+  // The files may say `staleWebhooks: evaluate` while the deployed config still says `deny`, so the
+  // functions are asked. They treat a URL of MutatingPolicies as stale only if it has hashes.
   const hashes = formatUrlHashes({ policySet, selector: '0', labelWebhooks: '0' })
   const hasHashes = call.deployment.config.staleWebhooks === 'evaluate'
   const { lacking, isEvaluated } = await findUndeployed(
@@ -208,7 +216,10 @@ function reviewRoute(call: Call, phase: Phase, named: NamedPolicies): ReturnType
   })
 }
 
-/** Throws `HTTP_UNAVAILABLE`, with the `status` if the endpoint has sent another than 200. */
+/**
+ * Sends one AdmissionReview. Throws `HTTP_UNAVAILABLE`, which has a `status` if the endpoint
+ * answered with another one than 200.
+ */
 async function review(
   { deployment, cluster, token, fetch, signal: outer }: Call,
   phase: Phase,
@@ -224,7 +235,7 @@ async function review(
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body,
-      // A redirect would take the token elsewhere.
+      // A redirect would send the token to another address.
       redirect: 'manual',
       signal,
     })

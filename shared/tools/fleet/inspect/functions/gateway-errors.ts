@@ -1,6 +1,7 @@
 import { fail, type Problem } from '../problems.ts'
 
-// The functions answer neither with HTTP 429 nor with 403, so both come from what is in front of them.
+// The functions never answer with HTTP 429 or 403, so both come from the gateway or platform in
+// front of them.
 
 const RUNBOOK = 'docs/guides/operations.md#the-functions-are-down-or-refuse-the-caller'
 
@@ -15,7 +16,10 @@ const REFUSALS: Readonly<Record<number, { what: string; fix: string }>> = {
   },
 }
 
-/** Names a status with which the platform turns calls away. Undefined for any other status. */
+/**
+ * Explains an HTTP status with which the platform turns calls away. Returns undefined for any other
+ * status.
+ */
 export function explainRefusal(
   status: number | undefined,
   endpoint = 'the endpoint',
@@ -25,8 +29,9 @@ export function explainRefusal(
 }
 
 /**
- * The status behind the API server's message about a failed call, which never has the number. For a
- * 403, the message is the body if that is text, and otherwise `unknown`.
+ * Infers the HTTP status from the API server's message about a failed call, which never has the
+ * number. For a 403, the message has the response's body if that is text, and otherwise the word
+ * `unknown`.
  */
 export function readRefusedStatus(message: string): 403 | 429 | undefined {
   const cause = message.split('failed to call webhook: ')[1] ?? ''

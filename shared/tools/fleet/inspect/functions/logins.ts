@@ -3,11 +3,12 @@ import type { ClusterApi, ClusterConfig, Config } from '../../../../deployment/c
 import { listLogins, PERIODIC_TOKEN_ADVICE } from '../../../../deployment/logins.ts'
 import { DEPLOY, fail, note, type Problem, unknown } from '../problems.ts'
 
-// Says what the result of trying a login means, for status, doctor and the controller.
+// This file turns the result of trying a login into a problem, for status, doctor and the
+// controller.
 
 export interface JudgedLogin {
   name: string
-  /** Absent if the login was not tried. */
+  /** It is absent if the login was not tried. */
   result?: LoginResult | undefined
   problem: Problem | undefined
 }
@@ -21,7 +22,7 @@ interface LoginSubject {
 
 const SEE_LOG = "look for login-failed in the functions' log"
 
-/** The names of the logins that the webhooks use for this cluster. */
+/** Lists the names of the logins that the functions use for this cluster. */
 export function listFunctionLogins({ kms }: Config, cluster: ClusterConfig): string[] {
   return [
     ...listLogins(cluster, 'validate').map(({ name }) => name),
@@ -29,7 +30,9 @@ export function listFunctionLogins({ kms }: Config, cluster: ClusterConfig): str
   ]
 }
 
-/** Judges each login of the webhooks by the worst result that a function has given for it. */
+/**
+ * Describes each login of the functions by the worst result that any function has reported for it.
+ */
 export function judgeFunctionLogins(
   results: readonly LoginResult[],
   subject: LoginSubject,

@@ -12,7 +12,10 @@ import {
 import type { AcceptedResponse } from '../../../apiserver/webhooks/accepted.ts'
 import { fail, type Problem } from '../problems.ts'
 
-/** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
+/**
+ * One URL names at most this many policies. At 253 characters each, it then stays within the limits
+ * of gateways.
+ */
 const NAMES_AT_ONCE = 16
 
 export interface NamedPolicies {
@@ -29,12 +32,18 @@ export function listNamedPolicies(names: ClusterPolicies['names']): NamedPolicie
   return Object.values(POLICY_SCOPES).map((scope) => ({ scope, names: [...names[scope]] }))
 }
 
-/** The function that denies for the policies of a scope, and so tells which of them it lacks. */
+/**
+ * Returns the function that denies for the policies of a scope. That function reports which of them
+ * it lacks.
+ */
 export function getDecidingPhase(scope: NamedPolicies['scope']): Phase {
   return POLICY_KINDS[toClusterScope(scope)].decidingPhase
 }
 
-/** Adds the URL's last segment. MutatingPolicies get the range of a webhook that is their only one. */
+/**
+ * Adds the hashes as the URL's last segment. For MutatingPolicies, the segment also says that this
+ * one webhook runs all of them.
+ */
 export function withHashes(named: NamedPolicies, hashes: string): NamedPolicies {
   const range = { isFirst: true, next: undefined, isReinvoked: false, others: '0' }
   return { ...named, hashes: isMutatingScope(named.scope) ? withUrlRange(hashes, range) : hashes }
@@ -62,7 +71,7 @@ export async function* tryRoutes(
   }
 }
 
-/** The path of a webhook below the endpoint. It contains the token. */
+/** Returns the path of a webhook's URL, which contains the token. */
 export function getWebhookPath(
   cluster: string,
   token: string,
@@ -82,13 +91,19 @@ export function getWebhookPath(
 export const POLICIES_UNKNOWN = 'the validate function did not report its policies'
 
 export interface Undeployed {
-  /** Absent if a response did not tell. */
+  /** The policies that the functions lack. They are absent if a response did not tell. */
   lacking?: string[]
-  /** The functions took a URL for a stale webhook's, and evaluated all their policies instead of denying. */
+  /**
+   * The functions treated a URL as that of a stale webhook, and evaluated all their policies
+   * instead of denying.
+   */
   isEvaluated: boolean
 }
 
-/** Finds the policies that the functions lack. They only signal that some name is missing, so failing groups are bisected. */
+/**
+ * Finds the policies that the functions lack. A response says only that some name is missing, so
+ * such a list of names is halved and asked about again.
+ */
 export async function findUndeployed(
   groups: readonly NamedPolicies[],
   ask: Ask,

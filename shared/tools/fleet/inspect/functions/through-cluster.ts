@@ -16,14 +16,17 @@ import {
   type Files,
 } from './compare.ts'
 
-/** `other-policies` stands for another mode too. */
+/** `other-policies` is also used if only the mode differs. */
 export type FunctionsState = 'current' | 'other-policies' | 'down' | 'unknown'
 
-/** Whether the functions fit the files, whichever way they were asked. */
+/**
+ * The result of asking the functions, directly or through a cluster, and of comparing them with the
+ * files.
+ */
 export interface Fit {
-  /** Absent if they cannot be asked this way. */
+  /** It is absent if the functions cannot be asked this way. */
   state?: FunctionsState
-  /** What they say that they run. */
+  /** What the functions say that they run. */
   reports: Deployed[]
   problems: Problem[]
   /** Why the webhooks of the files would not work. Only a direct call can tell before they are applied. */
@@ -52,7 +55,7 @@ export async function askThroughCluster(
   const failures = outcomes.flatMap(
     (outcome) => judgeOutcome(outcome, outcomes, { cluster: name, doctor }) ?? [],
   )
-  // The groups mostly share one Pod, and so its failure.
+  // The groups usually share one Pod, so its failure is reported only once.
   const distinct = new Map(failures.map((problem) => [problem.message, problem]))
   const reports = listReports(outcomes)
   const problems = [...distinct.values(), ...listPolicyProblems(reports, describeFiles(subject))]
@@ -67,7 +70,8 @@ function judgeOutcome(
   switch (result) {
     case 'answered':
       if (reports.length > 0) return undefined
-      // Static webhooks are not told apart, so the answer may be that of the other phase.
+      // The answers of static webhooks cannot be told apart, so this one may have come from the
+      // other phase.
       return all.some((each) => each.reports.length > 0) && group.isStatic
         ? fail('functions-down', `the ${group.phase} function gave a dry-run Pod no answer`, doctor)
         : describeTooOld()

@@ -1,4 +1,4 @@
-/** Which code of Countersign a command or a function runs. */
+/** The version and the build of Countersign that a command or a function runs. */
 export interface CodeVersion {
   version: string
   /** The hash of the sources. Functions of 0.5.0 and earlier report none. */
@@ -10,7 +10,10 @@ export function formatVersion({ version, build }: CodeVersion): string {
   return build === undefined ? version : `${version}+${build}`
 }
 
-/** True if both have the same version and other code. A build that is not known is no difference. */
+/**
+ * True if both have the same version but different code. An unknown build does not count as
+ * different.
+ */
 export function isOtherBuild(found: Partial<CodeVersion>, own: Partial<CodeVersion>): boolean {
   if (found.version !== own.version) return false
   return found.build !== undefined && own.build !== undefined && found.build !== own.build

@@ -75,7 +75,10 @@ function explainUnused(
   return { why, fix: `check its ${fields} and matchConditions` }
 }
 
-/** The sample cannot tell whether a policy judges objects of other kinds. */
+/**
+ * True if the policy matches only Pods. The running Pods say nothing about a policy that also
+ * matches other kinds.
+ */
 function isAboutPodsOnly({ kind, matchConstraints }: CompiledPolicy): boolean {
   return (
     isValidatingKind(kind) &&
@@ -85,7 +88,7 @@ function isAboutPodsOnly({ kind, matchConstraints }: CompiledPolicy): boolean {
   )
 }
 
-/** Where not all Pods were seen, the note stays until the exception is deleted. */
+/** If not all Pods were read, the note stays until the exception is deleted. */
 function noteEnded(
   { cluster, now }: Timed,
   policies: readonly CompiledPolicy[],
