@@ -13,7 +13,7 @@ import {
   type AppliedWebhooks,
   checkWebhooks,
 } from '#shared/tools/fleet/inspect/cluster/other-cluster.ts'
-import { judgeLogin } from '#shared/tools/fleet/inspect/functions/logins.ts'
+import { findLoginProblem } from '#shared/tools/fleet/inspect/functions/logins.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
 import type { ListResult } from '#shared/tools/fleet/replacements/result.ts'
@@ -94,7 +94,8 @@ export function createController(
     const client = await connectLogin(login, signal)
     const ends = findTokenEnd(controller, await login.token(signal), now())
     const ending =
-      ends && judgeLogin({ name: 'controller', state: 'ok', ends }, { config, cluster, now: now() })
+      ends &&
+      findLoginProblem({ name: 'controller', state: 'ok', ends }, { config, cluster, now: now() })
     if (ending) run.warnings.push(formatProblem(ending))
     const deployment = published?.deployment ?? embedded
     const verifying = controller.replacements ? early : signal

@@ -5,7 +5,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { ChainResult } from '#shared/tools/apiserver/types.ts'
-import { judgeStaticWebhooks, judgeWebhooks } from '#shared/tools/fleet/status/webhooks.ts'
+import { examineStaticWebhooks, examineWebhooks } from '#shared/tools/fleet/status/webhooks.ts'
 import { getRoute } from '#shared/tools/webhook/url.ts'
 import { imagesOf, type Workload, workload } from '#test/cluster/parts/objects.ts'
 import { applying } from '#test/fakes/pod-mutations.ts'
@@ -349,7 +349,7 @@ describe('status', () => {
       listed: undefined,
       caBundle: undefined,
     }
-    const { problems } = judgeWebhooks(
+    const { problems } = examineWebhooks(
       applied,
       [files.validating],
       { changes: [], unstated: [] },
@@ -394,7 +394,7 @@ describe('status', () => {
       )
       const reports = listFunctionReports(warnings.join('\n'), () => true)
       expect(reports).toHaveLength(2)
-      const problems = judgeStaticWebhooks(reports, releases[deployed].config.clusters[0]!)
+      const problems = examineStaticWebhooks(reports, releases[deployed].config.clusters[0]!)
       expect(problems.map(({ level, type }) => `${level} ${type}`)).toEqual(expected)
     },
   )

@@ -4,8 +4,8 @@ import type { Phase } from '#shared/admission/response.ts'
 import { createDryRunPod } from '#shared/tools/fleet/inspect/dry-run/pod.ts'
 import { askForLogins } from '#shared/tools/fleet/inspect/dry-run/send.ts'
 import {
-  type JudgedLogin,
-  judgeFunctionLogins,
+  type ExaminedLogin,
+  examineFunctionLogins,
   listFunctionLogins,
 } from '#shared/tools/fleet/inspect/functions/logins.ts'
 import type { Probe } from './probe.ts'
@@ -22,10 +22,10 @@ export async function checkLogins(probe: Probe, phases: readonly Phase[]): Promi
     if (reviewed.status === 'answered') warnings.push(...reviewed.response.warnings)
   }
   const results = listLoginResults(warnings.join('\n'), () => true)
-  return judgeFunctionLogins(results, { config, cluster, now: now() }).map(diagnoseLogin)
+  return examineFunctionLogins(results, { config, cluster, now: now() }).map(diagnoseLogin)
 }
 
-export function diagnoseLogin({ name, result, problem }: JudgedLogin): Diagnosis {
+export function diagnoseLogin({ name, result, problem }: ExaminedLogin): Diagnosis {
   const check = `login ${name}`
   if (problem === undefined) return ok(check, 'it works, and shows no end within a week')
   const { level, message: found, fix } = problem

@@ -5,7 +5,10 @@ import { CONTROLLER_FILE, readVariableFile } from '#cli/common/variable-files.ts
 import { tryClusterLogin } from '#functions/adapters/try-logins.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
-import { type JudgedLogin, judgeLogin } from '#shared/tools/fleet/inspect/functions/logins.ts'
+import {
+  type ExaminedLogin,
+  findLoginProblem,
+} from '#shared/tools/fleet/inspect/functions/logins.ts'
 import { note } from '#shared/tools/fleet/inspect/problems.ts'
 
 /** For reading the token and one request, milliseconds. */
@@ -20,7 +23,7 @@ export async function tryControllerLogin(
   { config, file }: { config: Config; file: string },
   cluster: ClusterConfig,
   timeoutMs = TIMEOUT_MS,
-): Promise<JudgedLogin | undefined> {
+): Promise<ExaminedLogin | undefined> {
   const [name, login] = ['controller', cluster.controller] as const
   if (login === undefined) return undefined
   const skip = (why: unknown) => ({
@@ -46,5 +49,5 @@ export async function tryControllerLogin(
   }
   const result = await tryClusterLogin(cluster, { name, login }, options)
   if (result.state === 'no-credential' || result.state === 'unreachable') return skip(reason)
-  return { name, result, problem: judgeLogin(result, { config, cluster, now: Date.now() }) }
+  return { name, result, problem: findLoginProblem(result, { config, cluster, now: Date.now() }) }
 }

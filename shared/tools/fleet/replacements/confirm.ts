@@ -15,7 +15,7 @@ import {
 import { askDirectly, type Caller } from '../inspect/functions/direct.ts'
 import {
   askThroughCluster,
-  type Fit,
+  type FunctionsComparison,
   type FunctionsState,
   getFunctionsState,
   listPolicyProblems,
@@ -83,7 +83,7 @@ export async function confirmFiles(options: ConfirmOptions): Promise<Confirmatio
  * After a rotation, the key service has a new key that functions with pinned keys do not trust yet.
  */
 async function checkPinnedKeys(
-  { reports }: Fit,
+  { reports }: FunctionsComparison,
   options: ConfirmOptions,
 ): Promise<Partial<Confirmation>> {
   const { hash, fetchKeys } = options
@@ -110,7 +110,7 @@ async function checkPinnedKeys(
  * The dry-run Pod is tried first, because outdated files may name an endpoint that is no longer
  * used.
  */
-async function ask(options: ConfirmOptions): Promise<Fit> {
+async function ask(options: ConfirmOptions): Promise<FunctionsComparison> {
   const { cluster, client, hash, token, caBundle } = options
   const { wanted } = await generateObjects(options, UNKNOWN_TOKEN, caBundle)
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
@@ -143,7 +143,7 @@ function hasValidate(reports: readonly Deployed[]): boolean {
 }
 
 export function confirmAnswer(
-  { state, reports: all, problems, obstacle }: Fit,
+  { state, reports: all, problems, obstacle }: FunctionsComparison,
   subject: Subject & CodeVersion,
 ): Confirmation {
   const files = describeFiles(subject)

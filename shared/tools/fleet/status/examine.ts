@@ -22,12 +22,12 @@ import {
 } from '../inspect/dry-run/webhook-groups.ts'
 import { askDirectly, type Caller, type Credentials } from '../inspect/functions/direct.ts'
 import { explainRefusal } from '../inspect/functions/gateway-errors.ts'
-import { judgeFunctionLogins, listFunctionLogins } from '../inspect/functions/logins.ts'
+import { examineFunctionLogins, listFunctionLogins } from '../inspect/functions/logins.ts'
 import {
   askThroughCluster,
-  type DryRunFit,
+  type DryRunComparison,
   describeTooOld,
-  type Fit,
+  type FunctionsComparison,
 } from '../inspect/functions/through-cluster.ts'
 import type { CodeVersion } from '../inspect/functions/version.ts'
 import type { TokenMask } from '../inspect/mask.ts'
@@ -35,10 +35,10 @@ import { type Commands, fail, type Problem, unknown } from '../inspect/problems.
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import { listSettingsProblems } from './differences.ts'
-import { judgeList, STATIC_SKIP_NOTHING } from './replacements.ts'
+import { examineVerifiedList, STATIC_SKIP_NOTHING } from './replacements.ts'
 import type { ClusterStatus, ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
-import { judgeStaticWebhooks, judgeWebhooks } from './webhooks.ts'
+import { examineStaticWebhooks, examineWebhooks } from './webhooks.ts'
 
 /** The time for a direct call that only explains a failure, in milliseconds. */
 const EXPLAIN_MS = 5000
@@ -95,22 +95,24 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
   const known = { namespaces, wanted, stored: applied.all }
   if (applied.own.length === 0) {
     record({ problems: ofBreakGlass })
-    const { fit, ...found } = await testStaticWebhooks(run, applied, wanted, namespaces)
+    const { comparison, ...found } = await testStaticWebhooks(run, applied, wanted, namespaces)
     record(found)
-    return fit && record(await checkRunningPods(run, fit, { ...known, applied: wanted }))
+    return (
+      comparison && record(await checkRunningPods(run, comparison, { ...known, applied: wanted }))
+    )
   }
   const differences = compareObjects(applied, wanted, cluster)
-  const { state, problems } = judgeWebhooks(applied, wanted, differences, commands)
+  const { state, problems } = examineWebhooks(applied, wanted, differences, commands)
   const ofPlatform = notePlatformExclusions(namespaces, applied.own, { platform, wanted })
   record({ webhooks: state, problems: [...problems, ...ofBreakGlass, ...ofPlatform] })
-  const fit = await testStoredWebhooks(run, applied, namespaces, caBundle)
-  record(describeFit(run, fit))
-  if (fit.state === 'down') return
+  const comparison = await testStoredWebhooks(run, applied, namespaces, caBundle)
+  record(describeComparison(run, comparison))
+  if (comparison.state === 'down') return
   const image = pickTestImage(selectPolicies(deployment, cluster, hash))
   const search = { ...run, cluster: cluster.name, namespaces, platform, image }
   const [later] = await Promise.all([
     noteLaterWebhooks(applied.all, search),
-    checkRunningPods(run, fit, { ...known, applied: applied.own }).then(record),
+    checkRunningPods(run, comparison, { ...known, applied: applied.own }).then(record),
   ])
   record({ problems: later })
 }
@@ -136,20 +138,20 @@ async function getCaBundle(
 async function checkVerifiedList(run: Run, { own }: Applied): Promise<Findings> {
   const { cluster, obstacles } = run
   if (cluster.replacements === undefined) return {}
-  const { list, problems } = await judgeList(run, cluster.replacements, own)
+  const { list, problems } = await examineVerifiedList(run, cluster.replacements, own)
   return { replacements: { ...list, obstacles }, problems }
 }
 
 /** Functions that are down, too old or those of another cluster are asked nothing more. */
 async function checkRunningPods(
   run: Run,
-  fit: DryRunFit,
+  comparison: DryRunComparison,
   known: Omit<Known, 'outcomes'>,
 ): Promise<Findings> {
-  const isPointless = ({ type }: Problem) =>
+  const endsTheTest = ({ type }: Problem) =>
     type === 'functions-down' || type === 'functions-too-old' || type === 'other-cluster'
-  if (fit.problems.some(isPointless)) return {}
-  return examineRunningPods(run, { ...known, outcomes: fit.outcomes })
+  if (comparison.problems.some(endsTheTest)) return {}
+  return examineRunningPods(run, { ...known, outcomes: comparison.outcomes })
 }
 
 /** Sends the dry-run Pod. If a webhook fails open, a direct call finds out why. */
@@ -158,15 +160,17 @@ async function testStoredWebhooks(
   { own, listed }: Applied,
   namespaces: readonly Namespace[],
   caBundle: string | undefined,
-): Promise<DryRunFit> {
-  const fit = await sendDryRun(run, groupWebhooks(own, run.hash), namespaces)
+): Promise<DryRunComparison> {
+  const comparison = await sendDryRun(run, groupWebhooks(own, run.hash), namespaces)
   const token = listed?.token
   const direct =
-    token && fit.outcomes.some(isUnmarked) ? await askWhy(run, { token, caBundle }) : undefined
+    token && comparison.outcomes.some(isUnmarked)
+      ? await findHiddenCause(run, { token, caBundle })
+      : undefined
   if (direct?.obstacle?.type === 'functions-too-old')
-    return { ...fit, state: 'unknown', problems: [describeTooOld()] }
-  const refusal = fit.state === 'down' ? explainRefusal(direct?.httpStatus) : undefined
-  return refusal ? { ...fit, problems: [refusal, ...fit.problems] } : fit
+    return { ...comparison, state: 'unknown', problems: [describeTooOld()] }
+  const refusal = comparison.state === 'down' ? explainRefusal(direct?.httpStatus) : undefined
+  return refusal ? { ...comparison, problems: [refusal, ...comparison.problems] } : comparison
 }
 
 function sendDryRun(run: Run, groups: readonly WebhookGroup[], namespaces: readonly Namespace[]) {
@@ -174,24 +178,29 @@ function sendDryRun(run: Run, groups: readonly WebhookGroup[], namespaces: reado
   return askThroughCluster(run, groups, namespaces, { triesLogins })
 }
 
-/** A cluster that stores no webhooks may have static ones, which only a Pod can show. Returns `fit` if it has. */
+/** A cluster that stores no webhooks may have static ones, which only a Pod can show. Returns `comparison` if it has. */
 async function testStaticWebhooks(
   run: Run,
   applied: Applied,
   wanted: readonly JsonObject[],
   namespaces: readonly Namespace[],
-): Promise<Findings & { fit?: DryRunFit }> {
+): Promise<Findings & { comparison?: DryRunComparison }> {
   const { cluster, client, hash, commands } = run
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: applied.all, baseName }, hash)
-  const fit = await sendDryRun(run, groups, namespaces)
+  const comparison = await sendDryRun(run, groups, namespaces)
   const has = (...results: DryRunOutcome['result'][]) =>
-    fit.outcomes.some((each) => results.includes(each.result))
+    comparison.outcomes.some((each) => results.includes(each.result))
   if (has('answered', 'call-failed', 'not-evaluated')) {
-    const { problems, ...ofFit } = describeFit(run, fit)
-    const ofStatic = judgeStaticWebhooks(fit.reports, cluster)
+    const { problems, ...ofFunctions } = describeComparison(run, comparison)
+    const ofStatic = examineStaticWebhooks(comparison.reports, cluster)
     const ofList = cluster.replacements ? [STATIC_SKIP_NOTHING] : []
-    return { ...ofFit, webhooks: 'static', problems: [...ofStatic, ...ofList, ...problems], fit }
+    return {
+      ...ofFunctions,
+      webhooks: 'static',
+      problems: [...ofStatic, ...ofList, ...problems],
+      comparison,
+    }
   }
   const found = 'the cluster has no webhooks of this config'
   const fix = `run \`${commands.sync}\``
@@ -201,7 +210,7 @@ async function testStaticWebhooks(
     return { webhooks: 'missing', dryRun: 'failed', problems }
   }
   const why =
-    fit.outcomes.find((each) => !isUnmarked(each))?.text ?? 'image reviews cannot be tested'
+    comparison.outcomes.find((each) => !isUnmarked(each))?.text ?? 'image reviews cannot be tested'
   const message = `${found}, and it may be protected in another way, but ${why}`
   return { problems: [unknown('not-tested', message, `if it is not, ${fix}`)] }
 }
@@ -220,21 +229,24 @@ function isUnmarked({ result }: DryRunOutcome): boolean {
  * Calls the functions directly, because a webhook that fails open hides whether they are too old or
  * throttled.
  */
-function askWhy(run: Run, credentials: Credentials): Promise<Fit | undefined> {
+function findHiddenCause(
+  run: Run,
+  credentials: Credentials,
+): Promise<FunctionsComparison | undefined> {
   const ask = (signal: AbortSignal) => askDirectly({ ...run, signal }, credentials)
   return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).catch(() => undefined)
 }
 
-function describeFit(
+function describeComparison(
   run: Run,
-  { state, reports, problems, outcomes }: DryRunFit,
+  { state, reports, problems, outcomes }: DryRunComparison,
 ): Pick<ClusterStatus, 'dryRun' | 'functions' | 'logins' | 'problems'> {
   const { deployment, cluster, now } = run
   const tried = outcomes.flatMap(({ logins = [] }) => logins)
   // If no function has answered, that is the problem, and not the logins that were not tried.
   const logins =
     reports.length > 0
-      ? judgeFunctionLogins(tried, { config: deployment.config, cluster, now })
+      ? examineFunctionLogins(tried, { config: deployment.config, cluster, now })
       : []
   const isUntested = ({ type, level }: Problem) => type === 'not-tested' && level === 'unknown'
   const isAnswered =

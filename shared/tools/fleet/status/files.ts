@@ -40,7 +40,7 @@ export function listEndingExceptions(
 }
 
 /** Lists the settings in the files that admit without a check, and those that end soon. */
-export function judgeFiles(
+export function listFileProblems(
   { files, exceptions }: Pick<ClusterStatus, 'files' | 'exceptions'>,
   policies: readonly CompiledPolicy[],
   cluster: ClusterConfig,

@@ -18,7 +18,7 @@ import type { ListStatus } from './report.ts'
 
 // This file finds the problems of a cluster's verified list.
 
-const THE_LIST = 'the list of verified Pods'
+const VERIFIED_LIST = 'the list of verified Pods'
 
 export const STATIC_SKIP_NOTHING = note(
   'replacements-blocked',
@@ -33,7 +33,7 @@ interface Reader extends Subject {
   now: number
 }
 
-interface Judged {
+interface ExaminedList {
   list: Omit<ListStatus, 'obstacles'>
   problems: Problem[]
 }
@@ -42,7 +42,7 @@ interface Judged {
  * Lists the policies that would stop Pods on the verified list during an outage. It needs only the
  * files.
  */
-export async function judgeObstacles(
+export async function listObstacles(
   subject: Subject,
 ): Promise<{ obstacles: ListStatus['obstacles']; problems: Problem[] }> {
   const { obstacles } = await findReplacementLists(subject)
@@ -71,11 +71,11 @@ function describeObstacles(same: readonly [Obstacle, ...Obstacle[]]): Problem {
  * Reads the verified list and finds its problems. `stored` has our objects in the cluster, and is
  * empty for static webhooks.
  */
-export async function judgeList(
+export async function examineVerifiedList(
   reader: Reader,
   config: NonNullable<ClusterConfig['replacements']>,
   stored: readonly JsonObject[],
-): Promise<Judged> {
+): Promise<ExaminedList> {
   const { client, cluster, commands, now } = reader
   const [found, isBound, { lists }] = await Promise.all([
     readList(client, { ...config, now }).catch(ifForbidden),
@@ -93,7 +93,7 @@ export async function judgeList(
     return { list: { state: 'missing' }, problems: [problem] }
   }
   const hashes = lists.map(({ hash }) => hash)
-  const { list, problems } = judgeEntries(found, hashes, config, reader)
+  const { list, problems } = examineEntries(found, hashes, config, reader)
   if (isBound === undefined) {
     const problem = describeUnread(`ClusterRoleBinding ${VERIFIED_BINDING}`, cluster)
     return { list: { ...list, state: 'unknown' }, problems: [problem, ...problems] }
@@ -112,12 +112,12 @@ export async function judgeList(
   return { list: isAsked ? list : { ...list, state: 'unused' }, problems }
 }
 
-function judgeEntries(
+function examineEntries(
   { role, entries: all, edited }: StoredList,
   hashes: readonly string[],
   config: NonNullable<ClusterConfig['replacements']>,
   { commands, now }: Reader,
-): Judged {
+): ExaminedList {
   const entries = all.filter(({ hash }) => hashes.includes(hash))
   const outdated = all.length - entries.length
   const end = findFirstEnd(entries)
@@ -135,16 +135,16 @@ function judgeEntries(
     hasExpired &&
       fail(
         'replacements-end',
-        `${THE_LIST} has expired, so no Pod comes back during an outage`,
+        `${VERIFIED_LIST} has expired, so no Pod comes back during an outage`,
         regularly,
       ),
     end !== undefined &&
       end - now <= getAlarmSeconds(config) * 1000 &&
-      note('replacements-end', `${THE_LIST} starts to expire at ${until}`, regularly),
+      note('replacements-end', `${VERIFIED_LIST} starts to expire at ${until}`, regularly),
     outdated > 0 &&
       note(
         'replacements-outdated',
-        `${THE_LIST} has ${counted(outdated, 'entry', 'entries')} for other policies or settings than those of the files`,
+        `${VERIFIED_LIST} has ${counted(outdated, 'entry', 'entries')} for other policies or settings than those of the files`,
         `deploy these files, and run \`${commands.sync}\``,
       ),
     all.length === 0 &&
@@ -153,7 +153,7 @@ function judgeEntries(
       hashes.length > 0 &&
       note(
         'replacements-empty',
-        `${THE_LIST} is empty, so no Pod comes back during an outage`,
+        `${VERIFIED_LIST} is empty, so no Pod comes back during an outage`,
         `${refresh}; \`countersign audit\` says why a workload is not listed`,
       ),
   ].filter((problem) => problem !== false)

@@ -5,9 +5,9 @@ import { describeFiles } from '../inspect/functions/compare.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
 import { examine, type Findings, type StatusOptions } from './examine.ts'
-import { judgeFiles, listActions, listEndingExceptions, noteRewrites } from './files.ts'
+import { listActions, listEndingExceptions, listFileProblems, noteRewrites } from './files.ts'
 import { noteGaps } from './gaps.ts'
-import { judgeObstacles } from './replacements.ts'
+import { listObstacles } from './replacements.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
 
 /** Tells whether a cluster is protected as the files say. It writes nothing, and never throws. */
@@ -37,7 +37,7 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
   try {
     record({ problems: await noteRewrites(policies, now) })
     if (cluster.replacements !== undefined) {
-      const { obstacles, problems } = await judgeObstacles(options)
+      const { obstacles, problems } = await listObstacles(options)
       record({ replacements: { state: 'unknown', obstacles }, problems })
     }
     const obstacles = result.replacements?.obstacles ?? []
@@ -51,7 +51,7 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
   }
   const problems = [
     ...result.problems,
-    ...judgeFiles(result, policies, cluster, now),
+    ...listFileProblems(result, policies, cluster, now),
     ...noteGaps(options),
   ].map((problem) => ({ ...problem, message: mask.apply(problem.message) }))
   return { ...result, status: getStatus(problems), problems }

@@ -20,7 +20,7 @@ import type { WebhooksState } from './report.ts'
  * Lists the problems of a cluster's stored webhooks, and returns the state that the worst of them
  * gives.
  */
-export function judgeWebhooks(
+export function examineWebhooks(
   { own: stored, listed }: Applied,
   wanted: readonly JsonObject[],
   { changes, unstated }: Differences,
@@ -65,7 +65,7 @@ export function judgeWebhooks(
  * Static webhooks cannot be read, but the functions can tell from their URLs that they were made
  * for a trial, and so fail open.
  */
-export function judgeStaticWebhooks(
+export function examineStaticWebhooks(
   reports: readonly FunctionReport[],
   { name, webhooks }: ClusterConfig,
 ): Problem[] {

@@ -66,33 +66,34 @@ export function listFindings(
   )
   const ofPolicies = listPodPolicies(subject).flatMap((policy) => {
     const name = policyId(policy)
-    const telling = all.filter(
-      (each) => each.type === 'policy' && each.name === name && isTelling(each, policy, subject),
+    const meaningful = all.filter(
+      (each) => each.type === 'policy' && each.name === name && isMeaningful(each, policy, subject),
     )
-    const own = telling.filter((each) => !isImagePolicy(policy) || !isDueToRewrite(each))
+    const own = meaningful.filter((each) => !isImagePolicy(policy) || !isDueToRewrite(each))
     const groups = sample.groups.filter((group) => group.policy === name)
     // A Pod that got no verdict, for example because of the rate limit, might have passed.
     const sampled = new Set(groups.flatMap(({ pods }) => pods.map((pod) => pod.name)))
-    const isCutShort = answers.some(
+    const isIncomplete = answers.some(
       (answer) => sampled.has(answer.pod.name) && lacksVerdict(answer, name),
     )
     const registries = groups.flatMap(({ registry, pods }) => {
       if (registry === '') return []
       const isAsked = ({ answer }: Evidence) => pods.some((pod) => pod.name === answer.pod.name)
       return pods[0]?.rewrites
-        ? summarizeRewrite(name, registry, telling.filter(isAsked), isCutShort)
-        : judgeRegistry(name, registry, own.filter(isAsked), isCutShort)
+        ? summarizeRewrite(name, registry, meaningful.filter(isAsked), isIncomplete)
+        : summarizeRegistry(name, registry, own.filter(isAsked), isIncomplete)
     })
-    const found = judgePolicy(
+    const found = summarizePolicy(
       policy,
       own,
       groups.some(({ hasMore }) => hasMore),
     )
-    const isUntried = groups.length > 0 && !telling.some(({ answer }) => isRunning(answer.pod))
+    const isUntried = groups.length > 0 && !meaningful.some(({ answer }) => isRunning(answer.pod))
     const isCertain = found.state === 'fails' || found.state === 'rejects-all'
-    const lesser = isCutShort && isCertain ? 'doubtful' : found.state
-    const state = isUntried && found.state === 'ok' ? 'not-tried' : lesser
-    const limited = lesser !== found.state && answers.some(isLimited) && { isLimited: true }
+    const stateIfIncomplete = isIncomplete && isCertain ? 'doubtful' : found.state
+    const state = isUntried && found.state === 'ok' ? 'not-tried' : stateIfIncomplete
+    const limited = stateIfIncomplete !== found.state &&
+      answers.some(isLimited) && { isLimited: true }
     const about = { id: `policy ${name}`, type: 'policy' as const, name }
     return [...registries, { ...found, ...about, ...limited, state }]
   })
@@ -124,7 +125,7 @@ function lacksVerdict(answer: PodAnswer, policy: string): boolean {
  * False for a result that comes from the way in which the question was asked, and so says nothing
  * about the policy.
  */
-function isTelling(result: Evidence, policy: CompiledPolicy, { cluster }: Subject): boolean {
+function isMeaningful(result: Evidence, policy: CompiledPolicy, { cluster }: Subject): boolean {
   const { state, code, cause, phase, answer } = result
   if (state === 'withheld' || state === 'exempt') return false
   // A running image may have left its registry, but the target of a rewrite has to exist.
@@ -133,10 +134,10 @@ function isTelling(result: Evidence, policy: CompiledPolicy, { cluster }: Subjec
   if (isImagePolicy(policy) && !isRunning(answer.pod)) return state === 'error' && !code
   // The validate phase has less time than the mutate phase, and usually needs no registry because
   // of the seal.
-  const isJudgedByMutate = answer.results.some(
+  const hasMutateResult = answer.results.some(
     (each) => each.phase === 'mutate' && each.type === 'policy' && each.name === result.name,
   )
-  if (code === 'DEADLINE_EXCEEDED' && phase === 'validate' && isJudgedByMutate) return false
+  if (code === 'DEADLINE_EXCEEDED' && phase === 'validate' && hasMutateResult) return false
   // An extractor may read the variables and arguments that were left out.
   if (result.isRelayed && policy.images.length > 0 && state !== 'ok') return false
   const lacksPullSecrets =
@@ -161,18 +162,18 @@ function byPod(results: readonly Evidence[]): Evidence[] {
   )
 }
 
-function judgeRegistry(
+function summarizeRegistry(
   name: string,
   registry: string,
   results: readonly Evidence[],
-  isCutShort: boolean,
+  isIncomplete: boolean,
 ): CheckFinding {
   const about = { id: `registry ${name} ${registry}`, type: 'registry' as const, name, registry }
   const evidence = results.filter(isRegistryError)
   if (evidence.length === 0)
     return { ...about, state: results.length > 0 ? 'ok' : 'not-tried', evidence }
   const pods = evidence.map(({ answer }) => answer.pod)
-  const isAll = !isCutShort && results.every(({ answer }) => pods.includes(answer.pod))
+  const isAll = !isIncomplete && results.every(({ answer }) => pods.includes(answer.pod))
   // A registry may answer for a repository that has never existed as it does for a wrong password.
   // And if it withholds one image on purpose, that says nothing about the other images.
   const isLost = evidence.some(
@@ -196,7 +197,7 @@ function summarizeRewrite(
   name: string,
   registry: string,
   results: readonly Evidence[],
-  isCutShort: boolean,
+  isIncomplete: boolean,
 ): CheckFinding {
   const about = { id: `rewrite ${name} ${registry}`, type: 'rewrite' as const, name, registry }
   const asked = byPod(results)
@@ -205,19 +206,21 @@ function summarizeRewrite(
     return { ...about, state: asked.length > 0 ? 'ok' : 'not-tried', evidence }
   // An image that has never been pulled may have a mistyped tag of its own.
   const hasRun = evidence.some(({ answer }) => answer.pod.hasDigests)
-  const isCertain = hasRun && !isCutShort && !asked.some(({ state }) => state === 'ok')
+  const isCertain = hasRun && !isIncomplete && !asked.some(({ state }) => state === 'ok')
   return { ...about, state: isCertain ? 'fails' : 'doubtful', evidence }
 }
 
-function judgePolicy(
+function summarizePolicy(
   policy: CompiledPolicy,
   results: readonly Evidence[],
   hasMore: boolean,
 ): Pick<CheckFinding, 'state' | 'evidence'> {
   const wasVerified = ({ answer }: Evidence) => answer.pod.verifiedBy?.has(policyId(policy))
-  const judged = byPod(results).filter((each) => !isRegistryError(each) || !isImagePolicy(policy))
-  const running = judged.filter(({ answer }) => isRunning(answer.pod))
-  const evidence = running.length > 0 ? running : judged
+  const evaluated = byPod(results).filter(
+    (each) => !isRegistryError(each) || !isImagePolicy(policy),
+  )
+  const running = evaluated.filter(({ answer }) => isRunning(answer.pod))
+  const evidence = running.length > 0 ? running : evaluated
   const [first] = evidence
   if (first === undefined || evidence.some(({ state }) => state === 'ok')) {
     const lost = evidence.filter(
@@ -227,9 +230,9 @@ function judgePolicy(
   }
   const errors = evidence.filter(({ state }) => state === 'error')
   if (errors.length === evidence.length) {
-    const isSpared = judged.some(({ state }) => state === 'ok')
+    const hasPassed = evaluated.some(({ state }) => state === 'ok')
     const isCertain = running.length > 1 || isIndependentOfPod(first, policy)
-    return { state: isCertain && !isSpared ? 'fails' : 'doubtful', evidence }
+    return { state: isCertain && !hasPassed ? 'fails' : 'doubtful', evidence }
   }
   if (!isImagePolicy(policy)) {
     // A single old workload that fails is left to the audit. A rejection also proves nothing if the

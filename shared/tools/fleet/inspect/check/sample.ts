@@ -123,12 +123,12 @@ export async function chooseSample(
   )
   const workloads = [...grouped(running, ({ workload }) => workload).values()]
   const covered = workloads.flatMap(([pod]) => cover(pod).map((each) => ({ ...each, pod })))
-  const judged = covered.filter(isEvaluated)
-  for (const { pod, policy, wasVerified } of judged) if (wasVerified) pod.verifiedBy.add(policy)
+  const evaluated = covered.filter(isEvaluated)
+  for (const { pod, policy, wasVerified } of evaluated) if (wasVerified) pod.verifiedBy.add(policy)
   // The Pods of a group pass or fail together, so each target of a rewrite has its own group.
-  const getGroup = ({ policy, registry, pod }: (typeof judged)[number]) =>
+  const getGroup = ({ policy, registry, pod }: (typeof evaluated)[number]) =>
     [policy, registry, ...(registry ? listRewriteTargets(pod) : [])].join(' ')
-  const groups = [...grouped(judged, getGroup).values()].map((same) => ({
+  const groups = [...grouped(evaluated, getGroup).values()].map((same) => ({
     policy: same[0].policy,
     registry: same[0].registry,
     pods: same.slice(0, MAX_SAMPLED_WORKLOADS).map(({ pod }) => pod),

@@ -180,7 +180,7 @@ export async function createCoverage(
       enabled: exceptions,
       lookups,
     })
-    const judging = [
+    const applying = [
       ...applied.policies.map((prepared) => ({ prepared, isExempt: false, by: [] })),
       ...applied.findings.map(({ prepared, exempt, exceptions: by = [] }) => ({
         prepared,
@@ -188,7 +188,7 @@ export async function createCoverage(
         by,
       })),
     ]
-    return judging.flatMap(({ prepared, isExempt, by }) => {
+    return applying.flatMap(({ prepared, isExempt, by }) => {
       const ended = isExempt
         ? []
         : listEndedExceptions({ prepared, reasons: [] }, view, now, exceptions).map(

@@ -82,10 +82,10 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
       )
     if (isInTheWay) throw nameTaken(object)
   }
-  const stranger = own.find((each) => callsOtherDeployment(pairOf(each), identity))
-  if (stranger !== undefined)
+  const ofOtherDeployment = own.find((each) => callsOtherDeployment(pairOf(each), identity))
+  if (ofOtherDeployment !== undefined)
     throw refusal(
-      `${describeObject(stranger)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it`,
+      `${describeObject(ofOtherDeployment)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it`,
     )
   const others = named.filter((each) => !own.includes(each))
   // Some companion policies have the same name under every base name, so only the config tells

@@ -41,7 +41,9 @@ export async function checkWebhooks(
   const applied = await listWebhooks(client, cluster)
   if (applied === undefined) return { state: 'unknown' }
   const own = applied.filter((each) => each.cluster === cluster.name)
-  const ofList = cluster.replacements && { listConditions: own.flatMap(({ asks }) => asks) }
+  const ofList = cluster.replacements && {
+    listConditions: own.flatMap(({ listConditions }) => listConditions),
+  }
   if (own.length > 0)
     return { state: 'present', addedTerms: own.map(({ added }) => added), ...ofList }
   const called = applied.map((each) => each.cluster)
@@ -65,7 +67,7 @@ async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
     return objectsAt(configuration, 'webhooks').map((each, index) => ({
       cluster: parseWebhookUrl(each)?.cluster,
       added: terms[index] ?? [],
-      asks: objectsAt(each, 'matchConditions')
+      listConditions: objectsAt(each, 'matchConditions')
         .filter(({ name }) => name === NOT_LISTED)
         .map((condition) => stringAt(condition, 'expression')),
     }))

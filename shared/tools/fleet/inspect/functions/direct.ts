@@ -37,7 +37,7 @@ import {
   withHashes,
 } from './routes.ts'
 import {
-  type Fit,
+  type FunctionsComparison,
   type FunctionsState,
   getFunctionsState,
   listPolicyProblems,
@@ -101,7 +101,10 @@ async function toCall(caller: Caller, { token, caBundle }: Credentials): Promise
 }
 
 /** Asks the functions at the configured endpoint whether they answer, and have the cluster's policies. */
-export async function askDirectly(caller: Caller, credentials: Credentials): Promise<Fit> {
+export async function askDirectly(
+  caller: Caller,
+  credentials: Credentials,
+): Promise<FunctionsComparison> {
   const { bearer, mtls, cidrs, webhooks } = caller.cluster
   if (bearer !== undefined || mtls !== undefined)
     return skip('it answers none but the API server, which has the bearer token or certificate')
@@ -128,12 +131,16 @@ export async function askDirectly(caller: Caller, credentials: Credentials): Pro
   }
 }
 
-function skip(why: string): Fit {
+function skip(why: string): FunctionsComparison {
   const message = `only the dry-run Pod can test the deployment: ${why}`
   return { reports: [], problems: [note('not-tested', message)] }
 }
 
-function stop(state: FunctionsState, obstacle: Problem, reports: Deployed[] = []): Fit {
+function stop(
+  state: FunctionsState,
+  obstacle: Problem,
+  reports: Deployed[] = [],
+): FunctionsComparison {
   return { state, reports, problems: [], obstacle }
 }
 
@@ -143,7 +150,7 @@ function listPhases({ ivpol, nivpol, mpol, nmpol }: ClusterPolicies['names']): P
 }
 
 /** Returns what one function runs, or else the result that ends the test. */
-async function readReport(call: Call, phase: Phase): Promise<Deployed | Fit> {
+async function readReport(call: Call, phase: Phase): Promise<Deployed | FunctionsComparison> {
   const { warnings, auditAnnotations } = await review(call, phase)
   const path = getWebhookPath(call.cluster.name, call.token, phase)
   const start = formatDryRunAnswer(path, call.hash)
@@ -168,11 +175,11 @@ async function comparePolicies(
   call: Call,
   groups: readonly NamedPolicies[],
   reports: Deployed[],
-): Promise<Fit> {
+): Promise<FunctionsComparison> {
   const files = describeFiles(call)
   const { policySet } = files
   const problems = listPolicyProblems(reports, files)
-  const withProblems = (...own: Problem[]): Fit => ({
+  const withProblems = (...own: Problem[]): FunctionsComparison => ({
     state: getFunctionsState(problems),
     reports,
     problems: [...own, ...problems.filter(({ type }) => type === 'other-mode')],

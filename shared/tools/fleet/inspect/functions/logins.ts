@@ -6,7 +6,7 @@ import { DEPLOY, fail, note, type Problem, unknown } from '../problems.ts'
 // This file turns the result of trying a login into a problem, for status, doctor and the
 // controller.
 
-export interface JudgedLogin {
+export interface ExaminedLogin {
   name: string
   /** It is absent if the login was not tried. */
   result?: LoginResult | undefined
@@ -33,22 +33,22 @@ export function listFunctionLogins({ kms }: Config, cluster: ClusterConfig): str
 /**
  * Describes each login of the functions by the worst result that any function has reported for it.
  */
-export function judgeFunctionLogins(
+export function examineFunctionLogins(
   results: readonly LoginResult[],
   subject: LoginSubject,
-): JudgedLogin[] {
+): ExaminedLogin[] {
   const rank = ({ state, ends }: LoginResult) =>
     state === 'ok' ? Number(!!ends) : state === 'unreachable' ? 2 : 3
   return listFunctionLogins(subject.config, subject.cluster).map((name) => {
     const [result] = results.filter((each) => each.name === name).sort((a, b) => rank(b) - rank(a))
     const problem = result
-      ? judgeLogin(result, subject)
+      ? findLoginProblem(result, subject)
       : unknown('login-not-tried', `the functions did not try the login ${name}`, DEPLOY)
     return { name, result, problem }
   })
 }
 
-export function judgeLogin(
+export function findLoginProblem(
   { name, state, ends }: LoginResult,
   { config, cluster, now }: LoginSubject,
 ): Problem | undefined {

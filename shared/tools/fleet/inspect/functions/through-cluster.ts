@@ -23,7 +23,7 @@ export type FunctionsState = 'current' | 'other-policies' | 'down' | 'unknown'
  * The result of asking the functions, directly or through a cluster, and of comparing them with the
  * files.
  */
-export interface Fit {
+export interface FunctionsComparison {
   /** It is absent if the functions cannot be asked this way. */
   state?: FunctionsState
   /** What the functions say that they run. */
@@ -35,7 +35,7 @@ export interface Fit {
   httpStatus?: number | undefined
 }
 
-export interface DryRunFit extends Fit {
+export interface DryRunComparison extends FunctionsComparison {
   state: FunctionsState
   reports: FunctionReport[]
   outcomes: DryRunOutcome[]
@@ -47,13 +47,13 @@ export async function askThroughCluster(
   groups: readonly WebhookGroup[],
   namespaces: readonly Namespace[],
   { triesLogins = false } = {},
-): Promise<DryRunFit> {
+): Promise<DryRunComparison> {
   const { client, cluster, commands } = subject
   const { name, platform } = cluster
   const outcomes = await testGroups(groups, { client, namespaces, platform }, { triesLogins })
   const doctor = `run \`${commands?.doctor ?? `countersign doctor --cluster ${name}`}\``
   const failures = outcomes.flatMap(
-    (outcome) => judgeOutcome(outcome, outcomes, { cluster: name, doctor }) ?? [],
+    (outcome) => findOutcomeProblem(outcome, outcomes, { cluster: name, doctor }) ?? [],
   )
   // The groups usually share one Pod, so its failure is reported only once.
   const distinct = new Map(failures.map((problem) => [problem.message, problem]))
@@ -62,7 +62,7 @@ export async function askThroughCluster(
   return { state: getFunctionsState(problems), reports, problems, outcomes }
 }
 
-function judgeOutcome(
+function findOutcomeProblem(
   { group, result, text, reports, namespace }: DryRunOutcome,
   all: readonly DryRunOutcome[],
   { cluster, doctor }: { cluster: string; doctor: string },

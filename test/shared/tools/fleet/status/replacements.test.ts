@@ -6,7 +6,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { formatRules, getValidity, HOUR_MS } from '#shared/tools/fleet/replacements/role.ts'
-import { judgeList, judgeObstacles } from '#shared/tools/fleet/status/replacements.ts'
+import { examineVerifiedList, listObstacles } from '#shared/tools/fleet/status/replacements.ts'
 import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
 import { having, minimal } from '#test/cli/config/parse-setup.ts'
 import { deploymentOf, TOKEN } from '#test/functions/policy-bundle/setup.ts'
@@ -51,7 +51,7 @@ function judge({ role = listing(entry('a')), binding = BINDING, webhooks = wante
     if (typeof found !== 'number') return Response.json(found)
     return Response.json({ kind: 'Status', code: found, message: 'no' }, { status: found })
   }, new AbortController().signal)
-  return judgeList({ ...subject, client, commands, now }, replacements, webhooks)
+  return examineVerifiedList({ ...subject, client, commands, now }, replacements, webhooks)
 }
 
 test.each<[string, Cluster, object, string[]]>([
@@ -120,7 +120,7 @@ test('status names the policies that stand in the way, once for each reason', as
     validatingDocument({}, 'limits'),
     validatingDocument({ failurePolicy: 'Ignore' }, 'open'),
   ]
-  const { obstacles, problems } = await judgeObstacles(await subjectOf(policyDocument(), ...rules))
+  const { obstacles, problems } = await listObstacles(await subjectOf(policyDocument(), ...rules))
   expect(obstacles).toEqual(
     ['labels', 'limits'].map((policy) => ({
       kind: 'ValidatingPolicy',
