@@ -63,7 +63,7 @@ The table says how many of the running images a denying policy covers. A cluster
 files say but denies no image is audit-only or covers-nothing. One that denies unsigned images but
 is not as the files say differs.
 
-For a cluster with replacements, status also says until when its list of verified Pods holds, and
+For a cluster with replacements, status also says until when its verified list holds, and
 which policies would stop those Pods during an outage.
 
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.

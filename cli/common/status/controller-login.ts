@@ -31,7 +31,7 @@ export async function tryControllerLogin(
     problem: note(
       'login-not-tried',
       `the login ${name} was not tried from this machine: ${why}`,
-      "see that the controller's last run in its log has no errors",
+      "check in the controller's log that its last run had no errors",
     ),
   })
   // This machine's AWS role and files are not the controller's.

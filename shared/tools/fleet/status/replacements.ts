@@ -18,7 +18,7 @@ import type { ListStatus } from './report.ts'
 
 // This file finds the problems of a cluster's verified list.
 
-const VERIFIED_LIST = 'the list of verified Pods'
+const VERIFIED_LIST = 'the verified list'
 
 export const STATIC_SKIP_NOTHING = note(
   'replacements-blocked',
@@ -124,12 +124,12 @@ function examineEntries(
   const until = end === undefined ? undefined : new Date(end).toISOString().replace('.000', '')
   const hasExpired = all.length === 0 && edited === undefined && objectsAt(role, 'rules').length > 0
   const refresh = `run \`${commands.sync} --refresh-only\``
-  const regularly = `${refresh}, and see that the controller or a schedule does so`
+  const regularly = `${refresh}, and have the controller or a scheduled job do that regularly`
   const problems = [
     edited !== undefined &&
       fail(
         'replacements-edited',
-        `ClusterRole ${VERIFIED_ROLE} has ${edited}, so Pods may be admitted that nobody has verified`,
+        `ClusterRole ${VERIFIED_ROLE} has ${edited}, so Pods that nobody has verified may be admitted`,
         `${refresh}, and find out who wrote that`,
       ),
     hasExpired &&

@@ -101,6 +101,6 @@ function noteUntried({ subject, sample, answers, findings, outcomes }: Asked): P
     policies.filter((policy) => untried.has(policyId(policy))),
     results.some(({ isRelayed }) => isRelayed)
       ? "use a login that may create Pods in those Pods' namespaces"
-      : `run \`countersign audit --cluster ${subject.cluster.name}\`, which judges them with your own logins`,
+      : `run \`countersign audit --cluster ${subject.cluster.name}\`, which evaluates them with your own logins`,
   )
 }

@@ -85,7 +85,7 @@ export function notePlatformExclusions(
     ],
     [
       ({ labels }) => count(labels) > 0 && !matchesLabels({ matchExpressions: unpinned }, labels),
-      'the platform keeps only the mutating webhooks out of these namespaces, so their tags are judged without being pinned',
+      'the platform keeps only the mutating webhooks out of these namespaces, so their tags are verified without being pinned',
       "if they are the platform's own, leave them out with the cluster's platform or webhooks.namespaceSelector",
     ],
   ]

@@ -107,7 +107,7 @@ export async function askDirectly(
 ): Promise<FunctionsComparison> {
   const { bearer, mtls, cidrs, webhooks } = caller.cluster
   if (bearer !== undefined || mtls !== undefined)
-    return skip('it answers none but the API server, which has the bearer token or certificate')
+    return skip('the functions answer only the API server, because only that has the bearer token or client certificate')
   const call = await toCall(caller, credentials)
   const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
   const reports: Deployed[] = []
@@ -160,8 +160,8 @@ async function readReport(call: Call, phase: Phase): Promise<Deployed | Function
     return stop('unknown', unknown('functions-too-old', message, 'build and deploy'))
   }
   if (answer !== start) {
-    const message = `the ${phase} function cannot evaluate${answer.slice(start.length)}`
-    return stop('down', fail('functions-down', message, 'see its log'))
+    const message = `the ${phase} function cannot evaluate its policies${answer.slice(start.length)}`
+    return stop('down', fail('functions-down', message, 'read its log'))
   }
   const [report] = findFunctionReports([path], call.hash, warnings.join('\n'))
   return report ?? { policySet: String(auditAnnotations[AUDIT_POLICY_SET]) }
