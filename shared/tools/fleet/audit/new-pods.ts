@@ -191,7 +191,7 @@ function toCreated(stored: JsonObject, replacement?: ListedPod['group']): JsonOb
 }
 
 function getNamespace({ contents }: Listing, name: string): NewPod['namespace'] {
-  return { name, labels: contents.namespaces.getLastingLabels(name) ?? {} }
+  return { name, labels: contents.namespaces.getLabelsWithoutBreakGlass(name) ?? {} }
 }
 
 function getKey({ namespace, owner }: { namespace: string; owner: Owner }): string {
