@@ -107,7 +107,9 @@ export async function askDirectly(
 ): Promise<FunctionsComparison> {
   const { bearer, mtls, cidrs, webhooks } = caller.cluster
   if (bearer !== undefined || mtls !== undefined)
-    return skip('the functions answer only the API server, because only that has the bearer token or client certificate')
+    return skip(
+      'the functions answer only the API server, because only that has the bearer token or client certificate',
+    )
   const call = await toCall(caller, credentials)
   const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
   const reports: Deployed[] = []
