@@ -8,7 +8,7 @@ import { createJsonLog } from '#functions/adapters/log.ts'
 import type { EnvVars } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import { createApp } from '#functions/app.ts'
-import type { App } from '#functions/middleware/http.ts'
+import type { Instance } from '#functions/check/question.ts'
 import { renewOnRequests } from '#functions/vault-renewal.ts'
 import { parseDeployment } from '#shared/deployment/deployment.ts'
 import { VERSION_HEADER, VERSION_OVERRIDE_HEADER } from '#shared/deployment/worker-version.ts'
@@ -18,6 +18,7 @@ import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
 import { MAX_BODY_BYTES, MAX_WORKER_REVIEW_MEMORY_BYTES } from '#shared/limits/review.ts'
 import { ALL_PHASES } from './all-phases.ts'
 import { handleRequest } from './web.ts'
+import { answerDirectly, isDirectQuestion } from './worker-questions.ts'
 
 const deployment = parseDeployment(text)
 const log = createJsonLog((line) => console.log(line))
@@ -30,9 +31,9 @@ interface Context {
  * Made with the first request, because bindings come with requests; the bindings of an instance
  * never change.
  */
-let app: App | undefined
+let instance: Instance | undefined
 
-function start(env: EnvVars): App {
+function start(env: EnvVars): Instance {
   const platform = withSecrets(deployment.config, {
     env,
     log,
@@ -42,22 +43,29 @@ function start(env: EnvVars): App {
     maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
     maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES,
   })
-  return renewOnRequests(createApp(deployment, platform, ALL_PHASES), deployment.config, platform)
+  const app = createApp(deployment, platform, ALL_PHASES)
+  return { app: renewOnRequests(app, deployment.config, platform), deployment, platform }
 }
 
 /** Both phases and image reviews in one Worker. Cloudflare overwrites `CF-Connecting-IP`, so callers cannot write it. */
 export default {
   async fetch(request: Request, env: EnvVars, context?: Context): Promise<Response> {
-    app ??= start(env)
-    const response = await handleRequest(app, request, {
-      address: request.headers.get('cf-connecting-ip') ?? undefined,
-      // Set by Cloudflare; callers cannot write it.
-      certificate: () =>
-        getVerifiedCertificate(
-          (request as { cf?: { tlsClientAuth?: TlsClientAuth } }).cf?.tlsClientAuth,
-        ),
-      waitUntil: (work) => context?.waitUntil(work),
-    })
+    const getInstance = () => {
+      instance ??= start(env)
+      return instance
+    }
+    const waitUntil = (work: Promise<void>) => context?.waitUntil(work)
+    const response = isDirectQuestion(request, env)
+      ? await answerDirectly(request, getInstance, { waitUntil })
+      : await handleRequest(getInstance().app, request, {
+          address: request.headers.get('cf-connecting-ip') ?? undefined,
+          // Set by Cloudflare; callers cannot write it.
+          certificate: () =>
+            getVerifiedCertificate(
+              (request as { cf?: { tlsClientAuth?: TlsClientAuth } }).cf?.tlsClientAuth,
+            ),
+          waitUntil,
+        })
     // Cloudflare silently ignores an override that it cannot apply, so `deploy` needs a confirmation.
     const asked = request.headers.get(VERSION_OVERRIDE_HEADER)
     const version = asked && textAt(env, 'COUNTERSIGN_VERSION', 'id')
