@@ -39,6 +39,11 @@ export function isDryRun(args: readonly string[]): boolean {
   return args.some((each) => /^--dry-run(=(?!false$|none$)|$)/.test(each))
 }
 
+/** Whether the new version has to pass its check. Otherwise the check may only warn. */
+export function isChecked({ config, isRepeat, args }: Job): boolean {
+  return config.deployCheck === 'stop' && !isRepeat && !isDryRun(args)
+}
+
 /** Lends `work` the path of a file in a temporary folder that only the user can open. */
 export async function withScratchFile<Result>(
   name: string,

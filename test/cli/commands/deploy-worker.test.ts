@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { sendPastLimit } from '#cli/commands/deploy/workers/calls.ts'
+import { sendPastLimit } from '#cli/commands/deploy/workers/tokens.ts'
 import { CHECK_BURST, type CheckDebts, takeCheck } from '#functions/check/rate-limit.ts'
 import { formatCheckResults } from '#shared/admission/dry-run/checks.ts'
 

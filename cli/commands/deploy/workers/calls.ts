@@ -1,146 +1,72 @@
-import { loadDeployment } from '#cli/common/deployment.ts'
-import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
-import { connectCluster } from '#cli/common/kubeconfig.ts'
-import { readSavedTokens } from '#cli/common/logins/token-files.ts'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { nodeFetch } from '#functions/adapters/network-node.ts'
-import { listCheckResults } from '#shared/admission/dry-run/checks.ts'
-import type { ClusterConfig } from '#shared/deployment/config.ts'
-import { expandEndpoint } from '#shared/deployment/endpoints.ts'
-import { VERSION_HEADER, VERSION_OVERRIDE_HEADER } from '#shared/deployment/worker-version.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import type { JsonObject } from '#shared/json.ts'
-import type { FetchPort } from '#shared/ports.ts'
-import { wait } from '#shared/timeout.ts'
-import type { CheckReply } from '#shared/tools/fleet/inspect/check/ask.ts'
-import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
-import { connectDirectly } from '#shared/tools/fleet/inspect/functions/direct.ts'
-import { rankToken } from '#shared/tools/fleet/inspect/wanted.ts'
+import { CommandError } from '#cli/common/errors.ts'
+import { CHECK_PATH } from '#shared/deployment/worker-version.ts'
+import { discard, readResponseBody } from '#shared/http/body.ts'
+import { textAt } from '#shared/json/fields.ts'
+import { type JsonObject, parseJson, stringifyJson } from '#shared/json.ts'
+import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import type { Job } from '../job.ts'
-import { type Version, VersionDown } from '../rollout.ts'
+import { CHECKED, type Rollout, type Version, VersionDown } from '../rollout.ts'
+import { fetchOnce, fetchVersion, findAnswerer, type WorkerVersion } from './edge.ts'
+import { connectWithTokens } from './tokens.ts'
 
-// Cloudflare authenticates no call to a Worker, so each cluster's questions go with its own token.
+export type WorkerCalls = Version & Pick<Rollout, 'findObstacle'>
 
-/** A new version takes a few seconds to reach every data centre, and a new address longer. */
-const MAX_TRIES = 20
-const PAUSE_MS = 1000
+export function nameVersions(ids: readonly string[]): string {
+  return `version ${ids.join(' and ')}`
+}
 
 /**
- * The waits for the Worker's rate limit, milliseconds. One question is several checks, which must all
- * be let through together, so asking again at once would only use up what the limit has regained.
+ * Waits until the version answers, and returns its calls. A version of an earlier release, or of a
+ * plain `wrangler deploy`, has no check key or ignores it. Throws `CommandError` if it does not answer.
  */
-const LIMITED_PAUSES_MS = [8000, 16_000, 32_000, 60_000, 60_000]
+export async function connectToVersion(
+  job: Job,
+  version: WorkerVersion,
+  key: string | undefined,
+  patienceMs?: number,
+): Promise<WorkerCalls> {
+  const { io } = job
+  const { endpoint, id } = version
+  const name = nameVersions([id])
+  const post = (question: JsonObject, patience?: number) =>
+    fetchVersion(
+      io,
+      version,
+      patience,
+    )(endpoint + CHECK_PATH, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${key}`, 'content-type': 'application/json' },
+      body: stringifyJson(question),
+    })
 
-const NO_ANSWER: CheckReply = { allowed: false, message: '', warnings: '' }
-
-/** One version of a Worker, as the override header names it. */
-export interface Override {
-  worker: string
-  version: string
-}
-
-export type WorkerCalls = Awaited<ReturnType<typeof prepareCalls>>
-
-export async function prepareCalls(job: Job) {
-  const { io, configFile } = job
-  const { deployment } = await loadDeployment(configFile, () => undefined)
-  const tokens = new Map<string, string[]>()
-  const pause = (ms = PAUSE_MS) => wait(ms, io.signal).catch(() => refuseInterrupted(io.signal))
-
-  /** During a rotation the two versions may know different tokens, so all are kept. */
-  async function findTokens(cluster: ClusterConfig): Promise<string[]> {
-    const subject = { deployment, cluster, hash: nodeHash }
-    const saved = await readSavedTokens(configFile, cluster.name, () => undefined)
-    const found = saved.map(({ token }) => token)
-    if (found.some((token) => rankToken(subject, token) >= 0)) return found
-    const applied = await connectCluster(cluster, io)
-      .then((client) => readApplied(subject, client))
-      .catch(() => refuseInterrupted(io.signal))
-    return applied?.listed ? [applied.listed.token, ...found] : []
+  async function ask(question: JsonObject): Promise<unknown> {
+    const response = await post(question)
+    const reader = { signal: io.signal, onBytes: () => undefined }
+    const call = { what: `the answer of ${name}`, code: 'HTTP_UNAVAILABLE' } as const
+    const bytes = await readResponseBody(response, MAX_WEBHOOK_REPLY_BYTES, reader, call)
+    if (response.status !== 200 && response.status !== 500)
+      throw new CommandError(`${name} has refused a question with HTTP ${response.status}`)
+    const answer = parseJson(new TextDecoder().decode(bytes))
+    if (response.status === 200) return answer
+    throw new VersionDown(`the Worker fails: ${textAt(answer, 'error')}`)
   }
 
-  /** Takes only responses of that version. Cloudflare's own page for a crash cannot confirm one. */
-  function toFetch({ worker, version }: Override): FetchPort {
-    return async (url, init) => {
-      const headers = { ...init?.headers, [VERSION_OVERRIDE_HEADER]: `${worker}="${version}"` }
-      for (let tries = 1; ; tries++) {
-        const response = await nodeFetch(url, { ...init, headers })
-        if (response.headers.get(VERSION_HEADER) === version) return response
-        if (response.status >= 500 && tries >= 3) return response
-        await response.body?.cancel()
-        if (tries === MAX_TRIES) throw new Error(`it is not version ${version} of Worker ${worker}`)
-        await pause()
+  if (key !== undefined) {
+    const first = await post({ countersign: 'trusted' }, patienceMs)
+    discard(first)
+    if (first.status !== 404) {
+      return {
+        name,
+        describe: async () => [await ask({ countersign: 'trusted' })],
+        send: async ({ name: cluster }, pod) =>
+          CHECKED.parse(await ask({ countersign: 'check', cluster, pod })),
       }
     }
   }
-
-  async function sendOnce(
-    cluster: ClusterConfig,
-    pod: JsonObject,
-    endpoint: string,
-    fetch: FetchPort,
-  ) {
-    const direct = { ...cluster, webhooks: { endpoint } }
-    const caller = { deployment, cluster: direct, hash: nodeHash, fetch, signal: io.signal }
-    for (const token of tokens.get(cluster.name) ?? []) {
-      try {
-        return await (await connectDirectly(caller, { token, caBundle: undefined }))(pod)
-      } catch (thrown) {
-        if (!(thrown instanceof AdmissionError) || thrown.status === undefined) throw thrown
-        if (thrown.status >= 500) throw new VersionDown(thrown.message)
-        if (thrown.status !== 404) throw thrown
-      }
-    }
-    return NO_ANSWER
-  }
-
-  return {
-    /** Why this machine cannot call as the cluster does. Undefined if it can. */
-    async findObstacle(cluster: ClusterConfig): Promise<string | undefined> {
-      const key = (['bearer', 'mtls', 'cidrs'] as const).find((each) => cluster[each] !== undefined)
-      if (key !== undefined) return `with \`${key}\`, the Worker answers only its API server`
-      tokens.set(cluster.name, await findTokens(cluster))
-      if (tokens.get(cluster.name)?.length) return undefined
-      return 'its token is neither in tokens/ nor in webhooks that this login can read'
-    },
-
-    /** Waits until that version answers. An error page may also be that of an address that is not ready. */
-    async waitFor(endpoint: string, override: Override): Promise<'answers' | 'fails' | 'absent'> {
-      const signal = AbortSignal.any([io.signal, AbortSignal.timeout(MAX_TRIES * PAUSE_MS)])
-      let state: 'fails' | 'absent' = 'absent'
-      while (!signal.aborted) {
-        const init = { redirect: 'manual', signal } as const
-        const response = await toFetch(override)(`${endpoint}/livez`, init).catch(() => undefined)
-        await response?.body?.cancel()
-        if (response?.status === 200) return 'answers'
-        if (response !== undefined) state = 'fails'
-        await pause()
-      }
-      refuseInterrupted(io.signal)
-      return state
-    },
-
-    /** Without an override, whichever version has the traffic answers. */
-    connect(endpoint: string, override?: Override): Version['send'] {
-      const fetch = override ? toFetch(override) : nodeFetch
-      return (cluster, pod) => sendPastLimit(() => sendOnce(cluster, pod, endpoint, fetch), pause)
-    },
-
-    /** The address in the config. One Worker serves both phases. */
-    endpoint: expandEndpoint(deployment.config.endpoint).validate,
-  }
-}
-
-/** A check that the rate limit has refused must not pass for one that found nothing. */
-export async function sendPastLimit(
-  send: () => Promise<CheckReply>,
-  pause: (ms: number) => Promise<void>,
-): Promise<CheckReply> {
-  for (const ms of [...LIMITED_PAUSES_MS, undefined]) {
-    const reply = await send()
-    const results = listCheckResults(reply.warnings, () => true)
-    if (!results.some(({ state }) => state === 'limited')) return reply
-    if (ms !== undefined) await pause(ms)
-  }
-  throw new CommandError('somebody else sends the Worker too many checks: try again later')
+  // The earliest releases do not say which version has answered.
+  const answerer = await findAnswerer(io, version)
+  const fetch =
+    answerer === 'other' ? fetchOnce(io, version) : fetchVersion(io, version, patienceMs)
+  if (answerer === 'nobody') discard(await fetch(`${endpoint}/livez`, {}))
+  return { name, ...(await connectWithTokens(job, endpoint, fetch)) }
 }

@@ -1,94 +1,148 @@
+import { rm } from 'node:fs/promises'
+import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import { isPlaceholder } from '#cli/common/placeholder.ts'
-import { deployChecked } from '../check.ts'
-import type { Job } from '../job.ts'
-import type { NewVersion, Rollout } from '../rollout.ts'
-import { prepareCalls } from './calls.ts'
-import type { Upload, Wrangler } from './wrangler.ts'
+import { expandEndpoint } from '#shared/deployment/endpoints.ts'
+import { listCalledAddresses, refuseLockouts } from '../called.ts'
+import { isChecked, type Job } from '../job.ts'
+import type { Rollout } from '../rollout.ts'
+import { connectToVersion, nameVersions, type WorkerCalls } from './calls.ts'
+import { ADDRESS_PATIENCE_MS } from './edge.ts'
+import { findDroppedAddresses, findTakenAddresses } from './routes.ts'
+import { isSet, type Settings } from './settings.ts'
+import {
+  listServing,
+  promoteVersion,
+  refuseOtherDeployment,
+  stageVersion,
+  withdrawVersion,
+} from './staging.ts'
+import { createCheckKey, type Upload, type WorkerDeployment, type Wrangler } from './wrangler.ts'
+
+/** The code that wrangler uploads. */
+const BUNDLES = ['dist/worker', 'dist/controller-worker']
+
+export interface WorkerRollout extends Required<Rollout> {
+  /** The Worker's address, if this deployment has learnt it. */
+  getEndpoint(): string | undefined
+  /** Whether another version than the uploaded one gets traffic at this moment. */
+  isReplaced(): Promise<boolean>
+}
 
 /**
- * Adds the new version to the Worker's deployment without traffic, checks it, and then gives it all.
- * Secrets belong to a version, so the serving one keeps its own. Returns any address that wrangler named.
+ * Adds the new version to the Worker's deployment without traffic, and gives it all after its check.
+ * Secrets belong to a version, so the serving one keeps its own.
  */
-export async function deployWorker(job: Job, wrangler: Wrangler): Promise<string | undefined> {
-  const { io } = job
-  const calls = await prepareCalls(job)
-  let serving: string[] = []
+export function openWorkerRollout(job: Job, wrangler: Wrangler, settings: Settings): WorkerRollout {
+  const { io, args, folder } = job
+  // One Worker serves both phases.
+  const written = expandEndpoint(job.config.endpoint).validate
+  let endpoint = written
+  const key = createCheckKey()
+  let before: WorkerDeployment | undefined
+  let serving: WorkerCalls | undefined
   let uploaded: Upload = {}
   /** The version that has the traffic, while the new one waits beside it. */
   let kept: string | undefined
 
-  const rollout: Rollout = {
-    findObstacle: calls.findObstacle,
+  async function readServing(): Promise<string | undefined> {
+    const ids = listServing(await wrangler.readDeployment())
+    return ids.length === 0 ? undefined : nameVersions(ids)
+  }
+
+  async function deployBeside(id: string): Promise<void> {
+    const { source = 'wrangler' } = before ?? {}
+    if (source !== 'wrangler' && isSet(args, '--strict'))
+      throw new CommandError(
+        `--strict: the Worker was last deployed from ${source}, not by wrangler`,
+      )
+    const version = { endpoint, worker: settings.worker, id }
+    refuseLockouts(job, await findDroppedAddresses(job, settings, version))
+    await settings.save()
+    uploaded = await wrangler.uploadVersion(key)
+    if (!uploaded.version_id) throw new CommandError('wrangler has uploaded no version')
+    kept = id
+    await stageVersion(wrangler, id, uploaded.version_id)
+  }
+
+  return {
+    getEndpoint: () =>
+      chooseEndpoint(uploaded) ?? (serving && endpoint !== written ? endpoint : undefined),
+    async isReplaced() {
+      const { version_id: id } = uploaded
+      return typeof id === 'string' && (await readServing()) !== nameVersions([id])
+    },
+    readServing,
+    findObstacle: async (cluster) => serving?.findObstacle?.(cluster),
 
     async findServing() {
-      // No cluster calls a Worker whose address is not recorded.
-      serving = isPlaceholder(calls.endpoint) ? [] : await wrangler.listServing()
-      if (serving.length === 0) return undefined
-      return { name: `version ${serving.join(' and ')}`, send: calls.connect(calls.endpoint) }
+      if (isPlaceholder(written)) {
+        // Clusters may call the Worker although its recorded address was never committed.
+        const called = await listCalledAddresses(job)
+        endpoint =
+          called.map(({ url }) => url.origin).find((each) => !isPlaceholder(each)) ?? written
+      }
+      before = isPlaceholder(endpoint) ? undefined : await wrangler.readDeployment()
+      const [id] = listServing(before)
+      if (id === undefined) return undefined
+      if (isChecked(job)) refuseOtherDeployment(before, id)
+      const version = { endpoint, worker: settings.worker, id }
+      serving = await connectToVersion(job, version, await wrangler.readCheckKey(id))
+      return serving
     },
 
     async deploy(keepsServing) {
-      if (!keepsServing) {
-        uploaded = await wrangler.deploy()
-        return
-      }
-      if (serving.length > 1) {
-        throw new CommandError(
-          'two versions share the traffic, and Cloudflare allows no third: give one of them all of it with `npx wrangler versions deploy`',
-        )
-      }
-      uploaded = await wrangler.uploadVersion()
-      kept = serving[0]
-      await wrangler.deployVersions([`${kept}@100`, `${uploaded.version_id}@0`])
+      const [id] = listServing(before)
+      if (keepsServing && id !== undefined) return deployBeside(id)
+      if (isChecked(job) && !isPlaceholder(endpoint))
+        refuseLockouts(job, await findTakenAddresses(job, settings))
+      uploaded = await wrangler.deploy(key)
     },
 
     async findNew() {
-      const { worker_name: worker, version_id: id, targets = [] } = uploaded
-      const endpoint = kept === undefined ? chooseEndpoint(targets) : undefined
-      const address = endpoint ?? calls.endpoint
+      const { worker_name: worker, version_id: id } = uploaded
+      const address = (kept === undefined ? chooseEndpoint(uploaded) : undefined) ?? endpoint
       if (!worker || !id || isPlaceholder(address)) return undefined
-      const state = await calls.waitFor(address, { worker, version: id })
-      if (state !== 'answers' && serving.length === 0) return undefined
-      if (state === 'absent') {
-        throw new CommandError(
-          `version ${id} of Worker ${worker} does not answer at ${address}. If that address leads to another Worker, set \`deployCheck: warn\` in the config for this deployment`,
-        )
-      }
-      const toVersion = (version: string) => ({
-        name: `version ${version}`,
-        send: calls.connect(address, { worker, version }),
-      })
-      const version: NewVersion = toVersion(id)
-      if (kept === undefined) return version
-      version.promote = async () => {
-        await wrangler.deployVersions([`${id}@100`])
-        kept = undefined
-        uploaded = await wrangler.deploySettings()
-        Object.assign(version, toVersion(uploaded.version_id ?? id))
-      }
-      return version
-    },
-  }
-  try {
-    await deployChecked(job, rollout)
-  } finally {
-    if (kept !== undefined) await withdraw(kept)
-  }
-  return chooseEndpoint(uploaded.targets ?? [])
-
-  /** Whoever knows the ID of a version without traffic can still call it. */
-  async function withdraw(previous: string): Promise<void> {
-    await wrangler
-      .deployVersions([`${previous}@100`], true)
-      .catch(({ message }: Error) =>
-        io.err(`warning: the new version stays in the deployment, without traffic: ${message}\n`),
+      const isNewAddress = before === undefined || address !== endpoint
+      const { findObstacle: _, ...version } = await connectToVersion(
+        job,
+        { endpoint: address, worker, id },
+        key,
+        isNewAddress && isChecked(job) ? ADDRESS_PATIENCE_MS : undefined,
       )
+      const previous = kept
+      if (previous === undefined) return version
+      const promote = async () => {
+        await promoteVersion(wrangler, previous, id)
+        await wrangler.deployTriggers()
+      }
+      return { ...version, promote }
+    },
+
+    async discard() {
+      const { version_id: id } = uploaded
+      try {
+        if (!id || !(await withdrawVersion(wrangler, id))) return
+        // Cloudflare deletes no version, and builds the next one on the latest.
+        io.err(
+          `note: version ${id} gets no traffic, but stays the Worker's latest upload. Until a deployment succeeds, change secrets only in secrets.env: the dashboard and \`wrangler versions secret put\` would copy that version.\n`,
+        )
+      } catch (thrown) {
+        if (!(thrown instanceof CommandError)) throw thrown
+        io.err(
+          `warning: version ${id} may stay in the deployment, without traffic: ${thrown.message}\n`,
+        )
+      } finally {
+        // A plain `wrangler deploy` would upload the rejected build.
+        for (const bundle of BUNDLES)
+          await rm(path.join(folder, bundle), { recursive: true, force: true })
+      }
+    },
   }
 }
 
-/** A domain of the user's comes before the address on workers.dev. */
-function chooseEndpoint(targets: readonly string[]): string | undefined {
+/** The address that wrangler has named. A domain of the user's comes before the one on workers.dev. */
+function chooseEndpoint({ targets = [] }: Upload): string | undefined {
   const [domain] = targets.flatMap((each) => /^([\w.-]+) \(custom domain\b/.exec(each)?.[1] ?? [])
   if (domain !== undefined) return `https://${domain}`
   return targets.find((each) => /^https:\/\/[\w.-]+\.workers\.dev$/.test(each))

@@ -1,26 +1,43 @@
+import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
-import { text } from 'node:stream/consumers'
 import * as z from 'zod'
-import { CommandError } from '#cli/common/errors.ts'
+import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
-import { findFlag, type Job, withScratchFile } from '../job.ts'
+import { CHECK_KEY_VARIABLE } from '#shared/deployment/worker-version.ts'
+import { findFlag, isDryRun, type Job, withScratchFile } from '../job.ts'
+import { ToolFailed } from '../tools.ts'
 import type { VariableFile } from '../variables.ts'
+import { pause } from './edge.ts'
+import { DEPLOY_ONLY, splitArguments } from './settings.ts'
 
 /** Every command of wrangler takes these, which say what Worker is meant. */
 const SELECTING = ['--env', '-e', '--name', '--env-file']
 
-/** Only `wrangler deploy` takes these. */
-const DEPLOY_ONLY = [
-  ...['--route', '--routes', '--domain', '--domains', '--triggers', '--schedule', '--schedules'],
-  ...['--keep-vars', '--logpush', '--strict', '--metafile', '--old-asset-ttl'],
-]
+/** Cloudflare's codes, as wrangler prints them. */
+const NO_WORKER = /\[code: (10007|10090)\]|has no deployments/
+const VERSION_NOT_FOUND = /\[code: 100146\]/
+const SECRETS_CHANGED = /\[code: 10220\]/
 
-/** Cloudflare's codes for a Worker that does not exist, as wrangler prints them. */
-const NO_WORKER = /\[code: (10007|10090)\]/
+/** Cloudflare's API may not find a version for some seconds after its upload. Milliseconds. */
+const NOT_FOUND_PATIENCE_MS = 30_000
+
+/** wrangler shows the first 40 characters of a variable, so those are no part of the secret. */
+const KEY_PREFIX = 'only-for-the-check-of-countersign-deploy.'
 
 const DEPLOYMENT = z.object({
   versions: z.array(z.object({ version_id: z.string(), percentage: z.number() })),
+  created_on: z.string().optional(),
+  source: z.string().optional(),
+  annotations: z.object({ 'workers/message': z.string().nullish() }).nullish(),
 })
+const VERSION = z.object({
+  resources: z.object({
+    bindings: z.array(z.object({ name: z.string().optional(), text: z.string().nullish() })),
+  }),
+})
+
+/** The versions that Cloudflare runs, each with its share of the traffic. */
+export type WorkerDeployment = z.infer<typeof DEPLOYMENT>
 
 /** What wrangler writes about an upload. `targets` are addresses and schedules, as it words them. */
 export interface Upload {
@@ -31,14 +48,27 @@ export interface Upload {
 
 export type Wrangler = ReturnType<typeof openWrangler>
 
+/** Makes the secret with which `deploy` asks a version its questions. */
+export function createCheckKey(): string {
+  return KEY_PREFIX + randomBytes(32).toString('hex')
+}
+
 /** Runs wrangler for the Worker of these settings, with those of the user's arguments that apply. */
 export function openWrangler({ io, tools, args }: Job, settings: string, { values }: VariableFile) {
   const config = ['--config', settings]
-  const selecting = [...config, ...split(args, SELECTING).with]
-  const { with: deployOnly, without: forUpload } = split(args, DEPLOY_ONLY)
+  const selecting = [...config, ...splitArguments(args, SELECTING).with]
 
-  const upload = (command: string[], type: string, own: readonly string[]): Promise<Upload> =>
-    withScratchFile('wrangler', async (base) => {
+  /**
+   * wrangler asks for a subdomain, and before it overwrites a domain or somebody's edits, so it keeps the
+   * terminal. At its usual log level, it would list each of the Worker's hundreds of modules.
+   */
+  function runAsking(command: readonly string[], env = {}): Promise<void> {
+    const level = isDryRun(args) || io.env.WRANGLER_LOG ? {} : { WRANGLER_LOG: 'warn' }
+    return tools.run('wrangler', command, { env: { ...level, ...env } })
+  }
+
+  const upload = (command: string[], type: string, key?: string) =>
+    withScratchFile('wrangler', async (base): Promise<Upload> => {
       const [output, secrets] = [`${base}.ndjson`, `${base}.json`]
       const flags = [...config]
       // wrangler keeps the secrets that the file does not list.
@@ -46,71 +76,106 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
         await writeFile(secrets, JSON.stringify(values), { mode: 0o600 })
         flags.push('--secrets-file', secrets)
       }
-      const env = { WRANGLER_OUTPUT_FILE_PATH: output }
-      await tools.run('wrangler', [...command, ...flags, ...own], { env })
+      flags.push(...(type === 'deploy' ? args : splitArguments(args, DEPLOY_ONLY).without))
+      if (key !== undefined) flags.push('--var', `${CHECK_KEY_VARIABLE}:${key}`)
+      await runAsking([...command, ...flags], { WRANGLER_OUTPUT_FILE_PATH: output })
       const lines = ((await readTextIfThere(output)) ?? '').split('\n').filter(Boolean)
-      return lines.map((line) => JSON.parse(line)).find((each) => each.type === type) ?? {}
+      const written = lines.map((line) => JSON.parse(line))
+      const uploaded: Upload = written.find((each) => each.type === type) ?? {}
+      const { worker_name: worker, version_id: id, targets = [] } = uploaded
+      const where = targets.length > 0 ? ` (${targets.join(', ')})` : ''
+      if (id) io.out(`Uploaded version ${id} of Worker ${worker}${where}.\n`)
+      return uploaded
     })
-  const deploy = () => upload(['deploy'], 'deploy', args)
 
-  async function readStatus() {
-    const child = tools.open('wrangler', ['deployments', 'status', '--json', ...selecting])
-    child.stdin.on('error', () => undefined).end()
-    const [code, printed, errors] = await Promise.all([
-      new Promise((resolve) => child.on('error', resolve).on('close', resolve)),
-      text(child.stdout),
-      text(child.stderr),
-    ])
-    return { hasFailed: code !== 0 && !NO_WORKER.test(errors), printed, errors }
+  /** Repeats `work` while Cloudflare does not find a version. It gets the errors that need not be shown. */
+  async function untilFound<Result>(work: (expected?: RegExp) => Promise<Result>) {
+    for (const end = Date.now() + NOT_FOUND_PATIENCE_MS; Date.now() < end; await pause(io)) {
+      try {
+        return await work(VERSION_NOT_FOUND)
+      } catch (thrown) {
+        if (!hasFailedWith(thrown, VERSION_NOT_FOUND)) throw thrown
+      }
+    }
+    return work()
+  }
+
+  /** Undefined if the Worker has none yet. It works after an interruption too. */
+  async function readDeployment(expected = NO_WORKER): Promise<WorkerDeployment | undefined> {
+    const command = ['deployments', 'status', '--json', ...selecting]
+    const printed = await tools
+      .runQuietly('wrangler', command, { expected, cleansUp: true })
+      .catch((thrown) => {
+        if (hasFailedWith(thrown, NO_WORKER)) return undefined
+        throw thrown
+      })
+    if (printed === undefined) return undefined
+    const deployment = DEPLOYMENT.safeParse(findJson(printed)).data
+    if (deployment !== undefined) return deployment
+    throw new CommandError("wrangler deployments status has not printed the Worker's deployment")
   }
 
   return {
     /** Uploads a version, gives it all traffic, and sets the Worker's addresses. */
-    deploy,
+    deploy: (key?: string) => upload(['deploy'], 'deploy', key),
 
     /** Uploads a version that nobody can call yet. */
-    uploadVersion: () => upload(['versions', 'upload'], 'version-upload', forUpload),
+    uploadVersion: (key: string) => upload(['versions', 'upload'], 'version-upload', key),
 
-    /** Takes versions with their share of the traffic, as `ID@PERCENT`. */
-    async deployVersions(shares: readonly string[], cleansUp = false): Promise<void> {
-      const command = ['versions', 'deploy', ...shares, '--yes', ...selecting]
-      await tools.run('wrangler', command, { cleansUp })
+    /** Takes versions with their share of the traffic, as `ID@PERCENT`. `confirm` runs before each try. */
+    async deployVersions(shares: readonly string[], message: string, confirm: () => Promise<void>) {
+      const command = ['versions', 'deploy', ...shares, '--yes', '--message', message, ...selecting]
+      await untilFound(async (expected) => {
+        await confirm()
+        await tools.runQuietly('wrangler', command, expected && { expected })
+      }).catch((thrown) => {
+        if (!hasFailedWith(thrown, SECRETS_CHANGED)) throw thrown
+        throw new CommandError(
+          'Cloudflare refuses to run the two versions side by side, because their secrets differ. To change a secret, set `deployCheck: warn` in the config for this deployment',
+        )
+      })
     },
 
-    /** Sets what belongs to no version, such as the routes. Some arguments take a further upload. */
-    async deploySettings(): Promise<Upload> {
-      if (deployOnly.length > 0) return deploy()
-      await tools.run('wrangler', ['triggers', 'deploy', ...selecting])
-      return {}
+    /** Gives an earlier version all traffic. Only this command may do so if secrets have changed since. */
+    async rollBack(id: string, message: string): Promise<void> {
+      const command = ['rollback', id, '--yes', '--message', message, ...selecting]
+      await tools.runQuietly('wrangler', command, { cleansUp: true })
     },
 
-    /** The versions that get traffic. There is none before the first deployment. */
-    async listServing(): Promise<string[]> {
-      let status = await readStatus()
-      if (status.hasFailed && io.isInputTerminal) {
-        // Only on the terminal can wrangler ask for a login and an account.
-        await tools.run('wrangler', ['deployments', 'status', ...selecting]).catch(() => undefined)
-        status = await readStatus()
-      }
-      const { hasFailed, printed, errors } = status
-      if (hasFailed)
-        throw new CommandError(`wrangler cannot read the Worker's deployment: ${errors.trim()}`)
-      // wrangler may print a notice, such as one about a proxy, before the deployment.
-      const [json] = /^\{$.*^\}$/ms.exec(printed) ?? []
-      if (json === undefined) return []
-      const { versions } = DEPLOYMENT.parse(JSON.parse(json))
-      return versions.filter(({ percentage }) => percentage > 0).map((each) => each.version_id)
+    /** Sets what belongs to no version, such as the routes. */
+    async deployTriggers(): Promise<void> {
+      const command = ['triggers', 'deploy', ...selecting]
+      await (io.isInputTerminal ? runAsking(command) : tools.runQuietly('wrangler', command))
+    },
+
+    readDeployment: () => readDeployment(),
+
+    /** Lets the user log in and choose an account, which the later commands could not show. */
+    async logIn(): Promise<void> {
+      if (!io.isInputTerminal || isDryRun(args)) return
+      await readDeployment(/^/)
+        .catch(() => tools.run('wrangler', ['deployments', 'status', ...selecting]))
+        .catch(() => refuseInterrupted(io.signal))
+    },
+
+    /** Undefined if the version was not uploaded by `deploy`. */
+    async readCheckKey(id: string): Promise<string | undefined> {
+      const command = ['versions', 'view', id, '--json', ...selecting]
+      const printed = await untilFound((expected) =>
+        tools.runQuietly('wrangler', command, expected && { expected }),
+      )
+      const bindings = VERSION.safeParse(findJson(printed)).data?.resources.bindings
+      return bindings?.find(({ name }) => name === CHECK_KEY_VARIABLE)?.text ?? undefined
     },
   }
 }
 
-/** Divides the arguments into these flags with their values, and the rest. */
-function split(args: readonly string[], flags: readonly string[]) {
-  const parts = { with: [] as string[], without: [] as string[] }
-  let part = parts.without
-  for (const word of args) {
-    if (word.startsWith('-')) part = findFlag([word], ...flags) ? parts.with : parts.without
-    part.push(word)
-  }
-  return parts
+function hasFailedWith(thrown: unknown, errors: RegExp): boolean {
+  return thrown instanceof ToolFailed && errors.test(thrown.stderr)
+}
+
+/** wrangler may print a notice, such as one about a proxy, before the JSON. */
+function findJson(printed: string): unknown {
+  const [json] = /^\{$.*^\}$/ms.exec(printed) ?? []
+  return json === undefined ? undefined : JSON.parse(json)
 }

@@ -58,7 +58,11 @@ export function findWorkerErrors(selection: Selection): Diagnostic[] {
       })),
   ])
   const full = (['validate', 'controller'] as const)
-    .map((name) => listVariables(selection.deployment.config, name).length)
+    // `deploy` adds the check key to the Worker that answers reviews.
+    .map(
+      (name) =>
+        listVariables(selection.deployment.config, name).length + (name === 'validate' ? 1 : 0),
+    )
     .filter((count) => count > MAX_VARIABLES)
     .map((count) => ({
       path: 'clusters',

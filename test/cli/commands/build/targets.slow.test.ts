@@ -233,8 +233,12 @@ test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?
     ...withSecrets(65),
     lambda: ['secrets: the permissions of mutate', 'secrets: the permissions of validate'],
   },
-  { name: '128 variables', clusters: withApis(128) },
-  { name: '129 variables', clusters: withApis(129), workers: ['would need 129 variables'] },
+  { name: '127 variables and the check key', clusters: withApis(127) },
+  {
+    name: '128 variables and the check key',
+    clusters: withApis(128),
+    workers: ['would need 129 variables'],
+  },
 ])('$name', async ({ both = [], lambda = both, workers = both, ...project }) => {
   const containing = (texts: string[]) => texts.map((text) => expect.stringContaining(text))
   expect(await listReasons('aws', project)).toEqual(containing(lambda))

@@ -1,0 +1,91 @@
+import pLimit from 'p-limit'
+import { loadDeployment } from '#cli/common/deployment.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
+import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { getCaFile } from '#cli/common/webhooks/ca.ts'
+import { readTextIfThere } from '#cli/files/read.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
+import { fieldAt, objectAt, stringAt } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { withTimeout } from '#shared/timeout.ts'
+import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
+import { CheckFailed } from './check.ts'
+import type { Job } from './job.ts'
+
+// A version that passes its check is of no use to a cluster that can no longer reach it or trust it.
+
+/** Clusters that are read at once. Each costs a kubectl process. */
+const CLUSTERS_READ_AT_ONCE = 20
+/** For reading one cluster's webhooks, milliseconds. */
+const READ_TIMEOUT_MS = 30_000
+
+/** An address that a cluster's API server calls. */
+export interface CalledAddress {
+  cluster: ClusterConfig
+  /** Without a path, which would hold the cluster's token. */
+  url: URL
+  /** The CAs that the API server trusts for it, as PEM. Without them, it trusts the public ones. */
+  ca: string | undefined
+  /**
+   * `webhooks`: the applied webhooks say so. `config`: the cluster has none, but may have static ones.
+   * `unread`: its webhooks could not be read, so the config stands in for them too.
+   */
+  source: 'webhooks' | 'config' | 'unread'
+}
+
+/** A change after which a cluster could no longer call. */
+export interface Lockout {
+  cluster: string
+  message: string
+}
+
+export async function listCalledAddresses({ io, configFile }: Job): Promise<CalledAddress[]> {
+  const { deployment } = await loadDeployment(configFile, () => undefined)
+  const readWebhooks = (cluster: ClusterConfig) =>
+    withTimeout(io.signal, READ_TIMEOUT_MS, 'reading the webhooks', async (signal) => {
+      const client = await connectCluster(cluster, { ...io, signal })
+      const { own } = await readApplied({ deployment, cluster, hash: nodeHash }, client)
+      return own.flatMap(getWebhooks)
+    })
+  const list = async (cluster: ClusterConfig): Promise<CalledAddress[]> => {
+    const webhooks = await readWebhooks(cluster).catch(() => refuseInterrupted(io.signal))
+    if (webhooks?.length) return webhooks.map((each) => ({ cluster, ...readClientConfig(each) }))
+    const caFile = getCaFile({ config: configFile }, cluster)
+    const ca = caFile === undefined ? undefined : await readTextIfThere(caFile)
+    const source = webhooks ? 'config' : 'unread'
+    const urls: string[] = Object.values(
+      expandEndpoint(getClusterEndpoint(deployment.config, cluster)),
+    )
+    return urls.map((url) => ({ cluster, url: new URL('/', url), ca, source }))
+  }
+  const found = await pLimit(CLUSTERS_READ_AT_ONCE).map(deployment.config.clusters, list)
+  const same = groupsOf(found.flat(), ({ cluster, url, ca }) => `${cluster.name} ${url} ${ca}`)
+  return same.map(([first]) => first)
+}
+
+function readClientConfig(webhook: JsonObject): Omit<CalledAddress, 'cluster'> {
+  const client = objectAt(webhook, 'clientConfig')
+  const service = `${stringAt(client, 'service', 'name')}.${stringAt(client, 'service', 'namespace')}`
+  const port = fieldAt(client, 'service', 'port') ?? 443
+  return {
+    url: new URL('/', stringAt(client, 'url') || `https://${service}.svc:${port}`),
+    ca: Buffer.from(stringAt(client, 'caBundle'), 'base64').toString() || undefined,
+    source: 'webhooks',
+  }
+}
+
+/** Prints the lockouts. Throws `CheckFailed` if there is one, unless `--force` accepts them. */
+export function refuseLockouts({ io, isForced }: Job, lockouts: readonly Lockout[]): void {
+  const label = isForced ? 'warning, accepted by --force' : 'error'
+  for (const same of groupsOf(lockouts, ({ message }) => message)) {
+    const clusters = new Set(same.map(({ cluster }) => cluster))
+    io.err(`${label}: ${[...clusters].join(', ')}: ${same[0].message}\n`)
+  }
+  if (isForced || lockouts.length === 0) return
+  io.err('If those clusters are meant to lose their calls, run `npm run deploy -- --force`.\n')
+  throw new CheckFailed()
+}

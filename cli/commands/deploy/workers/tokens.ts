@@ -1,0 +1,94 @@
+import { loadDeployment } from '#cli/common/deployment.ts'
+import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
+import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { readSavedTokens } from '#cli/common/logins/token-files.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { listCheckResults } from '#shared/admission/dry-run/checks.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import type { CheckReply } from '#shared/tools/fleet/inspect/check/ask.ts'
+import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import { connectDirectly } from '#shared/tools/fleet/inspect/functions/direct.ts'
+import { rankToken } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { Job } from '../job.ts'
+import { pause } from './edge.ts'
+
+// A version without a check key is asked as a cluster would ask it, with that cluster's token.
+
+/**
+ * The waits for the Worker's rate limit, milliseconds. One question is several checks, which must all
+ * be let through together, so asking again at once would only use up what the limit has regained.
+ */
+const LIMITED_PAUSES_MS = [8000, 16_000, 32_000, 60_000, 60_000]
+
+const NO_ANSWER: CheckReply = { allowed: false, message: '', warnings: '' }
+
+export async function connectWithTokens(job: Job, endpoint: string, fetch: FetchPort) {
+  const { io, configFile } = job
+  const { deployment } = await loadDeployment(configFile, () => undefined)
+  const tokens = new Map<string, Promise<string[]>>()
+
+  /** During a rotation the version may know another token than the config, so all are kept. */
+  async function findTokens(cluster: ClusterConfig): Promise<string[]> {
+    const subject = { deployment, cluster, hash: nodeHash }
+    const saved = await readSavedTokens(configFile, cluster.name, () => undefined)
+    const found = saved.map(({ token }) => token)
+    if (found.some((token) => rankToken(subject, token) >= 0)) return found
+    const applied = await connectCluster(cluster, io)
+      .then((client) => readApplied(subject, client))
+      .catch(() => refuseInterrupted(io.signal))
+    return applied?.listed ? [applied.listed.token, ...found] : []
+  }
+
+  function getTokens(cluster: ClusterConfig): Promise<string[]> {
+    const found = tokens.get(cluster.name) ?? findTokens(cluster)
+    tokens.set(cluster.name, found)
+    return found
+  }
+
+  async function sendOnce(cluster: ClusterConfig, pod: JsonObject): Promise<CheckReply> {
+    const direct = { ...cluster, webhooks: { endpoint } }
+    const caller = { deployment, cluster: direct, hash: nodeHash, fetch, signal: io.signal }
+    for (const token of await getTokens(cluster)) {
+      try {
+        return await (await connectDirectly(caller, { token, caBundle: undefined }))(pod)
+      } catch (thrown) {
+        if (!(thrown instanceof AdmissionError) || thrown.status !== 404) throw thrown
+      }
+    }
+    return NO_ANSWER
+  }
+
+  return {
+    send: (cluster: ClusterConfig, pod: JsonObject) =>
+      sendPastLimit(
+        () => sendOnce(cluster, pod),
+        (ms) => pause(io, ms),
+      ),
+
+    /** Why this machine cannot call as the cluster does. Undefined if it can. */
+    async findObstacle(cluster: ClusterConfig): Promise<string | undefined> {
+      const key = (['bearer', 'mtls', 'cidrs'] as const).find((each) => cluster[each] !== undefined)
+      if (key !== undefined)
+        return `with \`${key}\`, the serving version answers only its API server`
+      if ((await getTokens(cluster)).length > 0) return undefined
+      return 'its token is neither in tokens/ nor in webhooks that this login can read'
+    },
+  }
+}
+
+/** A check that the rate limit has refused must not pass for one that found nothing. */
+export async function sendPastLimit(
+  send: () => Promise<CheckReply>,
+  wait: (ms: number) => Promise<void>,
+): Promise<CheckReply> {
+  for (const ms of [...LIMITED_PAUSES_MS, undefined]) {
+    const reply = await send()
+    const results = listCheckResults(reply.warnings, () => true)
+    if (!results.some(({ state }) => state === 'limited')) return reply
+    if (ms !== undefined) await wait(ms)
+  }
+  throw new CommandError('somebody else sends the Worker too many checks: try again later')
+}
