@@ -16,6 +16,9 @@ import { recorder } from '../harness.ts'
 const PLACE = { context: 'a', namespace: 'b', kubectl: [], helm: [] }
 const PINNED = { version: packageVersion(), code: packageBuild(), trusted: [] }
 
+/** What kubectl does if `serve` does not know `--answer-checks`. */
+const EARLIER = 'echo command terminated with exit code 2 >&2; exit 2'
+
 /** Gives each question this answer, after a line that is none. */
 const answering = (answer: object) =>
   `echo agent started; while read -r line; do printf '%s,%s\\n' "\${line%%,*}" '${JSON.stringify(answer).slice(1)}'; done`
@@ -32,7 +35,7 @@ async function connect(script: string) {
 
 describe('the image of a new version', () => {
   test.each([
-    ['is of an earlier release', 'exit 2', VersionDown, 'has an earlier release of Countersign'],
+    ['is of an earlier release', EARLIER, VersionDown, 'has an earlier release of Countersign'],
     [
       'is of another version',
       answering({ ...PINNED, version: '9.0.0' }),
@@ -46,6 +49,7 @@ describe('the image of a new version', () => {
       `+a of Countersign, and the project pins ${PINNED.version}+${PINNED.code}: build an image`,
     ],
     ['cannot start', answering({ error: 'SEAL is not set' }), VersionDown, 'SEAL is not set'],
+    ['meets a kubectl that crashes', 'echo panic >&2; exit 2', CommandError, 'failed: panic'],
     ['cannot be asked', 'echo forbidden >&2; exit 1', CommandError, 'in Pod web failed: forbidden'],
   ])('fails if it %s', async (_, script, type, message) => {
     const { ask } = await connect(script)
@@ -66,11 +70,21 @@ describe('the image of a new version', () => {
 })
 
 test('a serving Pod of an earlier release cannot say what it accepts', async () => {
-  expect(await toCalls((await connect('exit 2')).ask).describe()).toEqual([undefined])
+  expect(await toCalls((await connect(EARLIER)).ask).describe()).toEqual([undefined])
 })
 
 test('questions that come together share one process', async () => {
   const { ask, readCalls } = await connect(answering(PINNED))
   const answers = await Promise.all([0, 1, 2].map(() => ask({ countersign: 'trusted' })))
   expect([answers.map((each) => each?.id), await readCalls()]).toEqual([[0, 1, 2], 'exec\n'])
+})
+
+test('a question is sent again if kubectl exec fails once', async () => {
+  const { ask, readCalls } = await connect(
+    `[ -e seen ] || { : > seen; exit 1; }; ${answering(PINNED)}`,
+  )
+  expect([await ask({ countersign: 'start' }), await readCalls()]).toMatchObject([
+    PINNED,
+    'exec\nexec\n',
+  ])
 })

@@ -15,6 +15,12 @@ const PROGRAM = '/opt/countersign/bin/countersign'
 /** With this, `serve` refuses a flag that it does not know. kubectl's own failures end with 1. */
 export const EXIT_BAD_INPUT = 2
 
+/** kubectl says this of a command that has run. A crash of kubectl itself ends with 2 as well. */
+const HAS_RUN = `command terminated with exit code ${EXIT_BAD_INPUT}`
+
+/** How often a question is sent if `kubectl exec` fails, as it does when a Pod is replaced. */
+const MAX_TRIES = 3
+
 /** For one answer, milliseconds: the start of a process, and the 30 seconds of a review. */
 const ANSWER_TIMEOUT_MS = 90_000
 /** A process without open questions ends after this time, milliseconds. */
@@ -22,6 +28,8 @@ const IDLE_MS = 200
 
 /** Undefined if the Pod's image is of a release that answers no questions. */
 export type AskPod = (question: JsonObject) => Promise<JsonObject | undefined>
+
+class ExecFailed extends CommandError {}
 
 interface Session {
   ask: AskPod
@@ -46,13 +54,22 @@ export function connectToPod(
     const exec = ['exec', getName(pod), `--container=${CONTAINER}`, '--stdin', ...place.kubectl]
     return toSession(job, getName(pod), job.tools.open('kubectl', [...exec, '--', ...command]))
   }
-  return async (question) => {
+  const ask: AskPod = async (question) => {
     const known = current
     const session = await known?.catch(() => undefined)
     if (session?.isOpen) return session.ask(question)
     // Questions that come together share the process that the first of them has started.
     if (current === known || current === undefined) current = open()
     return (await current).ask(question)
+  }
+  return async (question) => {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await ask(question)
+      } catch (thrown) {
+        if (!(thrown instanceof ExecFailed) || tries === MAX_TRIES) throw thrown
+      }
+    }
   }
 }
 
@@ -61,6 +78,7 @@ function toSession({ io }: Job, pod: string, child: ChildProcessWithoutNullStrea
   let count = 0
   let idle: NodeJS.Timeout | undefined
   let errors = ''
+  let hasAnswered = false
   const close = () => {
     session.isOpen = false
     child.stdin.end()
@@ -71,14 +89,16 @@ function toSession({ io }: Job, pod: string, child: ChildProcessWithoutNullStrea
   })
   createInterface({ input: child.stdout }).on('line', (line) => {
     const answer = readAnswer(line)
+    hasAnswered ||= waiting.has(answer.id)
     waiting.get(answer.id)?.(answer)
   })
   const ended = new Promise<number | null>((resolve) => {
     child.on('error', () => resolve(null)).on('close', resolve)
   }).finally(close)
   const withoutAnswer = async () => {
-    if ((await ended) === EXIT_BAD_INPUT) return undefined
-    throw new CommandError(`kubectl exec in Pod ${pod} failed: ${errors.trim()}`)
+    const isRefused = (await ended) === EXIT_BAD_INPUT && errors.includes(HAS_RUN)
+    if (isRefused && !hasAnswered) return undefined
+    throw new ExecFailed(`kubectl exec in Pod ${pod} failed: ${errors.trim()}`)
   }
   const session: Session = {
     isOpen: true,
