@@ -4,9 +4,11 @@ import { CommandError } from '#cli/common/errors.ts'
 import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { packageRoot } from '#cli/common/package.ts'
 import { readYaml } from '#cli/files/yaml.ts'
+import { deployChecked } from './check.ts'
 import { findPlace, RELEASE } from './helm/place.ts'
-import { deployRelease, type Release } from './helm/rollout.ts'
+import { openHelmRollout } from './helm/rollout.ts'
 import { planSecrets, type SecretValues } from './helm/secrets.ts'
+import type { Release } from './helm/upgrade.ts'
 import { type Deployed, isDryRun, type Job } from './job.ts'
 
 const VALUES_FILE = 'values.yaml'
@@ -50,10 +52,21 @@ export async function deployServer(job: Job): Promise<Deployed> {
       return JSON.parse(await tools.read('helm', [...upgrade, ...flags], toInput(''))).manifest
     },
     async upgrade() {
-      if (!isDryRun(args)) await secrets.write()
-      await tools.run('helm', upgrade, toInput(await secrets.readVersions()))
+      if (isDryRun(args)) return tools.run('helm', upgrade, toInput(await secrets.readVersions()))
+      await secrets.write()
+      const input = toInput(await secrets.readVersions())
+      io.err('waiting for Helm and for the new Pods\n')
+      // Helm's errors and warnings are on its other stream, as is the login of a kubeconfig's plugin.
+      const printed = await tools.read('helm', upgrade, input)
+      const revision = /^REVISION: (\d+)/m.exec(printed)?.[1]
+      if (revision !== undefined) io.out(`Helm has deployed revision ${revision} of ${RELEASE}.\n`)
     },
   }
-  await deployRelease(job, release)
+  const rollout = openHelmRollout(job, release)
+  try {
+    await deployChecked(job, rollout)
+  } finally {
+    await rollout.close()
+  }
   return { isDryRun: isDryRun(args) }
 }

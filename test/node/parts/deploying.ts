@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { beforeAll, expect, test } from 'vitest'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { LOGIN } from '#test/clients/parts/locked-registries.ts'
 import { commitGood, listRunbookSteps, TO_POLICIES } from '#test/cluster/parts/going-back.ts'
 import { trusting } from '#test/cluster/parts/policies.ts'
@@ -14,6 +15,9 @@ const WRONG_KEY = {
 
 /** A change that no Pod can have before the upgrade. */
 const toNewRole = (role: string) => ({ serviceAccount: { annotations: { role } } })
+
+/** The arguments of Helm's upgrade, and not of its dry run. */
+const UPGRADE = "upgrade*'--values -'"
 
 /** These tell one story, in their order, and replace the lab's policy. */
 export function testDeploying(getLab: () => Lab): void {
@@ -37,7 +41,9 @@ export function testDeploying(getLab: () => Lab): void {
     project.write()
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(0)
-    expect(text).toMatch(/checking the new version in Pod.*Checked the new version.*upgraded/s)
+    expect(text).toMatch(
+      /checking the new version in Pod.*Checked the new version.*deployed revision/s,
+    )
     expect(text).toMatch(/Serving now: the new version \(ReplicaSet countersign-\w+\)/)
     expect(text).not.toContain('warning: the image')
     await project.startPods()
@@ -69,6 +75,65 @@ export function testDeploying(getLab: () => Lab): void {
     expect(before).toContain(`pod/${serving}-`)
     await expect.poll(listObjects, { timeout: 60_000 }).toBe(before)
     expect([await readPassword(), await admitsAll()]).toEqual([LOGIN.password, true])
+  })
+
+  test('a certificate of another CA and another port are named, and nothing changes', async () => {
+    const before = await listObjects()
+    const { cert, key } = await createDevCertificates({ hosts: ['127.0.0.1'] })
+    lab.workspace.write('shop/tls.crt', cert)
+    lab.workspace.write('shop/tls.key', key)
+    project.write({ values: { service: { type: 'ClusterIP', port: 444 } } })
+    const { code, text } = await project.shell('npm run deploy')
+    await lab.run('cp tls.crt tls.key shop')
+    expect([code, await listObjects()], text).toEqual([1, before])
+    expect(text).toMatch(/^error: lab: the webhooks would not trust the new certificate/m)
+    expect(text).toMatch(/^error: lab: .*from port 443 to 444/m)
+  })
+
+  test(
+    "a second deployment leaves the first one's Pod alone, and is not overwritten",
+    FULL_ONLY,
+    async () => {
+      project.write()
+      project.before(
+        'kubectl',
+        "'exec countersign-check-'*",
+        'npm run deploy </dev/null >second 2>&1',
+      )
+      const { code, text } = await project.shell('npm run deploy')
+      expect(await lab.run('cat shop/second')).toContain('Serving now: the new version')
+      expect(code, text).toBe(2)
+      expect(text).toMatch(/Checked the new version.*is not this deployment's/s)
+    },
+  )
+
+  test('a second deployment writes no Secret while the first one upgrades', FULL_ONLY, async () => {
+    const second = 'echo UNUSED=second >>secrets.env; npm run deploy </dev/null >second 2>&1'
+    project.before('helm', UPGRADE, second)
+    const { code, text } = await project.shell('npm run deploy')
+    expect(code, text).toBe(0)
+    expect(await lab.run('cat shop/second')).toContain('another deployment is upgrading')
+    expect(await read('secret countersign -o yaml')).not.toContain('UNUSED')
+    expect(await listObjects()).not.toContain('-lock')
+  })
+
+  test.each([
+    ['Helm cannot read its history', 'helm', 'history*', 'echo unreachable >&2; exit 1'],
+    [
+      'Ctrl-C comes while the Pod is made',
+      'kubectl',
+      'create*',
+      'kubectl "$@"; kill -INT $PPID; exit 1',
+    ],
+    ['Ctrl-C comes after the Secrets were written', 'helm', UPGRADE, 'kill -INT $PPID; exit 1'],
+  ] as const)('if %s, nothing stays changed', FULL_ONLY, async (_, program, pattern, script) => {
+    const before = await listObjects()
+    project.write({ secrets: { UNUSED: 'new' } })
+    project.before(program, pattern, script)
+    const { code, text } = await project.shell('npm run deploy')
+    expect(code, text).toBe(2)
+    await expect.poll(listObjects, { timeout: 60_000 }).toBe(before)
+    expect(await read('secret countersign -o yaml')).not.toContain('UNUSED')
   })
 
   test(

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, symlinkSync } from 'node:fs'
+import { chmodSync, cpSync, readFileSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { vi } from 'vitest'
 import { parse, stringify } from 'yaml'
@@ -84,6 +84,13 @@ export async function openProject(lab: Lab) {
         .replace(/^countersign /, `${command} `)
       const { code, stdout } = await lab.attempt('sh -e', { input: `cd shop; ${script} 2>&1` })
       return { code, text: stdout }
+    },
+
+    /** Has `script` run once, before the first call of `program` whose arguments match the shell's pattern. */
+    before(program: 'helm' | 'kubectl', pattern: string, script: string): void {
+      const once = `/bin/rm "$0"; ${script.replace('npm run deploy', `${command} deploy --target server`)}`
+      const text = `#!/bin/sh\nPATH=\${PATH#*:}\ncase "$*" in ${pattern}) ${once} ;; esac\nexec ${program} "$@"\n`
+      chmodSync(workspace.write(`shop/node_modules/.bin/${program}`, text), 0o755)
     },
 
     /** Creates a Pod for each policy, and waits until they run. */

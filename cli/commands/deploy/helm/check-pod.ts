@@ -11,6 +11,7 @@ import {
 } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { wait } from '#shared/timeout.ts'
+import { distinct } from '#shared/tools/grouped.ts'
 import type { Job } from '../job.ts'
 import { VersionDown } from '../rollout.ts'
 import { type Place, RELEASE, readObjects, toList } from './place.ts'
@@ -20,6 +21,7 @@ import { CONTAINER, EXIT_BAD_INPUT } from './session.ts'
 // has the labels of the others, so that the same network policies and identities apply to it.
 
 const LABEL = 'countersign.dev/check'
+const KINDS = 'pods,configmaps,secrets'
 
 /** For a new node and the pull of the image, as Helm allows by default. Milliseconds. */
 const START_TIMEOUT_MS = 300_000
@@ -35,13 +37,17 @@ const STUCK = [
   'CreateContainerConfigError',
 ]
 
+export function nameCheckPod(): string {
+  return `${RELEASE}-check-${randomBytes(3).toString('hex')}`
+}
+
 /** Creates the Pod and its copies. `objects` are those of the new release, and the new Secrets. */
 export async function createCheckPod(
   job: Job,
   place: Place,
+  name: string,
   objects: readonly JsonObject[],
-): Promise<string> {
-  const name = `${RELEASE}-check-${randomBytes(3).toString('hex')}`
+): Promise<void> {
   const deployment = objects.find((each) => each.kind === 'Deployment' && getName(each) === RELEASE)
   const template = objectAt(deployment, 'spec', 'template')
   const copies = new Map<JsonObject, string>()
@@ -66,16 +72,29 @@ export async function createCheckPod(
     ...object,
     metadata: { name: copy, labels: { [LABEL]: name } },
   }))
-  // A Pod that a killed command has left would hold resources that this one needs.
-  await deleteCheckPods(job, place)
+  await deleteCheckPods(job, place, await listAbandoned(job, place))
   const create = ['create', '--filename=-', ...place.kubectl]
   await job.tools.read('kubectl', create, toList([...copied, pod]))
-  return name
 }
 
-export async function deleteCheckPods({ tools }: Job, place: Place): Promise<void> {
-  const args = ['delete', 'pods,configmaps,secrets', `--selector=${LABEL}`, '--wait=false']
+/** Deletes these Pods and their copies. */
+export async function deleteCheckPods(
+  { tools }: Job,
+  place: Place,
+  names: readonly string[],
+): Promise<void> {
+  if (names.length === 0) return
+  const args = ['delete', KINDS, `--selector=${LABEL} in (${names.join(',')})`, '--wait=false']
   await tools.read('kubectl', [...args, ...place.kubectl], { cleansUp: true })
+}
+
+/** Names the checks that a killed command has left. A younger one may be that of another deployment. */
+async function listAbandoned(job: Job, place: Place): Promise<string[]> {
+  const objects = await readObjects(job, place, ['get', KINDS, `--selector=${LABEL}`])
+  const getAge = (object: JsonObject) =>
+    Date.now() - Date.parse(stringAt(object, 'metadata', 'creationTimestamp'))
+  const old = objects.filter((each) => getAge(each) > LIFETIME_SECONDS * 1000)
+  return distinct(old.map((each) => stringAt(each, 'metadata', 'labels', LABEL)))
 }
 
 /** The Pod listens nowhere and never becomes ready, so no Service sends it a review. */
@@ -142,8 +161,10 @@ export async function waitForCheckPod(
     const unmet = objectsAt(pod, 'status', 'conditions').find((each) => each.status === 'False')
     const state = terminated ?? waiting ?? unmet ?? objectAt(pod, 'status')
     const why = [stringAt(state, 'reason'), stringAt(state, 'message')].filter(Boolean).join(': ')
-    const hasFailed = terminated || stringAt(pod, 'status', 'phase') === 'Failed'
-    if (hasFailed || STUCK.includes(stringAt(waiting, 'reason')))
+    // The Pod itself has a reason if its node has evicted or refused it, which says nothing of the version.
+    const ended = stringAt(pod, 'status', 'phase') === 'Failed' && stringAt(pod, 'status', 'reason')
+    if (ended) throw new CommandError(`the cluster has ended the Pod ${name}: ${ended}`)
+    if (terminated || STUCK.includes(stringAt(waiting, 'reason')))
       throw new VersionDown(`a Pod of the new version cannot start: ${why}`)
     if (Date.now() > end)
       throw new CommandError(

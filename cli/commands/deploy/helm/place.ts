@@ -47,7 +47,7 @@ export async function readObjects(
   { tools }: Job,
   place: Place,
   args: readonly string[],
-  options?: { input: string },
+  options?: { input?: string; cleansUp?: boolean },
 ): Promise<JsonObject[]> {
   const text = await tools.read('kubectl', [...args, '--output=json', ...place.kubectl], options)
   const printed = text.trim() === '' ? undefined : parseJson(text)

@@ -16,15 +16,19 @@ const NEW_IMAGE =
 export interface ReadyPods {
   /** Such as `ReplicaSet countersign-5d4f9c`. During a rollout, there are two. */
   name: string
+  /** Such a name for the ReplicaSet of the Deployment's present template alone. */
+  newestName: string
   /** A Pod of the Deployment's present template, and one of any template. */
   newest: JsonObject | undefined
   any: JsonObject
 }
 
-/** The Deployment's Pods that get reviews. Undefined if there is none. */
+/** The Deployment's Pods that get reviews. Undefined if there is none. It works after an interruption too. */
 export async function findReadyPods(job: Job, place: Place): Promise<ReadyPods | undefined> {
   const selector = `--selector=app.kubernetes.io/name=${RELEASE}`
-  const objects = await readObjects(job, place, ['get', 'replicasets,pods', selector])
+  const objects = await readObjects(job, place, ['get', 'replicasets,pods', selector], {
+    cleansUp: true,
+  })
   const getRevision = (object: JsonObject) =>
     Number(stringAt(object, 'metadata', 'annotations', 'deployment.kubernetes.io/revision'))
   const sets = objects
@@ -37,7 +41,8 @@ export async function findReadyPods(job: Job, place: Place): Promise<ReadyPods |
   const serving = sets.filter(({ pod }) => pod !== undefined)
   const any = serving[0]?.pod
   const name = `ReplicaSet ${serving.map((each) => each.name).join(' and ')}`
-  return any && { name, any, newest: sets.at(-1)?.pod }
+  const newest = sets.at(-1)
+  return any && { name, any, newestName: `ReplicaSet ${newest?.name}`, newest: newest?.pod }
 }
 
 function isReady(pod: JsonObject): boolean {

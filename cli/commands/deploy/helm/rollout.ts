@@ -1,89 +1,96 @@
-import { parseAllDocuments } from 'yaml'
-import * as z from 'zod'
-import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
+import { CommandError } from '#cli/common/errors.ts'
 import { getName } from '#shared/json/fields.ts'
-import { isJsonEqual, isJsonObject, type JsonObject } from '#shared/json.ts'
-import { deployChecked } from '../check.ts'
-import type { Job } from '../job.ts'
-import { type NewVersion, type Rollout, VersionDown } from '../rollout.ts'
-import { createCheckPod, deleteCheckPods, waitForCheckPod } from './check-pod.ts'
-import { type Place, RELEASE } from './place.ts'
-import { findReadyPods, toCalls, toNewCalls } from './pods.ts'
-import { listReplacedKeys, type Secrets } from './secrets.ts'
+import { isJsonEqual, type JsonObject } from '#shared/json.ts'
+import { refuseLockouts } from '../called.ts'
+import { isChecked, type Job } from '../job.ts'
+import type { NewVersion, Rollout } from '../rollout.ts'
+import { createCheckPod, deleteCheckPods, nameCheckPod, waitForCheckPod } from './check-pod.ts'
+import { type History, parseManifests, readHistory, readManifests } from './history.ts'
+import { findLockouts, listSourceChanges } from './lockouts.ts'
+import { RELEASE } from './place.ts'
+import { findReadyPods, type ReadyPods, toCalls, toNewCalls } from './pods.ts'
+import { listReplacedKeys } from './secrets.ts'
 import { connectToPod } from './session.ts'
+import { describeOtherUpgrade, planUpgrade, type Release, type Upgrade } from './upgrade.ts'
 
 /** Old and new Pods share these, so no Pod can have the new ones before the upgrade. */
 const SHARED_KINDS: readonly unknown[] = ['ServiceAccount', 'NetworkPolicy', 'Certificate']
 
-const HISTORY = z.array(z.object({ revision: z.number(), status: z.string() }))
-
-export interface Release {
-  place: Place
-  secrets: Secrets
-  /** The manifests that `upgrade` would apply. */
-  render(): Promise<string>
-  /** Writes the Secrets, and runs Helm. */
-  upgrade(): Promise<void>
+export interface HelmRollout extends Rollout {
+  /** Removes what the deployment has put into the cluster for its own use. */
+  close(): Promise<void>
 }
 
 /** Checks the new version in a Pod of its own and then upgrades, or else upgrades and may go back. */
-export async function deployRelease(job: Job, release: Release): Promise<void> {
-  const { io, tools } = job
+export function openHelmRollout(job: Job, release: Release): HelmRollout {
+  const { io } = job
   const { place, secrets } = release
+  let serving: ReadyPods | undefined
+  let history: History | undefined
   let checkPod: string | undefined
-  let hasCopies = false
+  let upgrade: Upgrade | undefined
   let undo: Pick<NewVersion, 'goBack' | 'revoked'> = {}
 
-  // Helm's own wait may end while old Pods still serve, and the user may have turned it off.
-  const waitForPods = () =>
-    tools.run('kubectl', ['rollout', 'status', `deployment/${RELEASE}`, ...place.kubectl])
+  const readServing = async () => (await findReadyPods(job, place))?.name
   const findPod = async (which: 'any' | 'newest') => {
     const pod = (await findReadyPods(job, place))?.[which]
-    if (pod === undefined) throw new VersionDown(`the Deployment ${RELEASE} has no ready Pod`)
+    if (pod === undefined) throw new CommandError(`the Deployment ${RELEASE} has no ready Pod`)
     return pod
   }
-  const cleanUp = async () => {
-    if (!hasCopies) return
-    hasCopies = false
+  const warnOfFailure = (what: string) => (thrown: unknown) => {
+    if (!(thrown instanceof CommandError)) throw thrown
+    io.err(`warning: ${what}: ${thrown.message}\n`)
+  }
+  const removeCheckPod = async () => {
+    const names = checkPod === undefined ? [] : [checkPod]
     checkPod = undefined
-    await deleteCheckPods(job, place).catch(({ message }: Error) =>
-      io.err(`warning: the check's Pod and its copies of the Secrets are left: ${message}\n`),
+    await deleteCheckPods(job, place, names).catch(
+      warnOfFailure("the check's Pod and its copies of the Secrets are left"),
     )
   }
 
-  const rollout: Rollout = {
+  async function deployBeside({ any: servingPod }: ReadyPods, base: History): Promise<void> {
+    const objects = parseManifests(await release.render())
+    const changes = await secrets.preview()
+    const { deployed } = base
+    const before = deployed === undefined ? [] : await readManifests(job, place, deployed)
+    const change = { before, after: [...objects, ...changes.after], servingPod }
+    refuseLockouts(job, await findLockouts(job, place, change))
+    for (const what of listSourceChanges(change)) {
+      io.err(
+        `warning: ${what} changes, and the check cannot tell whether the API servers' addresses are allowed: run \`countersign status\` right afterwards\n`,
+      )
+    }
+    upgrade = planUpgrade(job, release, base, changes)
+    undo = {
+      revoked: listReplacedKeys(job, changes),
+      ...(deployed !== undefined && { goBack: upgrade.goBack }),
+    }
+    const shared = deployed === undefined ? undefined : findSharedChange(before, objects)
+    if (shared !== undefined) {
+      io.err(
+        `note: the ${shared.kind} ${getName(shared)} changes, so the new version gets traffic before it is checked\n`,
+      )
+      return upgrade.run()
+    }
+    checkPod = nameCheckPod()
+    await createCheckPod(job, place, checkPod, change.after)
+    io.err(`checking the new version in Pod ${checkPod}, which gets no traffic\n`)
+  }
+
+  return {
+    readServing,
+
     async findServing() {
-      const pods = await findReadyPods(job, place)
-      return pods && { name: pods.name, ...toCalls(connectToPod(job, place, () => findPod('any'))) }
+      serving = await findReadyPods(job, place)
+      if (isChecked(job)) history = await readHistory(job, place)
+      if (history?.isPending) throw describeOtherUpgrade(history.latest)
+      const ask = connectToPod(job, place, () => findPod('any'))
+      return serving && { name: serving.name, ...toCalls(ask) }
     },
 
-    async deploy(keepsServing) {
-      if (!keepsServing) return release.upgrade()
-      const objects = parseManifests(await release.render())
-      const preview = await secrets.preview()
-      const deployed = await readDeployed(job, place)
-      undo = {
-        revoked: listReplacedKeys(job, preview),
-        ...(deployed && {
-          async goBack() {
-            await secrets.write(preview.before)
-            await tools.run('helm', ['rollback', RELEASE, `${deployed.revision}`, ...place.helm])
-            await waitForPods()
-          },
-        }),
-      }
-      const shared = deployed && findSharedChange(deployed.objects, objects)
-      if (shared !== undefined) {
-        io.err(
-          `note: the ${shared.kind} ${getName(shared)} changes, so the new version gets traffic before it is checked\n`,
-        )
-        await release.upgrade()
-        return waitForPods()
-      }
-      hasCopies = true
-      checkPod = await createCheckPod(job, place, [...objects, ...preview.after])
-      io.err(`checking the new version in Pod ${checkPod}, which gets no traffic\n`)
-    },
+    deploy: (keepsServing) =>
+      keepsServing && serving && history ? deployBeside(serving, history) : release.upgrade(),
 
     async findNew() {
       const ask = connectToPod(job, place, () =>
@@ -92,43 +99,34 @@ export async function deployRelease(job: Job, release: Release): Promise<void> {
       const version: NewVersion = { name: `Pod ${checkPod}`, ...undo, ...toNewCalls(ask) }
       if (checkPod === undefined) {
         const pods = await findReadyPods(job, place)
-        return pods?.newest && { ...version, name: pods.name }
+        return pods?.newest && { ...version, name: pods.newestName }
       }
       version.promote = async () => {
-        await cleanUp()
-        await release.upgrade()
-        await waitForPods()
-        version.name = (await findReadyPods(job, place))?.name ?? 'no ready Pod'
+        await removeCheckPod()
+        await upgrade?.run()
+        version.name = (await findReadyPods(job, place))?.newestName ?? 'no ready Pod'
       }
       return version
     },
-  }
-  try {
-    await deployChecked(job, rollout)
-  } finally {
-    await cleanUp()
-  }
-}
 
-/** The last revision that Helm has deployed. There is none for Pods from plain manifests. */
-async function readDeployed({ io, tools }: Job, { helm }: Place) {
-  const history = await tools
-    .read('helm', ['history', RELEASE, '--output=json', ...helm])
-    .catch((thrown) => {
-      refuseInterrupted(io.signal)
-      if (thrown instanceof CommandError) return '[]'
-      throw thrown
-    })
-  const last = HISTORY.parse(JSON.parse(history)).findLast(({ status }) => status === 'deployed')
-  if (last === undefined) return undefined
-  const get = ['get', 'manifest', RELEASE, `--revision=${last.revision}`, ...helm]
-  return { revision: last.revision, objects: parseManifests(await tools.read('helm', get)) }
-}
+    async discard() {
+      await removeCheckPod()
+      const cancel = async () => {
+        if (!upgrade?.hasBegun()) return
+        // A new Pod that has served may already refuse a revoked key, which going back would undo.
+        if ((await readServing()) === serving?.name) return upgrade.cancel()
+        io.err(
+          `warning: the upgrade has begun, and Kubernetes goes on with it. To take it back, deploy the previous files.\n`,
+        )
+      }
+      await cancel().catch(warnOfFailure('the unfinished upgrade could not be taken back'))
+    },
 
-function parseManifests(text: string): JsonObject[] {
-  return parseAllDocuments(text, { version: '1.1' })
-    .map((each) => each.toJS())
-    .filter(isJsonObject)
+    async close() {
+      await removeCheckPod()
+      await upgrade?.releaseLock().catch(warnOfFailure("this deployment's lock is left"))
+    },
+  }
 }
 
 /** An object that the webhooks' Pods depend on, and that only one of the two lists has. */

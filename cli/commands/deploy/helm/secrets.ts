@@ -38,6 +38,11 @@ interface Secret {
   lacking: readonly string[]
 }
 
+export interface SecretChanges {
+  before: JsonObject[]
+  after: JsonObject[]
+}
+
 export type Secrets = Awaited<ReturnType<typeof planSecrets>>
 
 /** Works out which Secrets to write. Throws `CommandError` if one would be incomplete. */
@@ -67,7 +72,7 @@ export async function planSecrets(
   const wanted = written.map(toObject)
   return {
     /** Those that `write` would change, as the cluster has them and as it would have them then. */
-    async preview(): Promise<{ before: JsonObject[]; after: JsonObject[] }> {
+    async preview(): Promise<SecretChanges> {
       if (wanted.length === 0) return { before: [], after: [] }
       const get = ['get', 'secret', ...wanted.map(getName), '--ignore-not-found']
       const before = await readObjects(job, place, get)
@@ -75,11 +80,20 @@ export async function planSecrets(
       return { before: before.map(keepContent), after: after.map(keepContent) }
     },
 
-    async write(objects: readonly JsonObject[] = wanted): Promise<void> {
-      if (objects.length === 0) return
+    async write(): Promise<void> {
+      if (wanted.length === 0) return
       if ((await readVersion('namespace', place.namespace)) === '')
-        await tools.run('kubectl', ['create', 'namespace', place.namespace, ...place.kubectl])
-      await tools.run('kubectl', [...APPLY, ...place.kubectl], toList(objects))
+        await tools.read('kubectl', ['create', 'namespace', place.namespace, ...place.kubectl])
+      await tools.read('kubectl', [...APPLY, ...place.kubectl], toList(wanted))
+    },
+
+    /** Writes earlier contents back. It works after an interruption too. */
+    async restore(objects: readonly JsonObject[]): Promise<void> {
+      if (objects.length === 0) return
+      await tools.read('kubectl', [...APPLY, ...place.kubectl], {
+        ...toList(objects),
+        cleansUp: true,
+      })
     },
 
     /** A text that changes whenever a Secret with variables does. */
@@ -96,7 +110,7 @@ export async function planSecrets(
 /** Names the keys that get another value. A registry's password is no such key: it lets nobody in. */
 export function listReplacedKeys(
   { config: { outcomes } }: Job,
-  { before, after }: Awaited<ReturnType<Secrets['preview']>>,
+  { before, after }: SecretChanges,
 ): string[] {
   const sealing = outcomes.key.kind === 'secrets' ? outcomes.key.secrets.map(({ env }) => env) : []
   return before.flatMap((old) => {

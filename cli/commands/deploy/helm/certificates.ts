@@ -1,0 +1,81 @@
+import { X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import { rootCertificates } from 'node:tls'
+import type { CalledAddress } from '../called.ts'
+
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
+
+/**
+ * Says why an API server that accepts the serving certificate would refuse the new one. Both are the
+ * text of a tls.crt. A certificate for another name is never shown to it, since a proxy ends its TLS.
+ */
+export function explainRefusedCertificate(
+  { url, ca, source }: CalledAddress,
+  texts: { before: string; after: string },
+): string | undefined {
+  const [before, after] = [parseCertificates(texts.before), parseCertificates(texts.after)]
+  const [old, leaf] = [before[0], after[0]]
+  const host = url.hostname.replace(/^\[|\]$/g, '')
+  // The check's Pod names what is wrong with a file that has no certificate.
+  if (old === undefined || leaf === undefined || !isForHost(old, host)) return undefined
+  if (!isForHost(leaf, host))
+    return `the webhooks call ${host}, and the new certificate is not for that name; issue one that has it`
+  const roots = parseCertificates(ca ?? rootCertificates.join('\n'))
+  const [trustsOld, trustsNew] = [isTrusted(before, roots), isTrusted(after, roots)]
+  const fix =
+    'put both CAs into the file of webhooks.caFile, run `countersign sync`, and then deploy'
+  if (trustsOld && !trustsNew)
+    return `the webhooks would not trust the new certificate: it is of another CA, lacks an intermediate certificate, or has one that is not valid now. For another CA, ${fix}`
+  // A CA file that was replaced together with the certificate has not reached the API server yet.
+  const isReplaced = !trustsOld && trustsNew && ca !== undefined
+  if (source === 'config' && isReplaced)
+    return `webhooks.caFile has only the CA of the new certificate, which static webhooks would not trust yet; give them both CAs first`
+  if (source === 'unread' && (isReplaced || !hasSameIssuer(before, after, roots)))
+    return `the new certificate is of another CA, and the webhooks could not be read to see whether they trust it`
+  return undefined
+}
+
+function parseCertificates(text: string): X509Certificate[] {
+  return (text.match(PEM) ?? []).flatMap((block) => {
+    try {
+      return new X509Certificate(block)
+    } catch {
+      return []
+    }
+  })
+}
+
+/** API servers ignore the common name. */
+function isForHost(leaf: X509Certificate, host: string): boolean {
+  const options = { subject: 'never', partialWildcards: false } as const
+  return (isIP(host) === 0 ? leaf.checkHost(host, options) : leaf.checkIP(host)) !== undefined
+}
+
+function isValidNow({ validFrom, validTo }: X509Certificate): boolean {
+  return Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo)
+}
+
+/** As in Go, any certificate of the bundle ends a chain, even the server's own. */
+function isTrusted(chain: readonly X509Certificate[], roots: readonly X509Certificate[]): boolean {
+  const [first, ...others] = chain
+  if (first === undefined || !isValidNow(first)) return false
+  if (roots.some(({ fingerprint256 }) => fingerprint256 === first.fingerprint256)) return true
+  const isIssuer = (each: X509Certificate) =>
+    each.ca && isValidNow(each) && first.checkIssued(each) && first.verify(each.publicKey)
+  return (
+    roots.some(isIssuer) ||
+    others.some(
+      (next) =>
+        isIssuer(next) && isTrusted([next, ...others.filter((each) => each !== next)], roots),
+    )
+  )
+}
+
+/** Whether one CA vouches for both chains, so that whoever trusts one of them trusts the other. */
+function hasSameIssuer(
+  before: readonly X509Certificate[],
+  after: readonly X509Certificate[],
+  roots: readonly X509Certificate[],
+): boolean {
+  return [...roots, ...before].some((ca) => isTrusted(before, [ca]) && isTrusted(after, [ca]))
+}

@@ -1,0 +1,49 @@
+import { parseAllDocuments } from 'yaml'
+import * as z from 'zod'
+import { isJsonObject, type JsonObject } from '#shared/json.ts'
+import type { Job } from '../job.ts'
+import { ToolFailed } from '../tools.ts'
+import { type Place, RELEASE } from './place.ts'
+
+const HISTORY = z.array(z.object({ revision: z.number(), status: z.string() }))
+
+/** What Helm 3 and 4 say if the Pods are from plain manifests, or there are none. */
+const NO_RELEASE = /\brelease: not found/
+
+export interface History {
+  /** The number of the newest revision, whatever became of it, or 0. */
+  latest: number
+  /** True if Helm is at work on the newest revision, or was killed at it. */
+  isPending: boolean
+  /** The number of the newest revision that has succeeded. */
+  deployed: number | undefined
+}
+
+/** Throws `CommandError` if Helm cannot tell. It works after an interruption too. */
+export async function readHistory({ tools }: Job, { helm }: Place): Promise<History> {
+  const command = ['history', RELEASE, '--output=json', ...helm]
+  const printed = await tools
+    .runQuietly('helm', command, { expected: NO_RELEASE, cleansUp: true })
+    .catch((thrown) => {
+      if (thrown instanceof ToolFailed && NO_RELEASE.test(thrown.stderr)) return '[]'
+      throw thrown
+    })
+  const revisions = HISTORY.parse(JSON.parse(printed))
+  const last = revisions.at(-1)
+  return {
+    latest: last?.revision ?? 0,
+    isPending: last?.status.startsWith('pending') ?? false,
+    deployed: revisions.findLast(({ status }) => status === 'deployed')?.revision,
+  }
+}
+
+export async function readManifests({ tools }: Job, { helm }: Place, revision: number) {
+  const get = ['get', 'manifest', RELEASE, `--revision=${revision}`, ...helm]
+  return parseManifests(await tools.read('helm', get))
+}
+
+export function parseManifests(text: string): JsonObject[] {
+  return parseAllDocuments(text, { version: '1.1' })
+    .map((each) => each.toJS())
+    .filter(isJsonObject)
+}
