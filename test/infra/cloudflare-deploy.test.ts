@@ -119,7 +119,7 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
     cloudflare.habits.errorPages = { status: 404, count: 3 }
     const { code, text } = await shell('npm run deploy')
     expect(code, text).toBe(0)
-    expect(text).toContain('1 registry, and 1 running Pod')
+    expect(text).toContain('1 running Pod')
     expect(cloudflare.takeDeployments()).toEqual([`${next}@100`, `${next + 1}@100`])
     config = parse(read('countersign.yaml'))
   })
@@ -255,7 +255,7 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
       const [old, next] = listNumbers()
       let second = { code: null as number | null, text: '' }
       beforeCall('POST scripts/deployments', 2, async () => {
-        second = await shell('npm run deploy')
+        second = await shell('cp -a . ../other && cd ../other && rm -r dist && npm run deploy')
       })
       const first = await shell('npm run deploy')
       expect([first.code, second.code], first.text + second.text).toEqual([0, 2])

@@ -1,10 +1,7 @@
-import { stat } from 'node:fs/promises'
-import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
-import { saveConfig } from '#cli/config/edit.ts'
-import { readYaml } from '#cli/files/yaml.ts'
+import { listCalledAddresses } from './called.ts'
 import { deployChecked } from './check.ts'
-import { planEndpoint } from './endpoint.ts'
+import { withFolderLock } from './folder-lock.ts'
 import { type Deployed, findFlag, isChecked, isDryRun, type Job } from './job.ts'
 import { readVariableFiles } from './variables.ts'
 import { openWorkerRollout } from './workers/rollout.ts'
@@ -16,50 +13,43 @@ const FOR_ONE_WORKER = ['--name', '--route', '--routes', '--domain', '--domains'
 
 /** Builds, and deploys the Worker, and the controller's Worker if a cluster has a controller. */
 export async function deployCloudflare(job: Job): Promise<Deployed> {
-  const { tools, config, args } = job
-  const hasController = config.clusters.some(({ controller }) => controller !== undefined)
-  const flag = hasController ? findFlag(args, ...FOR_ONE_WORKER) : undefined
+  const flag = hasController(job) ? findFlag(job.args, ...FOR_ONE_WORKER) : undefined
   if (flag !== undefined) {
     throw new CommandError(
       `${flag} would also apply to the controller's Worker: leave it out. Each Worker has its own settings, in wrangler.jsonc and secrets.env, or in wrangler.controller.jsonc and controller.env`,
     )
   }
+  // The copy with the recorded endpoint needs a check of its own only if a cluster calls already.
+  const isCalled =
+    job.isRepeat && (await listCalledAddresses(job)).some(({ source }) => source === 'webhooks')
+  return withFolderLock(job.folder, () => deployWorkers(isCalled ? { ...job, isRepeat: false } : job))
+}
+
+function hasController({ config }: Job): boolean {
+  return config.clusters.some(({ controller }) => controller !== undefined)
+}
+
+async function deployWorkers(job: Job): Promise<Deployed> {
   const { webhooks, controller } = await readVariableFiles(job)
-  await tools.build()
-  const builtAt = await readBuildTime(job)
+  await job.tools.build()
   const wrangler = openWrangler(job, SETTINGS_FILES.webhooks, webhooks)
   if (!job.isRepeat) await wrangler.logIn()
   const rollout = openWorkerRollout(job, wrangler, await readSettings(job))
   try {
     await deployChecked(job, rollout)
   } catch (thrown) {
-    await recordEndpoint(job, rollout.getEndpoint())
+    // The Worker keeps its address, and the next deployment asks it there.
+    await job.recordEndpoint?.(rollout.getEndpoint())
     throw thrown
   }
-  if (hasController) {
+  if (hasController(job)) {
     // The controller writes the webhooks, so it must have the files of the version that serves.
-    if (
-      isChecked(job) &&
-      (builtAt !== (await readBuildTime(job)) || (await rollout.isReplaced()))
-    ) {
+    if (isChecked(job) && (await rollout.isReplaced())) {
       throw new CommandError(
-        "the controller's Worker was not deployed, because another build or deployment has come between: deploy again",
+        "the controller's Worker was not deployed, because somebody else has deployed in the meantime",
       )
     }
     await openWrangler(job, SETTINGS_FILES.controller, controller).deploy()
   }
-  return { endpoint: rollout.getEndpoint(), isDryRun: isDryRun(args) }
-}
-
-async function readBuildTime({ folder }: Job): Promise<number | undefined> {
-  const found = await stat(path.join(folder, SETTINGS_FILES.controller)).catch(() => undefined)
-  return found?.mtimeMs
-}
-
-/** The Worker keeps its address although its check has failed, and the next deployment asks it there. */
-async function recordEndpoint({ io, config, configFile }: Job, endpoint: string | undefined) {
-  const changes = endpoint === undefined ? [] : planEndpoint(config.endpoint, endpoint)
-  if (changes.length === 0) return
-  await saveConfig(await readYaml(configFile), changes)
-  io.out(`Recorded the endpoint in ${configFile}; commit that, and deploy again.\n`)
+  return { endpoint: rollout.getEndpoint(), isDryRun: isDryRun(job.args) }
 }

@@ -83,7 +83,7 @@ export function openHelmRollout(job: Job, release: Release): HelmRollout {
 
     async findServing() {
       serving = await findReadyPods(job, place)
-      if (isChecked(job)) history = await readHistory(job, place)
+      if (serving && isChecked(job)) history = await readHistory(job, place)
       if (history?.isPending) throw describeOtherUpgrade(history.latest)
       const ask = connectToPod(job, place, () => findPod('any'))
       return serving && { name: serving.name, ...toCalls(ask) }

@@ -127,11 +127,6 @@ export function openWorkerRollout(job: Job, wrangler: Wrangler, settings: Settin
         io.err(
           `note: version ${id} gets no traffic, but stays the Worker's latest upload. Until a deployment succeeds, change secrets only in secrets.env: the dashboard and \`wrangler versions secret put\` would copy that version.\n`,
         )
-      } catch (thrown) {
-        if (!(thrown instanceof CommandError)) throw thrown
-        io.err(
-          `warning: version ${id} may stay in the deployment, without traffic: ${thrown.message}\n`,
-        )
       } finally {
         // A plain `wrangler deploy` would upload the rejected build.
         for (const bundle of BUNDLES)

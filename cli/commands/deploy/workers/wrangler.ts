@@ -21,6 +21,9 @@ const SECRETS_CHANGED = /\[code: 10220\]/
 /** Cloudflare's API may not find a version for some seconds after its upload. Milliseconds. */
 const NOT_FOUND_PATIENCE_MS = 30_000
 
+/** At a quieter level of the user's, wrangler would print no JSON. */
+const SHOWS_JSON = { WRANGLER_LOG: 'log' }
+
 /** wrangler shows the first 40 characters of a variable, so those are no part of the secret. */
 const KEY_PREFIX = 'only-for-the-check-of-countersign-deploy.'
 
@@ -104,7 +107,7 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
   async function readDeployment(expected = NO_WORKER): Promise<WorkerDeployment | undefined> {
     const command = ['deployments', 'status', '--json', ...selecting]
     const printed = await tools
-      .runQuietly('wrangler', command, { expected, cleansUp: true })
+      .runQuietly('wrangler', command, { env: SHOWS_JSON, expected, cleansUp: true })
       .catch((thrown) => {
         if (hasFailedWith(thrown, NO_WORKER)) return undefined
         throw thrown
@@ -162,7 +165,7 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
     async readCheckKey(id: string): Promise<string | undefined> {
       const command = ['versions', 'view', id, '--json', ...selecting]
       const printed = await untilFound((expected) =>
-        tools.runQuietly('wrangler', command, expected && { expected }),
+        tools.runQuietly('wrangler', command, { env: SHOWS_JSON, ...(expected && { expected }) }),
       )
       const bindings = VERSION.safeParse(findJson(printed)).data?.resources.bindings
       return bindings?.find(({ name }) => name === CHECK_KEY_VARIABLE)?.text ?? undefined
