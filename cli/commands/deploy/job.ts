@@ -15,7 +15,7 @@ export interface Job {
   config: Config
   /** The user's arguments for the target's tool. */
   args: readonly string[]
-  /** True if the check accepts that the new version rejects images which the serving one admits. */
+  /** True if `--force` accepts the denials, callers and unread clusters that the check names. */
   isForced?: boolean
   /** True if the project was just deployed, and only its endpoint has changed since. */
   isRepeat?: boolean
@@ -44,7 +44,7 @@ export function isChecked({ config, isRepeat, args }: Job): boolean {
   return config.deployCheck === 'stop' && !isRepeat && !isDryRun(args)
 }
 
-/** Lends `work` the path of a file in a temporary folder that only the user can open. */
+/** Calls `work` with the path of a file in a temporary folder that only the user can open. */
 export async function withScratchFile<Result>(
   name: string,
   work: (file: string) => Promise<Result>,

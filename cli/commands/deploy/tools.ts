@@ -21,7 +21,7 @@ interface RunOptions {
   /** Standard input. Without it, the program can ask the user. */
   input?: string
   env?: Readonly<Record<string, string>>
-  /** It removes what the command has made, so it runs after an interruption too. */
+  /** True if the program must run after an interruption too, to clean up or to read what serves. */
   cleansUp?: boolean
 }
 

@@ -11,7 +11,7 @@ import type { Job } from './job.ts'
 export interface VariableFile {
   name: string
   /** Where the file is missing, as in CI, the platform keeps the values that it has. */
-  isThere: boolean
+  exists: boolean
   values: Variables
   /** The variables that the config names for it. */
   needed: readonly string[]
@@ -27,7 +27,7 @@ export async function readVariableFiles({
 }: Job): Promise<Record<'webhooks' | 'controller', VariableFile>> {
   const read = async (name: string, needed: readonly string[]): Promise<VariableFile> => {
     const values = await readVariableFile(folder, name)
-    return { name, isThere: values !== undefined, values: values ?? {}, needed }
+    return { name, exists: values !== undefined, values: values ?? {}, needed }
   }
   const webhooks = await read(SECRETS_FILE, listVariables(config, 'validate'))
   const own = await read(CONTROLLER_FILE, listVariables(config, 'controller'))

@@ -23,13 +23,13 @@ import { CONTAINER, EXIT_BAD_INPUT } from './session.ts'
 const LABEL = 'countersign.dev/check'
 const KINDS = 'pods,configmaps,secrets'
 
-/** For a new node and the pull of the image, as Helm allows by default. Milliseconds. */
+/** The time for a new node to start and pull the image, milliseconds. Helm waits as long by default. */
 const START_TIMEOUT_MS = 300_000
 const POLL_MS = 500
 /** The Pod ends after this time, seconds, if the command was killed and could not delete it. */
 const LIFETIME_SECONDS = 3600
 
-/** The kubelet's reasons for a container that waits in vain. */
+/** The kubelet gives these reasons for a waiting container that will not start by itself. */
 const STUCK = [
   'ImagePullBackOff',
   'InvalidImageName',

@@ -11,7 +11,7 @@ export const RELEASE = 'countersign'
 export interface Place {
   context: string
   namespace: string
-  /** The flags that lead each tool there. */
+  /** The flags that select that context and namespace, for each tool. */
   kubectl: readonly string[]
   helm: readonly string[]
 }
@@ -42,7 +42,7 @@ export async function findPlace({ io, tools, args }: Job): Promise<Place> {
   }
 }
 
-/** The objects that a kubectl command prints: none, one or a list. */
+/** Runs a kubectl command, and returns the objects that it prints. */
 export async function readObjects(
   { tools }: Job,
   place: Place,

@@ -57,7 +57,7 @@ function getOwner(pod: JsonObject): string {
   return stringAt(objectsAt(pod, 'metadata', 'ownerReferences')[0], 'name')
 }
 
-/** The calls of a version that runs in a Pod. */
+/** Returns the calls with which the check asks a version that runs in a Pod. */
 export function toCalls(ask: AskPod): Required<Omit<Version, 'name'>> {
   return {
     describe: async () => [await ask({ countersign: 'trusted' })],

@@ -33,9 +33,9 @@ interface Secret {
   type: 'Opaque' | 'kubernetes.io/tls'
   data: Variables
   /** False if the project lacks its file. A Secret that the cluster has is then left as it is. */
-  isGiven: boolean
-  /** What the Pods need, and `data` does not have. */
-  lacking: readonly string[]
+  hasFile: boolean
+  /** The variables or files that the Pods need, and that `data` does not have. */
+  missing: readonly string[]
 }
 
 export interface SecretChanges {
@@ -60,10 +60,10 @@ export async function planSecrets(
   const secrets = await listSecrets(job, values, hasController)
   const written: Secret[] = []
   for (const secret of secrets) {
-    if (secret.isGiven || (await readVersion('secret', secret.name)) === '') written.push(secret)
+    if (secret.hasFile || (await readVersion('secret', secret.name)) === '') written.push(secret)
   }
-  const errors = written.flatMap(({ name, lacking }) =>
-    lacking.map((what) => ({ path: `Secret ${name}`, message: `needs ${what}` })),
+  const errors = written.flatMap(({ name, missing }) =>
+    missing.map((what) => ({ path: `Secret ${name}`, message: `needs ${what}` })),
   )
   if (errors.length > 0) {
     const message = 'the Pods could not start, so nothing was deployed: add what is missing'
@@ -71,7 +71,7 @@ export async function planSecrets(
   }
   const wanted = written.map(toObject)
   return {
-    /** Those that `write` would change, as the cluster has them and as it would have them then. */
+    /** Returns the Secrets that `write` would apply, as they are now and as they would be afterwards. */
     async preview(): Promise<SecretChanges> {
       if (wanted.length === 0) return { before: [], after: [] }
       const get = ['get', 'secret', ...wanted.map(getName), '--ignore-not-found']
@@ -96,7 +96,7 @@ export async function planSecrets(
       })
     },
 
-    /** A text that changes whenever a Secret with variables does. */
+    /** Returns a text that changes whenever a Secret with variables does. */
     async readVersions(): Promise<string> {
       const versions: string[] = []
       for (const { name, type } of secrets) {
@@ -107,7 +107,10 @@ export async function planSecrets(
   }
 }
 
-/** Names the keys that get another value. A registry's password is no such key: it lets nobody in. */
+/**
+ * Names the sealing and TLS keys that get a new value, which going back must not restore. A registry's
+ * password is left out, because an old one lets nobody forge a seal or a response.
+ */
 export function listReplacedKeys(
   { config: { outcomes } }: Job,
   { before, after }: SecretChanges,
@@ -134,7 +137,7 @@ async function listSecrets(job: Job, values: SecretValues, hasController: boolea
 }
 
 function describeVariables(
-  { name: source, isThere, values, needed }: VariableFile,
+  { name: source, exists, values, needed }: VariableFile,
   name: string,
   { existingSecret = name, env = [] }: Container = {},
 ): Secret {
@@ -142,8 +145,8 @@ function describeVariables(
     name: existingSecret,
     type: 'Opaque',
     data: values,
-    isGiven: isThere,
-    lacking: needed
+    hasFile: exists,
+    missing: needed
       .filter((each) => !values[each] && !env.some((other) => other.name === each))
       .map((each) => `${each} in ${source}`),
   }
@@ -151,16 +154,16 @@ function describeVariables(
 
 async function describeCertificate({ folder }: Job, { tls }: SecretValues): Promise<Secret> {
   const data: Record<string, string> = {}
-  const lacking: string[] = []
+  const missing: string[] = []
   for (const name of ['tls.crt', 'tls.key']) {
     const text = await readTextIfThere(path.join(folder, name))
-    if (text === undefined) lacking.push(`the file ${name}`)
+    if (text === undefined) missing.push(`the file ${name}`)
     else data[name] = text
   }
   // The certificate is in Git, and its key is not.
-  const isGiven = 'tls.key' in data
+  const hasFile = 'tls.key' in data
   const name = tls?.secretName ?? 'countersign-tls'
-  return { name, type: 'kubernetes.io/tls', data, isGiven, lacking }
+  return { name, type: 'kubernetes.io/tls', data, hasFile, missing }
 }
 
 function toObject({ name, type, data }: Secret): JsonObject {

@@ -12,7 +12,7 @@ import type { Place } from './place.ts'
 export const CONTAINER = 'countersign'
 const PROGRAM = '/opt/countersign/bin/countersign'
 
-/** With this, `serve` refuses a flag that it does not know. kubectl's own failures end with 1. */
+/** `serve` exits with this code for a flag that it does not know. kubectl's own failures end with 1. */
 export const EXIT_BAD_INPUT = 2
 
 /** kubectl says this of a command that has run. A crash of kubectl itself ends with 2 as well. */
@@ -21,7 +21,7 @@ const HAS_RUN = `command terminated with exit code ${EXIT_BAD_INPUT}`
 /** How often a question is sent if `kubectl exec` fails, as it does when a Pod is replaced. */
 const MAX_TRIES = 3
 
-/** For one answer, milliseconds: the start of a process, and the 30 seconds of a review. */
+/** The time for one answer, milliseconds. It covers the start of a process, and the 30 seconds of a review. */
 const ANSWER_TIMEOUT_MS = 90_000
 /** A process without open questions ends after this time, milliseconds. */
 const IDLE_MS = 200
@@ -37,8 +37,8 @@ interface Session {
 }
 
 /**
- * Asks `serve --answer-checks` in a Pod, which has that Pod's files, variables, identity and network. Each
- * run of questions has one process, and finds its Pod anew.
+ * Asks `serve --answer-checks` in a Pod, which has that Pod's files, variables, identity and network. Questions
+ * that follow each other closely share one process. The next process looks its Pod up again.
  */
 export function connectToPod(
   job: Job,

@@ -18,8 +18,8 @@ import { pause } from './edge.ts'
 // A version without a check key is asked as a cluster would ask it, with that cluster's token.
 
 /**
- * The waits for the Worker's rate limit, milliseconds. One question is several checks, which must all
- * be let through together, so asking again at once would only use up what the limit has regained.
+ * The pauses after the Worker's rate limit has refused a question, milliseconds. One question is several
+ * checks, and the limit must allow all of them, so an early retry would only use up the allowance.
  */
 const LIMITED_PAUSES_MS = [8000, 16_000, 32_000, 60_000, 60_000]
 
