@@ -124,10 +124,8 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
     config = parse(read('countersign.yaml'))
   })
 
-  test('a wrong key and a bad secret are named, and their version never gets traffic', async () => {
+  test('a bad secret is named, and its version never gets traffic', async () => {
     const [old, next] = listNumbers()
-    expect(await shell(commitGood('policies'))).toMatchObject({ code: 0 })
-    writePolicy('other')
     workspace.write('shop/secrets.env', 'COUNTERSIGN_SEAL=c2hvcnQ=\n')
     beforeCall('POST scripts/versions', 1, () => {
       cloudflare.habits.missedReads = 1
@@ -137,9 +135,7 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
     workspace.write('shop/secrets.env', secrets)
     expect(code, text).toBe(1)
     expect(text).toMatch(/^error: .* cannot use the sealing key/m)
-    expect(text).toMatch(/^error: .*policy signed denies .*default\/web/m)
     expect(text).toContain(`the previous version (version ${cloudflare.getVersion(old).id})`)
-    expect(text).toMatch(/still holds.*\n.*attestor team in policy signed/)
     expect(text).not.toMatch(/now fails too|100146| KB|KiB/)
     expect(cloudflare.takeDeployments()).toEqual([`${old}@100 ${next}@0`, `${old}@100`])
     for (const key of [getCheckKey(old), getCheckKey(next)]) {
@@ -178,6 +174,16 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
     ])
     expect(await ask(`Bearer ${getCheckKey(next - 1)}`)).toEqual([404, ''])
     expect(cloudflare.getVersion(old).worker.lines.join()).not.toContain(getCheckKey(old))
+  })
+
+  test('a wrong key is named before anything is uploaded', FULL_ONLY, async () => {
+    const count = cloudflare.countVersions()
+    expect(await shell(commitGood('policies'))).toMatchObject({ code: 0 })
+    writePolicy('other')
+    const { code, text } = await shell('npm run deploy')
+    expect([code, cloudflare.countVersions()], text).toEqual([1, count])
+    expect(text).toMatch(/^error: .*policy signed .*default\/web/m)
+    expect(text).toMatch(/still holds.*\n.*attestor team in policy signed/)
   })
 
   test(

@@ -13,6 +13,9 @@ const WRONG_KEY = {
   attestors: trusting({ data: publicKey.export({ type: 'spki', format: 'pem' }) }),
 }
 
+/** Only the version itself can find out that Vault refuses this key. */
+const UNREADABLE_KEY = { attestors: trusting({ kms: 'hashivault://release' }) }
+
 /** A change that no Pod can have before the upgrade. */
 const toNewRole = (role: string) => ({ serviceAccount: { annotations: { role } } })
 
@@ -50,24 +53,28 @@ export function testDeploying(getLab: () => Lab): void {
     expect(await listObjects()).not.toContain('-check-')
   })
 
-  test('a wrong password, a key that may not be read, a wrong key and a typo are named, and nothing changes', async () => {
+  test('a wrong key and a typo are named before a Pod is made', FULL_ONLY, async () => {
+    const typo = { validations: [{ expression: 'object.spec.contaners.size() > 0' }] }
+    project.write({ policies: { signed: WRONG_KEY, typo } })
+    const { code, text } = await project.shell('npm run deploy')
+    expect(code, text).toBe(1)
+    expect(text).toMatch(/^error: lab: policy signed .*default\/shop-signed/m)
+    expect(text).toMatch(/^error: lab: policy typo .*contaners/m)
+    expect(text).not.toContain('checking the new version in Pod')
+  })
+
+  test('a wrong password and a key that may not be read are named, and nothing changes', async () => {
     const before = await listObjects()
     project.write({
       secrets: { PASSWORD: 'mistyped' },
-      policies: {
-        signed: WRONG_KEY,
-        vault: { attestors: trusting({ kms: 'hashivault://release' }) },
-        typo: { validations: [{ expression: 'object.spec.contaners.size() > 0' }] },
-      },
+      policies: { vault: UNREADABLE_KEY },
     })
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(1)
     for (const line of [
       /^error: lab: policy private cannot verify .* cannot read from 127.0.0.1:5002/m,
       /^error: lab: policy vault cannot verify, .* cannot use the key of attestor team/m,
-      /^error: lab: policy signed denies the running Pod default\/shop-signed/m,
-      /^error: lab: policy typo .*contaners/m,
-      /still holds until a deployment succeeds:\n.*attestor team in policy signed/,
+      /still holds until a deployment succeeds:\n.*attestor team in policy vault/,
     ])
       expect(text).toMatch(line)
     expect(text).not.toContain('mistyped')
@@ -97,7 +104,7 @@ export function testDeploying(getLab: () => Lab): void {
       project.write()
       project.before(
         'kubectl',
-        "'exec countersign-check-'*",
+        "'get pod countersign-check-'*",
         'npm run deploy </dev/null >second 2>&1',
       )
       const { code, text } = await project.shell('npm run deploy')
@@ -171,13 +178,13 @@ export function testDeploying(getLab: () => Lab): void {
     project.write()
     expect(await project.shell(commitGood('policies'))).toMatchObject({ code: 0 })
     const secrets = { SEAL: Buffer.alloc(32, 7).toString('base64') }
-    project.write({ secrets, policies: { signed: WRONG_KEY }, values: toNewRole('b') })
+    project.write({ secrets, policies: { vault: UNREADABLE_KEY }, values: toNewRole('b') })
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(1)
     expect(text).toMatch(
-      /Serving now: the new version.* would bring back .*policy signed, the previous SEAL/,
+      /Serving now: the new version.* would bring back .*policy vault, the previous SEAL/,
     )
-    expect(await tryPod(IMAGES.signed)).toBe(false)
+    expect(await tryPod(IMAGES.vault)).toBe(false)
     for (const step of listRunbookSteps(TO_POLICIES)) {
       const ended = await project.shell(step)
       expect(ended.code, `${step}\n${ended.text}`).toBe(0)
