@@ -22,7 +22,9 @@ export async function deployCloudflare(job: Job): Promise<Deployed> {
   // The copy with the recorded endpoint needs a check of its own only if a cluster calls already.
   const isCalled =
     job.isRepeat && (await listCalledAddresses(job)).some(({ source }) => source === 'webhooks')
-  return withFolderLock(job.folder, () => deployWorkers(isCalled ? { ...job, isRepeat: false } : job))
+  return withFolderLock(job.folder, () =>
+    deployWorkers(isCalled ? { ...job, isRepeat: false } : job),
+  )
 }
 
 function hasController({ config }: Job): boolean {

@@ -1,8 +1,8 @@
 import { CommandError } from '#cli/common/errors.ts'
 import { deployChecked } from '../check.ts'
+import { withFolderLock } from '../folder-lock.ts'
 import type { Deployed, Job } from '../job.ts'
 import type { LambdaFunction } from './functions.ts'
-import { withFolderLock } from '../folder-lock.ts'
 import { LambdaRollout } from './rollout.ts'
 import type { LambdaTemplate } from './template.ts'
 
