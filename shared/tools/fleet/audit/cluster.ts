@@ -94,7 +94,7 @@ function getCoverage(
   return { ...countCoverage(pods, denies), ...(isPartial && { isPartial }) }
 }
 
-/** What judging the Pods, the templates and the other objects share. */
+/** What the evaluations of Pods, templates and other objects share. */
 export interface AuditRun {
   cluster: AuditedCluster
   shared: SharedPlan
