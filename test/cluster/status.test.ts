@@ -32,6 +32,11 @@ const OPEN = { webhooks: { forceIgnore: true } }
 /** This machine does not trust the certificate, and the login of a sync may not list Pods. */
 const USUAL_NOTES = ['certificate', 'policy-not-tried']
 
+const GUIDE = readFileSync(new URL('../../docs/guides/status.md', import.meta.url), 'utf8')
+
+/** Names, versions, hashes and dates differ from the guide's, and so do the widths of the columns. */
+const VARYING = /\b(one|two|prod-\w+)\b|\d+\.\d+\.\S+|[0-9a-f]{12}|\d{4}-\d\d-\d\d| +/g
+
 let fleet: Fleet
 
 const shell = (line: string) => fleet.project.shell(line)
@@ -274,13 +279,12 @@ describe.skipIf(MISSING.length > 0)('status', () => {
   })
 
   test("the guide's command finds both clusters protected, and writes nothing", async () => {
-    const guide = readFileSync(new URL('../../docs/guides/status.md', import.meta.url), 'utf8')
     const stored = async () =>
       JSON.stringify([
         await fleet.one.objects(),
         await fleet.one.api('GET', '/api/v1/pods').then((text) => JSON.parse(text).items),
       ])
-    const [, script = '', shown = ''] = /```sh\n(.*?)```\n\n```text\n(.*?)```/s.exec(guide)!
+    const [, script = '', shown = ''] = /```sh\n(.*?)```\n\n```text\n(.*?)```/s.exec(GUIDE)!
     // The guide's reader may list Pods, and a sync may not.
     const viewer = 'clusterrolebinding viewer --clusterrole system:node --user sync'
     const members = [fleet.one, fleet.two]
@@ -295,9 +299,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     })
     const before = await stored()
     const { code, stdout } = await shell(script)
-    // Names, versions, hashes and dates differ, and so do the widths of the columns.
-    const varying = /^(one|two|prod-\w+)|\d+\.\d+\.\S+|[0-9a-f]{12}|\d{4}-\d\d-\d\d| +/gm
-    expect(stdout.replace(varying, '_')).toBe(shown.replace(varying, '_'))
+    expect(stdout.replace(VARYING, '_')).toBe(shown.replace(VARYING, '_'))
     expect([code, await stored()]).toEqual([0, before])
     expect(stdout).toContain(` ${packageVersion()}+${packageBuild()} `)
     const { functions, files, certificates } = await status()
@@ -657,7 +659,11 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     expect(await look()).toEqual(['0 covers-nothing 0 of 1', 'unused-selector', 'excluded-images'])
     const objectSelector = { matchExpressions: [{ key: 'verify', operator: 'Exists' }] }
     await release([starter('Deny')], { objectSelector })
-    expect(await look()).toEqual(['0 covers-nothing 0 of 1', 'unused-selector'])
+    const [, shown = ''] = /## Read the notes.*?```text\n(.*?)```/s.exec(GUIDE)!
+    const { stdout } = await shell(
+      `KUBECONFIG=${writeLogin(fleet)} countersign status --cluster one`,
+    )
+    expect(stdout.replace(VARYING, '_')).toBe(shown.replace(VARYING, '_'))
     const policyRefs = [{ kind: 'ImageValidatingPolicy', name: 'signed-images' }]
     await release([starter('Deny'), exception('all', { policyRefs })])
     expect(await look()).toEqual(['0 covers-nothing 0 of 1', 'exception-too-wide'])
