@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
+import { readRunningPods, sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { podWith } from '#test/fakes/world.ts'
 import {
@@ -324,5 +324,15 @@ describe('what a check finds', () => {
     }
     expect(await sample(10)).toEqual(['all', 1, 5, 'shop/last', ['idle']])
     expect(await sample(3000)).toEqual(['some', 2, 5, 'shop/last', ['idle']])
+  })
+
+  test('a namespace that the webhooks leave out is read in a large cluster too', async () => {
+    const { subject } = await startFunctions(world, { policies: [signed()] })
+    const many = Array.from({ length: 600 }, (_, at) =>
+      running(`p${at}`, images.old, { namespace: 'default' }),
+    )
+    const client = listing([...many, running('hidden', images.old, { namespace: 'kube-system' })])
+    const found = await readRunningPods({ ...subject, client, now: 0 }, NAMESPACES, () => true)
+    expect(found.pods.map(({ name }) => name)).toContain('kube-system/hidden')
   })
 })
