@@ -2,6 +2,9 @@ import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 
+/** The cluster that `init` writes when it is given none, because a config needs one. */
+export const PLACEHOLDER_CLUSTER = 'my-cluster'
+
 /** Names that RFC 2606 reserves for examples, so that no endpoint can have them. */
 const EXAMPLE_HOST = /(^|\.)(example(\.(com|net|org))?|invalid)\.?$/
 

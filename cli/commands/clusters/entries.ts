@@ -4,9 +4,6 @@ import type { ConfigDocument } from '#cli/config/schema/root.ts'
 import { parseYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { Config } from '#shared/deployment/config.ts'
 
-/** The cluster that `init` writes when it is given none, because a config needs one. */
-export const PLACEHOLDER = 'my-cluster'
-
 /** The keys that a user may set before the first cluster, and that then hold for all that are added with it. */
 export const GENERAL_KEYS = [
   'mode',

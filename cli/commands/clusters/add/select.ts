@@ -3,13 +3,14 @@ import pLimit from 'p-limit'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { listContexts } from '#cli/common/kubeconfig/context.ts'
+import { PLACEHOLDER_CLUSTER } from '#cli/common/placeholder.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
 import { getRejection } from '#cli/config/schema/values.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
-import { type Entry, GENERAL_KEYS, PLACEHOLDER } from '../entries.ts'
+import { type Entry, GENERAL_KEYS } from '../entries.ts'
 import { type Inspected, inspectContext } from './inspect.ts'
 import { chooseNames, listNames } from './names.ts'
 import type { AddFlags } from './types.ts'
@@ -117,8 +118,8 @@ export async function selectClusters(
     entries.length === 1 &&
     first !== undefined &&
     isPlaceholder(first) &&
-    !contexts.includes(PLACEHOLDER) &&
-    named.every(({ name }) => name !== PLACEHOLDER)
+    !contexts.includes(PLACEHOLDER_CLUSTER) &&
+    named.every(({ name }) => name !== PLACEHOLDER_CLUSTER)
   return { clusters: named, failures, ...(isUnused && { placeholder: first }) }
 }
 
@@ -185,5 +186,5 @@ async function findEntry(
 /** Any other key, or a second token, shows that somebody uses the entry. */
 function isPlaceholder({ name, tokens, ...rest }: Entry): boolean {
   const isGeneral = (key: string) => GENERAL_KEYS.some((each) => each === key)
-  return name === PLACEHOLDER && tokens.length === 1 && Object.keys(rest).every(isGeneral)
+  return name === PLACEHOLDER_CLUSTER && tokens.length === 1 && Object.keys(rest).every(isGeneral)
 }

@@ -4,6 +4,7 @@ import type { Io } from '#cli/common/io.ts'
 import { LOGINS, type LoginWord } from '#cli/common/logins/login-rbac.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { removeTokens, saveToken } from '#cli/common/logins/token-files.ts'
+import { PLACEHOLDER_CLUSTER } from '#cli/common/placeholder.ts'
 import { type ConfigChange, saveConfig } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { listVariables } from '#cli/config/schema/controller.ts'
@@ -13,7 +14,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { inheritSettings } from '../add/entry.ts'
 import type { Plan } from '../carry-out.ts'
 import { findPlace, isInOwnSecret } from '../credentials.ts'
-import { getCaFileName, PLACEHOLDER, readDocument } from '../entries.ts'
+import { getCaFileName, readDocument } from '../entries.ts'
 
 /** The changes that take a cluster out of the config, with what only it needed. */
 export function listRemovals(
@@ -28,7 +29,7 @@ export function listRemovals(
   // A config needs a cluster, and the next one needs the endpoint's CA.
   if (rest.length === 0) {
     const value = {
-      name: PLACEHOLDER,
+      name: PLACEHOLDER_CLUSTER,
       tokens: [placeholderHash],
       ...inheritSettings(clusters, undefined),
     }
@@ -73,7 +74,7 @@ export async function removeEntry(
   const config = await saveConfig(yaml, listRemovals(yaml, cluster.name, await hashToken(token)))
   try {
     await removeTokens(file, cluster.name)
-    if (before.clusters.length === 1) await saveToken(file, PLACEHOLDER, token)
+    if (before.clusters.length === 1) await saveToken(file, PLACEHOLDER_CLUSTER, token)
     const { caFile } = cluster
     if (
       caFile === getCaFileName(cluster.name) &&

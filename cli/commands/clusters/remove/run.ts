@@ -2,6 +2,7 @@ import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.t
 import { badInput } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { PLACEHOLDER_CLUSTER } from '#cli/common/placeholder.ts'
 import { readFleetStatus } from '#cli/common/status/fleet.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -16,7 +17,7 @@ import { findGitOpsOwner, findLeftovers, removeLeftovers } from '#shared/tools/f
 import { describeManifest } from '#shared/tools/fleet/rbac/apply.ts'
 import { removeWebhooks } from '#shared/tools/fleet/sync/sync.ts'
 import { type CommonFlags, carryOut, noteFailure, type Plan } from '../carry-out.ts'
-import { PLACEHOLDER, preview } from '../entries.ts'
+import { preview } from '../entries.ts'
 import { listRemovals, removeEntry } from './entry.ts'
 
 export interface RemoveFlags extends CommonFlags {
@@ -65,7 +66,7 @@ export async function removeClusters(
   if (plans.filter(({ error }) => error === undefined).length === deployment.config.clusters.length)
     plans
       .at(-1)
-      ?.changes.push(`add the placeholder ${PLACEHOLDER}, because a config needs a cluster`)
+      ?.changes.push(`add the placeholder ${PLACEHOLDER_CLUSTER}, because a config needs a cluster`)
   return carryOut(io, plans, flags, {
     done: 'removed',
     ask: (count) => `Stop verifying images in ${count}, and delete all this?`,
