@@ -12,7 +12,7 @@ export interface Changes {
   hasOtherMutations: boolean
 }
 
-export const NO_CHANGES: Changes = {
+const NO_CHANGES: Changes = {
   reasons: [],
   policies: new Set(),
   affectsAll: false,
@@ -31,8 +31,10 @@ export function findChanges(
 ): Changes {
   const [old, next] = [before, after].map((each) => each && findCluster(each, name))
   if (next === undefined) return NO_CHANGES
-  if (before === undefined || old === undefined || isOtherCode(before, after))
-    return { ...NO_CHANGES, reasons: ['changes the code of the functions'], affectsAll: true }
+  const forAll = (reason: string) => ({ ...NO_CHANGES, reasons: [reason], affectsAll: true })
+  if (before === undefined || old === undefined)
+    return forAll('replaces functions that cannot say what they enforce')
+  if (isOtherCode(before, after)) return forAll('changes the code of the functions')
   if (next.mode === 'audit') return NO_CHANGES
   const [was, is] = [listEnforced(before, old), listEnforced(after, next)]
   const hasOtherMutations = formatMutations(was) !== formatMutations(is)

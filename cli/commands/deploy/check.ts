@@ -154,9 +154,14 @@ async function goBack(baseline: Baseline, version: NewVersion): Promise<string |
 /** The two versions share their rights and stored secrets, so the deployment may have hurt both. */
 async function reportLosses({ job, baseline: { serving }, print }: Run): Promise<void> {
   if (serving?.reply.state !== 'answered') return
+  const { version, reply } = serving
+  const listLosses = async () => {
+    const now = await askVersion(version, reply.clusters)
+    return compareReplies(reply, now).filter(({ kind }) => kind === 'broken')
+  }
   try {
-    const now = await askVersion(serving.version, serving.reply.clusters)
-    const faults = compareReplies(serving.reply, now).filter(({ kind }) => kind === 'broken')
+    // One failed call is no reason for an alarm.
+    const faults = (await listLosses()).length > 0 ? await listLosses() : []
     print(faults, 'error: the previous version now fails too')
     if (faults.length === 0) return
     job.io.err(

@@ -41,7 +41,10 @@ export function deployCommand(cli: Cli): Command {
         .makeOptionMandatory(),
     )
     .addOption(configOption('required'))
-    .option('--force', 'accept that the new version rejects running images')
+    .option(
+      '--force',
+      'accept the denied workloads, refused callers and unread clusters that the check names',
+    )
     .addHelpText('after', HELP)
     .action(cli.action('deploy', (args: string[], flags: Flags) => run(cli.io, args, flags)))
 }
@@ -124,16 +127,16 @@ It runs the project's \`npm run build\`, and then these tools in the folder of t
   server       no build; kubectl for the Secrets from secrets.env, controller.env, tls.crt and
                tls.key, and helm upgrade --install with values.yaml and the arguments
 
-It asks the serving and the new version whether they can use their keys, secrets and registries, and
-how they judge images that run in the clusters of your kubeconfig. With \`deployCheck: stop\` in the
-config, deploy fails if the new version does worse. Otherwise it only warns.
+With \`deployCheck: stop\` in the config, exit 0 means that every cluster can still call the
+functions, and that every workload which could get a Pod still can. To know that, deploy reads the
+clusters of your kubeconfig, and asks the serving and the new version. Without that key it only warns.
 
 If the config's endpoint is still a placeholder, deploy replaces it with the URLs that the platform
 assigned, and deploys once more. It never changes another endpoint. It changes no webhooks: run
 \`countersign sync\` afterwards.
 
 Exit codes: 0 deployed, 1 the new version failed its check, 2 bad input, a tool failed, a version
-could not be asked, or the endpoint is still a placeholder.
+could not be asked, a cluster could not be read, or the endpoint is still a placeholder.
 
 Examples:
   $ countersign deploy --target aws

@@ -92,7 +92,7 @@ export const CONFIG = z
       .enum(['stop', 'warn'])
       .exactOptional()
       .describe(
-        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, or denies running images that the serving version admits. With stop, the command fails, and the serving version stays where the platform allows that. Defaults to warn.',
+        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, denies a workload that the serving version admits, or refuses a cluster that calls. With stop, the command fails, and the serving version stays where the platform allows that. Defaults to warn.',
       ),
     endpoint: ENDPOINT.describe(
       'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',

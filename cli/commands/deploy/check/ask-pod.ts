@@ -50,8 +50,12 @@ export function listDenying(results: readonly CheckResult[]): CheckResult[] {
 }
 
 /** Asks once more after an error, because one failed call says nothing about a version. */
-export async function askPatiently(...call: Parameters<typeof askAboutPod>): Promise<PodReply> {
-  const first = await askAboutPod(...call)
-  const hasFailed = first.failure !== undefined || first.denying.some(({ code }) => code)
-  return hasFailed ? askAboutPod(...call) : first
+export async function askPatiently(
+  ask: () => Promise<PodReply>,
+  beforeRepeat?: (results: readonly CheckResult[]) => Promise<void>,
+): Promise<PodReply> {
+  const first = await ask()
+  if (first.failure === undefined && !first.denying.some(({ code }) => code)) return first
+  await beforeRepeat?.(first.denying)
+  return ask()
 }

@@ -90,7 +90,7 @@ export function listChanges(
   return new Map(entries)
 }
 
-function describeFiles(deployment: Deployment): Description {
+export function describeFiles(deployment: Deployment): Description {
   return describeDeployment(deployment, { version: packageVersion(), build: BUILD }, nodeHash)
 }
 

@@ -11,7 +11,7 @@ import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import type { Job } from '../job.ts'
-import { type ReadCluster, tryCluster } from './clusters.ts'
+import { isPlaceholder, type ReadCluster, tryCluster } from './clusters.ts'
 import { listClusterNames } from './description.ts'
 import type { Fault } from './faults.ts'
 import { acceptsToken, listAppliedTokens, type Serving } from './serving.ts'
@@ -37,7 +37,7 @@ export async function compareCallers(
   const dropped = known?.filter((name) => !kept.includes(name)) ?? []
   const found = await Promise.all([
     ...clusters
-      .filter(({ subject }) => known?.includes(subject.cluster.name) ?? true)
+      .filter((read) => !read.isPlaceholder && (known?.includes(read.subject.cluster.name) ?? true))
       .map((read) => inCluster(read.subject.cluster.name, () => compareKept(job, read, serving))),
     ...dropped.map((name) => inCluster(name, () => checkDropped(job, deployment, name, serving))),
   ])
@@ -147,6 +147,7 @@ async function checkDropped(
 ): Promise<Found[]> {
   const old = serving.description && findCluster(serving.description, name)
   const cluster = { name, tokens: [], timeouts: {}, ...(old?.context && { context: old.context }) }
+  if (await isPlaceholder(job, cluster)) return []
   const findCaller = async (client: KubeClient) => {
     const hasWebhooks = listUrls(await listAdmissionObjects(client)).some(
       (url) =>

@@ -1,9 +1,12 @@
 import pLimit from 'p-limit'
 import { refuseInterrupted } from '#cli/common/errors.ts'
+import { listContexts } from '#cli/common/kubeconfig/context.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { PLACEHOLDER_CLUSTER } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { isForbidden } from '#shared/cluster/kube-client.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -37,21 +40,36 @@ export interface ReadCluster {
   unreadWebhooks?: string
   /** Why the sample has no running Pods. */
   unreadPods?: string
+  isPlaceholder?: boolean
 }
 
 export function readClusters(job: Job, deployment: Deployment): Promise<ReadCluster[]> {
   return pLimit(CLUSTERS_READ_AT_ONCE).map(deployment.config.clusters, async (cluster) => {
     const subject = { deployment, cluster, hash: nodeHash }
+    if (await isPlaceholder(job, cluster)) {
+      const unreadPods = 'it is taken for the placeholder of `init`, since no context has its name'
+      return { subject, sample: NO_SAMPLE, unreadPods, isPlaceholder: true }
+    }
     const read = await tryCluster(job, cluster, (client) => readCluster(subject, client))
     if ('result' in read) return read.result
     return { subject, sample: NO_SAMPLE, unreadWebhooks: read.reason, unreadPods: read.reason }
   })
 }
 
+/** True for the cluster that a config has before the first real one is added. It calls nothing. */
+export async function isPlaceholder(
+  { io }: Job,
+  { name, context }: Pick<ClusterConfig, 'name' | 'context'>,
+): Promise<boolean> {
+  if (name !== PLACEHOLDER_CLUSTER || context !== undefined) return false
+  const contexts = await listContexts(io, undefined).catch((): string[] => [])
+  return !contexts.includes(name)
+}
+
 /** Logs in to a cluster, and returns the result of `work` or else why it has failed. */
 export async function tryCluster<Result>(
   { io }: Job,
-  cluster: Parameters<typeof connectCluster>[0],
+  cluster: Pick<ClusterConfig, 'name' | 'context'>,
   work: (client: KubeClient) => Promise<Result>,
 ): Promise<{ result: Result } | { reason: string }> {
   const givenUp = new AbortController()

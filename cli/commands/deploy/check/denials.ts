@@ -1,5 +1,6 @@
 import { counted } from '#shared/numbers.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
+import type { Job } from '../job.ts'
 import type { Fault } from './faults.ts'
 
 /** Workloads that one line names. The what-if of `audit` lists all of them. */
@@ -20,14 +21,14 @@ export interface Outcome {
 }
 
 /** One fault for each cluster, policy and state, with the reason of its first workload. */
-export function describeWorkloads(all: readonly Outcome[]): Fault[] {
+export function describeWorkloads(all: readonly Outcome[], job: Job): Fault[] {
   const getKey = ({ cluster, workload }: Outcome) => `${cluster} ${workload}`
   const admitted = new Set(all.filter(({ state }) => state === 'admitted').map(getKey))
   const outcomes = all.filter((each) => each.state === 'admitted' || !admitted.has(getKey(each)))
   return groupsOf(outcomes, ({ cluster, policy, state }) => `${cluster} ${policy} ${state}`).map(
     (same): Fault => {
       const [{ cluster, state, policy, message }] = same
-      const names = listNames([...new Set(same.map(({ workload }) => workload))])
+      const names = listNames([...new Set(same.map(({ workload }) => workload))], job)
       const toFault = (kind: Fault['kind'], text: string) => ({
         kind,
         cluster,
@@ -53,9 +54,10 @@ export function describeWorkloads(all: readonly Outcome[]): Fault[] {
   )
 }
 
-function listNames(names: readonly string[]): string {
+/** `--force` accepts only what was named, so it gets the whole list. */
+function listNames(names: readonly string[], { config, isForced }: Job): string {
+  if (isForced || names.length <= MAX_NAMED) return names.join(', ')
   const named = names.slice(0, MAX_NAMED).join(', ')
-  if (names.length <= MAX_NAMED) return named
   const more = counted(names.length - MAX_NAMED, 'more workload')
-  return `${named} and ${more} (\`countersign audit --policies FOLDER\` lists them)`
+  return `${named} and ${more} (\`countersign audit --policies ${config.policies}\` lists them)`
 }

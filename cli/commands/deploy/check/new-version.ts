@@ -1,11 +1,13 @@
-import { refuseInterrupted } from '#cli/common/errors.ts'
-import { wait } from '#shared/timeout.ts'
+import { CommandError } from '#cli/common/errors.ts'
+import { findCluster, listPolicies } from '#shared/deployment/changes.ts'
+import type { Description } from '#shared/deployment/description.ts'
 import type { Job } from '../job.ts'
 import type { NewVersion } from '../rollout.ts'
-import { type Baseline, listChanges } from './baseline.ts'
+import { type Baseline, describeFiles, listChanges } from './baseline.ts'
 import { compareReplies } from './compare.ts'
 import { type Fault, selectStopping } from './faults.ts'
-import { askVersion } from './sample.ts'
+import { createWaitForRights } from './new-rights.ts'
+import { askVersion, listResults } from './sample.ts'
 import { listUntried, summarize } from './summary.ts'
 
 /** Checks the new version with its own rights, says how much it was asked, and returns its faults. */
@@ -15,16 +17,15 @@ export async function checkNewVersion(
   baseline: Baseline,
 ): Promise<Fault[]> {
   const { io } = job
-  const { reply, faults } = await checkSample(job, version, baseline)
+  const waitForRights = createWaitForRights(job, version)
+  const { reply, faults } = await checkSample(job, version, baseline, waitForRights)
   if (reply.state !== 'answered') return faults
+  refuseOtherFiles(version, baseline, reply.description)
   for (const note of listUntried(reply.clusters)) io.err(`note: ${note}\n`)
   // A version that cannot do its work would fail for each workload, and perhaps slowly.
   if (faults.some(({ kind }) => kind === 'broken')) return faults
   const changes = listChanges(baseline, reply.description)
-  let compared = await baseline.workloads.compare(changes, version)
-  const isNew = ({ kind }: Fault) => kind === 'denial' && !job.isForced
-  if (compared.faults.some(isNew) && (await settle(job, version)))
-    compared = await baseline.workloads.compare(changes, version)
+  const compared = await baseline.workloads.compare(changes, { version, waitForRights })
   io.out(`${summarize(reply.clusters, compared.workloads, changes.size)}\n`)
   // Where all workloads were compared, the sample's denials would only repeat theirs.
   const isRepeated = ({ kind, cluster = '' }: Fault) =>
@@ -34,7 +35,12 @@ export async function checkNewVersion(
 }
 
 /** Compares the answers of both versions about their keys, their secrets and a few running Pods. */
-export async function checkSample(job: Job, version: NewVersion, baseline: Baseline) {
+export async function checkSample(
+  job: Job,
+  version: NewVersion,
+  baseline: Baseline,
+  waitForRights = createWaitForRights(job, version),
+) {
   const ask = async () => {
     const reply = await askVersion(version, baseline.clusters)
     const description = reply.state === 'answered' ? reply.description : undefined
@@ -48,16 +54,30 @@ export async function checkSample(job: Job, version: NewVersion, baseline: Basel
     return { reply, faults }
   }
   const first = await ask()
-  const stopping = selectStopping(first.faults, job)
-  if (stopping.length === 0) return first
+  if (selectStopping(first.faults, job).length === 0) return first
   // One failed call, or a right that is seconds old, is no reason to stop.
-  if (stopping.some(({ kind }) => kind === 'broken')) await settle(job, version)
+  await waitForRights(listResults(first.reply))
   return ask()
 }
 
-/** Waits until the version's new rights work. False if they need no time. */
-async function settle({ io }: Job, { settleMs }: NewVersion): Promise<boolean> {
-  if (settleMs) await wait(settleMs, io.signal).catch(() => undefined)
-  refuseInterrupted(io.signal)
-  return Boolean(settleMs)
+/** Throws if the platform has published something else than these files, as another deployment can cause. */
+function refuseOtherFiles(
+  { name }: NewVersion,
+  { deployment }: Baseline,
+  found: Description | undefined,
+): void {
+  const own = describeFiles(deployment)
+  // Other code may compile the same policies differently.
+  if (found?.version !== own.version || found.build !== own.build) return
+  const select = (description: Description, name: string) => {
+    const cluster = findCluster(description, name)
+    const policies = cluster ? listPolicies(description, cluster) : []
+    const hashes = policies.map((each) => [each.hash, each.exemptions.map(({ hash }) => hash)])
+    return JSON.stringify([cluster?.tokens, cluster?.mode, hashes])
+  }
+  // A build with `--cluster` has only some of the clusters.
+  if (found.clusters.every((each) => select(found, each.name) === select(own, each.name))) return
+  throw new CommandError(
+    `the new version (${name}) has other policies or clusters than the files. They may have been edited meanwhile, or \`npm run build\` reads another config: deploy again`,
+  )
 }

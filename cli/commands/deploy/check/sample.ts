@@ -1,4 +1,5 @@
 import pLimit from 'p-limit'
+import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import { askForChecks, type PodAnswer } from '#shared/tools/fleet/inspect/check/ask.ts'
 import { type Version, VersionDown } from '../rollout.ts'
 import type { ReadCluster } from './clusters.ts'
@@ -55,10 +56,14 @@ export function hasResults({ answers }: ClusterAnswers): boolean {
   return answers.some(({ results }) => results.length > 0)
 }
 
+export function listResults(reply: Reply): CheckResult[] {
+  const clusters = reply.state === 'answered' ? reply.clusters : []
+  return clusters.flatMap(({ answers }) => answers.flatMap((each) => each.results))
+}
+
 /** Counts the calls of a version that have failed. A missing image is no failure of the version. */
 export function countFailures(reply: Reply): number {
   if (reply.state !== 'answered') return reply.state === 'down' ? Number.MAX_SAFE_INTEGER : 0
-  const results = reply.clusters.flatMap(({ answers }) => answers.flatMap((each) => each.results))
-  const errors = results.filter(({ code, cause }) => code && cause !== 'image-not-found')
+  const errors = listResults(reply).filter(({ code, cause }) => code && cause !== 'image-not-found')
   return errors.length + reply.clusters.filter(({ crash }) => crash).length
 }

@@ -109,6 +109,7 @@ export function getAdmission(
   serving: Serving | undefined,
   read: ReadCluster,
 ): 'answered' | 'ignored' | 'none' {
+  if (read.isPlaceholder) return 'none'
   const { name } = read.subject.cluster
   const tokens = listAppliedTokens(read)
   const isAnswered =

@@ -11,13 +11,19 @@ import { getRegistry } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { Job } from '../job.ts'
 import type { NewVersion } from '../rollout.ts'
-import { askPatiently, PODS_AT_ONCE, type PodReply } from './ask-pod.ts'
+import { askAboutPod, askPatiently, PODS_AT_ONCE, type PodReply } from './ask-pod.ts'
 import type { ReadCluster } from './clusters.ts'
 import { describeWorkloads, type Outcome } from './denials.ts'
 import type { Fault } from './faults.ts'
+import type { WaitForRights } from './new-rights.ts'
 import { type Denial, nameWorkload, type Question, selectQuestions } from './questions.ts'
 import { getAdmission, type Serving } from './serving.ts'
 import { createWhatIf } from './what-if.ts'
+
+interface Next {
+  version: NewVersion
+  waitForRights: WaitForRights
+}
 
 export interface Comparison {
   faults: Fault[]
@@ -44,17 +50,14 @@ export class Workloads {
   }
 
   /** Without a new version, it finds only what the what-if is certain of. */
-  async compare(
-    changed: ReadonlyMap<ReadCluster, Changes>,
-    next?: NewVersion,
-  ): Promise<Comparison> {
+  async compare(changed: ReadonlyMap<ReadCluster, Changes>, next?: Next): Promise<Comparison> {
     const { io } = this.#job
     try {
       const { questions, ...listed } = await this.#list(changed)
       const asked = next ? questions : questions.filter(({ denial }) => denial)
       const outcomes = await this.#ask(asked, next)
       const open = questions.filter(({ denial, pod }) => !denial && pod.findings.length > 0)
-      const faults = [...listed.faults, ...describeWorkloads(outcomes)]
+      const faults = [...listed.faults, ...describeWorkloads(outcomes, this.#job)]
       return { faults, workloads: listed.workloads, open: next ? 0 : countWorkloads(open) }
     } finally {
       io.status?.('')
@@ -97,12 +100,12 @@ export class Workloads {
     }
   }
 
-  async #ask(questions: readonly Question[], next: NewVersion | undefined): Promise<Outcome[]> {
+  async #ask(questions: readonly Question[], next: Next | undefined): Promise<Outcome[]> {
     const { io } = this.#job
     const limit = pLimit(PODS_AT_ONCE)
     const askNext = next && shareAnswers(next)
     // Where the new version has replaced the serving one, a question to either would reach the new one.
-    const canAskServing = next === undefined || next.promote !== undefined
+    const canAskServing = next === undefined || next.version.promote !== undefined
     let done = 0
     const compare = async (question: Question): Promise<Outcome[]> => {
       refuseInterrupted(io.signal)
@@ -145,7 +148,8 @@ export class Workloads {
     for (const object of objects) {
       if (!canAsk && !this.#before.has(object)) return 'unasked'
       const asking =
-        this.#before.get(object) ?? askPatiently(serving.version, cluster, { ...pod, object })
+        this.#before.get(object) ??
+        askPatiently(() => askAboutPod(serving.version, cluster, { ...pod, object }))
       this.#before.set(object, asking)
       const reply = await asking
       if (reply.failure !== undefined) return 'unasked'
@@ -182,12 +186,14 @@ function listCandidates(pod: NewPod, changes: Changes, { description }: Serving,
   return { objects, isExact: !pod.isTemplate || running !== undefined || old === undefined }
 }
 
-function shareAnswers(next: NewVersion): (question: Question) => Promise<PodReply> {
+function shareAnswers({ version, waitForRights }: Next): (question: Question) => Promise<PodReply> {
   const answers = new Map<object, Map<string, Promise<PodReply>>>()
   return ({ read, pod, sameAs }) => {
     const byImages = answers.get(sameAs) ?? new Map<string, Promise<PodReply>>()
     const key = listImages(pod).join()
-    const answer = byImages.get(key) ?? askPatiently(next, read.subject.cluster, pod)
+    const answer =
+      byImages.get(key) ??
+      askPatiently(() => askAboutPod(version, read.subject.cluster, pod), waitForRights)
     answers.set(sameAs, byImages.set(key, answer))
     return answer
   }

@@ -75,7 +75,10 @@ export function createNewPodLister(
     const gaps = listing.contents.unlisted.filter(
       ({ type, resource }) => type === 'unknown' && resources.includes(resource),
     )
-    return { pods: [...templates, ...running], gaps: gaps.map(({ message }) => message) }
+    return {
+      pods: [...templates, ...running],
+      gaps: gaps.map(({ resource, message }) => `${resource}: ${message}`),
+    }
   }
 }
 
