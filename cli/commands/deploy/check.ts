@@ -94,7 +94,7 @@ async function deployOrStop(run: Run, state: State): Promise<void> {
     else state.end = 'The check failed'
     throw thrown
   }
-  const serving = await readServing(rollout, version)
+  const serving = await rollout.readServing()
   if (serving !== version.name)
     throw new CommandError(
       `the version that was checked (${version.name}) does not serve, so somebody else may have deployed meanwhile: deploy again`,
@@ -130,7 +130,7 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
     print(faults)
     if (selectStopping([...early, ...faults], job).length > 0)
       io.err('With `deployCheck: stop` in the config, such a deployment fails.\n')
-    io.out(`Serving now: ${nameVersion(await readServing(rollout, version), baseline, version)}.\n`)
+    io.out(`Serving now: ${nameVersion(await rollout.readServing(), baseline, version)}.\n`)
   } catch (thrown) {
     warn(thrown)
   }
@@ -176,11 +176,11 @@ async function reportLosses({ job, baseline: { serving }, print }: Run): Promise
 async function reportEnd({ job, rollout, baseline }: Run, { end, version, advice }: State) {
   const { io } = job
   const before = baseline.serving?.version.name
-  const read = () => readServing(rollout, advice ? version : baseline.serving?.version)
-  let serving = await read().catch(() => undefined)
+  const read = () => rollout.readServing().catch(() => undefined)
+  let serving = await read()
   if (serving === undefined || serving !== version?.name) {
     await discard(job, rollout)
-    serving = await read().catch(() => undefined)
+    serving = await read()
   }
   if (before === undefined && serving === undefined) return
   const now = nameVersion(serving, baseline, version)
@@ -193,10 +193,6 @@ async function reportEnd({ job, rollout, baseline }: Run, { end, version, advice
     const lines = revoked.map((name) => `  ${name}\n`).join('')
     io.err(`What you have removed or changed still holds until a deployment succeeds:\n${lines}`)
   }
-}
-
-async function readServing(rollout: Rollout, assumed: { name: string } | undefined) {
-  return rollout.readServing ? rollout.readServing() : assumed?.name
 }
 
 function nameVersion(
@@ -213,7 +209,7 @@ function nameVersion(
 }
 
 async function discard({ io }: Job, rollout: Rollout): Promise<void> {
-  await rollout.discard?.().catch(({ message }: Error) => {
+  await rollout.discard().catch(({ message }: Error) => {
     io.err(`warning: what was built or uploaded for the new version is left: ${message}\n`)
   })
 }

@@ -8,7 +8,7 @@ export interface Rollout {
   /** The version that clusters call at this moment. There is none before the first deployment. */
   findServing(): Promise<Version | undefined>
   /** Reads the name of what gets traffic now. It changes nothing, and works after an interruption. */
-  readServing?(): Promise<string | undefined>
+  readServing(): Promise<string | undefined>
   /** Deploys. With `keepsServing`, the serving version keeps its traffic if the platform allows that. */
   deploy(keepsServing: boolean): Promise<void>
   /** What `deploy` has made. There is none if the tool has made no function that can be asked. */
@@ -19,7 +19,7 @@ export interface Rollout {
    * Makes sure that no later command of the platform's tool gives the new version traffic by accident.
    * It is called whenever that version does not serve in the end, even if `deploy` was never called.
    */
-  discard?(): Promise<void>
+  discard(): Promise<void>
 }
 
 /** Its calls throw `VersionDown`, or else `AdmissionError` if this machine cannot ask. */

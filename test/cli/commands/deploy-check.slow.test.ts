@@ -49,6 +49,7 @@ const TOO_OLD: Partial<Version> = {
   describe: async () => [{ statusCode: 400 }],
 }
 const failWith = (error: Error): Partial<Version> => ({ send: () => Promise.reject(error) })
+const CRASHED = failWith(new VersionDown('crashed'))
 
 interface Scenario {
   /** There is no serving version if this is null. */
@@ -62,6 +63,8 @@ interface Scenario {
   /** The end of the URL of a mutating webhook that the cluster has. Null if its login may not read webhooks. */
   route?: string | null
   obstacle?: string
+  /** What the platform says once the traffic has moved. */
+  servingInTheEnd?: string
   /** `stages` can check first. `reverts` can only go back, and `replaces` not even that. */
   platform?: 'stages' | 'reverts' | 'replaces'
   on?: Partial<Record<'deploy' | 'promote', () => void>>
@@ -99,6 +102,11 @@ async function deploy(scenario: Scenario) {
   const rollout: Rollout = {
     findObstacle: async () => scenario.obstacle,
     findServing: async () => old ?? undefined,
+    readServing: async () => {
+      const hasMoved = steps.includes(isStaged ? 'promote' : 'deploy') && !steps.includes('goBack')
+      return hasMoved ? (scenario.servingInTheEnd ?? version.name) : old?.name
+    },
+    discard: async () => undefined,
     deploy(keepsServing) {
       isStaged = keepsServing && platform === 'stages'
       return step('deploy')()
@@ -166,7 +174,7 @@ describe('the new version gets traffic', () => {
     ],
     [
       'if the serving one has crashed, whatever is wrong with it',
-      () => ({ after: good(REFUSED), serving: failWith(new VersionDown('crashed')) }),
+      () => ({ after: good(REFUSED), serving: CRASHED }),
       PASSES,
       /serving version fails: crashed.*warning: prod: policy signed cannot verify/s,
     ],
@@ -261,6 +269,18 @@ describe('the deployment is stopped', () => {
       /error: v2 has crashed/,
     ],
     [
+      'if it crashes as the serving one does, despite --force',
+      () => ({ after: good(), serving: CRASHED, next: CRASHED, isForced: true }),
+      STOPS,
+      /error: crashed/,
+    ],
+    [
+      'by an unsigned workload that an earlier release cannot be asked about',
+      () => ({ after: good(), serving: TOO_OLD, pods: ['signed', 'unsigned'] }),
+      STOPS_EARLY,
+      /denies Pod shop\/unsigned, which the serving version may admit/,
+    ],
+    [
       'by a fault that an earlier release cannot be asked about',
       () => ({ after: good(REFUSED), serving: TOO_OLD }),
       STOPS,
@@ -305,6 +325,24 @@ test('a right that is lost after the traffic has moved fails the command', async
   expect(await deploy({ after, on: { promote } })).toEqual({
     result: '1 deploy promote',
     said: expect.stringMatching(/cannot verify.*The check failed\. Serving now: the new version/s),
+  })
+})
+
+test('a version that another deployment has replaced is not called deployed', async () => {
+  expect(await deploy({ after: good(), servingInTheEnd: 'v3' })).toEqual({
+    result: '2 deploy promote',
+    said: expect.stringMatching(
+      /Serving now: v3; before this deployment it was v1.*does not serve/s,
+    ),
+  })
+})
+
+test('a version that was not built from the files gets no traffic', async () => {
+  const { release } = await createProject(world, [])
+  const { version } = await release('v2', { policies: [audited()] })
+  expect(await deploy({ after: good(), next: version })).toEqual({
+    result: '2 deploy',
+    said: expect.stringContaining('has other policies or clusters than the files'),
   })
 })
 

@@ -217,7 +217,7 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
     const [, name = '', ...rest] = (request.url ?? '').split('?')[0]!.split('/')
     const [cluster, resource] = [clusters[name]!, rest.at(-1)]
     const send = (code: number, body: object, warnings: readonly string[] = []) => {
-      const warning = warnings.map((text) => `299 - ${JSON.stringify(text)}`)
+      const warning = warnings.map((text) => `299 - ${JSON.stringify(text)}`).join(', ')
       response.writeHead(code, { 'content-type': 'application/json', warning })
       response.end(JSON.stringify(body))
     }

@@ -182,7 +182,7 @@ test.each(CASES)(
       lost: [],
     })
     // Nobody is to learn to type --force: a harmless deployment passes, unless it cannot be told to be one.
-    const mustPass = EMERGENCIES.includes(change) || (lost.length === 0 && !isLasting)
-    if (mustPass) expect(code, said).toBe(0)
+    const isHarmless = lost.length === 0 && after.env?.SEAL !== ''
+    if (EMERGENCIES.includes(change) || (isHarmless && !isLasting)) expect(code, said).toBe(0)
   },
 )
