@@ -3,7 +3,6 @@ import {
   listLoginResults,
   TRY_LOGINS_ANNOTATION,
 } from '../../../../admission/dry-run/logins.ts'
-import { DRY_RUN_POD } from '../../../../admission/dry-run/pod.ts'
 import { type FunctionReport, listFunctionReports } from '../../../../admission/dry-run/report.ts'
 import { type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
 import { AdmissionError } from '../../../../errors.ts'
@@ -12,8 +11,6 @@ import { type JsonObject, stringifyJson } from '../../../../json.ts'
 import { matchesLabels } from '../../../../policy/selector.ts'
 import type { HashPort } from '../../../../ports.ts'
 import { explainForbiddenNamespace, type PlatformName } from '../../../webhook/platforms.ts'
-import { explainRefusal, readRefusedStatus } from '../functions/gateway-errors.ts'
-import { formatProblem } from '../problems.ts'
 import {
   explainNoPod,
   generatePods,
@@ -22,8 +19,8 @@ import {
   readUserOnce,
   selectForPods,
 } from './namespaces.ts'
-import { DRY_RUN_IMAGE } from './pod.ts'
 import { generateWithRunningImages, RefusingWebhooks } from './refusing-webhooks.ts'
+import { type DryRun, type DryRunResult, readDryRun } from './result.ts'
 import { groupWebhooks, type WebhookGroup } from './webhook-groups.ts'
 
 /**
@@ -37,27 +34,6 @@ const FIRST_REFUSALS = 5
 
 /** The dry runs that are under way at once when all remaining namespaces are tried. */
 const NAMESPACES_AT_ONCE = 8
-
-/**
- * The text of a refusal by RBAC. Such refusals are quick and are not counted, because a role may
- * allow only a single namespace.
- */
-const NOT_ALLOWED = 'cannot create resource "pods"'
-
-export type DryRunResult =
-  | 'answered'
-  /** No Pod would reach the webhooks. */
-  | 'not-sent'
-  /** The login may create no Pod that would reach them. */
-  | 'not-allowed'
-  /** Something else refused the Pod first. */
-  | 'refused'
-  /** The API server could not call a function, and refused the Pod. */
-  | 'call-failed'
-  /** A function answered, and could not run its policies. */
-  | 'not-evaluated'
-  /** The Pod was admitted, or denied by one of our webhooks, without the functions' warning. */
-  | 'unmarked'
 
 /** The result of the dry-run Pod for one group of webhooks. */
 export interface DryRunOutcome {
@@ -249,53 +225,6 @@ async function tryPods(
     if (result === 'refused' && ++refusals === maxRefusals) break
   }
   return found
-}
-
-const UNTRUSTED =
-  " (the webhooks lack the CA of the endpoint's certificate: name it in webhooks.caFile, and run `countersign sync`)"
-
-function explainFailedCall(refusal = ''): string {
-  if (refusal.includes('signed by unknown authority')) return UNTRUSTED
-  const problem = explainRefusal(readRefusedStatus(refusal))
-  return problem === undefined ? '' : `; ${formatProblem(problem)}`
-}
-
-function readDryRun(
-  { warnings, refusal }: DryRun,
-  group: WebhookGroup,
-  namespace: string,
-): [DryRunResult, string] {
-  // The API server names the webhook only in its message.
-  const unreached = /failed calling webhook "([^"]+)"/.exec(refusal ?? '')?.[1] ?? ''
-  if (group.isOurWebhook(unreached)) {
-    return ['call-failed', `was refused: ${refusal}${explainFailedCall(refusal)}`]
-  }
-  const answers = [...warnings.matchAll(/countersign answered ([0-9a-f]+)(?:: ([^"]*))?/g)].filter(
-    ([, hash = '']) => group.isOwnAnswer(hash),
-  )
-  const problem = answers.map(([, , text]) => text).find(Boolean)
-  if (problem !== undefined) return ['not-evaluated', `was not evaluated: ${problem}`]
-  if (answers.length > 0) return ['answered', 'was answered']
-  if (refusal === undefined)
-    return [
-      'unmarked',
-      'was admitted without an answer from the functions, so the API server cannot reach them and fails open: see its log, or run `countersign doctor`',
-    ]
-  const denier = /admission webhook "([^"]+)" denied the request/.exec(refusal)?.[1]
-  if (group.webhooks.some(({ name }) => name === denier))
-    return ['unmarked', `was denied by functions that are older than this command: ${refusal}`]
-  return [
-    refusal.includes(NOT_ALLOWED) ? 'not-allowed' : 'refused',
-    `was refused before it reached them: ${refusal}; let the Pod ${DRY_RUN_POD}, whose image is ${DRY_RUN_IMAGE}, pass in one namespace that Countersign's webhooks cover, such as ${namespace}`,
-  ]
-}
-
-interface DryRun {
-  /** The `Warning` headers, as one text. */
-  warnings: string
-  /** The Pod as it was admitted. */
-  body?: JsonObject
-  refusal?: string
 }
 
 export async function createAsDryRun(pod: JsonObject, client: KubeClient): Promise<DryRun> {
