@@ -53,25 +53,27 @@ export function testDeploying(getLab: () => Lab): void {
     expect(await listObjects()).not.toContain('-check-')
   })
 
-  test('a wrong key and a typo are named before a Pod is made', FULL_ONLY, async () => {
-    const typo = { validations: [{ expression: 'object.spec.contaners.size() > 0' }] }
-    project.write({ policies: { signed: WRONG_KEY, typo } })
+  test('a wrong key is named before a Pod is made', FULL_ONLY, async () => {
+    project.write({ policies: { signed: WRONG_KEY } })
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(1)
     expect(text).toMatch(/^error: lab: policy signed .*default\/shop-signed/m)
-    expect(text).toMatch(/^error: lab: policy typo .*contaners/m)
     expect(text).not.toContain('checking the new version in Pod')
   })
 
-  test('a wrong password and a key that may not be read are named, and nothing changes', async () => {
+  test('a wrong password, a key that may not be read and a typo are named, and nothing changes', async () => {
     const before = await listObjects()
     project.write({
       secrets: { PASSWORD: 'mistyped' },
-      policies: { vault: UNREADABLE_KEY },
+      policies: {
+        vault: UNREADABLE_KEY,
+        typo: { validations: [{ expression: 'object.spec.contaners.size() > 0' }] },
+      },
     })
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(1)
     for (const line of [
+      /^error: lab: policy typo .*contaners/m,
       /^error: lab: policy private cannot verify .* cannot read from 127.0.0.1:5002/m,
       /^error: lab: policy vault cannot verify, .* cannot use the key of attestor team/m,
       /still holds until a deployment succeeds:\n.*attestor team in policy vault/,
