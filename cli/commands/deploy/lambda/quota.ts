@@ -60,23 +60,23 @@ export async function checkQuota(
   if (available >= needed) return
   const left = available < quota ? `, of which ${available} are unreserved` : ''
   const account = `this AWS account may run ${quota} Lambda executions at once in ${region}${left}`
-  const raise = `  Ask Service Quotas to raise Lambda's "Concurrent executions" to at least ${quota - available + needed}. Until then:`
+  const raise = `Ask Service Quotas to raise Lambda's "Concurrent executions" to at least ${quota - available + needed}.`
   const reserveNone = RESERVE_NONE[target](names)
   const failOpen =
-    '  - Set `webhooks.forceIgnore: true` for each cluster. A throttled call then admits the Pod unchecked.'
+    '`webhooks.forceIgnore: true` for each cluster. A throttled call then admits the Pod unchecked.'
   if (reserved) {
     const why = `nothing was deployed, because the functions would reserve ${reserved} executions, but ${account}, and Lambda keeps ${ALWAYS_UNRESERVED} unreserved.`
-    throw new CommandError([why, raise, `  - Reserve none: ${reserveNone}.`, failOpen].join('\n'))
+    throw new CommandError(`${why} ${raise} Until then, ${reserveNone}, and set ${failOpen}`)
   }
   const lines = [
     `warning: ${account}. Above the limit, Lambda answers 429, and clusters refuse Pods.`,
-    raise,
+    `  ${raise} Until then:`,
     ...(reserved === undefined
       ? [
           `  - Reserving the default of ${DEFAULT_RESERVED} for each function fails, so ${reserveNone}.`,
         ]
       : []),
-    failOpen,
+    `  - Set ${failOpen}`,
   ]
   io.err(`${lines.join('\n')}\n`)
 }
