@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { REGIONS_WITHOUT_FUNCTION_URLS } from '#cli/commands/init/options.ts'
+import { UNCHECKED_FILE } from '#cli/common/build/requirements/types.ts'
 import { linkDependencies } from '#test/fakes/install.ts'
 import {
   type CreateOnly,
@@ -66,14 +67,9 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
     files.push(`${folder}/${file}`)
     return readTemplate(`${folder}/${file}`)
   }
-  const pack = async (to: string, parameters = '', more: string[] = []) => {
-    await succeeds(tool('osls'), [
-      'package',
-      '--package',
-      `out/${to}`,
-      ...flags(parameters),
-      ...more,
-    ])
+  const pack = async (to: string, parameters = '', more: string[] = [], env = {}) => {
+    const args = ['package', '--package', `out/${to}`, ...flags(parameters), ...more]
+    await succeeds(tool('osls'), args, env)
     return read(`out/${to}/cloudformation-template-update-stack.json`)
   }
   const synthesize = async (to: string, settings: object) => {
@@ -239,6 +235,11 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
       const withReference = async () =>
         version(await pack('reference', '', ['-c', 'references.yml']))
       expect(await withReference()).not.toEqual(await withReference())
+      // Both runs of one `countersign deploy` get the same time.
+      const env = { COUNTERSIGN_PACKAGED_AT: '2026-01-01T00:00:00.000Z' }
+      const timed = await pack('timed', '', ['-c', 'references.yml'], env)
+      const { Variables } = timed.Resources.MutateLambdaFunction!.Properties.Environment
+      expect(Variables).toMatchObject(env)
       await writeFile(`${folder}/dist/lambda/mutate/index.mjs`, 'export const handler = 1')
       expect(version(await pack('edited'))).not.toEqual(version(templates.first))
     },
@@ -321,11 +322,15 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
     SLOW,
   )
 
-  /** Starts a CloudFormation that has this stack, or none, and an STS. */
-  function serveStack(deployed: Template | undefined) {
+  /** Starts a CloudFormation that has this stack, or none, and what else osls calls before an update. */
+  function serveStack(deployed: Template | undefined, FunctionVersion = '3') {
     const escaped = JSON.stringify(deployed)?.replaceAll('&', '&amp;').replaceAll('<', '&lt;')
     const results: Record<string, string | undefined> = {
       GetCallerIdentity: '<Account>111122223333</Account><Arn>arn:aws:iam::111122223333:root</Arn>',
+      DescribeStacks: deployed && '<Stacks><member><StackName>a</StackName></member></Stacks>',
+      DescribeStackResource:
+        '<StackResourceDetail><PhysicalResourceId>bucket</PhysicalResourceId></StackResourceDetail>',
+      ValidateTemplate: '',
       GetTemplate: `<TemplateBody>${escaped}</TemplateBody>`,
       ListStackResources:
         deployed && `<StackResourceSummaries>${list(deployed).join('')}</StackResourceSummaries>`,
@@ -334,6 +339,19 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
     return listen(
       createServer(async (request, response) => {
         const [, action = ''] = /Action=(\w+)/.exec((await request.toArray()).join('')) ?? []
+        if (request.url?.includes('/aliases/'))
+          return response.end(JSON.stringify({ FunctionVersion }))
+        if (request.url?.includes('/functions/')) return response.writeHead(404).end('{}')
+        if (request.url?.startsWith('/bucket'))
+          return response
+            .setHeader('x-amz-bucket-region', 'eu-west-1')
+            .end(request.method === 'GET' ? '<ListBucketResult/>' : '')
+        if (action.endsWith('ChangeSet'))
+          return response
+            .writeHead(400)
+            .end(
+              `<ErrorResponse><Error><Code>AccessDenied</Code><Message>${GOES_ON}</Message></Error></ErrorResponse>`,
+            )
         if (results[action] === undefined)
           return response
             .writeHead(400)
@@ -410,6 +428,38 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
       for (const id of ['ControllerLambdaFunction', 'ControllerRole'])
         expect(Resources[id]).toEqual(deployed.Resources[id])
       expect(await cfnLint([`${folder}/${file}`])).toEqual({ code: 0, text: '' })
+    },
+    SLOW,
+  )
+
+  test.each([
+    ['goes on while the alias is where countersign deploy found it', '3', GOES_ON],
+    ['moves no alias back past another deployment', '5', 'traffic to countersign-prod-mutate:5'],
+  ])(
+    'the second run of osls gives the aliases the checked versions, and %s',
+    async (_, version, expected) => {
+      const env = {
+        ...(await serveStack(templates.first, version)),
+        COUNTERSIGN_SERVING_VERSIONS: '{"mutate":"3","validate":"3"}',
+        COUNTERSIGN_CHECKED_VERSIONS: '{"mutate":"4","validate":"4"}',
+      }
+      const { text } = await run(tool('osls'), ['deploy'], { cwd: folder, env })
+      expect(text).toContain(expected)
+      const file = `${folder}/.serverless/cloudformation-template-update-stack.json`
+      const template = await readTemplate(file)
+      expect(aliasOf(template).FunctionVersion).toBe('4')
+      expect(template.Resources).not.toHaveProperty('MutateServingPolicy')
+    },
+    SLOW,
+  )
+
+  test(
+    'a plain osls deploy refuses the build of a stopped deployment',
+    async () => {
+      const file = `${folder}/dist/${UNCHECKED_FILE}`
+      await writeFile(file, '')
+      onTestFinished(() => rm(file))
+      expect(await deploy(templates.first, [])).toContain('has not passed the check')
     },
     SLOW,
   )
