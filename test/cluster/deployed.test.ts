@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs'
+import { chmodSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeAll, describe, expect, test } from 'vitest'
@@ -326,7 +326,16 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         await shop.create(pod(inEcr(released().tag), { name: 'ecr' }))
       })
 
-      test('names a wrong password, a forbidden key, a wrong key and a typo, and moves no alias', async () => {
+      test('names a wrong key before it applies anything', async () => {
+        write('signed/mistakes.yaml', stringify(stage.policy('wrong-key')))
+        write('countersign.yaml', stringify({ ...config, policyBundle: undefined }))
+        const { code, stderr } = await deploy()
+        expect(stderr).toMatch(/^error: .*policy wrong-key denies .*shop\/local/m)
+        expect(stderr).toMatch(/Nothing was deployed. Serving now: .*mutate:1, .*validate:1\)/)
+        expect(code).toBe(1)
+      })
+
+      test('names a wrong password, a forbidden key and a typo, and moves no alias', async () => {
         // The new role has no right on ECR and the bundle, which the serving version needs.
         const login = { host: ECR, usernameEnv: 'MIRROR_USER', passwordEnv: 'MIRROR_PASSWORD' }
         const registries = {
@@ -338,12 +347,9 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         const narrowed = `permission_resources = { signing-keys = ["${key.KeyMetadata.Arn}"] }`
         write('main.tf', MAIN.replace('front_door', `${narrowed}\n$&`))
         const local = { matchImageReferences: [{ glob: `${stage.registry.host}/*` }] }
+        const attestors = trusting({ kms: 'awskms:///alias/later' })
         const mistakes = [
-          signedPolicy('forbidden', {
-            ...local,
-            attestors: trusting({ kms: 'awskms:///alias/later' }),
-          }),
-          stage.policy('wrong-key'),
+          signedPolicy('forbidden', { ...local, attestors }),
           stage.policy('typo', {
             validations: [{ expression: 'object.spec.contaners.size() > 0' }],
           }),
@@ -357,7 +363,6 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
             ),
             expect.stringMatching(`policy signed cannot verify Pod shop/ecr.* read from ${ECR}`),
             expect.stringMatching(/policy typo ends in an error .*contaners/),
-            expect.stringMatching(/policy wrong-key denies the running Pod shop\/local/),
           ])
           expect(stderr).toMatch(/Serving now: the previous version .*mutate:1, .*validate:1\)/)
           expect(stderr).toMatch(/still holds .*\n {2}the key of policy bundles/)
@@ -370,7 +375,24 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
           '1',
           '1',
         ])
-        expect(existsSync(`${project.folder}/dist/terraform/serving.json`)).toBe(true)
+        const { stdout } = succeeded(await project.tofu('plan', '-concise', '-parallelism=40'))
+        expect(stdout, 'a plain apply would change nothing').toContain('No changes.')
+      })
+
+      test('a held build moves no alias back past another deployment', FULL_ONLY, async () => {
+        const move = (FunctionVersion: string) =>
+          account.send('lambda', '/2015-03-31/functions/countersign-prod-mutate/aliases/live', {
+            method: 'PUT',
+            headers: { 'content-type': 'application/json' },
+            body: JSON.stringify({ FunctionVersion }),
+          })
+        await move('2')
+        const { code, stderr } = await project.tofu('apply', '-auto-approve', '-parallelism=40')
+        expect([code, await readAlias('mutate')]).toEqual([1, '2'])
+        expect(stderr).toMatch(
+          /Another deployment has given the traffic to\s+countersign-prod-mutate:2/,
+        )
+        await move('1')
       })
 
       test(
