@@ -26,6 +26,8 @@ export interface Files {
   rights?: string[]
   config?: object
   cluster?: object
+  /** Runs whenever the published build is invoked. */
+  onInvoke?: () => void
 }
 
 let world: World
@@ -54,13 +56,14 @@ export async function openAccount(target: Target) {
     return {
       folder,
       write: project.write,
-      async edit(id: string, { key = 'release', rights = [], ...files }: Files = {}) {
+      async edit(id: string, { key = 'release', rights = [], onInvoke, ...files }: Files = {}) {
         const policies = [policyText(world.keys, { attestors: [key] })]
         const { version } = await project.release(id, { policies, ...files })
-        const invoke: FakeBuild['invoke'] = async (_, { countersign: question, cluster, pod }) =>
-          question === 'trusted'
-            ? (await version.describe())[0]
-            : version.send({ name: `${cluster}` }, pod as JsonObject)
+        const invoke: FakeBuild['invoke'] = async (_, { countersign: question, cluster, pod }) => {
+          onInvoke?.()
+          if (question === 'trusted') return (await version.describe())[0]
+          return version.send({ name: `${cluster}` }, pod as JsonObject)
+        }
         builds.set(folder, { id, rights, invoke })
       },
       async deploy(args: readonly string[] = [], io: Partial<Io> = {}) {

@@ -98,6 +98,7 @@ describe.each(['terraform', 'aws'] as const)('what serves was checked, on %s', (
 
   test.each<[string, Files, object | undefined]>([
     ['fails its check', { key: 'other' }, undefined],
+    ['cannot invoke the new version', {}, { action: 'Invoke', version: '2' }],
     ['cannot invoke the serving version', {}, { action: 'Invoke' }],
     ['cannot even read the aliases', {}, { action: 'GetAlias' }],
   ])('after a deployment that %s, a plain apply moves nothing', async (_, files, refused) => {
@@ -123,13 +124,13 @@ describe.each(['terraform', 'aws'] as const)('what serves was checked, on %s', (
     expect([seen, project.applyPlainly()]).toEqual([['old old'], true])
   })
 
-  test.each([
-    ['passes', {}, ['old old', 'new new']],
-    ['fails', { key: 'other' } as Files, ['old old']],
-  ])('Ctrl-C at each step of a deployment whose check %s', async (_, files, allowed) => {
+  test('Ctrl-C at each step leaves both aliases on one checked version', async () => {
+    const { project, account, lambda, listServing } = await openDeployed(target, {}, OLD_KEY)
     const seen = new Set<string>()
     for (let last = 1, isInterrupted = true; isInterrupted; last++) {
-      const { project, account, lambda, listServing } = await openDeployed(target, files, OLD_KEY)
+      lambda.versions.length = 1
+      for (const kind of KINDS) lambda.moveAlias(kind, '1')
+      account.tools.statements = [{ Action: 'old key' }]
       const stop = new AbortController()
       const steps = new Set<string>()
       const reach = (step: string): undefined => {
@@ -140,13 +141,13 @@ describe.each(['terraform', 'aws'] as const)('what serves was checked, on %s', (
       lambda.beforeCall = ({ action, kind }) => reach(action + (/Update/.test(action) ? kind : ''))
       const { code, serving, said } = await project.deploy([], { signal: stop.signal })
       isInterrupted = stop.signal.aborted
-      expect(said).not.toContain('before the deadline')
+      expect(said).not.toMatch(/before the deadline|Serving now: unknown/)
       if (code === 0) expect(serving).toBe('new new')
       project.applyPlainly()
       expect(listServing(), `after ${[...steps][last - 1]}`).toBe(serving)
       seen.add(serving)
     }
-    expect([...seen]).toEqual(allowed)
+    expect([...seen]).toEqual(['old old', 'new new'])
   })
 
   test('a build that replaces dist/ during the check gets no traffic', async () => {
@@ -199,13 +200,13 @@ test.each([
   expect(await project.deploy()).toMatchObject({ code })
 })
 
-describe('Terraform, when a stopped deployment from another folder has published a version', () => {
+describe('Terraform, when an interrupted deployment from another folder has published a version', () => {
   async function prepare() {
     const opened = await openDeployed('terraform', { rights: ['new key'] }, OLD_KEY)
     const other = await opened.checkOut()
-    const outcomes = { key: { secrets: [{ id: 'a', env: 'UNSET' }] } }
-    await other.edit('theirs', { config: { outcomes }, rights: ['their key'] })
-    const deployOther = once(async () => expect(await other.deploy()).toMatchObject({ code: 1 }))
+    const stop = new AbortController()
+    await other.edit('theirs', { rights: ['their key'], onInvoke: () => stop.abort() })
+    const deployOther = once(() => other.deploy([], { signal: stop.signal }))
     return { ...opened, deployOther }
   }
 
