@@ -69,11 +69,14 @@ describe.each(['terraform', 'aws'] as const)('deploy --target %s', (target) => {
   test.each([
     ['stop', { code: 2, serving: 'old old', said: says('gets traffic before it can be checked') }],
     ['warn', { code: 0, serving: 'new new' }],
-  ])('takes a saved plan or package only without a gate: %s', async (deployCheck, expected) => {
-    const { project } = await openDeployed(target, { config: { deployCheck } })
-    const args = target === 'aws' ? ['--package', 'out'] : ['-var', 'a=b', 'saved.tfplan']
-    expect(await project.deploy(args)).toMatchObject(expected)
-  })
+  ])(
+    'takes a saved plan or package only without deployCheck: stop: %s',
+    async (deployCheck, expected) => {
+      const { project } = await openDeployed(target, { config: { deployCheck } })
+      const args = target === 'aws' ? ['--package', 'out'] : ['-var', 'a=b', 'saved.tfplan']
+      expect(await project.deploy(args)).toMatchObject(expected)
+    },
+  )
 
   test('does not hold its own reservations against the quota', async () => {
     const { project, lambda } = await openDeployed(target)
@@ -229,7 +232,7 @@ describe('osls', () => {
     ])
   })
 
-  test('packages one time in both runs, and gets --force only without a gate', async () => {
+  test('packages one time in both runs, and gets --force only without deployCheck: stop', async () => {
     const { project, account } = await openDeployed('aws')
     await project.deploy()
     const runs = () => account.toolCalls.filter(({ command }) => command === 'osls deploy')

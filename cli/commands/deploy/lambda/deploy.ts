@@ -12,14 +12,14 @@ export function deployToLambda<Listed extends LambdaFunction>(
   template: LambdaTemplate<Listed>,
   buildEnv: Record<string, string> = {},
 ): Promise<Deployed> {
-  const isGated = job.config.deployCheck === 'stop'
+  const mustPassCheck = job.config.deployCheck === 'stop'
   return withFolderLock(job.folder, async () => {
     await job.tools.build(buildEnv)
     const rollout = new LambdaRollout(job, template)
     try {
       await template.prepare?.()
       // The repeat builds anew, from files that may have changed, and clusters may call already.
-      await deployChecked(isGated ? { ...job, isRepeat: false } : job, rollout)
+      await deployChecked(mustPassCheck ? { ...job, isRepeat: false } : job, rollout)
     } catch (thrown) {
       await rollout.discard()
       if (rollout.bypass !== undefined) job.io.err(`error: ${rollout.bypass}\n`)
@@ -28,7 +28,7 @@ export function deployToLambda<Listed extends LambdaFunction>(
     }
     const endpoint = await template.readEndpoint()
     if (rollout.bypass === undefined) return { endpoint }
-    if (isGated) throw new CommandError(rollout.bypass)
+    if (mustPassCheck) throw new CommandError(rollout.bypass)
     job.io.err(`warning: ${rollout.bypass}\n`)
     return { endpoint }
   })

@@ -33,7 +33,7 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
   readonly #job: Job
   readonly #template: LambdaTemplate<Listed>
   readonly #api: LambdaApi
-  readonly #isGated: boolean
+  readonly #mustPassCheck: boolean
   /** The functions as the tool has last listed them. */
   #functions: Listed[] | undefined
   #serving: AtVersion<Listed>[] | undefined
@@ -45,14 +45,14 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     this.#job = job
     this.#template = template
     this.#api = new LambdaApi(job.io, template.profile)
-    this.#isGated = job.config.deployCheck === 'stop'
-    this.#build = this.#isGated ? 'open' : 'settled'
+    this.#mustPassCheck = job.config.deployCheck === 'stop'
+    this.#build = this.#mustPassCheck ? 'open' : 'settled'
   }
 
   async findServing(): Promise<Version | undefined> {
     this.#functions = await this.#template.listFunctions()
     let routes = await readAliases(this.#api, this.#functions)
-    if (this.#isGated) {
+    if (this.#mustPassCheck) {
       // A deployment can compare itself with one version only, and keep only one serving.
       refuseSplitCalls(routes)
       routes = await waitForAliases(this.#job.io, this.#api, this.#functions)
@@ -73,7 +73,8 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
 
   async deploy(keepsServing: boolean): Promise<void> {
     await checkQuota(this.#job, this.#template, this.#functions)
-    const serving = this.#isGated && this.#serving ? await this.#confirmServing(this.#serving) : []
+    const serving =
+      this.#mustPassCheck && this.#serving ? await this.#confirmServing(this.#serving) : []
     const hasAliases = serving.every(({ alias }) => alias !== undefined)
     if (keepsServing && !hasAliases) {
       this.#job.io.err(
