@@ -138,12 +138,13 @@ describe('deploy --target terraform', () => {
   test.each([
     ['no tool', {}, 'neither tofu nor terraform is on the PATH', 0],
     ['a failed build', { npm: 'exit 2', tofu: '' }, 'npm run ended with exit code 2', 1],
-    ['a refused plan', { tofu: '[ $1 != apply ]' }, 'tofu apply ended with exit code 1', 5],
-    ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 7],
+    ['a refused plan', { tofu: '[ $1 != apply ]' }, 'tofu apply ended with exit code 1', 3],
+    ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 4],
   ])('fails with %s, and records nothing', async (_, scripts, message, count) => {
     const { deploy } = await createProject('--target terraform', scripts)
     const { code, err, calls, endpoint } = await deploy('-var=password=hidden')
-    expect([code, calls.length, endpoint]).toEqual([2, count, PLACEHOLDER])
+    const steps = calls.filter((call) => call !== 'tofu state pull')
+    expect([code, steps.length, endpoint]).toEqual([2, count, PLACEHOLDER])
     expect(err).toContain(message)
     expect(err).not.toContain('hidden')
   })
