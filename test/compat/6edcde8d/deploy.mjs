@@ -18,6 +18,7 @@ import {
 import { cluster, listWorkloads } from './setup.mjs'
 
 const PROJECT = path.join(work, 'deployed')
+const MOVED = path.join(PROJECT, 'moved')
 const ARN = 'arn:aws:lambda:eu-central-1:111122223333:function:countersign-prod-validate'
 
 /** By name: the config's `deployCheck`, and the flags of deploy. */
@@ -47,13 +48,13 @@ const STATE = {
   ],
 }
 
-/** The stand-in for tofu keeps a copy of the file that tells the module to leave the aliases. */
+/** The stand-in for tofu keeps a copy of the file that tells the module to leave the aliases, or moves them. */
 const TOOLS = {
   npm: '',
   tofu: `case "$1" in
     state) echo '${JSON.stringify(STATE)}' ;;
     output) echo '{}' ;;
-    apply) cp dist/terraform/serving.json kept.json || true ;;
+    apply) cp dist/terraform/serving.json kept.json || touch moved ;;
   esac`,
 }
 
@@ -83,7 +84,8 @@ async function startLambda(versions) {
     const body = JSON.parse(String(await readBody(request)) || '{}')
     const [, version] = /:(\d)\/invocations$/.exec(decodeURIComponent(request.url)) ?? []
     if (request.method === 'PUT') lambda.alias = body.FunctionVersion
-    const answer = version ? await versions[version](body) : { FunctionVersion: lambda.alias }
+    const FunctionVersion = existsSync(MOVED) ? '2' : lambda.alias
+    const answer = version ? await versions[version](body) : { FunctionVersion }
     response.end(JSON.stringify(answer))
   })
   lambda.port = await listen(server)
@@ -116,22 +118,26 @@ export async function checkDeploy() {
     AWS_ENDPOINT_URL: `http://127.0.0.1:${lambda.port}`,
     KUBECONFIG: path.join(work, 'prod.kubeconfig'),
   }
-  const kept = path.join(PROJECT, 'kept.json')
+  // A deployment that is stopped before its apply leaves the file for any later one.
+  const keptFiles = ['kept.json', 'dist/terraform/serving.json'].map((name) =>
+    path.join(PROJECT, name),
+  )
   for (const [name, [key, flags]] of Object.entries(DEPLOYMENTS)) {
     await check(`deployCheck: ${name}`, async () => {
       lambda.alias = '1'
-      rmSync(kept, { force: true })
+      for (const file of [...keptFiles, MOVED]) rmSync(file, { force: true })
       writeFileSync(
         path.join(PROJECT, 'countersign.yaml'),
         config.replace('deployCheck: stop', key),
       )
       const line = 'deploy --config deployed/countersign.yaml --target terraform'
       const { code, err } = await countersign([...words(line), ...flags], { env })
+      const kept = keptFiles.find(existsSync)
       const result = {
         code,
         namesWorkload: err.includes('shop/web'),
         // Without this file, Terraform moves the alias, and else deploy has to.
-        kept: existsSync(kept) && JSON.parse(read(kept)),
+        kept: kept !== undefined && JSON.parse(read(kept)),
         isMovedByDeploy: lambda.alias === '2',
       }
       return compareRecorded('deploy', name, result, findChanged)
