@@ -3,7 +3,7 @@ import { refuseInterrupted } from '#cli/common/errors.ts'
 import { createAuditPorts } from '#cli/common/local/audit-ports.ts'
 import { openWhatIf } from '#functions/fleet/audit.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { toAdmissionError } from '#shared/errors.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import { once } from '#shared/lazy.ts'
 import { matchesPodCreation } from '#shared/policy/match.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '#shared/policy/types.ts'
@@ -14,7 +14,7 @@ import { listNeeds } from '#shared/tools/fleet/needs.ts'
 import type { Job } from '../job.ts'
 import type { ReadCluster } from './clusters.ts'
 
-/** Returns the function that runs the what-if of the new files in a cluster, once. It never rejects. */
+/** Returns the function that runs the what-if of the new files in a cluster, once. */
 export function createWhatIf({ io }: Job, deployment: Deployment) {
   const needed = new Set(deployment.policies.filter(canStopPods).map(policyId))
   const policies = deployment.policies.filter((each) => needed.has(policyId(each)))
@@ -35,7 +35,9 @@ export function createWhatIf({ io }: Job, deployment: Deployment) {
     try {
       return await (await open())({ cluster, connect: async () => client })
     } catch (thrown) {
-      return { pods: [], gaps: [toAdmissionError(thrown, 'listing its workloads').message] }
+      // A bug is not an unread cluster, which `--force` would accept.
+      if (!(thrown instanceof AdmissionError)) throw thrown
+      return { pods: [], gaps: [thrown.message] }
     }
   }
   return async (read: ReadCluster): Promise<NewPods> => {
