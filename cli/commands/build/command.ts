@@ -91,7 +91,10 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
     bundles: bundles.map((bundle) => ({ ...bundle, entry: path.relative('', bundle.entry) })),
     ...(options.budgets ? { cel } : {}),
   }
-  print(io, options.output, data, () => text(io, data) + describeRolloutOrder(deployment))
+  // A checked deployment reads the applied webhooks, and says itself which step comes first.
+  const isChecked = io.env[DEPLOYING_VARIABLE] && deployment.config.deployCheck === 'stop'
+  const order = isChecked ? '' : describeRolloutOrder(deployment)
+  print(io, options.output, data, () => text(io, data) + order)
   return options.budgets && [...bundles, ...cel].some(({ over }) => over.length > 0) ? 1 : 0
 }
 
