@@ -34,7 +34,7 @@ export async function openTerraform(world: World, terminal: Terminal): Promise<T
     async deploy(command) {
       expect(await terminal.run(command)).toMatch(/Serving now: the new version.*Deployed\./s)
       for (const { function_url } of listDeployed(project, 'aws_lambda_function_url'))
-        world.hosts.set(new URL(function_url).host, Number(new URL(functions.url).port))
+        world.route(function_url)
     },
     post: (route) => call(functions.get('validate').url + route, {}, {}),
     async runController(cluster) {

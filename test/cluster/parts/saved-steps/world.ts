@@ -1,17 +1,9 @@
 import { readFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import { connect } from 'node:net'
 import path from 'node:path'
-import { pipeline } from 'node:stream'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { closeServer, listenLocally } from '#cli/http/loopback.ts'
-import { ACCOUNT, openAccount, REGION } from '../aws/account.ts'
-import { runLambdas } from '../aws/lambda.ts'
-import { ECR, startAwsProxy } from '../aws/proxy.ts'
+import { startCloud } from '../aws/cloud.ts'
 import { type ControlPlane, startApiServer, startControlPlane } from '../control-plane.ts'
-import { startFunctions } from '../functions.ts'
 import { startRegistry } from '../registry.ts'
-import { startTofu } from '../terraform.ts'
 import { Workspace } from '../workspace.ts'
 
 export type World = Awaited<ReturnType<typeof startWorld>>
@@ -22,38 +14,15 @@ export interface Cluster extends ControlPlane {
   kubeconfig: string
 }
 
-/**
- * What a new user has: three clusters, an AWS account and ECR. The hosts of ECR and of Function URLs
- * keep their names and have trusted certificates, so a config needs no key that only a test would set.
- */
+/** What a new user has: three clusters, an AWS account and ECR. */
 export async function startWorld(workspace: Workspace) {
-  const [registry, tofu] = await Promise.all([startRegistry(workspace), startTofu(workspace)])
-  const account = openAccount(workspace, tofu.moto)
-  const aws = await startAwsProxy(workspace, account, registry.host)
-  // The user calls moto directly, and this is the password that moto gives out for ECR.
-  aws.assumeRole(`${ACCOUNT}-auth-token`, [{ Effect: 'Allow', Action: 'ecr:*', Resource: '*' }])
-  const tls = await createDevCertificates({ hosts: [`*.lambda-url.${REGION}.on.aws`] })
-  const functions = await startFunctions(workspace, tls)
-  const hosts = new Map([[ECR, aws.ecr.port]])
-  const roots = workspace.write('roots.pem', tls.ca + aws.ecr.ca)
-  const network = {
-    HTTPS_PROXY: await startTunnels(workspace, hosts),
-    NO_PROXY: '127.0.0.1',
-    SSL_CERT_FILE: roots,
-    NODE_EXTRA_CA_CERTS: roots,
-  }
-
-  const lambda = await runLambdas(workspace, {
-    account,
-    proxy: aws,
-    functions,
-    settings: { env: { ...network, NODE_OPTIONS: '' }, frontDoor: 'function-url' },
-  })
+  const registry = await startRegistry(workspace)
+  const cloud = await startCloud(workspace, registry.host)
 
   async function startCluster(name: string, start: typeof startApiServer): Promise<Cluster> {
     const own = new Workspace()
     workspace.onClose(() => own.close())
-    Object.assign(own.env, network)
+    Object.assign(own.env, cloud.network)
     const plane = await start(own, await createDevCertificates({ hosts: ['127.0.0.1'] }), [])
     // A Pod needs this account, which only a controller would create.
     await plane.send('POST', '/api/v1/namespaces/default/serviceaccounts', {
@@ -73,36 +42,5 @@ export async function startWorld(workspace: Workspace) {
     // The tokens of `clusters add --with` come from a controller.
     startCluster('staging', startControlPlane),
   ])
-  return {
-    workspace,
-    registry,
-    tofu,
-    account,
-    aws,
-    lambda,
-    functions,
-    hosts,
-    network,
-    eu,
-    us,
-    staging,
-  }
-}
-
-/** Starts an HTTPS proxy that leads each of these hosts to a local port, and refuses all others. */
-async function startTunnels(
-  workspace: Workspace,
-  hosts: ReadonlyMap<string, number>,
-): Promise<string> {
-  const server = createServer().on('connect', ({ url = '' }, client) => {
-    const port = hosts.get(url.replace(/:443$/, ''))
-    if (port === undefined) {
-      client.destroy()
-      return
-    }
-    client.write('HTTP/1.1 200 OK\r\n\r\n')
-    pipeline(client, connect(port, '127.0.0.1'), client, () => client.destroy())
-  })
-  workspace.onClose(() => closeServer(server))
-  return `http://127.0.0.1:${await listenLocally(server)}`
+  return { ...cloud, workspace, registry, eu, us, staging }
 }
