@@ -1,14 +1,18 @@
 import { beforeAll, describe, test } from 'vitest'
 import { describeVariants } from '#test/runner/variants.ts'
+import { type Cloud, startCloud } from './parts/aws/cloud.ts'
+import type { Outside } from './parts/outside.ts'
 import { isMissing } from './parts/programs.ts'
 import { checkInvariants } from './parts/story/invariants.ts'
 import * as arriving from './parts/story/steps/arriving.ts'
+import * as incidents from './parts/story/steps/incidents.ts'
 import * as keys from './parts/story/steps/keys.ts'
 import * as leaving from './parts/story/steps/leaving.ts'
 import * as pinned from './parts/story/steps/pinned.ts'
 import * as releasing from './parts/story/steps/releasing.ts'
-import { type Pin, Story } from './parts/story/story.ts'
+import { type Pin, Story, type Variant } from './parts/story/story.ts'
 import { describeCluster, stage } from './parts/suite.ts'
+import { LACKS_TERRAFORM } from './parts/terraform.ts'
 
 /** A step that names a way of pinning is taken only under that one. */
 type Step = [name: string, take: (story: Story) => Promise<void>, only?: Pin]
@@ -27,31 +31,50 @@ const STEPS: Step[] = [
   ['each tool restarts its workloads', releasing.restart],
   ['each tool rolls back to the first build', releasing.rollBack],
   ['the mesh is upgraded', releasing.upgradeMesh],
-  ['the older key is retired', keys.rotateKey],
-  ['a policy denies too much, as the what-if has foretold', leaving.denyTooMuch],
-  ['going back to Audit brings the refused Pods back', leaving.goBackToAudit],
+  ['deploy keeps the older key while old or idle workloads need it', keys.removeKeyTooEarly],
+  ['the older key is retired as the guide says, without --force', keys.rotateKey],
+  ['an exception is deployed while the registry is down', incidents.exemptDuringOutage],
+  ['a policy denies too much, as deploy has foretold before --force', incidents.denyTooMuch],
+  ['going back to Audit brings the refused Pods back', incidents.goBackToAudit],
+  ['the runbook goes back to the last good policies', incidents.goBackToGood, 'workloads'],
   ['Countersign leaves, and the cluster goes on without it', leaving.leave],
 ]
 
-describe.skipIf(['helm', 'helm3', 'tofu'].some(isMissing))('the story of one cluster', () => {
-  describeVariants<{ pin: Pin }>([{ pin: 'pods' }, { pin: 'workloads' }])(
-    'with pin: $pin',
-    ({ pin }) => {
-      describeCluster('step by step', () => {
-        let story: Story
-        let unfinished: string | undefined
-        beforeAll(async () => {
-          story = await Story.open(stage, pin)
-        })
+const LACKS_PROGRAMS = LACKS_TERRAFORM || ['helm', 'helm3'].some(isMissing)
 
-        test.each(STEPS.filter(([, , only = pin]) => only === pin))('%s', async (name, take) => {
-          if (unfinished !== undefined) throw new Error(`the story has ended at "${unfinished}"`)
-          unfinished = name
-          await take(story)
-          await checkInvariants(story)
-          unfinished = undefined
-        })
-      })
-    },
-  )
+function tellStory(variant: Variant): void {
+  const { pin } = variant
+  let cloud: Cloud
+  let story: Story
+  let unfinished: string | undefined
+
+  /** The API server and the user's commands reach the Function URLs, and the commands reach moto. */
+  async function openAccount({ workspace, registry }: Outside): Promise<string[]> {
+    cloud = await startCloud(workspace, registry.host)
+    Object.assign(workspace.env, cloud.network, { AWS_ENDPOINT_URL: cloud.tofu.moto })
+    return []
+  }
+
+  function takeSteps(): void {
+    beforeAll(async () => {
+      story = await Story.open(stage, cloud, variant)
+    })
+
+    test.each(STEPS.filter(([, , only = pin]) => only === pin))('%s', async (name, take) => {
+      if (unfinished !== undefined) throw new Error(`the story has ended at "${unfinished}"`)
+      unfinished = name
+      await take(story)
+      await checkInvariants(story)
+      unfinished = undefined
+    })
+  }
+
+  describeCluster('step by step', takeSteps, openAccount)
+}
+
+describe.skipIf(LACKS_PROGRAMS)('the story of one cluster', () => {
+  describeVariants<Variant>([
+    { pin: 'pods', uploads: true },
+    { pin: 'workloads', uploads: false },
+  ])('with pin: $pin', tellStory)
 })

@@ -43,6 +43,12 @@ export type Outage = Readonly<
   Record<string, 'down' | 'slow' | 'unrouted' | '0.3.0' | '0.2.0' | 403 | 429>
 >
 
+/** What a function was started with. */
+export interface Deployed {
+  folder: string
+  settings: Partial<LambdaOptions>
+}
+
 export type Functions = Awaited<ReturnType<typeof startFunctions>>
 
 /** A TLS endpoint that leads to built bundles in the Lambda emulator, and notes what passes. */
@@ -53,6 +59,7 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
   }
   const calls: Call[] = []
   const lambdas = new Map<string, Lambda>()
+  const deployed = new Map<string, Deployed>()
   let outage: Outage = {}
 
   async function forward(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
@@ -124,8 +131,12 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
         })
         workspace.onClose(lambda.close)
         lambdas.set(phase, lambda)
+        deployed.set(phase, { folder, settings: { ...settings[phase] } })
       }
     },
+
+    /** By function: what it was last started with. */
+    listDeployed: (): ReadonlyMap<string, Deployed> => new Map(deployed),
 
     /** The function of this name that was deployed last. */
     get: (name: string) => lambdas.get(name)!,

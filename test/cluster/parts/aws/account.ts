@@ -20,12 +20,14 @@ export type Account = ReturnType<typeof openAccount>
 
 /** The account in moto, as its administrator reads and changes it. */
 export function openAccount(workspace: Workspace, moto: string) {
+  // moto finds the service and the region in the credential's scope, and checks no signature.
+  const authorize = (service: string) =>
+    `AWS4-HMAC-SHA256 Credential=test/20260101/${REGION}/${service}/aws4_request, SignedHeaders=host, Signature=0`
+
   async function send(service: string, target: string, init: RequestInit = {}): Promise<string> {
-    // moto finds the service and the region in the credential's scope, and checks no signature.
-    const authorization = `AWS4-HMAC-SHA256 Credential=test/20260101/${REGION}/${service}/aws4_request, SignedHeaders=host, Signature=0`
     const response = await fetch(`${moto}${target}`, {
       ...init,
-      headers: { ...init.headers, authorization },
+      headers: { ...init.headers, authorization: authorize(service) },
     })
     const text = await response.text()
     if (!response.ok) throw new Error(`moto answered ${response.status} for ${service}: ${text}`)
@@ -54,6 +56,7 @@ export function openAccount(workspace: Workspace, moto: string) {
 
   return {
     moto,
+    authorize,
     send,
     readRole,
 

@@ -87,16 +87,11 @@ async function checkToolsApplyAgain({ tools }: Story): Promise<void> {
 async function checkForecasts(story: Story): Promise<void> {
   if (story.intent === undefined) return
   const [audit] = await Promise.all([story.project.audit(), checkStatus(story)])
-  const lasting = story.workloads.filter(({ kind }) => kind !== 'Job')
+  const lasting = listLasting(story)
   const audited = audit.clusters.flatMap(({ workloads }) => workloads.map(({ name }) => name))
   expect.soft(audited.sort(), 'invariant 4: the audited workloads').toEqual(sortNames(lasting))
 
-  const answers = new Map<Workload, Answer>()
-  for (const each of lasting) answers.set(each, await tryNextPod(story, each))
-  const list = (test: (answer: Answer) => boolean) =>
-    sortNames(lasting.filter((each) => test(answers.get(each)!)))
-  const refused = list(({ refusal }) => refusal !== undefined)
-  const warned = list(({ warnings }) => warnings.length > 0)
+  const { refused, warned } = await tryNextPods(story)
   const { denies } = story.intent
   const forecasts = [...story.forecasts, { source: 'the audit', failing: listFailing(audit) }]
   for (const { source, failing } of forecasts) {
@@ -128,8 +123,25 @@ export function sortNames(workloads: readonly { name: string }[]): string[] {
   return workloads.map(({ name }) => name).sort()
 }
 
+/** The workloads that may need a Pod again, which a finished Job does not. */
+function listLasting({ workloads }: Story): Workload[] {
+  return workloads.filter(({ kind }) => kind !== 'Job')
+}
+
+/** The names of the workloads whose next Pod is refused, and of those whose next Pod gets a warning. */
+export async function tryNextPods(story: Story): Promise<{ refused: string[]; warned: string[] }> {
+  const answers = new Map<Workload, Answer>()
+  for (const each of listLasting(story)) answers.set(each, await tryNextPod(story, each))
+  const list = (test: (answer: Answer) => boolean) =>
+    sortNames([...answers].filter(([, answer]) => test(answer)).map(([each]) => each))
+  return {
+    refused: list(({ refusal }) => refusal !== undefined),
+    warned: list(({ warnings }) => warnings.length > 0),
+  }
+}
+
 /** Sends the Pod that the workload's controller would make now, through the injectors too. */
-async function tryNextPod(story: Story, each: Workload): Promise<Answer> {
+export async function tryNextPod(story: Story, each: Workload): Promise<Answer> {
   const stored = await story.read(each)
   const name = `${each.name}-next`
   if (each.kind === 'Database') {

@@ -1,46 +1,83 @@
-import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import { readFileSync, rmSync } from 'node:fs'
+import { generateKeyPairSync } from 'node:crypto'
+import { chmodSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
-import { type Document, parseDocument, stringify } from 'yaml'
+import { type Document, parse, parseDocument, stringify } from 'yaml'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import { ROOT } from '#test/docs/pages.ts'
+import type { Cloud } from '../aws/cloud.ts'
+import type { Deployed } from '../functions.ts'
 import { workload } from '../objects.ts'
 import { CLI } from '../programs.ts'
 import type { Stage } from '../stage.ts'
-import { succeeded } from '../workspace.ts'
+import { type Result, succeeded } from '../workspace.ts'
+import { openPlatform, PHASES } from './platform.ts'
 import { locateKind, OWN } from './workloads.ts'
 
 export const POLICY = 'policies/signed-images.yaml'
 
+/** With a pin by URL, `init` spends no time on packing. This checkout is linked in as the package. */
+const PIN = 'https://packages.example.com/countersign.tgz'
+
+/** By function: its code and its settings. */
+type Version = ReadonlyMap<string, Deployed>
+
 export type StoryProject = Awaited<ReturnType<typeof initProject>>
 
-/** Runs the built `init` in the workspace, and changes only the addresses in what it writes. */
-export async function initProject(stage: Stage) {
-  const { workspace, functions, registry, tls, plane } = stage
+/** Runs the built `init --target terraform` in the workspace, and adds only the registry's address to what it writes. */
+export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { uploads: boolean }) {
+  const { workspace, registry, plane } = stage
+  const { functions } = cloud
+  const platform = openPlatform(workspace, cloud)
   const inside = (name: string) => path.join(workspace.folder, name)
+  const read = (name: string) => readFileSync(inside(name), 'utf8')
   const run = (line: string) => workspace.run(process.execPath, [CLI, ...line.split(' ')])
-  let builds = 0
-  let deployed = ''
 
   /** Changes a YAML file as an editor would, and keeps the rest of it. */
   function edit(name: string, change: (document: Document) => void): void {
-    const document = parseDocument(readFileSync(inside(name), 'utf8'))
+    const document = parseDocument(read(name))
     change(document)
     workspace.write(name, document.toString())
   }
 
-  /** Builds the project. Each build has a folder of its own, since older instances still load from theirs. */
-  async function build(): Promise<string> {
-    const folder = `dist-${builds++}`
-    succeeded(await run(`build --out ${folder}`))
-    return inside(`${folder}/lambda`)
+  async function deploy(...flags: string[]): Promise<Result> {
+    const result = await platform.deploy(...flags)
+    await reachFunctions()
+    return result
+  }
+
+  async function upload(): Promise<void> {
+    const endpoint = await created
+    edit('countersign.yaml', (config) => config.set('endpoint', endpoint))
+    await platform.upload()
+    await reachFunctions()
+  }
+
+  /** Gives the config's Function URLs their addresses, as DNS would. */
+  async function reachFunctions(): Promise<void> {
+    const { endpoint } = parse(read('countersign.yaml'))
+    for (const phase of PHASES) cloud.route(endpoint[phase] ?? endpoint)
+    await warmUp()
+  }
+
+  /** Builds the project without deploying it. The version has the settings of the one that runs. */
+  async function build(): Promise<Version> {
+    succeeded(await run('build --out by-hand'))
+    const folder = inside('by-hand/lambda')
+    return new Map([...functions.listDeployed()].map(([name, each]) => [name, { ...each, folder }]))
   }
 
   /** Starts new instances of both functions or `only` some, which remember no tag and no signature. */
-  async function start(folder: string, ...only: string[]): Promise<void> {
-    await functions.deploy(folder, {}, only.length > 0 ? only : undefined)
-    deployed = folder
-    // The project keeps the short timeouts of `init`, which a cold start can outlast on a busy machine.
+  async function start(version: Version, ...only: string[]): Promise<void> {
+    for (const name of only.length > 0 ? only : PHASES) {
+      const { folder, settings } = version.get(name)!
+      await functions.deploy(folder, { [name]: settings }, [name])
+    }
+    await warmUp()
+  }
+
+  /** The project keeps the short timeouts of `init`, which a cold start can outlast on a busy machine. */
+  async function warmUp(): Promise<void> {
     const unsigned = workload('Deployment', `${registry.host}/${OWN}/unsigned:1`)
     const where = `${locateKind('Deployment', OWN)}?dryRun=All`
     await expect
@@ -53,13 +90,17 @@ export async function initProject(stage: Stage) {
     await stage.neighbours.inForce()
   }
 
-  succeeded(await run(`init --local-key --cluster prod-eu --endpoint ${functions.url}`))
-  workspace.write('ca.pem', tls.ca)
+  succeeded(await run(`init --target terraform --local-key --cluster prod-eu --package ${PIN}`))
+  const program = `#!/bin/sh\nexec '${process.execPath}' '${CLI}' "$@"\n`
+  chmodSync(workspace.write('node_modules/.bin/countersign', program), 0o700)
+  symlinkSync(ROOT, inside('node_modules/countersign'))
   edit('countersign.yaml', (config) => {
     config.set('registries', { allow: [registry.host], plainHttp: [registry.host] })
-    config.setIn(['clusters', 0, 'webhooks', 'caFile'], 'ca.pem')
   })
-  functions.env.COUNTERSIGN_SEAL = randomBytes(32).toString('base64')
+  if (uploads) await platform.build()
+  // The functions are created while the workloads start. The first upload reports a failure.
+  const created = uploads ? platform.create() : undefined
+  created?.catch(() => undefined)
   const { publicKey, privateKey } = generateKeyPairSync('ec', {
     namedCurve: 'P-256',
     publicKeyEncoding: { type: 'spki', format: 'pem' },
@@ -73,13 +114,14 @@ export async function initProject(stage: Stage) {
     /** Runs the built command. */
     run,
     edit,
+    deploy,
+    upload,
+    readAliases: platform.readAliases,
     build,
     start,
     sync,
-    /** The folder of the build that was started last. */
-    getDeployed: () => deployed,
     /** Replaces the functions' instances, as the platform does when time passes. */
-    recycle: () => start(deployed),
+    recycle: () => start(functions.listDeployed()),
     write: (name: string, document: object) => workspace.write(name, stringify(document)),
     remove: (name: string) => rmSync(inside(name)),
 

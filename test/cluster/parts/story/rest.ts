@@ -53,7 +53,7 @@ async function listUnsettled({ stage, workloads, starts, asked }: Story): Promis
 
 function isRolledOut({ metadata, spec, status = {} }: KubeObject): boolean {
   const wanted = spec.replicas ?? status.desiredNumberScheduled
-  const updated = status.updatedReplicas ?? status.updatedNumberScheduled
-  const ready = status.readyReplicas ?? status.numberReady
+  const updated = status.updatedReplicas ?? status.updatedNumberScheduled ?? 0
+  const ready = status.readyReplicas ?? status.numberReady ?? 0
   return status.observedGeneration === metadata.generation && updated === wanted && ready === wanted
 }

@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import type { Cloud } from '../aws/cloud.ts'
 import { type KubeObject, ownedBy } from '../objects.ts'
 import type { Stage } from '../stage.ts'
 import type { Result } from '../workspace.ts'
@@ -27,6 +28,15 @@ import {
 } from './workloads.ts'
 
 export type Pin = 'pods' | 'workloads'
+
+export interface Variant {
+  pin: Pin
+  /**
+   * An apply waits for Lambda for twenty seconds. To save that, a step whose subject is not the
+   * deployment uploads its build directly.
+   */
+  uploads: boolean
+}
 
 /** What the team means its policy to do. A step states it, and the invariants hold the cluster to it. */
 export interface Intent {
@@ -63,6 +73,7 @@ export interface JudgedStart extends Start {
 export class Story {
   readonly stage: Stage
   readonly pin: Pin
+  readonly uploads: boolean
   readonly project: StoryProject
   readonly builds: Builds
   readonly workloads: readonly Workload[]
@@ -79,10 +90,11 @@ export class Story {
   readonly rollbacks = new Map<ToolName, () => Promise<Result>>()
   #controllerErrors = new Map<string, string>()
 
-  private constructor(stage: Stage, pin: Pin, project: StoryProject) {
+  private constructor(stage: Stage, { pin, uploads }: Variant, project: StoryProject) {
     const { host } = stage.registry
     this.stage = stage
     this.pin = pin
+    this.uploads = uploads
     this.project = project
     this.builds = new Builds(host, stage.workspace.folder)
     this.workloads = listWorkloads(host)
@@ -90,8 +102,9 @@ export class Story {
   }
 
   /** Starts the stand-ins and prepares the tools. The cluster has neither workloads nor Countersign yet. */
-  static async open(stage: Stage, pin: Pin): Promise<Story> {
-    const story = new Story(stage, pin, await initProject(stage))
+  static async open(cluster: Stage, cloud: Cloud, variant: Variant): Promise<Story> {
+    const stage = { ...cluster, functions: cloud.functions }
+    const story = new Story(stage, variant, await initProject(stage, cloud, variant))
     await Promise.all([stage.namespace(OWN), stage.namespace(VENDORS), defineCustomKinds(stage)])
     await startInjectors(stage, story.injected)
     const comparing = story.workloads.filter((each) => each.comparesImages).map(({ name }) => name)
@@ -141,14 +154,6 @@ export class Story {
   /** Asks what the edited policies would do, as the guides do before each deployment. */
   whatIf(): Promise<AuditReport> {
     return this.project.audit('--policies policies')
-  }
-
-  /** Deploys and syncs the project, which is meant to differ from the deployed one by `change`. */
-  async deploy(change: Partial<Intent>): Promise<void> {
-    // A Pod that waits for the change starts as soon as the functions have it, before the sync.
-    this.intent = { denies: false, covered: '', keys: [], ...this.intent, ...change }
-    await this.project.start(await this.project.build())
-    await this.project.sync()
   }
 
   /** Creates an object as a dry run. */

@@ -22,7 +22,7 @@ export interface Workload {
     | 'Rollout'
     | 'Database'
   readonly tool: ToolName
-  readonly replicas: number
+  replicas: number
   /** The injector that adds a container to its Pods. */
   readonly injected?: 'mesh' | 'agent'
   /** Its first build is signed with the older key. */

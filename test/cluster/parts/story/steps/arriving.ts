@@ -4,6 +4,7 @@ import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { readBlocks } from '../../guide.ts'
 import { pod, workload } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
+import { deployOrUpload } from '../deploying.ts'
 import { listFailing, nameIntruder, pushIntruders, sortNames } from '../invariants.ts'
 import { POLICY } from '../project.ts'
 import type { Story } from '../story.ts'
@@ -42,7 +43,7 @@ export async function startTrial(story: Story): Promise<void> {
       each.annotations = { 'countersign.dev/pin': 'pods' }
   }
   succeeded(await project.run('clusters add prod-eu --context test --yes'))
-  await story.deploy({ denies: false, covered: '', keys: ['image-signing'] })
+  await deployOrUpload(story, { denies: false, covered: '', keys: ['image-signing'] })
   expect(listFailing(await project.audit())).toEqual(
     sortNames(workloads.filter((each) => runsVendorImage(each) || each.isOldest)),
   )
@@ -77,10 +78,13 @@ export async function denyOwnRegistry(story: Story): Promise<void> {
   await story.replacePods(story.pick('api', 'payments', 'report', 'export', 'postgres'))
 }
 
-/** Goes through every mix of the two functions and the webhooks, none of which may stop a signed image. */
+/**
+ * Goes through every mix of the two functions and the webhooks, none of which may stop a signed image.
+ * `npm run deploy` does not stay in such a mix, so the functions are started by hand.
+ */
 async function deployDenyPiecemeal(story: Story): Promise<void> {
   const { project } = story
-  const [trial, deny] = [project.getDeployed(), await project.build()]
+  const [trial, deny] = [story.stage.functions.listDeployed(), await project.build()]
   const steps = [
     () => project.start(deny, 'validate'),
     () => project.start(deny, 'mutate'),
@@ -126,7 +130,7 @@ export async function denyAllButVendors(story: Story): Promise<void> {
 
   await giveDigestsToOperators(story, await story.whatIf())
   await expectCleanWhatIf(story)
-  await story.deploy({ covered: '', exempt })
+  await deployOrUpload(story, { covered: '', exempt })
   await story.replacePods(workloads)
 }
 
