@@ -1,67 +1,64 @@
 import type { DescribedCluster, DescribedPolicy, Description } from './description.ts'
 
-/** What a deployment changes in one cluster, as far as it could make the functions deny more there. */
+/** What a deployment changes in one cluster. */
 export interface Changes {
-  /** Each completes the sentence "this deployment …". There is none if nothing more can be denied. */
+  /** Each completes the sentence "this deployment …". */
   reasons: string[]
-  /** The IDs of the denying policies that are new, are edited, or have lost an exception. */
+  /**
+   * False for changes that are meant to admit more, such as a new exception or a policy that goes back
+   * to Audit. Those must pass in an emergency, also where the workloads cannot be compared.
+   */
+  couldDenyMore: boolean
+  /** The IDs of the policies that deny or mutate, and are new, edited or have lost an exception. */
   policies: ReadonlySet<string>
-  /** The code, the settings or the mutations change, so any policy may give another result. */
-  affectsAll: boolean
   /** The MutatingPolicies change, so the two versions may make different Pods of one template. */
   hasOtherMutations: boolean
 }
 
-const NO_CHANGES: Changes = {
-  reasons: [],
-  policies: new Set(),
-  affectsAll: false,
-  hasOtherMutations: false,
-}
-
 /**
- * Compares two versions for one cluster of `after`. When in doubt it reports a change: an edited
- * policy counts, even if the edit makes it admit more. `before` is undefined if it is not known.
+ * Compares two versions for one cluster of `after`, and returns undefined if admission stays the same.
+ * An edited policy could deny more, whatever the edit. `before` is undefined if it is not known.
  */
 export function findChanges(
   before: Description | undefined,
   after: Description,
   name: string,
   now: number,
-): Changes {
+): Changes | undefined {
   const [old, next] = [before, after].map((each) => each && findCluster(each, name))
-  if (next === undefined) return NO_CHANGES
-  const forAll = (reason: string) => ({ ...NO_CHANGES, reasons: [reason], affectsAll: true })
-  if (before === undefined || old === undefined)
-    return forAll('replaces functions that cannot say what they enforce')
-  if (isOtherCode(before, after)) return forAll('changes the code of the functions')
-  if (next.mode === 'audit') return NO_CHANGES
-  const [was, is] = [listEnforced(before, old), listEnforced(after, next)]
-  const hasOtherMutations = formatMutations(was) !== formatMutations(is)
-  const stricter = is
-    .filter(({ effect }) => effect === 'deny')
-    .flatMap((policy) => {
-      const reason = explainStricter(
-        was.find(({ id }) => id === policy.id),
-        policy,
-        now,
-      )
-      return reason === undefined ? [] : [{ id: policy.id, reason }]
-    })
-  const general = [
-    hasOtherMutations && 'changes the MutatingPolicies',
-    mayRewriteIntoNothing(was, is) && 'ends a denying policy that a rewritten image may need',
-    is.length > 0 && old.settings !== next.settings && 'changes the settings in the config',
-    is.length > 0 && differs(before.pinnedKeys, after.pinnedKeys) && 'pins other public keys',
-    is.length > 0 && describeVariables(before, after),
-  ].filter((each) => typeof each === 'string')
-  return {
-    reasons: [...stricter.map(({ reason }) => reason), ...general],
-    policies: new Set(stricter.map(({ id }) => id)),
-    affectsAll: general.length > 0,
-    hasOtherMutations,
+  if (next === undefined) return undefined
+  const is = listEnforced(after, next)
+  if (before === undefined || old === undefined) {
+    const reasons = ['replaces functions that cannot say what they enforce']
+    const policies = new Set(is.map(({ id }) => id))
+    return { reasons, couldDenyMore: true, policies, hasOtherMutations: is.some(isMutating) }
   }
+  const was = listEnforced(before, old)
+  const hasOtherMutations = format(was.filter(isMutating)) !== format(is.filter(isMutating))
+  const stricter = is.flatMap((policy) => {
+    const earlier = was.find(({ id }) => id === policy.id)
+    const reason = explainStricter(earlier, policy, now)
+    return reason === undefined ? [] : [{ ...policy, reason }]
+  })
+  const reasons = [
+    ...stricter.filter((each) => !isMutating(each)).map(({ reason }) => reason),
+    hasOtherMutations && 'changes the MutatingPolicies',
+    is.length > 0 && (old.settings === next.settings ? describeValues(before, after) : SETTINGS),
+    isOtherCode(before, after) && 'changes the code of the functions',
+  ].filter((each) => typeof each === 'string')
+  const policies = new Set(stricter.map(({ id }) => id))
+  if (reasons.length > 0) return { reasons, couldDenyMore: true, policies, hasOtherMutations }
+  // Policies depend on each other: one pins the tags that another reads, or verifies for it.
+  const other = [
+    format(listPolicies(before, old)) !== format(listPolicies(after, next)) &&
+      'changes policies or exceptions',
+    old.webhooks !== next.webhooks && 'changes the settings of the webhooks',
+  ].filter((each) => typeof each === 'string')
+  if (is.length === 0 || other.length === 0) return undefined
+  return { reasons: other, couldDenyMore: false, policies, hasOtherMutations }
 }
+
+const SETTINGS = 'changes the settings in the config'
 
 export function findCluster({ clusters }: Description, name: string): DescribedCluster | undefined {
   return clusters.find((each) => each.name === name)
@@ -82,9 +79,17 @@ export function listPolicies(
     }))
 }
 
-function listEnforced(description: Description, cluster: DescribedCluster): DescribedPolicy[] {
+/** The policies that deny or mutate in the cluster. */
+export function listEnforced(
+  description: Description,
+  cluster: DescribedCluster,
+): DescribedPolicy[] {
   if (cluster.mode === 'audit') return []
   return listPolicies(description, cluster).filter(({ effect }) => effect !== 'audit')
+}
+
+function isMutating({ effect }: DescribedPolicy): boolean {
+  return effect === 'mutate'
 }
 
 /** Sources that run without a build have no hash, and that is no difference. */
@@ -106,25 +111,26 @@ function explainStricter(
   const listValid = ({ exemptions }: DescribedPolicy) =>
     exemptions.filter(({ expiresAt = now }) => expiresAt >= now)
   const kept = new Set(listValid(after).map(({ hash }) => hash))
-  const lost = listValid(before).find(({ hash }) => !kept.has(hash))
-  return lost && `changes or removes the exception ${lost.exception}`
+  const lost = listValid(before).flatMap(({ hash, exception }) => (kept.has(hash) ? [] : exception))
+  if (lost.length === 0) return undefined
+  return `changes or removes the exception ${[...new Set(lost)].join(' and ')}`
 }
 
-/** An exception changes what a MutatingPolicy makes of a Pod, so any difference in them counts. */
-function formatMutations(policies: readonly DescribedPolicy[]): string {
-  const mutating = policies.filter(({ effect }) => effect === 'mutate')
-  return JSON.stringify(mutating.map(({ id, hash, exemptions }) => [id, hash, exemptions]).sort())
+/** Equal for the same policies with the same exceptions, in any order. */
+function format(policies: readonly DescribedPolicy[]): string {
+  const rows = policies.map(({ id, hash, exemptions }) => [
+    ...[id, hash],
+    ...exemptions.map((each) => `${each.hash} ${each.expiresAt}`),
+  ])
+  return JSON.stringify(rows.sort())
 }
 
-/** A rewrite that takes an image out of one denying policy is denied, unless another one covers it. */
-function mayRewriteIntoNothing(was: readonly DescribedPolicy[], is: readonly DescribedPolicy[]) {
-  const has = (effect: DescribedPolicy['effect']) => is.some((each) => each.effect === effect)
-  const isEnded = ({ id, effect }: DescribedPolicy) =>
-    effect === 'deny' && !is.some((each) => each.id === id)
-  return has('mutate') && has('deny') && was.some(isEnded)
-}
-
-function describeVariables({ variables: before }: Description, { variables = {} }: Description) {
-  const changed = Object.keys(variables).filter((name) => differs(before?.[name], variables[name]))
+/** The fingerprints of variables are comparable only under one sealing key, which is a setting. */
+function describeValues(before: Description, after: Description): string | false {
+  if (differs(before.pinnedKeys, after.pinnedKeys)) return 'pins other public keys'
+  const { variables = {} } = after
+  const changed = Object.keys(variables).filter((name) =>
+    differs(before.variables?.[name], variables[name]),
+  )
   return changed.length > 0 && `changes the value of ${changed.join(', ')}`
 }

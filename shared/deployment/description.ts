@@ -6,7 +6,9 @@ import {
   isMutatingKind,
   policyId,
   policyKey,
+  policyKeys,
 } from '../policy/types.ts'
+import { describeLabelWebhooks, selectsByLabels } from '../policy/url-hashes.ts'
 import type { HashPort } from '../ports.ts'
 import type { ClusterConfig } from './config.ts'
 import type { Deployment } from './deployment.ts'
@@ -34,7 +36,10 @@ type FromConfig = Pick<
 >
 
 export interface DescribedCluster extends FromConfig, Pick<ClusterConfig, 'notAfter'> {
-  hasImageReview: boolean
+  /** The keys of the policies for image reviews. Absent if the cluster has none of those. */
+  imageReview?: readonly string[] | undefined
+  /** A hash of the settings from which its webhooks are generated. */
+  webhooks: string
   /** A hash of the other settings that can change whether a request of this cluster is admitted. */
   settings: string
 }
@@ -46,6 +51,8 @@ export interface DescribedPolicy {
   effect: 'deny' | 'mutate' | 'audit'
   /** A hash of the policy and its variants, without the exceptions. */
   hash: string
+  /** If it selects namespaces by labels: a hash of what its webhook has to send. */
+  labelWebhook?: string | undefined
   exemptions: readonly Exemption[]
 }
 
@@ -57,6 +64,14 @@ export interface Exemption {
   expiresAt?: number | undefined
 }
 
+/** The settings that decide which Pods the webhooks send. */
+const SELECTING = [
+  'namespaceSelector',
+  'objectSelector',
+  'excludeBootstrap',
+  'safeSelectors',
+] as const
+
 /** Describes the config and the policies. Only a running function can add its `variables`. */
 export function describeDeployment(
   { config, policies }: Pick<Deployment, 'config' | 'policies'>,
@@ -67,7 +82,10 @@ export function describeDeployment(
   const describeCluster = (cluster: ClusterConfig): DescribedCluster => ({
     ...pick(cluster, ['name', 'context', 'mode', 'policies', 'exceptions']),
     ...pick(cluster, ['tokens', 'bearer', 'mtls', 'cidrs', 'notAfter']),
-    hasImageReview: cluster.imageReview !== undefined,
+    ...(cluster.imageReview && {
+      imageReview: cluster.imageReview.policies ?? cluster.policies ?? policyKeys(policies),
+    }),
+    webhooks: hashValue(pick(cluster.webhooks ?? {}, SELECTING), hash),
     settings: hashAdmissionSettings(config, cluster, hash),
   })
   return {
@@ -86,16 +104,18 @@ function describePolicy(
   hash: HashPort,
 ): DescribedPolicy {
   const id = policyId(policy)
+  const own = all.filter((each) => policyId(each) === id)
   // A policy's own hash covers its exceptions, and its source is only a file and a line.
-  const variants = all
-    .filter((each) => policyId(each) === id)
-    .map(({ hash: _, exceptions: __, source: ___, ...content }) => content)
+  const variants = own.map(({ hash: _, exceptions: __, source: ___, ...content }) => content)
   const validating = policy.validationActions.includes('Deny') ? 'deny' : 'audit'
   return {
     id,
     key: policyKey(policy),
     effect: isMutatingKind(policy.kind) ? 'mutate' : validating,
     hash: hashValue(variants, hash),
+    ...(selectsByLabels(policy) && {
+      labelWebhook: hashValue([describeLabelWebhooks(own), policy.matchConstraints], hash),
+    }),
     exemptions: policy.exceptions.flatMap((each) => listExemptions(each, hash)),
   }
 }

@@ -149,7 +149,7 @@ describe('the new version gets traffic', () => {
       'if it answers as the serving one does',
       () => ({ after: good(), pods: ['signed', 'unsigned'] }),
       PASSES,
-      /^Checked .* 1 key, 0 stored secrets, 1 registry, and 2 running Pods from 1 of 1 cluster\. Nothing that it changes can deny more\.\nServing now: the new version \(v2\)\.\n$/,
+      /^Checked .* 1 key, 0 stored secrets, 1 registry, and 2 running Pods from 1 of 1 cluster\. No workloads had to be compared\.\nServing now: the new version \(v2\)\.\n$/,
     ],
     [
       'if only a policy that audits rejects',

@@ -1,5 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { labelling } from '#test/fakes/pod-mutations.ts'
+import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
+import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import {
@@ -395,12 +396,12 @@ describe('other changes that can deny more', () => {
       /until the next sync, policy team would deny Pods in every namespace/,
     ],
     [
-      'a MutatingPolicy that is renamed beside another',
+      'a MutatingPolicy that its webhook would run twice',
       {
         before: {
           more: [
             labelling('a', 'a', '1'),
-            labelling('b', 'b', '1', { timeoutSeconds: undefined, reinvocationPolicy: 'IfNeeded' }),
+            labelling('b', 'b', '1', { reinvocationPolicy: 'IfNeeded' }),
           ],
         },
         after: { more: [labelling('a', 'a', '1'), labelling('b', 'b', '1')] },
@@ -423,6 +424,210 @@ describe('other changes that can deny more', () => {
   ])
 })
 
+const DENY = { validationActions: ['Deny'] }
+const requiring = (expression: string, resource = 'pods') =>
+  requireTeam('rule', [resource], { spec: DENY, validation: { expression } })
+const inNamespaces = (policy: ReturnType<typeof requireTeam>, env: string) => {
+  const matchConstraints = {
+    ...policy.spec.matchConstraints,
+    namespaceSelector: { matchLabels: { env } },
+  }
+  return { ...policy, spec: { ...policy.spec, matchConstraints } }
+}
+
+describe('a denial is found', () => {
+  const mesh: Workload[] = [{ name: 'web', image: 'new', sidecar: 'old' }]
+  const idle: Workload[] = [{ ...WEB, kind: 'CronJob' }]
+  const denied = /error: east: policy \S+ denies \w+ shop\/web,/
+  const digests = [requiring("object.spec.containers.all(c, c.image.contains('@'))")]
+  const failing = {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata: { name: 'team', namespace: 'shop' },
+    spec: {
+      policyRefs: [{ kind: 'ValidatingPolicy', name: 'rule' }],
+      matchConditions: [{ name: 'team', expression: "object.metadata.labels.team == 'a'" }],
+    },
+  }
+  const ofJobs = { apiGroups: ['batch'], resources: ['jobs'] }
+  const labelJobs = applying(
+    'jobs',
+    "Object{metadata: Object.metadata{labels: {'a': object.metadata.labels.team}}}",
+    {},
+    ofJobs,
+  )
+  const labelled = {
+    webhooks: { namespaceSelector: { matchExpressions: [{ key: 'env', operator: 'Exists' }] } },
+  }
+  testRows([
+    [
+      'for a sidecar, beside an unrelated mutation',
+      { after: { keys: ['other'], more: [labelling('a', 'a', '1')] }, workloads: mesh },
+      1,
+      denied,
+    ],
+    [
+      'for a rewrite that only a sidecar meets',
+      { after: { more: [rewriting('/shop/old', '/cahce/old')] }, workloads: mesh },
+      1,
+      denied,
+    ],
+    [
+      'for a rewrite that comes with an upgrade',
+      { before: { rewrite: 'cache', version: '0.5.9' }, after: { rewrite: 'cahce' } },
+      1,
+      denied,
+    ],
+    [
+      'for a new exception whose condition ends in an error',
+      {
+        before: { more: [requiring('true')] },
+        after: { more: [requiring('true'), failing] },
+        workloads: idle,
+      },
+      1,
+      denied,
+    ],
+    [
+      'for a new exception that leaves a required digest out',
+      { before: { more: digests }, after: { more: digests, exempt: { both: true } } },
+      1,
+      denied,
+    ],
+    [
+      "for a trial that leaves an operator's Pod without its required digest",
+      {
+        before: { more: digests },
+        after: { more: digests, action: 'Audit' },
+        workloads: [{ ...WEB, kind: 'Database' }],
+      },
+      1,
+      denied,
+    ],
+    [
+      'for a rule on tags that a pinned image breaks',
+      {
+        after: { more: [requiring("object.spec.containers.all(c, c.image.endsWith(':1.0'))")] },
+        workloads: [{ ...WEB, kind: 'at zero' }],
+      },
+      1,
+      denied,
+    ],
+    [
+      'for a rule on Jobs that ends in an error',
+      {
+        after: { more: [requiring('object.spec.ttlSecondsAfterFinished < 60', 'jobs.batch')] },
+        workloads: idle,
+      },
+      1,
+      denied,
+    ],
+    [
+      'for a mutation of Jobs that ends in an error',
+      { after: { more: [labelJobs] }, workloads: idle },
+      1,
+      denied,
+    ],
+    [
+      'for a namespace that the next sync adds',
+      { before: east(labelled), after: {}, workloads: [{ ...WEB, image: 'unsigned' }] },
+      1,
+      /denies Deployment shop\/web, which the cluster does not send/,
+    ],
+  ])
+})
+
+describe('a policy for labelled namespaces', () => {
+  const prod = inNamespaces(requiring('true'), 'prod')
+  const second = {
+    before: { more: [prod] },
+    after: { more: [prod, inNamespaces(requireTeam('dev', ['pods']), 'dev')] },
+  }
+  testRows([
+    [
+      'is not told to sync first beside another, which would then deny',
+      second,
+      1,
+      /policy rule would deny Pods in every namespace.*either order denies/,
+    ],
+    [
+      'cannot be told to be harmless where the webhooks cannot be read',
+      { ...second, prepare: expireLogin },
+      2,
+      /policy rule may deny Pods in every namespace/,
+    ],
+    [
+      'stops no exception while it waits for its sync',
+      {
+        after: { more: [prod], exempt: { unsigned: true } },
+        prepare: async (fleet) => {
+          await fleet.edit({ more: [prod] })
+          await fleet.deploy({ isForced: true })
+        },
+      },
+      0,
+      /as before this deployment: east: until the next sync/,
+    ],
+  ])
+})
+
+describe('a fault that passes excuses nothing', () => {
+  const removed: Omit<Scenario, 'prepare'> = {
+    after: { keys: ['other'] },
+    workloads: [{ name: 'old', image: 'old' }],
+  }
+  /** Runs the serving version's calls inside `during`, until the new version is published. */
+  const disturb =
+    (during: (call: () => Promise<unknown>) => Promise<unknown>) => (fleet: Fleet) => {
+      const serving = fleet.getServing()
+      const { invoke } = serving
+      serving.invoke = (...call) =>
+        fleet.account.lambda.versions.length === 1 ? during(() => invoke(...call)) : invoke(...call)
+    }
+  const failRegistry = (failure: InjectedFailure) => (call: () => Promise<unknown>) =>
+    call().finally(world.registry.failures.add(failure))
+  testRows([
+    [
+      'if the serving version has crashed',
+      { ...removed, prepare: disturb(() => Promise.reject(new Error('crash'))) },
+      2,
+      /the serving version answers again/,
+    ],
+    [
+      'if its registry was throttled',
+      { ...removed, prepare: disturb(failRegistry({ kind: 'status', status: 429 })) },
+      1,
+      /denies Deployment shop\/old, which the serving version may admit/,
+    ],
+  ])
+})
+
+describe('a cluster without webhooks', () => {
+  const unsigned = ['a', 'b'].map((name): Workload => ({ name, image: 'unsigned' }))
+  const remove = change({ webhooks: [] })
+  testRows([
+    [
+      'may be added whatever runs in it',
+      {
+        before: { clusters: { west: {} } },
+        after: { clusters: { east: {}, west: {} } },
+        workloads: unsigned,
+      },
+      0,
+      /warning: east: policy signed rejects/,
+    ],
+    [
+      'is not taken for the one whose server the config names',
+      {
+        after: { keys: ['other'], ...east({ server: 'https://east.shop.test' }) },
+        prepare: remove,
+      },
+      2,
+      /context east leads to 127.0.0.1:\d+ and not to its `server`/,
+    ],
+  ])
+})
+
 describe('an emergency passes without --force, while the registry and a login are down', () => {
   const ENDED = '2020-01-01T00:00:00Z'
   const prepare = (fleet: Fleet) => {
@@ -430,7 +635,7 @@ describe('an emergency passes without --force, while the registry and a login ar
     Object.assign(fleet.clusters.west!, { refuse: () => 401 })
   }
   const clusters = { east: {}, west: {} }
-  const said = /does not answer the functions.*Nothing that it changes can deny more/s
+  const said = /does not answer the functions.*Deployed/s
   const toRow = (name: string, after: Files, before: Files = {}): Row => [
     name,
     { before: { clusters, ...before }, after: { clusters, ...after }, prepare },

@@ -14,10 +14,15 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { describeVersion } from '#functions/check/describe.ts'
 import { checkDirectly } from '#functions/check/direct.ts'
+import type { App } from '#functions/middleware/http.ts'
+import { createMutateApp } from '#functions/mutate.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
+import { createValidateApp } from '#functions/validate.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
@@ -69,6 +74,8 @@ export interface Workload {
   kind?: 'Deployment' | 'Database' | 'CronJob' | 'at zero'
   namespace?: 'shop' | 'tools'
   isLocked?: boolean
+  /** Another webhook adds this image to its Pods, before ours see them. */
+  sidecar?: ImageName
   labels?: Record<string, string>
 }
 
@@ -92,6 +99,8 @@ export interface Files {
   more?: object[]
   config?: object
   env?: Record<string, string>
+  /** The version of Countersign that the functions claim to be. */
+  version?: string
 }
 
 export interface Cluster {
@@ -107,7 +116,8 @@ export interface Cluster {
 
 interface Build extends FakeBuild {
   deployment: Deployment
-  createApp(): ReturnType<typeof createApp>
+  /** An instance that has cached nothing. */
+  createApp(): App
 }
 
 export const toToken = (cluster: string, name: string) => `${cluster}-${name}`.padEnd(32, 'x')
@@ -140,7 +150,7 @@ function toConfig({ clusters = { east: {} }, config }: Files) {
     policies: 'policies',
     ...{ deployCheck: 'stop', staleWebhooks: 'evaluate', trialUntilDeny: true, pin: 'pods' },
     mutatingPolicies: true,
-    endpoint: 'https://admission.shop.dev',
+    endpoint: 'https://admission.shop.test',
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     registries: { plainHttp: [world.registry.host, locked.host], credentials: [login] },
     clusters: Object.entries(clusters).map(([name, { tokens = ['first'], ...more }]) => ({
@@ -155,13 +165,30 @@ function toConfig({ clusters = { east: {} }, config }: Files) {
 const getImage = ({ image, isLocked }: Workload, folder = 'shop') =>
   `${(isLocked ? locked : world.registry).host}/${folder}/${image}:1.0`
 
+/** Its own image comes first. */
+const listImages = (workload: Workload): Workload[] => [
+  workload,
+  ...(workload.sidecar ? [{ name: 'sidecar', image: workload.sidecar }] : []),
+]
+
 function listObjects({ workloads, folder }: Cluster): JsonObject[] {
   return workloads.flatMap((workload): JsonObject[] => {
     const { name, kind = 'Deployment', namespace = 'shop', labels = {} } = workload
     const [images, options] = [[getImage(workload)], { namespace, labels }]
-    const running = `${getImage(workload, folder)}@${digests.get(workload.image)}`
+    const running = listImages(workload).map(
+      (each) => `${getImage(each, folder)}@${digests.get(each.image)}`,
+    )
     const toPod = (owner: [string, string, string]) =>
-      runningPod(`${name}-x`, [[running, running]], { ...options, owner })
+      withMetadata(
+        runningPod(
+          `${name}-x`,
+          running.map((image) => [image, image]),
+          { ...options, owner },
+        ),
+        {
+          annotations: { [OUTCOMES_ANNOTATION]: '{}' },
+        },
+      )
     if (kind === 'CronJob') return [storedWorkload(kind, name, images, options)]
     if (kind === 'Database') return [toPod(['example.com/v1', kind, name])]
     const deployment = storedWorkload('Deployment', name, images, options)
@@ -181,9 +208,12 @@ const NAMESPACES = [
   storedNamespace(`${name}`, { 'kubernetes.io/metadata.name': name, ...Object(labels) }),
 )
 
+const chains = new WeakMap<object, ReturnType<typeof createChain>>()
+
 /** Creates a Pod through the cluster's webhooks. `isRefused` says that a function has refused a call. */
-async function admit({ webhooks }: Cluster, build: Build, object: JsonObject, dryRun = false) {
-  const [chain, app] = [await createChain([...NAMESPACES, ...webhooks]), build.createApp()]
+async function admit({ webhooks }: Cluster, app: App, object: JsonObject, dryRun = false) {
+  chains.set(webhooks, chains.get(webhooks) ?? createChain([...NAMESPACES, ...webhooks]))
+  const chain = await chains.get(webhooks)!
   let isRefused = false
   const answer: WebhookClient = async (call) => {
     const headers = new Map([['content-type', 'application/json']])
@@ -233,7 +263,12 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
     }
     if (request.method === 'POST') {
       const sent = (await json(request)) as JsonObject
-      const { verdict, status, object, warnings } = await admit(cluster, getServing(), sent, true)
+      const { verdict, status, object, warnings } = await admit(
+        cluster,
+        getServing().createApp(),
+        sent,
+        true,
+      )
       return verdict === 'admitted'
         ? send(201, object!, warnings)
         : fail(400, status.message, warnings)
@@ -266,15 +301,25 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
     const { deployment } = await loadDeployment(configFile, () => undefined)
     const env = { SEAL: btoa('s'.repeat(32)), ROBOT: 'robot', PASSWORD, ...files.env }
     const platform = { env, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
-    const app = createApp(deployment, platform, ALL_PHASES)
+    const apps = {
+      mutate: createApp(deployment, platform, { mutate: createMutateApp }),
+      validate: createApp(deployment, platform, { validate: createValidateApp }),
+    }
+    const describe = async () => {
+      const { trusted, description } = await describeVersion(deployment, platform)
+      return {
+        trusted,
+        description: { ...description, version: files.version ?? description.version },
+      }
+    }
     built = {
-      id: `${deployment.hash} ${JSON.stringify(env)}`,
+      id: `${deployment.hash} ${JSON.stringify(env)} ${files.version}`,
       deployment,
       createApp: () => createApp(deployment, platform, ALL_PHASES),
-      invoke: (_, { countersign: question, cluster, pod }) =>
+      invoke: (kind, { countersign: question, cluster, pod }) =>
         question === 'trusted'
-          ? describeVersion(deployment, platform)
-          : checkDirectly(app, { cluster: `${cluster}`, pod: pod as JsonObject }),
+          ? describe()
+          : checkDirectly(apps[kind], { cluster: `${cluster}`, pod: pod as JsonObject }),
     }
     return built
   }
@@ -294,15 +339,20 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
    * clusters whose calls are answered. It shares no code with the check of `deploy`.
    */
   async function replay(build = getServing()): Promise<string[]> {
+    const app = build.createApp()
     const lists = Object.entries(clusters).map(async ([name, cluster]) => {
       const results = await Promise.all(
         cluster.workloads.map((each) => {
-          const pod = ownedPod(`${each.name}-y`, toSpec([getImage(each)]), {
-            ...{ namespace: each.namespace ?? 'shop', labels: each.labels ?? {} },
-            ...(each.kind !== 'Database' && { owner: ['apps/v1', 'ReplicaSet', each.name] }),
-          })
+          const pod = ownedPod(
+            `${each.name}-y`,
+            toSpec(listImages(each).map((own) => getImage(own))),
+            {
+              ...{ namespace: each.namespace ?? 'shop', labels: each.labels ?? {} },
+              ...(each.kind !== 'Database' && { owner: ['apps/v1', 'ReplicaSet', each.name] }),
+            },
+          )
           const { uid: _, ...metadata } = pod.metadata as JsonObject
-          return admit(cluster, build, { ...pod, metadata })
+          return admit(cluster, app, { ...pod, metadata })
         }),
       )
       const admitted = cluster.workloads.filter((_, at) => results[at]!.verdict === 'admitted')

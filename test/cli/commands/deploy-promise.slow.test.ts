@@ -22,7 +22,7 @@ const CLUSTERS = ['east', 'west']
 const KINDS = ['Deployment', 'Database', 'CronJob', 'at zero'] as const
 
 /** Most workloads are newer ones that no change of keys hurts, so a sample would seldom find the others. */
-function drawWorkloads(random: Random): Workload[] {
+function drawWorkloads(random: Random, hasRare: boolean): Workload[] {
   const draw = (name: string, image: ImageName): Workload => ({
     name,
     image,
@@ -34,8 +34,8 @@ function drawWorkloads(random: Random): Workload[] {
   const usual = ['a', 'b', 'c', 'd', 'e'].map(
     (name): Workload => ({ name, image: 'both', labels: { team: 'a' } }),
   )
-  const rare = (['old', 'new', 'unsigned'] as const).filter(() => random.chance(0.6))
-  return [...usual, ...rare.map((image) => draw(image, image))]
+  const rare = (['old', 'new', 'unsigned'] as const).filter(() => random.chance(0.85))
+  return hasRare ? [...usual, ...rare.map((image) => draw(image, image))] : usual.slice(0, 1)
 }
 
 function drawFiles(random: Random): Files {
@@ -166,7 +166,12 @@ test.each(CASES)(
       : { ...changed, exempt: { ...changed.exempt, both: true as const } }
     const fleet = await openFleet(
       before,
-      Object.fromEntries(CLUSTERS.map((name) => [name, drawWorkloads(random)])),
+      Object.fromEntries(
+        CLUSTERS.map((name) => [
+          name,
+          drawWorkloads(random, name === cluster || random.chance(0.2)),
+        ]),
+      ),
     )
     if (before.clusters?.[cluster]?.tokens?.includes('next') && random.chance(0.5))
       await fleet.sync(cluster, 'next')

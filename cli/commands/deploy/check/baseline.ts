@@ -1,4 +1,5 @@
 import { loadDeployment } from '#cli/common/deployment.ts'
+import { readContext } from '#cli/common/kubeconfig/context.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import { BUILD } from '#functions/adapters/build.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -38,21 +39,33 @@ export async function readBaseline(job: Job, rollout: Rollout): Promise<Baseline
   const workloads = new Workloads(job, deployment, serving)
   return {
     deployment,
-    clusters: clusters.map((each) => doubtContext(each, serving)),
+    clusters: await Promise.all(clusters.map((each) => doubtContext(job, each, serving))),
     serving,
     workloads,
   }
 }
 
-/** A context that has changed, and leads to a cluster without our webhooks, may be a typo. */
-function doubtContext(read: ReadCluster, serving: Serving | undefined): ReadCluster {
+/** A cluster without our webhooks may be another one than the config means, as with a wrong kubeconfig. */
+async function doubtContext(
+  job: Job,
+  read: ReadCluster,
+  serving: Serving | undefined,
+): Promise<ReadCluster> {
   const { subject, sample, applied } = read
-  const { name, context = name } = subject.cluster
+  const { name, context = name, server } = subject.cluster
+  if (applied?.flatMap(getWebhooks).length !== 0 || getAdmission(serving, read) === 'none')
+    return read
+  const toUnread = (what: string) => {
+    const reason = `${what}, and that cluster has no webhooks of ours`
+    return { subject, sample, unreadWebhooks: reason, unreadPods: reason }
+  }
   const old = serving?.description && findCluster(serving.description, name)
-  const hasNoWebhooks = applied?.flatMap(getWebhooks).length === 0
-  if (old === undefined || (old.context ?? name) === context || !hasNoWebhooks) return read
-  const reason = `its context has changed to ${context}, and that cluster has no webhooks of ours`
-  return { subject, sample, unreadWebhooks: reason, unreadPods: reason }
+  if (old !== undefined && (old.context ?? name) !== context)
+    return toUnread(`its context has changed to ${context}`)
+  const found =
+    server && (await readContext({ name: context, kubeconfig: undefined, io: job.io })).server
+  if (!found || found.host === new URL(server).host) return read
+  return toUnread(`context ${context} leads to ${found.host} and not to its \`server\``)
 }
 
 /** Finds the faults that show without the new version, so that those change nothing on the platform. */
@@ -60,18 +73,19 @@ export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]>
   const { deployment, clusters, serving, workloads } = baseline
   const answered = clusters.filter((read) => getAdmission(serving, read) !== 'none')
   const callers = serving ? await compareCallers(job, deployment, clusters, serving) : []
-  const stale = answered.flatMap((read) => checkAppliedWebhooks(read, serving?.description))
+  const files = describeFiles(deployment)
+  const stale = answered.flatMap((read) => checkAppliedWebhooks(read, serving?.description, files))
   const { faults, open } = await workloads.compare(listChanges(baseline))
   const all = [...callers, ...stale, ...faults]
   if (open === 0 || all.every(({ kind }) => kind === 'note' || kind === 'earlier')) return all
-  const message = `only the new version can tell about ${counted(open, 'more workload')}, and --force would accept their denials too`
+  const message = `only the new version can tell about ${counted(open, 'more workload')}, and --force would accept any denial that it finds`
   return job.isForced || job.config.deployCheck !== 'stop'
     ? all
     : [...all, { kind: 'note', message }]
 }
 
 /**
- * The clusters in which the deployment could deny more. `next` is the new version's description,
+ * The clusters in which the deployment changes admission. `next` is the new version's description,
  * which also has what the files do not show: its code, its pinned keys and its variables.
  */
 export function listChanges(
@@ -82,10 +96,10 @@ export function listChanges(
   const entries = clusters.flatMap((read): [ReadCluster, Changes][] => {
     const admission = getAdmission(serving, read)
     if (admission === 'none') return []
-    const changes = findChanges(serving?.description, after, read.subject.cluster.name, Date.now())
-    if (admission === 'answered') return changes.reasons.length > 0 ? [[read, changes]] : []
-    const reasons = ['answers webhooks that have failed open until now']
-    return [[read, { ...changes, reasons, affectsAll: true }]]
+    // Where the webhooks fail open today, nothing that the serving version holds is enforced.
+    const before = admission === 'answered' ? serving?.description : undefined
+    const changes = findChanges(before, after, read.subject.cluster.name, Date.now())
+    return changes ? [[read, changes]] : []
   })
   return new Map(entries)
 }

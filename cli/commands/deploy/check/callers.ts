@@ -51,17 +51,27 @@ const ROTATE = 'docs/guides/rotate-token.md'
 async function compareKept(job: Job, read: ReadCluster, serving: Serving): Promise<Found[]> {
   const { cluster } = read.subject
   const old = serving.description && findCluster(serving.description, cluster.name)
-  const isReviewed = (old?.hasImageReview ?? true) && cluster.imageReview !== undefined
+  const isReviewed =
+    (old === undefined || old.imageReview !== undefined) && cluster.imageReview !== undefined
   const hasWebhooks = (read.applied ?? []).flatMap(getWebhooks).length > 0
   const locks = old ? listNewLocks(old, cluster) : []
   const { isAnyRemoved, isAnyKept } = compareTokens(read, serving)
   const byConfig = isAnyKept ? locks : ['keeps none of its tokens', ...locks]
   const found = findRefusedToken(read, serving)
-  if (old?.hasImageReview && cluster.imageReview === undefined)
+  if (old?.imageReview && cluster.imageReview === undefined)
     found.push(...(await checkImageReviews(job, cluster, 'has no `imageReview` for it')))
+  if (
+    cluster.bearer &&
+    locks.length === 0 &&
+    old?.bearer?.some((each) => !cluster.bearer?.includes(each))
+  ) {
+    const message =
+      'the config removes one of its bearer tokens: make sure that every API server has the remaining one'
+    found.push({ kind: 'note', message })
+  }
   if (!isAnyRemoved && locks.length === 0) return found
   if (read.applied === undefined) {
-    const what = byConfig[0] ?? 'removes one of its tokens'
+    const what = byConfig[0] ?? `${serving.trusted ? 'removes' : 'may remove'} one of its tokens`
     const message = `the config ${what}, and its webhooks could not be read: ${read.unreadWebhooks}`
     return [...found, { kind: byConfig.length > 0 ? 'caller' : 'unknown', message }]
   }
@@ -163,7 +173,7 @@ async function checkDropped(
   if ('reason' in read)
     return [{ kind: 'unknown', message: `${lacking}, and it may still call: ${read.reason}` }]
   if (read.result === undefined)
-    return old?.hasImageReview ? checkImageReviews(job, cluster, 'no longer has this cluster') : []
+    return old?.imageReview ? checkImageReviews(job, cluster, 'no longer has this cluster') : []
   const message = `${lacking}, but ${read.result} the functions, which would refuse them. Put its entry back, and remove it with \`countersign clusters remove ${name}\` (docs/guides/leaving.md)`
   return [{ kind: 'caller', message }]
 }

@@ -5,25 +5,47 @@ import { isRunning } from '#shared/tools/fleet/inspect/check/question.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { listDenying } from './ask-pod.ts'
+import type { ReadCluster } from './clusters.ts'
 import type { Fault } from './faults.ts'
 import { type ClusterAnswers, hasResults, type Reply } from './sample.ts'
 
-/** Lists the faults of a version. Without an answer from `before`, they are those that `status` finds. */
-export function compareReplies(before: Reply | undefined, after: Reply): Fault[] {
+/**
+ * Lists the faults of a version. Without an answer from `before`, they are those that `status` finds.
+ * In a cluster that does not call yet, and while the serving version is down, only its keys and secrets must work.
+ */
+export function compareReplies(
+  before: Reply | undefined,
+  after: Reply,
+  isIdle: (cluster: ReadCluster) => boolean = () => false,
+): Fault[] {
   if (after.state === 'down') return [{ kind: 'broken', message: after.reason }]
   if (after.state === 'too-old')
     return [{ kind: 'broken', message: 'the functions do not answer the questions of this check' }]
   const earlier = before?.state === 'answered' ? before.clusters : []
-  const faults = after.clusters.flatMap((now) => {
+  return after.clusters.flatMap((now) => {
     const cluster = now.subject.cluster.name
     const old = earlier.find(({ subject }) => subject.cluster.name === cluster)
-    return compareCluster(old, now).map((fault) => ({ ...fault, cluster }))
+    const isDown = before?.state === 'down'
+    const isExcused = (finding: CheckFinding) =>
+      ['policy', 'registry'].includes(finding.type)
+        ? isDown || isIdle(now)
+        : isDown && isOutage(finding)
+    return compareCluster(old, now, isExcused).map((fault) => ({ ...fault, cluster }))
   })
-  // If the serving version is down, any version that answers is better.
-  return before?.state === 'down' ? faults.map((each) => ({ ...each, kind: 'note' })) : faults
 }
 
-function compareCluster(old: ClusterAnswers | undefined, now: ClusterAnswers): Fault[] {
+/** A serving version that is down cannot show that a key service was down before. */
+function isOutage({ evidence }: CheckFinding): boolean {
+  return evidence.every(
+    ({ code = '' }) => code.endsWith('_UNAVAILABLE') || code === 'DEADLINE_EXCEEDED',
+  )
+}
+
+function compareCluster(
+  old: ClusterAnswers | undefined,
+  now: ClusterAnswers,
+  isExcused: (finding: CheckFinding) => boolean,
+): Fault[] {
   if (now.crash !== undefined) return [{ kind: 'broken', message: now.crash }]
   const before = old && hasResults(old) ? old : undefined
   if (!hasResults(now)) {
@@ -40,7 +62,9 @@ function compareCluster(old: ClusterAnswers | undefined, now: ClusterAnswers): F
   const described = findings.flatMap((finding) =>
     describeFindings([finding], now.subject, findings).map((problem) => ({
       finding,
-      kind: classify(finding, problem.level === 'fail', earlier),
+      kind: isExcused(finding)
+        ? ('note' as const)
+        : classify(finding, problem.level === 'fail', earlier),
       message: formatProblem(problem),
     })),
   )

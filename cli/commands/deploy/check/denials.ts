@@ -13,9 +13,9 @@ export interface Outcome {
   workload: string
   /**
    * The serving version has `admitted` it, is `failing` for it, or could not say (`unasked`).
-   * `unanswered`: the new version has evaluated nothing.
+   * `unsent`: the webhooks do not send it today. `unanswered`: the new version has evaluated nothing.
    */
-  state: 'admitted' | 'failing' | 'unasked' | 'unanswered'
+  state: 'admitted' | 'unsent' | 'failing' | 'unasked' | 'unanswered'
   policy?: string
   message: string
 }
@@ -44,6 +44,11 @@ export function describeWorkloads(all: readonly Outcome[], job: Job): Fault[] {
           return toFault(
             'denial',
             `policy ${policy} denies ${names}, which the serving version may admit`,
+          )
+        case 'unsent':
+          return toFault(
+            'denial',
+            `policy ${policy} denies ${names}, which the cluster does not send to the functions yet`,
           )
         case 'failing':
           return toFault('earlier', `neither version can give a Pod to ${names}`)

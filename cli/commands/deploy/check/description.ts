@@ -25,7 +25,8 @@ const CLUSTER = z.object({
     .exactOptional(),
   cidrs: STRINGS.exactOptional(),
   notAfter: z.string().exactOptional(),
-  hasImageReview: z.boolean(),
+  imageReview: STRINGS.optional(),
+  webhooks: z.string(),
   settings: z.string(),
 })
 const POLICY = z.object({
@@ -33,6 +34,7 @@ const POLICY = z.object({
   key: z.string(),
   effect: z.enum(['deny', 'mutate', 'audit']),
   hash: z.string(),
+  labelWebhook: z.string().optional(),
   exemptions: z.array(
     z.object({ exception: z.string(), hash: z.string(), expiresAt: z.number().optional() }),
   ),

@@ -4,10 +4,12 @@ import type { Description } from '#shared/deployment/description.ts'
 import type { Job } from '../job.ts'
 import type { NewVersion } from '../rollout.ts'
 import { type Baseline, describeFiles, listChanges } from './baseline.ts'
+import type { ReadCluster } from './clusters.ts'
 import { compareReplies } from './compare.ts'
 import { type Fault, selectStopping } from './faults.ts'
 import { createWaitForRights } from './new-rights.ts'
 import { askVersion, listResults } from './sample.ts'
+import { confirmOutages, getAdmission } from './serving.ts'
 import { listUntried, summarize } from './summary.ts'
 
 /** Checks the new version with its own rights, says how much it was asked, and returns its faults. */
@@ -25,6 +27,9 @@ export async function checkNewVersion(
   // A version that cannot do its work would fail for each workload, and perhaps slowly.
   if (faults.some(({ kind }) => kind === 'broken')) return faults
   const changes = listChanges(baseline, reply.description)
+  const { serving } = baseline
+  const isLenient = [...changes.values()].every(({ couldDenyMore }) => !couldDenyMore)
+  if (serving && version.promote) await confirmOutages(serving, isLenient)
   const compared = await baseline.workloads.compare(changes, { version, waitForRights })
   io.out(`${summarize(reply.clusters, compared.workloads, changes.size)}\n`)
   // Where all workloads were compared, the sample's denials would only repeat theirs.
@@ -41,6 +46,9 @@ export async function checkSample(
   baseline: Baseline,
   waitForRights = createWaitForRights(job, version),
 ) {
+  const { serving } = baseline
+  const isIdle = (read: ReadCluster) =>
+    serving !== undefined && getAdmission(serving, read) === 'none'
   const ask = async () => {
     const reply = await askVersion(version, baseline.clusters)
     const description = reply.state === 'answered' ? reply.description : undefined
@@ -48,7 +56,7 @@ export async function checkSample(
       .filter(([, changes]) => changes.hasOtherMutations)
       .map(([{ subject }]) => subject.cluster.name)
     // A running Pod has the earlier rewrite, so only its template tells what the next Pod meets.
-    const faults = compareReplies(baseline.serving?.reply, reply).filter(
+    const faults = compareReplies(serving?.reply, reply, isIdle).filter(
       ({ kind, cluster = '' }) => kind !== 'denial' || !rewritten.includes(cluster),
     )
     return { reply, faults }

@@ -1,8 +1,10 @@
 import type { Changes } from '#shared/deployment/changes.ts'
+import { isJsonEqual } from '#shared/json.ts'
 import { shortenImages } from '#shared/policy/denial-message.ts'
 import { labelsIn, matchesLabels } from '#shared/policy/selector.ts'
 import { isMutatingKind, isValidatingKind, policyId } from '#shared/policy/types.ts'
 import { listImages, type NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
+import { getImagesByName, withImages } from '#shared/tools/fleet/audit/pinned-pods.ts'
 import type { PodFinding } from '#shared/tools/fleet/audit/report.ts'
 import { getRepository } from '#shared/tools/fleet/audit/templates/pods.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
@@ -19,6 +21,8 @@ export interface Denial {
   /** A `policyId`. */
   policy: string
   message: string
+  /** The policy has rejected the Pod, and has not merely failed to reach something. */
+  isRejection: boolean
 }
 
 /** A Pod that the new version may deny. */
@@ -26,6 +30,8 @@ export interface Question {
   read: ReadCluster
   changes: Changes
   pod: NewPod
+  /** The cluster's webhooks send it to the functions today. */
+  isSent: boolean
   /** Set if the what-if has denied it for a reason that does not depend on this machine. */
   denial: Denial | undefined
   /** The policies whose result counts. All count if this is absent. */
@@ -47,22 +53,36 @@ export function selectQuestions(
       ({ kind, validationActions }) => isMutatingKind(kind) || validationActions.includes('Deny'),
     )
     .map(policyId)
-  const counts = (id: string) =>
-    changes.affectsAll ? enforced.includes(id) : changes.policies.has(id)
+  const counts = (id: string) => enforced.includes(id)
   // With a bundle, the files do not say which policies the functions have.
   const hasOwnPolicies = deployment.config.policyBundle === undefined
-  const isStillSent = createWebhookMatcher(read)
+  const isSent = createWebhookMatcher(read)
   const isOpen = (finding: PodFinding, pod: NewPod) => {
     const id = getPolicyId(finding)
-    if (finding.type === 'not-covered') return id === undefined && isStillSent(pod)
+    if (finding.type === 'not-covered')
+      return id === undefined && !finding.isBreakGlass && isSent(pod) === true
     return finding.type !== 'skip' && (id === undefined || counts(id))
   }
-  return dropOutdated(all, changes).flatMap((pod): Question[] => {
+  return withNextImages(all, changes).flatMap((pod): Question[] => {
     const open = pod.findings.filter((finding) => isOpen(finding, pod))
     // The serving version cannot be asked about a Job, so only a policy that has changed counts.
-    const ofJob = pod.jobFindings.filter((each) => changes.policies.has(getPolicyId(each) ?? ''))
-    const certain = hasOwnPolicies ? [...open, ...ofJob].find(isCertain) : undefined
-    const question = { read, changes, pod, denial: certain && toDenial(certain) }
+    const ofJob = pod.jobFindings.find(
+      (each) =>
+        each.type !== 'skip' &&
+        (each.policyKind || isCertain(each)) &&
+        changes.policies.has(getPolicyId(each) ?? ''),
+    )
+    const certain = hasOwnPolicies ? (open.find(isCertain) ?? ofJob) : undefined
+    const isExcluded = pod.findings.some(
+      ({ type, isBreakGlass }) => type === 'not-covered' && !isBreakGlass,
+    )
+    const question = {
+      read,
+      changes,
+      pod,
+      isSent: isSent(pod) ?? !isExcluded,
+      denial: certain && toDenial(certain),
+    }
     if (certain !== undefined || open.length > 0) {
       const ids = open.map(getPolicyId)
       const policies = ids.every((id) => id !== undefined) ? ids : undefined
@@ -87,7 +107,7 @@ function isCertain({ type, policy, reasons }: PodFinding): boolean {
 
 function toDenial(finding: PodFinding): Denial {
   const message = shortenImages(finding.reasons[0]?.reason ?? finding.message)
-  return { policy: getPolicyId(finding) ?? '', message }
+  return { policy: getPolicyId(finding) ?? '', message, isRejection: true }
 }
 
 function getPolicyId({ policy, policyKind }: PodFinding): string | undefined {
@@ -95,29 +115,47 @@ function getPolicyId({ policy, policyKind }: PodFinding): string | undefined {
   return isValidatingKind(policyKind) ? policy && `vpol:${policy}` : policy
 }
 
-/** The files may leave out a namespace that the applied webhooks send until the next sync. */
-function createWebhookMatcher({ applied = [] }: ReadCluster): (pod: NewPod) => boolean {
+/** Until the next sync, other Pods may be sent than the files say. Undefined if no webhooks were read. */
+function createWebhookMatcher({ applied = [] }: ReadCluster): (pod: NewPod) => boolean | undefined {
   const webhooks = selectForPods(listDenyingWebhooks(applied))
-  return ({ namespace, object, findings }) =>
-    !findings.some(({ isBreakGlass }) => isBreakGlass) &&
-    webhooks.some(
-      ({ namespaceSelector, objectSelector }) =>
-        matchesLabels(namespaceSelector, namespace.labels) &&
-        matchesLabels(objectSelector, labelsIn(object)),
-    )
+  return ({ namespace, object }) =>
+    webhooks.length === 0
+      ? undefined
+      : webhooks.some(
+          ({ namespaceSelector, objectSelector }) =>
+            matchesLabels(namespaceSelector, namespace.labels) &&
+            matchesLabels(objectSelector, labelsIn(object)),
+        )
 }
 
-/** Leaves out a running Pod whose images an earlier rewrite has put where no new Pod will look. */
-function dropOutdated(all: readonly NewPod[], { hasOtherMutations }: Changes): readonly NewPod[] {
+/**
+ * An earlier rewrite may have put a running Pod's images where no new Pod will look. Such a Pod gets
+ * the images of its template, and keeps the containers that other webhooks have added.
+ */
+function withNextImages(all: readonly NewPod[], { hasOtherMutations }: Changes): readonly NewPod[] {
   if (!hasOtherMutations) return all
   return [...grouped(all, nameWorkload).values()].flatMap((pods) => {
-    const next = pods
-      .filter(({ isTemplate }) => isTemplate)
-      .flatMap(listImages)
-      .map(getRepository)
-    const isCurrent = (pod: NewPod) =>
-      listImages(pod).every((each) => next.includes(getRepository(each)))
-    return next.length === 0 ? pods : pods.filter(isCurrent)
+    const next = pods.flatMap(({ isTemplate, object }) =>
+      isTemplate ? [getImagesByName(object)] : [],
+    )
+    const choose = (name: string, image: string) => {
+      const images = next.flatMap((each) => each.get(name) ?? [])
+      return images.map(getRepository).includes(getRepository(image)) ? image : images[0]
+    }
+    return pods.map((pod): NewPod => {
+      const object = withImages(pod.object, choose)
+      if (isJsonEqual(object, pod.object)) return pod
+      const findings = pod.findings.map((each) =>
+        isCertain(each) ? { ...each, type: 'unknown' as const } : each,
+      )
+      return {
+        ...pod,
+        object,
+        findings,
+        alternatives: { running: pod.object, ...pod.alternatives },
+        verdict: {},
+      }
+    })
   })
 }
 

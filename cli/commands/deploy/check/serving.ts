@@ -1,4 +1,5 @@
 import pLimit from 'p-limit'
+import { CommandError } from '#cli/common/errors.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import { hashToken } from '#shared/deployment/trusted.ts'
@@ -22,6 +23,8 @@ export interface Serving extends Described {
   obstacles: ReadonlyMap<string, string>
   /** The registries that do not answer it. */
   silentRegistries: ReadonlySet<string>
+  /** The clusters that it can be asked about, with their whole samples. */
+  asked: readonly ReadCluster[]
 }
 
 /** After these errors, each further Pod of the registry would only wait as long. */
@@ -62,7 +65,35 @@ export async function askServing(
     )
   const { trusted, description } = reply.state === 'answered' ? reply : {}
   const described = { ...(trusted && { trusted }), ...(description && { description }) }
-  return { serving: { version, reply, obstacles, silentRegistries, ...described }, clusters }
+  return {
+    serving: {
+      version,
+      reply,
+      obstacles,
+      silentRegistries,
+      asked: read.filter(canAsk),
+      ...described,
+    },
+    clusters,
+  }
+}
+
+/**
+ * Throws if an outage for which the check was cut short has ended meanwhile. A registry's does not
+ * matter to a deployment that `isLenient`, which could not deny more.
+ */
+export async function confirmOutages(serving: Serving, isLenient: boolean): Promise<void> {
+  const { version, reply, asked, silentRegistries } = serving
+  const refuse = (what: string) =>
+    new CommandError(
+      `${what} answers again, and the new version was not compared while it failed: deploy again`,
+    )
+  if (reply.state === 'down' && (await askVersion(version, asked)).state !== 'down')
+    throw refuse('the serving version')
+  if (isLenient || silentRegistries.size === 0) return
+  const still = await findSilentRegistries(version, asked)
+  const [back] = [...silentRegistries].filter((registry) => !still.has(registry))
+  if (back !== undefined) throw refuse(`registry ${back}`)
 }
 
 /** An emergency deployment must not wait for a registry that is down once for each Pod of the fleet. */

@@ -1,9 +1,9 @@
 import { findShare } from '#functions/middleware/mutating.ts'
 import { parseWebhookPath } from '#functions/middleware/review.ts'
 import { readStaleUrl, type StaleUrl } from '#functions/middleware/stale-webhook.ts'
-import { findCluster, listPolicies } from '#shared/deployment/changes.ts'
+import { findCluster, listEnforced, listPolicies } from '#shared/deployment/changes.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
-import type { Description } from '#shared/deployment/description.ts'
+import type { DescribedPolicy, Description } from '#shared/deployment/description.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { selectorKey } from '#shared/policy/selector.ts'
 import {
@@ -32,22 +32,52 @@ import type { Fault } from './faults.ts'
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
 
 /** Finds what the new version would deny only because the applied webhooks are not its own. */
-export function checkAppliedWebhooks(read: ReadCluster, before: Description | undefined): Fault[] {
+export function checkAppliedWebhooks(
+  read: ReadCluster,
+  before: Description | undefined,
+  after: Description,
+): Fault[] {
   const { subject, applied } = read
   const { deployment, cluster } = subject
   // With a bundle, the files do not say which policies the functions have.
   if (deployment.config.policyBundle !== undefined || cluster.mode === 'audit') return []
   const toFault = (kind: Fault['kind'], names: readonly string[], say: (list: string) => string) =>
     names.length > 0 ? [{ kind, cluster: cluster.name, message: say(names.join(', ')) }] : []
-  if (applied === undefined)
-    return toFault(
-      'unknown',
-      listRemoved(subject, before),
-      (list) =>
-        `its webhooks may still name ${list}, which the new version lacks, and they could not be read: ${read.unreadWebhooks}`,
-    )
+  const old = before && findCluster(before, cluster.name)
+  const was = before && old && listPolicies(before, old)
+  const enforced = before && old ? listEnforced(before, old) : []
+  const own = findCluster(after, cluster.name)
+  const listLabels = (policies: readonly DescribedPolicy[]) =>
+    [...new Set(policies.flatMap(({ labelWebhook }) => labelWebhook ?? []))].sort().join()
+  const hasSameLabels = was && own && listLabels(was) === listLabels(listPolicies(after, own))
+  if (applied === undefined) {
+    const unread = `its webhooks could not be read: ${read.unreadWebhooks}`
+    const isAtRisk =
+      deployment.config.staleWebhooks === 'evaluate' && !cluster.api && was && !hasSameLabels
+    const byLabels =
+      isAtRisk && own ? listEnforced(after, own).filter((each) => each.labelWebhook) : []
+    return [
+      ...toFault(
+        'unknown',
+        listRemoved(subject, was ?? []),
+        (list) =>
+          `its webhooks may still name ${list}, which the new version lacks, and they could not be read: ${read.unreadWebhooks}`,
+      ),
+      ...toFault(
+        'unknown',
+        byLabels.map(({ key }) => key),
+        (list) =>
+          `until the next sync, policy ${list} may deny Pods in every namespace, and ${unread}`,
+      ),
+    ]
+  }
+  // The serving version could not tell the new webhooks' namespaces either.
+  const firstStep = enforced.some(({ labelWebhook }) => labelWebhook)
+    ? 'Set clusters[].api. Otherwise either order denies some Pods, so deploy with --force and sync at once'
+    : 'Run `countersign sync` first, or set clusters[].api'
   const webhooks = listDenyingWebhooks(applied)
   const stale = selectForStale(subject, webhooks)
+  const undecidable = stale.flatMap((url) => listUndecidable(subject, url))
   return [
     ...toFault(
       'broken',
@@ -56,10 +86,12 @@ export function checkAppliedWebhooks(read: ReadCluster, before: Description | un
         `the webhooks name ${list}, which the new version lacks, so it would deny all that they send; run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (${GUIDE})`,
     ),
     ...toFault(
-      'denial',
-      policyKeys(stale.flatMap((url) => listUndecidable(subject, url))),
+      hasSameLabels && undecidable.every((each) => enforced.some(({ id }) => id === policyId(each)))
+        ? 'earlier'
+        : 'denial',
+      policyKeys(undecidable),
       (list) =>
-        `until the next sync, policy ${list} would deny Pods in every namespace, because it selects namespaces by labels that the functions cannot read. Run \`countersign sync\` first, or set clusters[].api (${GUIDE})`,
+        `until the next sync, policy ${list} would deny Pods in every namespace, because it selects namespaces by labels that the functions cannot read. ${firstStep} (${GUIDE})`,
     ),
     ...toFault(
       'denial',
@@ -77,12 +109,10 @@ export function checkAppliedWebhooks(read: ReadCluster, before: Description | un
 }
 
 /** The policies of the serving version that the new one lacks, where a webhook that names one denies. */
-function listRemoved({ deployment, cluster, hash }: Subject, before: Description | undefined) {
-  const old = before && findCluster(before, cluster.name)
-  if (old === undefined || before === undefined) return []
+function listRemoved({ deployment, cluster, hash }: Subject, was: readonly DescribedPolicy[]) {
   if (deployment.config.staleWebhooks === 'evaluate') return []
   const kept = selectPolicies(deployment, cluster, hash).map(policyId)
-  return listPolicies(before, old).flatMap(({ id, key }) => (kept.includes(id) ? [] : key))
+  return was.flatMap(({ id, key }) => (kept.includes(id) ? [] : key))
 }
 
 function readUrl({ deployment, cluster, hash }: Subject, webhook: JsonObject) {

@@ -31,7 +31,7 @@ export function summarize(
   const total = [...workloads.values()].reduce((sum, count) => sum + count, 0)
   const compared =
     changed === 0
-      ? 'Nothing that it changes can deny more.'
+      ? 'No workloads had to be compared.'
       : `Compared ${counted(total, 'workload')} in ${workloads.size} of ${counted(changed, 'cluster')}.`
   return `Checked the new version: ${parts.join(', ')}, and ${counted(pods.length, 'running Pod')} from ${read.length} of ${counted(clusters.length, 'cluster')}. ${compared}`
 }

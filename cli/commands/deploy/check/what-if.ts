@@ -6,7 +6,12 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { once } from '#shared/lazy.ts'
 import { matchesPodCreation } from '#shared/policy/match.ts'
-import { type CompiledPolicy, isImagePolicy, policyId } from '#shared/policy/types.ts'
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  isMutatingKind,
+  policyId,
+} from '#shared/policy/types.ts'
 import { CONCURRENT_CLUSTERS } from '#shared/tools/fleet/audit/fleet.ts'
 import type { NewPods } from '#shared/tools/fleet/audit/new-pods.ts'
 import { needsJobs } from '#shared/tools/fleet/audit/templates/pods.ts'
@@ -52,6 +57,6 @@ export function createWhatIf({ io }: Job, deployment: Deployment) {
 /** A CronJob gets its Pod through a Job. */
 function canStopPods(policy: CompiledPolicy): boolean {
   if (policy.autogen !== undefined) return false
-  if (matchesPodCreation(policy.matchConstraints)) return true
+  if (matchesPodCreation(policy.matchConstraints) || isMutatingKind(policy.kind)) return true
   return !isImagePolicy(policy) && listNeeds([policy]).some(needsJobs)
 }

@@ -3,7 +3,8 @@ import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import { type Changes, findCluster, listPolicies } from '#shared/deployment/changes.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { isJsonEqual, type JsonObject } from '#shared/json.ts'
+import { withoutDigest } from '#shared/image/pin.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { policyId } from '#shared/policy/types.ts'
 import { listImages, type NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
@@ -56,9 +57,8 @@ export class Workloads {
       const { questions, ...listed } = await this.#list(changed)
       const asked = next ? questions : questions.filter(({ denial }) => denial)
       const outcomes = await this.#ask(asked, next)
-      const open = questions.filter(({ denial, pod }) => !denial && pod.findings.length > 0)
       const faults = [...listed.faults, ...describeWorkloads(outcomes, this.#job)]
-      return { faults, workloads: listed.workloads, open: next ? 0 : countWorkloads(open) }
+      return { faults, workloads: listed.workloads, open: next ? 0 : countOpen(questions) }
     } finally {
       io.status?.('')
     }
@@ -92,7 +92,9 @@ export class Workloads {
       ),
       faults: lists.flatMap(({ read, changes, gaps: [gap] }): Fault[] => {
         const message = `this deployment ${changes.reasons[0]}, and the cluster's workloads could not be read: ${gap}`
-        return gap === undefined ? [] : [{ kind: 'unknown', cluster: getName(read), message }]
+        return gap === undefined
+          ? []
+          : [{ kind: changes.couldDenyMore ? 'unknown' : 'note', cluster: getName(read), message }]
       }),
       workloads: new Map(
         complete.map(({ read, pods }) => [getName(read), new Set(pods.map(nameWorkload)).size]),
@@ -112,19 +114,23 @@ export class Workloads {
       io.status?.(
         `asking the functions: ${numberText(done++)} of ${counted(questions.length, 'Pod')}`,
       )
-      const { pod, read, policies } = question
+      const { pod, read, policies, changes } = question
       const about = { cluster: getName(read), workload: nameWorkload(pod) }
       const silent = this.#serving?.silentRegistries
       if (listImages(pod).some((image) => silent?.has(getRegistry(image))) && !question.denial)
         return []
       const reply = question.denial ? undefined : await askNext?.(question)
       if (reply?.failure !== undefined)
-        return [{ ...about, state: 'unanswered', message: reply.failure }]
+        return changes.couldDenyMore
+          ? [{ ...about, state: 'unanswered', message: reply.failure }]
+          : []
       const result = reply?.denying.find(({ name }) => policies?.includes(name) ?? true)
       const denial = question.denial ?? (result && toDenial(result))
       if (denial === undefined) return []
       const state = await this.#askServing(question, denial, canAskServing)
-      return state === 'denied' ? [] : [{ ...about, ...denial, state }]
+      // Only a denial that is known to be new stops a change that is meant to admit more.
+      const isExcused = state === 'denied' || (state === 'unasked' && !changes.couldDenyMore)
+      return isExcused ? [] : [{ ...about, ...denial, state }]
     }
     try {
       return (await limit.map(questions, compare)).flat()
@@ -135,15 +141,18 @@ export class Workloads {
 
   /** Tells what the serving version does with a Pod that the new one denies. */
   async #askServing(
-    { read, changes, pod }: Question,
+    { read, changes, pod, isSent }: Question,
     denial: Denial,
     canAsk: boolean,
   ): Promise<Outcome['state'] | 'denied'> {
     const serving = this.#serving
     const { cluster } = read.subject
     if (serving === undefined || getAdmission(serving, read) === 'ignored') return 'admitted'
+    const reviewed =
+      serving.description && findCluster(serving.description, cluster.name)?.imageReview
+    if (!isSent && !reviewed?.includes(denial.policy)) return 'unsent'
     if (serving.obstacles.has(cluster.name) || serving.reply.state === 'too-old') return 'unasked'
-    const { objects, isExact } = listCandidates(pod, changes, serving, cluster.name)
+    const { objects, isExact } = listCandidates(pod, denial, changes, serving, cluster.name)
     const denying: CheckResult[] = []
     for (const object of objects) {
       if (!canAsk && !this.#before.has(object)) return 'unasked'
@@ -158,9 +167,10 @@ export class Workloads {
       denying.push(...excuses)
     }
     if (!isExact) return 'unasked'
-    return denying.some(({ state, cause }) => state === 'rejected' || cause === 'image-not-found')
-      ? 'denied'
-      : 'failing'
+    if (denying.some(({ state, cause }) => state === 'rejected' || cause === 'image-not-found'))
+      return 'denied'
+    // An outage passes, and a stricter policy's rejection stays.
+    return denial.isRejection && changes.policies.has(denial.policy) ? 'unasked' : 'failing'
   }
 
   /**
@@ -173,17 +183,26 @@ export class Workloads {
 }
 
 /** The Pods that the serving version may make of this one. `isExact` is false if it may make another. */
-function listCandidates(pod: NewPod, changes: Changes, { description }: Serving, cluster: string) {
+function listCandidates(
+  pod: NewPod,
+  denial: Denial,
+  changes: Changes,
+  { description }: Serving,
+  cluster: string,
+) {
   const { written, running } = pod.alternatives
   const old = description && findCluster(description, cluster)
-  const isRewritten = written !== undefined && !isJsonEqual(written, pod.object)
-  if (!changes.hasOtherMutations && (old !== undefined || !isRewritten))
-    return { objects: [pod.object], isExact: true }
+  if (!changes.hasOtherMutations) {
+    // The serving version may pin other images, which a ValidatingPolicy can see.
+    const getTags = (object: JsonObject) => listImages({ object }).map(withoutDigest).join()
+    const isAlike =
+      running && denial.policy.startsWith('vpol:') && getTags(running) === getTags(pod.object)
+    return { objects: isAlike ? [running, pod.object] : [pod.object], isExact: true }
+  }
   const mutates =
     description && old && listPolicies(description, old).some(({ effect }) => effect === 'mutate')
-  if (mutates === false) return { objects: [written ?? running ?? pod.object], isExact: true }
   const objects = [...new Set([running, pod.object, written].filter((each) => each !== undefined))]
-  return { objects, isExact: !pod.isTemplate || running !== undefined || old === undefined }
+  return { objects, isExact: !pod.isTemplate || running !== undefined || !mutates }
 }
 
 function shareAnswers({ version, waitForRights }: Next): (question: Question) => Promise<PodReply> {
@@ -199,14 +218,18 @@ function shareAnswers({ version, waitForRights }: Next): (question: Question) =>
   }
 }
 
-function toDenial({ name, message, code }: CheckResult): Denial {
-  return { policy: name, message: message ?? code ?? '' }
+function toDenial({ name, state, message, code }: CheckResult): Denial {
+  return { policy: name, message: message ?? code ?? '', isRejection: state === 'rejected' }
 }
 
 function getName({ subject }: ReadCluster): string {
   return subject.cluster.name
 }
 
-function countWorkloads(questions: readonly Question[]): number {
-  return groupsOf(questions, ({ read, pod }) => `${getName(read)} ${nameWorkload(pod)}`).length
+function countOpen(questions: readonly Question[]): number {
+  const byWorkload = groupsOf(questions, ({ read, pod }) => `${getName(read)} ${nameWorkload(pod)}`)
+  return byWorkload.filter(
+    (same) =>
+      same.every(({ denial }) => !denial) && same.some(({ pod }) => pod.findings.length > 0),
+  ).length
 }

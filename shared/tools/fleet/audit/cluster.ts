@@ -1,5 +1,6 @@
 import pLimit from 'p-limit'
 import { AdmissionError } from '../../../errors.ts'
+import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import type { AttestorTally } from './attestors.ts'
@@ -94,6 +95,9 @@ function getCoverage(
   return { ...countCoverage(pods, denies), ...(isPartial && { isPartial }) }
 }
 
+/** A template's Pod, and the Pod that the ValidatingPolicies were given in its place. */
+type NextObjects = NextPod['objects'] & { validated: JsonObject | undefined }
+
 /** What the evaluations of Pods, templates and other objects share. */
 export interface AuditRun {
   cluster: AuditedCluster
@@ -178,7 +182,7 @@ export function evaluatePods(
 export async function evaluateTemplates(
   templates: readonly Template[],
   run: AuditRun,
-): Promise<(EvaluatedTemplate & NextImages & { isShown?: true; next?: NextPod['objects'] })[]> {
+): Promise<(EvaluatedTemplate & NextImages & { isShown?: true; next?: NextObjects })[]> {
   const mutate = createPodMutator(run.shared.mutations, run.shared, run.ports)
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
@@ -205,7 +209,7 @@ export async function evaluateTemplates(
     return {
       template,
       validated,
-      next: objects,
+      next: { ...objects, validated: stored?.request.object ?? undefined },
       ...separateInjected(group.images, pod.verdict, template.finished),
     }
   })

@@ -1,10 +1,11 @@
 import { findController, type Owner } from '../../../admission/owner.ts'
 import { toImageReviewCluster } from '../../../deployment/image-review-policies.ts'
-import { objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
+import { objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import type { Labels } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { getAnnotation } from '../../../seal/annotation.ts'
+import { grouped } from '../../grouped.ts'
 import { AttestorTally } from './attestors.ts'
 import {
   type AuditRun,
@@ -15,6 +16,7 @@ import {
 } from './cluster.ts'
 import { type AuditTarget, openSource } from './fleet.ts'
 import { type Listing, listCluster } from './listing.ts'
+import { createPodPinner, getImagesByName } from './pinned-pods.ts'
 import { createPlanner } from './plans.ts'
 import { dropDebugContainers, getRunningReference, readPod, toCreateRequest } from './pod.ts'
 import type { ListedPod } from './pod-groups.ts'
@@ -69,8 +71,8 @@ export function createNewPodLister(
     const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
     const listing = await listCluster({ ...cluster, reviewed }, source, options)
     const run = await startRun(listing, options)
-    const running = await listRunning(listing, run, findStored)
     const templates = await listTemplates(listing, run, findStored)
+    const running = await listRunning(listing, run, findStored, templates)
     const resources = WORKLOAD_RESOURCES.map((each) => formatResource(each.group, each.resource))
     const gaps = listing.contents.unlisted.filter(
       ({ type, resource }) => type === 'unknown' && resources.includes(resource),
@@ -113,10 +115,16 @@ function keepPods(given: ObjectSource): { source: ObjectSource; findStored: Find
 }
 
 /** Each running Pod with the digests that it runs, and as it would be created again if that differs. */
-async function listRunning(listing: Listing, run: AuditRun, findStored: FindStored) {
+async function listRunning(
+  listing: Listing,
+  run: AuditRun,
+  findStored: FindStored,
+  templates: readonly NewPod[],
+) {
   const { contents, shared } = listing
   const mutate = createPodMutator(shared.mutations, shared, run.ports)
-  const withTemplates = new Set(contents.templates.map((each) => getKey(each)))
+  const pin = createPodPinner(run)
+  const inTemplates = grouped(templates, ({ namespace, owner }) => getKey(namespace.name, owner))
   const evaluated = await evaluatePods(contents, run)
   const lists = evaluated.map(async (each): Promise<NewPod[]> => {
     const stored = findStored(each)
@@ -128,18 +136,33 @@ async function listRunning(listing: Listing, run: AuditRun, findStored: FindStor
       ...{ alternatives: {}, jobFindings: [], passed: verdict.passed, verdict },
     }
     const [running, restarted] = [toCreated(stored), toCreated(stored, group)]
-    if (isJsonEqual(running, restarted) && (!mutate || withTemplates.has(getKey(each))))
-      return [{ ...common, object: running, findings }]
-    const isAboutRestart = ({ type }: PodFinding) => type === 'cannot-restart'
-    const pods: NewPod[] = [
-      { ...common, object: running, findings: findings.filter((found) => !isAboutRestart(found)) },
-      { ...common, object: restarted, findings: findings.map(doubtIfAboutDigest) },
-    ]
-    // An operator's Pod has no template that the audit could read, so the Pod itself is mutated.
-    if (!mutate || withTemplates.has(getKey(each)) || !findController(stored)) return pods
+    const alternatives = { running }
+    const pods: NewPod[] = isJsonEqual(running, restarted)
+      ? [{ ...common, object: running, findings }]
+      : [
+          {
+            ...common,
+            object: running,
+            findings: findings.filter(({ type }) => type !== 'cannot-restart'),
+          },
+          await pin({
+            ...common,
+            object: restarted,
+            alternatives,
+            findings: findings.map(doubtIfAboutDigest),
+          }),
+        ]
+    // No template shows an operator's Pod or an injected sidecar, so the Pod itself is mutated.
+    const known =
+      inTemplates
+        .get(getKey(each.namespace, owner))
+        ?.map(({ object }) => getImagesByName(object)) ?? []
+    const isShown = [...getImagesByName(running).keys()].every((name) =>
+      known.some((images) => images.has(name)),
+    )
+    if (!mutate || isShown || !findController(stored)) return pods
     const { pod: object, verdict: mutated } = await mutate({ pod: restarted }, owner.kind)
     const found = object === restarted ? mutated.findings : [...mutated.findings, NOT_EVALUATED]
-    const alternatives = { running: restarted }
     return [...pods, { ...common, object, alternatives, findings: found, verdict: mutated }]
   })
   return (await Promise.all(lists)).flat()
@@ -158,28 +181,29 @@ function doubtIfAboutDigest(finding: PodFinding): PodFinding {
 }
 
 async function listTemplates(listing: Listing, run: AuditRun, findStored: FindStored) {
+  const pin = createPodPinner(run)
   const evaluated = await evaluateTemplates(listing.contents.templates, run)
-  return evaluated.flatMap(({ template, verdict, validated, next }): NewPod[] => {
+  const pods = evaluated.flatMap(({ template, verdict, validated, next }) => {
     // Without `next`, a running Pod that has passed is exactly what the template makes.
     if (next === undefined) return []
     const { owner, namespace, sample } = template
     const stored = sample && findStored(sample)
     const listFindings = (kind: string) =>
       validated.flatMap((each) => (each.kind === kind ? each.verdict.findings : []))
-    return [
-      {
-        owner,
-        namespace: getNamespace(listing, namespace),
-        object: next.pod,
-        isTemplate: true,
-        alternatives: { written: next.current, ...(stored && { running: toCreated(stored) }) },
-        findings: [...verdict.findings, ...listFindings('Pod')],
-        jobFindings: listFindings('Job'),
-        passed: verdict.passed,
-        verdict,
-      },
-    ]
+    const pod: NewPod = {
+      owner,
+      namespace: getNamespace(listing, namespace),
+      object: next.pod,
+      isTemplate: true,
+      alternatives: { written: next.current, ...(stored && { running: toCreated(stored) }) },
+      findings: [...verdict.findings, ...listFindings('Pod')],
+      jobFindings: listFindings('Job'),
+      passed: verdict.passed,
+      verdict,
+    }
+    return pin(pod, next.validated)
   })
+  return Promise.all(pods)
 }
 
 /** The stored Pod as it is sent to a webhook: with the digests that it runs, or as its replacement. */
@@ -197,12 +221,10 @@ function getNamespace({ contents }: Listing, name: string): NewPod['namespace'] 
   return { name, labels: contents.namespaces.getLabelsWithoutBreakGlass(name) ?? {} }
 }
 
-function getKey({ namespace, owner }: { namespace: string; owner: Owner }): string {
-  return `${namespace}/${owner.kind}/${owner.name}`
+function getKey(namespace: string, { kind, name }: Owner): string {
+  return `${namespace}/${kind}/${name}`
 }
 
 export function listImages({ object }: Pick<NewPod, 'object'>): string[] {
-  return ['containers', 'initContainers']
-    .flatMap((list) => objectsAt(object, 'spec', list))
-    .map((container) => stringAt(container, 'image'))
+  return [...getImagesByName(object).values()]
 }
