@@ -177,8 +177,16 @@ describe('rbac', () => {
     [{}, '--for pull-secrets', 'has no pullSecrets'],
     [{}, '--for audit --service-account a', 'expected namespace/name'],
     [{}, '--for replacements', 'has no list to refresh'],
-    [{ replacements: {} }, '--for audit --name countersign-verified', 'belongs to the verified list'],
-    [{ replacements: {} }, '--for replacements --name verified-images', 'belongs to the verified list'],
+    [
+      { replacements: {} },
+      '--for audit --name countersign-verified',
+      'belongs to the verified list',
+    ],
+    [
+      { replacements: {} },
+      '--for replacements --name verified-images',
+      'belongs to the verified list',
+    ],
     [
       { replacements: {} },
       '--for replacements --service-account countersign-system/verified-images',

@@ -279,7 +279,9 @@ describe('a removal', () => {
     cluster.interfere = (request) => (request === `DELETE ${BINDING}` ? refuse(403) : undefined)
     const { changes, warnings } = await cluster.sync({}, { step })
     expect(changes.filter(({ kind }) => kind.startsWith('ClusterRole'))).toEqual([])
-    expect(warnings).toEqual([expect.stringMatching(/was not deleted .*kubectl delete clusterrolebinding/)])
+    expect(warnings).toEqual([
+      expect.stringMatching(/was not deleted .*kubectl delete clusterrolebinding/),
+    ])
   })
 
   test("leaves another cluster's role", async () => {
