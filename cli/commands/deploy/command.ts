@@ -129,7 +129,8 @@ It runs the project's \`npm run build\`, and then these tools in the folder of t
 
 With \`deployCheck: stop\` in the config, exit 0 means that every cluster can still call the
 functions, and that every workload which could get a Pod still can. To know that, deploy reads the
-clusters of your kubeconfig, and asks the serving and the new version. Without that key it only warns.
+clusters of your kubeconfig, and asks the serving and the new version. Without that key, it
+only warns.
 
 If the config's endpoint is still a placeholder, deploy replaces it with the URLs that the platform
 assigned, and deploys once more. It never changes another endpoint. It changes no webhooks: run
