@@ -27,6 +27,9 @@ const CLUSTERS_READ_AT_ONCE = 20
 /** For the login to one cluster, its webhooks and a sample of its Pods, milliseconds. */
 const READ_TIMEOUT_MS = 30_000
 
+/** Of clusters that the functions treat alike, so many have their Pods in the sample of a policy and registry. */
+const SAMPLES_OF_ALIKE_CLUSTERS = 2
+
 /** What `deploy` has read of a cluster before it changes anything. */
 export interface ReadCluster {
   subject: Subject
@@ -43,16 +46,43 @@ export interface ReadCluster {
   isPlaceholder?: boolean
 }
 
-export function readClusters(job: Job, deployment: Deployment): Promise<ReadCluster[]> {
-  return pLimit(CLUSTERS_READ_AT_ONCE).map(deployment.config.clusters, async (cluster) => {
-    const subject = { deployment, cluster, hash: nodeHash }
-    if (await isPlaceholder(job, cluster)) {
-      const unreadPods = 'it is taken for the placeholder of `init`, since no context has its name'
-      return { subject, sample: NO_SAMPLE, unreadPods, isPlaceholder: true }
-    }
-    const read = await tryCluster(job, cluster, (client) => readCluster(subject, client))
-    if ('result' in read) return read.result
-    return { subject, sample: NO_SAMPLE, unreadWebhooks: read.reason, unreadPods: read.reason }
+export async function readClusters(job: Job, deployment: Deployment): Promise<ReadCluster[]> {
+  const clusters = await pLimit(CLUSTERS_READ_AT_ONCE).map(
+    deployment.config.clusters,
+    async (cluster) => {
+      const subject = { deployment, cluster, hash: nodeHash }
+      if (await isPlaceholder(job, cluster)) {
+        const unreadPods =
+          'it is taken for the placeholder of `init`, since no context has its name'
+        return { subject, sample: NO_SAMPLE, unreadPods, isPlaceholder: true }
+      }
+      const read = await tryCluster(job, cluster, (client) => readCluster(subject, client))
+      if ('result' in read) return read.result
+      return { subject, sample: NO_SAMPLE, unreadWebhooks: read.reason, unreadPods: read.reason }
+    },
+  )
+  return thinSamples(clusters)
+}
+
+/** The functions answer alike for clusters with the same policies and no login of their own. */
+function thinSamples(clusters: readonly ReadCluster[]): ReadCluster[] {
+  const counts = new Map<string, number>()
+  return clusters.map((read) => {
+    const { name, policies, exceptions, mode, api, pullSecrets } = read.subject.cluster
+    const groups = read.sample.groups.filter(({ policy, registry }) => {
+      const key = JSON.stringify([
+        policy,
+        registry,
+        policies,
+        exceptions,
+        mode,
+        (api || pullSecrets) && name,
+      ])
+      const count = counts.get(key) ?? 0
+      counts.set(key, count + 1)
+      return count < SAMPLES_OF_ALIKE_CLUSTERS
+    })
+    return { ...read, sample: { ...read.sample, groups } }
   })
 }
 

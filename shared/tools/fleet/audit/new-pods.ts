@@ -137,29 +137,27 @@ async function listRunning(
     }
     const [running, restarted] = [toCreated(stored), toCreated(stored, group)]
     const alternatives = { running }
-    const pods: NewPod[] = isJsonEqual(running, restarted)
-      ? [{ ...common, object: running, findings }]
-      : [
-          {
-            ...common,
-            object: running,
-            findings: findings.filter(({ type }) => type !== 'cannot-restart'),
-          },
-          await pin({
-            ...common,
-            object: restarted,
-            alternatives,
-            findings: findings.map(doubtIfAboutDigest),
-          }),
-        ]
+    const known = inTemplates.get(getKey(each.namespace, owner)) ?? []
+    const pods: NewPod[] = [{ ...common, object: running, findings }]
+    if (!isJsonEqual(running, restarted)) {
+      pods[0] = {
+        ...common,
+        object: running,
+        findings: findings.filter(({ type }) => type !== 'cannot-restart'),
+      }
+      const images = listImages({ object: restarted }).join()
+      const next = {
+        ...common,
+        object: restarted,
+        alternatives,
+        findings: findings.map(doubtIfAboutDigest),
+      }
+      if (!known.some((template) => listImages(template).join() === images))
+        pods.push(await pin(next))
+    }
     // No template shows an operator's Pod or an injected sidecar, so the Pod itself is mutated.
-    const known =
-      inTemplates
-        .get(getKey(each.namespace, owner))
-        ?.map(({ object }) => getImagesByName(object)) ?? []
-    const isShown = [...getImagesByName(running).keys()].every((name) =>
-      known.some((images) => images.has(name)),
-    )
+    const names = known.flatMap(({ object }) => [...getImagesByName(object).keys()])
+    const isShown = [...getImagesByName(running).keys()].every((name) => names.includes(name))
     if (!mutate || isShown || !findController(stored)) return pods
     const { pod: object, verdict: mutated } = await mutate({ pod: restarted }, owner.kind)
     const found = object === restarted ? mutated.findings : [...mutated.findings, NOT_EVALUATED]
