@@ -602,6 +602,39 @@ describe('a fault that passes excuses nothing', () => {
   ])
 })
 
+describe('an unsigned workload stops nothing where it is not denied', () => {
+  const workloads: Workload[] = [{ name: 'tool', image: 'unsigned', namespace: 'tools' }]
+  const auditing = east({ mode: 'audit' })
+  const aks = east({ platform: 'aks' })
+  const addTerm = ({ clusters }: Fleet) => {
+    const term = { key: 'kubernetes.azure.com/managedby', operator: 'NotIn', values: ['aks'] }
+    const terms = [term, { key: 'control-plane', operator: 'NotIn', values: ['true'] }]
+    for (const { namespaceSelector } of clusters.east!.webhooks.flatMap((each) =>
+      Object(each.webhooks),
+    ))
+      namespaceSelector.matchExpressions.push(...terms)
+  }
+  testRows([
+    [
+      'in an upgrade of a cluster that audits',
+      { before: { ...auditing, version: '0.5.9' }, after: auditing, workloads },
+      0,
+      DEPLOYED,
+    ],
+    [
+      'in a namespace that the platform leaves out',
+      {
+        before: aks,
+        after: { ...aks, keys: ['other'] },
+        workloads: [{ name: 'tool', image: 'old', namespace: 'platform' }],
+        prepare: addTerm,
+      },
+      0,
+      DEPLOYED,
+    ],
+  ])
+})
+
 describe('a cluster without webhooks', () => {
   const unsigned = ['a', 'b'].map((name): Workload => ({ name, image: 'unsigned' }))
   const remove = change({ webhooks: [] })

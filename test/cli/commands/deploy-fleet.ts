@@ -72,7 +72,7 @@ export interface Workload {
   image: ImageName
   /** A `Deployment` has a Pod, and so has the `Database` of an operator. The other two have none. */
   kind?: 'Deployment' | 'Database' | 'CronJob' | 'at zero'
-  namespace?: 'shop' | 'tools'
+  namespace?: 'shop' | 'tools' | 'platform'
   isLocked?: boolean
   /** Another webhook adds this image to its Pods, before ours see them. */
   sidecar?: ImageName
@@ -204,6 +204,7 @@ const NAMESPACES = [
   ['default', {}],
   ['shop', {}],
   ['tools', { env: 'prod' }],
+  ['platform', { 'control-plane': 'true' }],
 ].map(([name, labels]) =>
   storedNamespace(`${name}`, { 'kubernetes.io/metadata.name': name, ...Object(labels) }),
 )

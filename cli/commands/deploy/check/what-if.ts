@@ -15,6 +15,7 @@ import {
 import { CONCURRENT_CLUSTERS } from '#shared/tools/fleet/audit/fleet.ts'
 import type { NewPods } from '#shared/tools/fleet/audit/new-pods.ts'
 import { needsJobs } from '#shared/tools/fleet/audit/templates/pods.ts'
+import { listAddedTerms } from '#shared/tools/fleet/inspect/cluster/platform-terms.ts'
 import { listNeeds } from '#shared/tools/fleet/needs.ts'
 import type { Job } from '../job.ts'
 import type { ReadCluster } from './clusters.ts'
@@ -34,11 +35,23 @@ export function createWhatIf({ io }: Job, deployment: Deployment) {
   })
   const limit = pLimit(CONCURRENT_CLUSTERS)
   const results = new Map<ReadCluster, Promise<NewPods>>()
-  const run = async ({ subject: { cluster }, client, unreadPods = '' }: ReadCluster) => {
+  const run = async ({
+    subject: { cluster },
+    client,
+    applied = [],
+    unreadPods = '',
+  }: ReadCluster) => {
     if (client === undefined) return { pods: [], gaps: [unreadPods] }
-    if (policies.length === 0) return { pods: [], gaps: [] }
+    if (policies.length === 0 || cluster.mode === 'audit') return { pods: [], gaps: [] }
+    const addedTerms = applied
+      .filter(({ kind }) => kind === 'ValidatingWebhookConfiguration')
+      .flatMap((each) => listAddedTerms(each, { platform: cluster.platform }))
     try {
-      return await (await open())({ cluster, connect: async () => client })
+      return await (await open())({
+        cluster,
+        connect: async () => client,
+        getWebhooks: () => ({ addedTerms }),
+      })
     } catch (thrown) {
       // A bug is not an unread cluster, which `--force` would accept.
       if (!(thrown instanceof AdmissionError)) throw thrown

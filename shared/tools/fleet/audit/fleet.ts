@@ -125,6 +125,12 @@ export async function openSource(target: AuditTarget): Promise<ObjectSource> {
     : createApiSource(await target.connect())
 }
 
+/** For each validating webhook of the cluster, the terms that its platform has added. */
+export function getAddedTerms(target: AuditTarget, policies: readonly CompiledPolicy[]) {
+  const applied = 'objects' in target ? undefined : target.getWebhooks?.()
+  return applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
+}
+
 export interface TargetListing extends Listing {
   webhooks: ClusterAudit['webhooks']
 }
@@ -140,7 +146,7 @@ export async function listTarget(
   const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
   const applied = 'objects' in target ? undefined : target.getWebhooks?.()
   const webhooks = applied?.state
-  const addedTerms = applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
+  const addedTerms = getAddedTerms(target, policies)
   const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
   const listing = await listCluster({ ...cluster, mode, reviewed, addedTerms }, source, options)
   return { ...listing, webhooks, listConditions: applied?.listConditions }

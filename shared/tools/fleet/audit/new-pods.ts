@@ -14,7 +14,7 @@ import {
   evaluateTemplates,
   startRun,
 } from './cluster.ts'
-import { type AuditTarget, openSource } from './fleet.ts'
+import { type AuditTarget, getAddedTerms, openSource } from './fleet.ts'
 import { type Listing, listCluster } from './listing.ts'
 import { createPodPinner, getImagesByName } from './pinned-pods.ts'
 import { createPlanner } from './plans.ts'
@@ -69,7 +69,8 @@ export function createNewPodLister(
     const { cluster } = target
     const { source, findStored } = keepPods(await openSource(target))
     const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
-    const listing = await listCluster({ ...cluster, reviewed }, source, options)
+    const addedTerms = getAddedTerms(target, policies)
+    const listing = await listCluster({ ...cluster, reviewed, addedTerms }, source, options)
     const run = await startRun(listing, options)
     const templates = await listTemplates(listing, run, findStored)
     const running = await listRunning(listing, run, findStored, templates)
