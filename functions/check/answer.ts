@@ -46,8 +46,8 @@ interface Check extends Pick<CheckServices, 'platform' | 'openLive'> {
 }
 
 /**
- * Judges the Pod of a question as an instance would that has just started, and answers in warnings.
- * The dry-run Pod itself is not judged, so mutate leaves it as it is, and validate denies it. A
+ * Evaluates the Pod of a question as a new instance would, and answers in warnings.
+ * The dry-run Pod itself is not evaluated, so mutate leaves it as it is, and validate denies it. A
  * check is no decision: it adds to no metric, and emits no event.
  */
 export async function answerCheck(
@@ -101,12 +101,12 @@ async function runCheck(
   const tried = question.keys
     ? [...tryKeys(used, check), ...(isImages ? [trySealingKey(check)] : []), ...trySecrets(check)]
     : []
-  const results = (await Promise.all([judgePod(used, create, check), ...tried])).flat()
+  const results = (await Promise.all([evaluatePod(used, create, check), ...tried])).flat()
   await close(deadline.signal)
   return limit.isMet === false ? limited : [{ type: 'call', name: '', state: 'ok' }, ...results]
 }
 
-async function judgePod(
+async function evaluatePod(
   own: readonly CompiledPolicy[],
   create: CreatePhase,
   { c, question, config, platform, openLive, permit }: Check,
@@ -135,10 +135,10 @@ async function judgePod(
   })
   // Validate gets no seal, so that it needs its own rights.
   const unsealed = phase === 'validate' && ({ pin: 'nothing', standsInForMutate: true } as const)
-  const judging = create(instance)(request, { ...call, stale: undefined, ...unsealed })
+  const evaluating = create(instance)(request, { ...call, stale: undefined, ...unsealed })
   const toResults = (some: readonly CompiledPolicy[], result: Pick<Result, 'state' | 'code'>) =>
     some.map((policy): Result => ({ type: 'policy', name: policyId(policy), ...result }))
-  const judged = await deadline.race(judging).then(
+  const evaluated = await deadline.race(evaluating).then(
     (decision) => listPolicyResults(decision, policies, signed),
     () => toResults(policies, { state: 'error', code: 'DEADLINE_EXCEEDED' }),
   )
@@ -146,5 +146,5 @@ async function judgePod(
     c.var.cluster.mode !== 'audit' && denies(result, policies)
       ? { ...result, effect: 'deny' }
       : result
-  return [...judged.map(mark), ...toResults(withheld, { state: 'withheld' })]
+  return [...evaluated.map(mark), ...toResults(withheld, { state: 'withheld' })]
 }

@@ -100,7 +100,7 @@ export function watchSignatures(live: Live, signed: Set<string>): Live {
   return { ...live, verifier: watched }
 }
 
-/** One result for each policy that has judged the Pod. */
+/** One result for each policy that has evaluated the Pod. */
 export function listPolicyResults(
   { applied, record }: EngineDecision,
   policies: readonly CompiledPolicy[],
@@ -111,7 +111,9 @@ export function listPolicyResults(
   return (applied?.() ?? []).flatMap((found) => {
     const policy = policies.find((each) => policyKey(each) === found.policy)
     const own = records.find((each) => each.policy === found.policy)
-    return policy ? { type: 'policy', name: policyId(policy), ...judge(found, own, signed) } : []
+    return policy
+      ? { type: 'policy', name: policyId(policy), ...toResultState(found, own, signed) }
+      : []
   })
 }
 
@@ -123,7 +125,7 @@ export function denies({ name, state }: Result, policies: readonly CompiledPolic
   return state === 'rejected' || (state === 'error' && !isIgnored)
 }
 
-function judge(
+function toResultState(
   found: AppliedPolicy,
   record: PolicyRecord | undefined,
   signed: ReadonlySet<string>,

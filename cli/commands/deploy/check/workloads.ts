@@ -1,13 +1,10 @@
 import pLimit from 'p-limit'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
-import { type Changes, findCluster, listPolicies } from '#shared/deployment/changes.ts'
+import type { Changes } from '#shared/deployment/changes.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { withoutDigest } from '#shared/image/pin.ts'
-import type { JsonObject } from '#shared/json.ts'
 import { counted, numberText } from '#shared/numbers.ts'
-import { policyId } from '#shared/policy/types.ts'
-import { listImages, type NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
+import { listImages } from '#shared/tools/fleet/audit/new-pods.ts'
 import { getRegistry } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { Job } from '../job.ts'
@@ -18,7 +15,8 @@ import { describeWorkloads, type Outcome } from './denials.ts'
 import type { Fault } from './faults.ts'
 import type { WaitForRights } from './new-rights.ts'
 import { type Denial, nameWorkload, type Question, selectQuestions } from './questions.ts'
-import { getAdmission, type Serving } from './serving.ts'
+import type { Serving } from './serving.ts'
+import { ServingVerdicts } from './serving-verdicts.ts'
 import { createWhatIf } from './what-if.ts'
 
 interface Next {
@@ -34,20 +32,19 @@ export interface Comparison {
   open: number
 }
 
-/** Compares the workloads of the clusters in which a deployment could deny more. */
+/** Compares the workloads of the clusters in which a deployment changes admission. */
 export class Workloads {
   readonly #job: Job
   readonly #serving: Serving | undefined
   readonly #whatIf: ReturnType<typeof createWhatIf>
-  readonly #policyIds: ReadonlySet<string>
-  readonly #before = new Map<JsonObject, Promise<PodReply>>()
+  readonly #verdicts: ServingVerdicts
   readonly #announced = new Set<string>()
 
   constructor(job: Job, deployment: Deployment, serving: Serving | undefined) {
     this.#job = job
     this.#serving = serving
     this.#whatIf = createWhatIf(job, deployment)
-    this.#policyIds = new Set(deployment.policies.map(policyId))
+    this.#verdicts = new ServingVerdicts(serving, deployment)
   }
 
   /** Without a new version, it finds only what the what-if is certain of. */
@@ -127,7 +124,7 @@ export class Workloads {
       const result = reply?.denying.find(({ name }) => policies?.includes(name) ?? true)
       const denial = question.denial ?? (result && toDenial(result))
       if (denial === undefined) return []
-      const state = await this.#askServing(question, denial, canAskServing)
+      const state = await this.#verdicts.ask(question, denial, canAskServing)
       // Only a denial that is known to be new stops a change that is meant to admit more.
       const isExcused = state === 'denied' || (state === 'unasked' && !changes.couldDenyMore)
       return isExcused ? [] : [{ ...about, ...denial, state }]
@@ -138,71 +135,6 @@ export class Workloads {
       limit.clearQueue()
     }
   }
-
-  /** Tells what the serving version does with a Pod that the new one denies. */
-  async #askServing(
-    { read, changes, pod, isSent }: Question,
-    denial: Denial,
-    canAsk: boolean,
-  ): Promise<Outcome['state'] | 'denied'> {
-    const serving = this.#serving
-    const { cluster } = read.subject
-    if (serving === undefined || getAdmission(serving, read) === 'ignored') return 'admitted'
-    const reviewed =
-      serving.description && findCluster(serving.description, cluster.name)?.imageReview
-    if (!isSent && !reviewed?.includes(denial.policy)) return 'unsent'
-    if (serving.obstacles.has(cluster.name) || serving.reply.state === 'too-old') return 'unasked'
-    const { objects, isExact } = listCandidates(pod, denial, changes, serving, cluster.name)
-    const denying: CheckResult[] = []
-    for (const object of objects) {
-      if (!canAsk && !this.#before.has(object)) return 'unasked'
-      const asking =
-        this.#before.get(object) ??
-        askPatiently(() => askAboutPod(serving.version, cluster, { ...pod, object }))
-      this.#before.set(object, asking)
-      const reply = await asking
-      if (reply.failure !== undefined) return 'unasked'
-      const excuses = reply.denying.filter(({ name }) => this.#excuses(name, denial))
-      if (excuses.length === 0) return 'admitted'
-      denying.push(...excuses)
-    }
-    if (!isExact) return 'unasked'
-    if (denying.some(({ state, cause }) => state === 'rejected' || cause === 'image-not-found'))
-      return 'denied'
-    // An outage passes, and a stricter policy's rejection stays.
-    return denial.isRejection && changes.policies.has(denial.policy) ? 'unasked' : 'failing'
-  }
-
-  /**
-   * A check has another creator than a real Pod, and may lack what other webhooks add. So another
-   * ValidatingPolicy's denial may not be a real one, unless the files have renamed that policy.
-   */
-  #excuses(policy: string, denial: Denial): boolean {
-    return policy === denial.policy || !policy.startsWith('vpol:') || !this.#policyIds.has(policy)
-  }
-}
-
-/** The Pods that the serving version may make of this one. `isExact` is false if it may make another. */
-function listCandidates(
-  pod: NewPod,
-  denial: Denial,
-  changes: Changes,
-  { description }: Serving,
-  cluster: string,
-) {
-  const { written, running } = pod.alternatives
-  const old = description && findCluster(description, cluster)
-  if (!changes.hasOtherMutations) {
-    // The serving version may pin other images, which a ValidatingPolicy can see.
-    const getTags = (object: JsonObject) => listImages({ object }).map(withoutDigest).join()
-    const isAlike =
-      running && denial.policy.startsWith('vpol:') && getTags(running) === getTags(pod.object)
-    return { objects: isAlike ? [running, pod.object] : [pod.object], isExact: true }
-  }
-  const mutates =
-    description && old && listPolicies(description, old).some(({ effect }) => effect === 'mutate')
-  const objects = [...new Set([running, pod.object, written].filter((each) => each !== undefined))]
-  return { objects, isExact: !pod.isTemplate || running !== undefined || !mutates }
 }
 
 function shareAnswers({ version, waitForRights }: Next): (question: Question) => Promise<PodReply> {

@@ -1,0 +1,89 @@
+import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
+import { type Changes, findCluster, listPolicies } from '#shared/deployment/changes.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { withoutDigest } from '#shared/image/pin.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { policyId } from '#shared/policy/types.ts'
+import { listImages, type NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
+import { askAboutPod, askPatiently, type PodReply } from './ask-pod.ts'
+import type { Outcome } from './denials.ts'
+import type { Denial, Question } from './questions.ts'
+import { getAdmission, type Serving } from './serving.ts'
+
+/** Asks the serving version whether a denial is new, and keeps its replies for the rest of the check. */
+export class ServingVerdicts {
+  readonly #serving: Serving | undefined
+  /** Those of the new files. */
+  readonly #policyIds: ReadonlySet<string>
+  readonly #replies = new Map<JsonObject, Promise<PodReply>>()
+
+  constructor(serving: Serving | undefined, { policies }: Deployment) {
+    this.#serving = serving
+    this.#policyIds = new Set(policies.map(policyId))
+  }
+
+  /** Tells what the serving version does with a Pod that the new one denies. */
+  async ask(
+    { read, changes, pod, isSent }: Question,
+    denial: Denial,
+    canAsk: boolean,
+  ): Promise<Outcome['state'] | 'denied'> {
+    const serving = this.#serving
+    const { cluster } = read.subject
+    if (serving === undefined || getAdmission(serving, read) === 'ignored') return 'admitted'
+    const reviewed =
+      serving.description && findCluster(serving.description, cluster.name)?.imageReview
+    if (!isSent && !reviewed?.includes(denial.policy)) return 'unsent'
+    if (serving.obstacles.has(cluster.name) || serving.reply.state === 'too-old') return 'unasked'
+    const { objects, isExact } = listCandidates(pod, denial, changes, serving, cluster.name)
+    const denying: CheckResult[] = []
+    for (const object of objects) {
+      if (!canAsk && !this.#replies.has(object)) return 'unasked'
+      const asking =
+        this.#replies.get(object) ??
+        askPatiently(() => askAboutPod(serving.version, cluster, { ...pod, object }))
+      this.#replies.set(object, asking)
+      const reply = await asking
+      if (reply.failure !== undefined) return 'unasked'
+      const excuses = reply.denying.filter(({ name }) => this.#excuses(name, denial))
+      if (excuses.length === 0) return 'admitted'
+      denying.push(...excuses)
+    }
+    if (!isExact) return 'unasked'
+    if (denying.some(({ state, cause }) => state === 'rejected' || cause === 'image-not-found'))
+      return 'denied'
+    // An outage passes, and a stricter policy's rejection stays.
+    return denial.isRejection && changes.policies.has(denial.policy) ? 'unasked' : 'failing'
+  }
+
+  /**
+   * A check has another creator than a real Pod, and may lack what other webhooks add. So another
+   * ValidatingPolicy's denial may not be a real one, unless the files have renamed that policy.
+   */
+  #excuses(policy: string, denial: Denial): boolean {
+    return policy === denial.policy || !policy.startsWith('vpol:') || !this.#policyIds.has(policy)
+  }
+}
+
+/** The Pods that the serving version may make of this one. `isExact` is false if it may make another. */
+function listCandidates(
+  pod: NewPod,
+  denial: Denial,
+  changes: Changes,
+  { description }: Serving,
+  cluster: string,
+) {
+  const { written, running } = pod.alternatives
+  const old = description && findCluster(description, cluster)
+  if (!changes.hasOtherMutations) {
+    // The serving version may pin other images, which a ValidatingPolicy can see.
+    const getTags = (object: JsonObject) => listImages({ object }).map(withoutDigest).join()
+    const isAlike =
+      running && denial.policy.startsWith('vpol:') && getTags(running) === getTags(pod.object)
+    return { objects: isAlike ? [running, pod.object] : [pod.object], isExact: true }
+  }
+  const mutates =
+    description && old && listPolicies(description, old).some(({ effect }) => effect === 'mutate')
+  const objects = [...new Set([running, pod.object, written].filter((each) => each !== undefined))]
+  return { objects, isExact: !pod.isTemplate || running !== undefined || !mutates }
+}
