@@ -32,11 +32,7 @@ export async function checkNewVersion(
   if (serving && version.promote) await confirmOutages(serving, isLenient)
   const compared = await baseline.workloads.compare(changes, { version, waitForRights })
   io.out(`${summarize(reply.clusters, compared.workloads, changes.size)}\n`)
-  // Where all workloads were compared, the sample's denials would only repeat theirs.
-  const isRepeated = ({ kind, cluster = '' }: Fault) =>
-    kind === 'denial' &&
-    compared.faults.some((each) => each.kind === kind && each.cluster === cluster)
-  return [...faults.filter((each) => !isRepeated(each)), ...compared.faults]
+  return [...faults, ...compared.faults]
 }
 
 /** Compares the answers of both versions about their keys, their secrets and a few running Pods. */
@@ -52,12 +48,13 @@ export async function checkSample(
   const ask = async () => {
     const reply = await askVersion(version, baseline.clusters)
     const description = reply.state === 'answered' ? reply.description : undefined
-    const rewritten = [...listChanges(baseline, description)]
-      .filter(([, changes]) => changes.hasOtherMutations)
-      .map(([{ subject }]) => subject.cluster.name)
-    // A running Pod has the earlier rewrite, so only its template tells what the next Pod meets.
+    // Where all workloads are compared, that comparison knows better than a running Pod what the next
+    // Pod meets. With a bundle, it does not know the policies.
+    const hasOwnPolicies = baseline.deployment.config.policyBundle === undefined
+    const changed = hasOwnPolicies ? [...listChanges(baseline, description).keys()] : []
+    const compared = changed.map(({ subject }) => subject.cluster.name)
     const faults = compareReplies(serving?.reply, reply, isIdle).filter(
-      ({ kind, cluster = '' }) => kind !== 'denial' || !rewritten.includes(cluster),
+      ({ kind, cluster = '' }) => kind !== 'denial' || !compared.includes(cluster),
     )
     return { reply, faults }
   }
