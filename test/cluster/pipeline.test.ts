@@ -1,5 +1,5 @@
 // @module-tag full
-import { readFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, symlinkSync } from 'node:fs'
 import { createServer } from 'node:http'
 import path from 'node:path'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -7,6 +7,8 @@ import { parse } from 'yaml'
 import { renderIgnored } from '#cli/commands/init/files.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { blocksOf, blockUnder, patternOf, readPage } from '#test/docs/pages.ts'
+import { type LambdaAccount, startLambdaAccount } from '#test/fakes/lambda/account.ts'
+import { buildInProcess } from '#test/fakes/lambda/build.ts'
 import { readBlocks } from './parts/guide.ts'
 import { pod, workload } from './parts/objects.ts'
 import { matching } from './parts/policies.ts'
@@ -24,6 +26,8 @@ case $1 in
   secret) cat > "$HOME/$5.secret" ;;
   run) echo "$DEPLOYED" ;;
 esac`
+
+let account: LambdaAccount
 
 const inside = (name: string) => path.join(stage.workspace.folder, name)
 const read = (name: string) => readFileSync(inside(name), 'utf8')
@@ -46,6 +50,11 @@ async function run(name: 'lint' | 'what-if' | 'deploy' | 'refresh', { isDeployed
   const block = blocksOf(GUIDE).find(({ text }) => text.includes(`\nname: ${name}\n`))
   const { on, jobs } = parse(block!.text)
   const job: Job = jobs[name]
+  if (name === 'deploy') {
+    // The serving version has the files of the functions that the cluster calls.
+    await account.tools.build(stage.workspace.folder)
+    account.tools.apply(stage.workspace.folder)
+  }
   const ended = await runJob(stage.workspace, job, {
     repository: inside('repository'),
     ref: on === 'pull_request' ? 'proposed' : 'main',
@@ -54,7 +63,11 @@ async function run(name: 'lint' | 'what-if' | 'deploy' | 'refresh', { isDeployed
       'github.event.pull_request.head.sha': (await shell('git rev-parse proposed')).trim(),
       ...(job.environment && { 'secrets.CLUSTER_LOGINS': read(`${job.environment}.secret`) }),
     },
-    env: { PATH: `${inside('bin')}:${SEARCH_PATH}`, DEPLOYED: isDeployed ? '1' : '0' },
+    env: {
+      ...account.env,
+      PATH: `${inside('bin')}:${SEARCH_PATH}`,
+      DEPLOYED: isDeployed ? '1' : '0',
+    },
   })
   expect(ended.log).not.toContain(read('cluster.token'))
   return ended
@@ -76,9 +89,19 @@ describeCluster("the workflows of the pipeline's guide", () => {
     workspace.write('repository/tokens/prod-eu.token', read('cluster.token'))
     workspace.write('repository/pinned/run', `#!/bin/sh\nexec '${process.execPath}' '${CLI}' "$@"`)
     workspace.write('repository/pinned/package.json', { name: 'countersign', bin: 'run' })
-    // The functions run already. Other tests deploy them with Terraform.
+    // The functions that the cluster calls run already, so `deploy` makes its check in a fake account.
+    account = await startLambdaAccount((folder) =>
+      buildInProcess(path.join(folder, 'countersign.yaml'), stage.functions.env),
+    )
+    workspace.onClose(account.close)
+    account.install(inside('fakes'))
+    symlinkSync(inside('fakes/tofu'), inside('bin/tofu'))
+    appendFileSync(inside('countersign.yaml'), 'deployCheck: stop\n')
     workspace.write('repository/package.json', {
-      scripts: { deploy: 'echo deployed with' },
+      scripts: {
+        build: `${inside('fakes/npm')} run build`,
+        deploy: 'countersign deploy --target terraform --',
+      },
       devDependencies: { countersign: 'file:pinned' },
     })
     await shell(`chmod +x ~/bin/gh pinned/run
@@ -174,6 +197,15 @@ describeCluster("the workflows of the pipeline's guide", () => {
       code: 1,
       log: expect.stringContaining('1 newly failing'),
     })
+  })
+
+  test("the deployment's login can read all that the check needs, which stops that change", async () => {
+    const { code, log } = await run('deploy')
+    expect(log).toMatch(
+      patternOf(`…${readBlocks('pipeline.md', 'Deploy each merge', 'text')[1]!.trim()}…`),
+    )
+    expect(log).not.toMatch(/could not be read|may not|^warning/m)
+    expect(code).toBe(1)
   })
 
   test('a deployment fills the verified list, and a login without rights on webhooks refreshes it', async () => {
