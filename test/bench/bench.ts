@@ -2,6 +2,7 @@ import { admissionRows } from './admission.ts'
 import { printAudit } from './audit.ts'
 import { benchBeside } from './beside.ts'
 import { celReport, printCel } from './cel.ts'
+import { printDeploy } from './deploy.ts'
 import { growthError, growthRows } from './growth.ts'
 import { print } from './measure.ts'
 import { benchPeers } from './peers/peers.ts'
@@ -18,6 +19,7 @@ if (args.includes('--peers')) process.exitCode = await benchPeers(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
 else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1
 else if (args[0] === '--status') process.exitCode = (await printStatus()) ? 0 : 1
+else if (args[0] === '--deploy') process.exitCode = (await printDeploy()) ? 0 : 1
 else if (args[0] === '--validating') process.exitCode = (await printPolicies('validating')) ? 0 : 1
 else if (args[0] === '--mutating') process.exitCode = (await printPolicies('mutating')) ? 0 : 1
 else await benchAlone()
@@ -40,4 +42,5 @@ async function benchAlone(): Promise<void> {
   if (!printScan()) process.exitCode = 1
   if (!(await printAudit())) process.exitCode = 1
   if (!(await printStatus())) process.exitCode = 1
+  if (!(await printDeploy())) process.exitCode = 1
 }

@@ -1,11 +1,28 @@
+import { chmodSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
+import type { Workspace } from '#test/cluster/parts/workspace.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { storedMetadata, storedNamespace } from '#test/fakes/running.ts'
 import type { PushedImage, World } from '#test/fakes/world.ts'
 
 const REPLICAS = 5
 const NAMESPACES = 50
 const SIDECARS = 10
+
+/** Stands in for `kubectl config view`, whose last argument is `--context=NAME`. */
+const KUBECTL = `#!/bin/sh\nfor last; do :; done\ncat "contexts/\${last#--context=}.json"\n`
+
+export const getToken = (cluster: string) => hashOf(cluster).slice(0, 40)
+
+/** Writes a `bin/kubectl` that has a context for each cluster, whose API server is at `url/NAME`. */
+export function writeKubectl(workspace: Workspace, url: string, names: readonly string[]): void {
+  for (const name of names)
+    workspace.write(`contexts/${name}.json`, {
+      clusters: [{ cluster: { server: `${url}/${name}` } }],
+    })
+  chmodSync(workspace.write('bin/kubectl', KUBECTL), 0o755)
+}
 
 /** Pushes images, of which every tenth is unsigned. */
 export async function pushImages(world: World, count: number): Promise<PushedImage[]> {
@@ -74,8 +91,15 @@ function fleetWorkload(index: number, images: readonly PushedImage[], isReplicaS
   }
 }
 
-/** Serves the lists of a cluster with this many Pods in pages, under any path prefix. */
-export async function startFleetApi(pods: number, images: readonly PushedImage[]) {
+/**
+ * Serves the lists of a cluster with this many Pods in pages, under any path prefix. `own` has the
+ * lists that differ between clusters, by `PREFIX/RESOURCE`.
+ */
+export async function startFleetApi(
+  pods: number,
+  images: readonly PushedImage[],
+  own: ReadonlyMap<string, readonly object[]> = new Map(),
+) {
   const lists: Record<string, [count: number, item: (index: number) => object]> = {
     pods: [pods, (index) => fleetPod(index, images)],
     namespaces: [NAMESPACES, (index) => storedNamespace(`team-${index}`)],
@@ -86,6 +110,11 @@ export async function startFleetApi(pods: number, images: readonly PushedImage[]
   const server = createServer(({ url = '' }, response) => {
     const { pathname, searchParams, search } = new URL(url, 'http://api.test')
     const resource = pathname.split('/').at(-1) ?? ''
+    const items = own.get(`${pathname.split('/')[1]}/${resource}`)
+    if (items !== undefined) {
+      response.end(JSON.stringify({ metadata: {}, items }))
+      return
+    }
     const [count, item] = lists[resource] ?? [0, () => ({})]
     const start = Number(searchParams.get('continue'))
     const end = Math.min(start + Number(searchParams.get('limit')), count)

@@ -1,4 +1,3 @@
-import { chmodSync } from 'node:fs'
 import { createServer, type IncomingMessage } from 'node:http'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -21,6 +20,7 @@ import { ask } from '#test/fakes/ask.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { createWorld } from '#test/fakes/world.ts'
+import { getToken, writeKubectl } from './fleet.ts'
 import { CLI } from './peers/programs.ts'
 
 const CLUSTERS = 30
@@ -33,11 +33,6 @@ const WORKLOADS = 40
 
 /** All clusters may take this many times as long as one. */
 const MAX_RATIO = 3
-
-/** Stands in for `kubectl config view`, whose last argument is `--context=NAME`. */
-const KUBECTL = `#!/bin/sh\nfor last; do :; done\ncat "contexts/\${last#--context=}.json"\n`
-
-const getToken = (cluster: string) => hashOf(cluster).slice(0, 40)
 
 /** Measures the whole command on one cluster and on a fleet. False if the target is missed. */
 export async function printStatus(): Promise<boolean> {
@@ -60,11 +55,7 @@ export async function printStatus(): Promise<boolean> {
       }),
     )
     const url = await startApiServers(workspace, config, pods)
-    for (const name of names)
-      workspace.write(`contexts/${name}.json`, {
-        clusters: [{ cluster: { server: `${url}/${name}` } }],
-      })
-    chmodSync(workspace.write('bin/kubectl', KUBECTL), 0o755)
+    writeKubectl(workspace, url, names)
     const [one, all]: [number[], number[]] = [[], []]
     for (let run = 0; run < RUNS; run++) {
       one.push(await timeStatus(workspace, ['--cluster', 'prod-0']))
