@@ -1,6 +1,7 @@
 import pLimit from 'p-limit'
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import { askForChecks, type PodAnswer } from '#shared/tools/fleet/inspect/check/ask.ts'
+import { isRunning } from '#shared/tools/fleet/inspect/check/question.ts'
 import { type Version, VersionDown } from '../rollout.ts'
 import type { ReadCluster } from './clusters.ts'
 import { type Described, readAnswers } from './description.ts'
@@ -61,9 +62,14 @@ export function listResults(reply: Reply): CheckResult[] {
   return clusters.flatMap(({ answers }) => answers.flatMap((each) => each.results))
 }
 
-/** Counts the calls of a version that have failed. A missing image is no failure of the version. */
+/** Counts the calls of a version that have failed. A missing image, such as the test Pod's, is no failure. */
 export function countFailures(reply: Reply): number {
   if (reply.state !== 'answered') return reply.state === 'down' ? Number.MAX_SAFE_INTEGER : 0
-  const errors = listResults(reply).filter(({ code, cause }) => code && cause !== 'image-not-found')
+  const errors = reply.clusters
+    .flatMap(({ answers }) => answers)
+    .flatMap(({ pod, results }) =>
+      results.filter(({ type }) => type !== 'policy' || isRunning(pod)),
+    )
+    .filter(({ code, cause }) => code && cause !== 'image-not-found')
   return errors.length + reply.clusters.filter(({ crash }) => crash).length
 }
