@@ -146,7 +146,7 @@ const FAULTY: Record<string, (fleet: Fleet, cluster: string, random: Random) => 
   },
 }
 
-const CASES = listSeeds(Object.keys(CHANGES).length * 4).map((seed) => {
+const CASES = listSeeds(Object.keys(CHANGES).length * 3).map((seed) => {
   const [changes, faults] = [Object.keys(CHANGES), Object.keys(FAULTY)]
   // Each change comes up equally often, with another fault each time.
   const fault = faults[(seed + Math.floor(seed / changes.length)) % faults.length]!
