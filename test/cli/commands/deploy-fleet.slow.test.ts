@@ -656,7 +656,7 @@ describe('a cluster without webhooks', () => {
         prepare: remove,
       },
       2,
-      /context east leads to 127.0.0.1:\d+ and not to its `server`/,
+      /context east leads to 127.0.0.1 and not to its `server`/,
     ],
   ])
 })

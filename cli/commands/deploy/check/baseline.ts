@@ -64,8 +64,8 @@ async function doubtContext(
     return toUnread(`its context has changed to ${context}`)
   const found =
     server && (await readContext({ name: context, kubeconfig: undefined, io: job.io })).server
-  if (!found || found.host === new URL(server).host) return read
-  return toUnread(`context ${context} leads to ${found.host} and not to its \`server\``)
+  if (!found || found.hostname === new URL(server).hostname) return read
+  return toUnread(`context ${context} leads to ${found.hostname} and not to its \`server\``)
 }
 
 /** Finds the faults that show without the new version, so that those change nothing on the platform. */

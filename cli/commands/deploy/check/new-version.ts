@@ -32,7 +32,10 @@ export async function checkNewVersion(
   if (serving && version.promote) await confirmOutages(serving, isLenient)
   const compared = await baseline.workloads.compare(changes, { version, waitForRights })
   io.out(`${summarize(reply.clusters, compared.workloads, changes.size)}\n`)
-  return [...faults, ...compared.faults]
+  const isRepeated = ({ kind, cluster }: Fault) =>
+    kind === 'denial' &&
+    compared.faults.some((each) => each.kind === kind && each.cluster === cluster)
+  return [...faults.filter((each) => !isRepeated(each)), ...compared.faults]
 }
 
 /** Compares the answers of both versions about their keys, their secrets and a few running Pods. */
@@ -45,16 +48,16 @@ export async function checkSample(
   const { serving } = baseline
   const isIdle = (read: ReadCluster) =>
     serving !== undefined && getAdmission(serving, read) === 'none'
+  // The comparison of all workloads knows better than a running Pod what the next Pod meets, unless
+  // the policies come from a bundle.
+  const isOverruled = ({ kind, cluster = '' }: Fault) =>
+    kind === 'denial' &&
+    baseline.deployment.config.policyBundle === undefined &&
+    baseline.workloads.isCompared(cluster)
   const ask = async () => {
     const reply = await askVersion(version, baseline.clusters)
-    const description = reply.state === 'answered' ? reply.description : undefined
-    // Where all workloads are compared, that comparison knows better than a running Pod what the next
-    // Pod meets. With a bundle, it does not know the policies.
-    const hasOwnPolicies = baseline.deployment.config.policyBundle === undefined
-    const changed = hasOwnPolicies ? [...listChanges(baseline, description).keys()] : []
-    const compared = changed.map(({ subject }) => subject.cluster.name)
     const faults = compareReplies(serving?.reply, reply, isIdle).filter(
-      ({ kind, cluster = '' }) => kind !== 'denial' || !compared.includes(cluster),
+      (each) => !isOverruled(each),
     )
     return { reply, faults }
   }

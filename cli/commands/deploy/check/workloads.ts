@@ -38,6 +38,7 @@ export class Workloads {
   readonly #serving: Serving | undefined
   readonly #whatIf: ReturnType<typeof createWhatIf>
   readonly #verdicts: ServingVerdicts
+  readonly #complete = new Set<string>()
   readonly #announced = new Set<string>()
 
   constructor(job: Job, deployment: Deployment, serving: Serving | undefined) {
@@ -59,6 +60,11 @@ export class Workloads {
     } finally {
       io.status?.('')
     }
+  }
+
+  /** True if all workloads of this cluster were listed and evaluated. */
+  isCompared(cluster: string): boolean {
+    return this.#complete.has(cluster)
   }
 
   async #list(changed: ReadonlyMap<ReadCluster, Changes>) {
@@ -83,6 +89,7 @@ export class Workloads {
     )
     const tried = new Set<string>()
     const complete = lists.filter(({ gaps }) => gaps.length === 0)
+    for (const { read } of complete) this.#complete.add(getName(read))
     return {
       questions: lists.flatMap(({ read, changes, pods }) =>
         selectQuestions(read, changes, pods, tried),
