@@ -142,7 +142,9 @@ describeCluster('the chart in a cluster', () => {
       await kubectl('create -f -', { apiVersion: 'v1', kind: 'List', items })
       await kubectl('wait --for=condition=Established crd --all')
       workspace.write('all.json', ALL_OPTIONS)
-      expect((await shell(`${UPGRADE} --create-namespace`)).stderr).toBe('')
+      expect((await shell(`${UPGRADE} --create-namespace`)).stderr).toMatch(
+        /^Helm, Argo CD and Flux do not check .*\n$/,
+      )
       await kubectl('apply -f -', (await project.countersign('rbac --cluster prod-eu')).stdout)
       const token = await kubectl('create token -n countersign-system countersign-controller')
       for (const [name, stringData] of Object.entries({
