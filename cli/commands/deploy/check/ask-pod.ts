@@ -2,7 +2,7 @@ import { type CheckResult, listCheckResults } from '#shared/admission/dry-run/ch
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
-import { listImages } from '#shared/tools/fleet/audit/new-pods.ts'
+import { listImages } from '#shared/tools/fleet/audit/pod-images.ts'
 import { type AskedPod, createCheckPod } from '#shared/tools/fleet/inspect/check/question.ts'
 import { type Version, VersionDown } from '../rollout.ts'
 
@@ -25,7 +25,7 @@ export async function askAboutPod(
   const own = objectAt(object, 'metadata', 'annotations')
   const { [SEAL_ANNOTATION]: _, [OUTCOMES_ANNOTATION]: __, ...annotations } = own
   const pod = Object.keys(own).length > 0 ? withMetadata(object, { annotations }) : object
-  const asked = { name: '', workload: '', namespace, object: pod, images: listImages({ object }) }
+  const asked = { name: '', workload: '', namespace, object: pod, images: listImages(object) }
   try {
     const reply = await version.send(cluster, createCheckPod(asked, namespace.name))
     const results = listCheckResults(reply.warnings, () => true)

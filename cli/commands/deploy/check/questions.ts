@@ -1,14 +1,17 @@
 import type { Changes } from '#shared/deployment/changes.ts'
 import { isJsonEqual } from '#shared/json.ts'
 import { shortenImages } from '#shared/policy/denial-message.ts'
-import { labelsIn, matchesLabels } from '#shared/policy/selector.ts'
 import { isMutatingKind, isValidatingKind, policyId } from '#shared/policy/types.ts'
-import { listImages, type NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
-import { getImagesByName, withImages } from '#shared/tools/fleet/audit/pinned-pods.ts'
+import type { NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
+import {
+  getRepository,
+  listImages,
+  readImages,
+  withImages,
+} from '#shared/tools/fleet/audit/pod-images.ts'
 import type { PodFinding } from '#shared/tools/fleet/audit/report.ts'
-import { getRepository } from '#shared/tools/fleet/audit/templates/pods.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
-import { selectForPods } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
+import { selectForPods, selectsPod } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import type { ReadCluster } from './clusters.ts'
@@ -92,7 +95,9 @@ export function selectQuestions(
     const policies = pod.passed.filter(counts)
     const login = cluster.pullSecrets ? `${cluster.name}/${pod.namespace.name}` : ''
     const untried = policies
-      .flatMap((id) => listImages(pod).map((image) => `${login} ${id} ${getRepository(image)}`))
+      .flatMap((id) =>
+        listImages(pod.object).map((image) => `${login} ${id} ${getRepository(image)}`),
+      )
       .filter((key) => !tried.has(key) && tried.add(key))
     return untried.length > 0 ? [{ ...question, policies, sameAs: pod }] : []
   })
@@ -118,14 +123,8 @@ function getPolicyId({ policy, policyKind }: PodFinding): string | undefined {
 /** Until the next sync, other Pods may be sent than the files say. Undefined if no webhooks were read. */
 function createWebhookMatcher({ applied = [] }: ReadCluster): (pod: NewPod) => boolean | undefined {
   const webhooks = selectForPods(listDenyingWebhooks(applied))
-  return ({ namespace, object }) =>
-    webhooks.length === 0
-      ? undefined
-      : webhooks.some(
-          ({ namespaceSelector, objectSelector }) =>
-            matchesLabels(namespaceSelector, namespace.labels) &&
-            matchesLabels(objectSelector, labelsIn(object)),
-        )
+  return (pod) =>
+    webhooks.length === 0 ? undefined : webhooks.some((each) => selectsPod(each, pod))
 }
 
 /**
@@ -135,12 +134,10 @@ function createWebhookMatcher({ applied = [] }: ReadCluster): (pod: NewPod) => b
 function withNextImages(all: readonly NewPod[], { hasOtherMutations }: Changes): readonly NewPod[] {
   if (!hasOtherMutations) return all
   return [...grouped(all, nameWorkload).values()].flatMap((pods) => {
-    const next = pods.flatMap(({ isTemplate, object }) =>
-      isTemplate ? [getImagesByName(object)] : [],
-    )
-    const choose = (name: string, image: string) => {
+    const next = pods.flatMap(({ isTemplate, object }) => (isTemplate ? [readImages(object)] : []))
+    const choose = (image: string, name: string) => {
       const images = next.flatMap((each) => each.get(name) ?? [])
-      return images.map(getRepository).includes(getRepository(image)) ? image : images[0]
+      return images.map(getRepository).includes(getRepository(image)) ? image : (images[0] ?? image)
     }
     return pods.map((pod): NewPod => {
       const object = withImages(pod.object, choose)

@@ -4,7 +4,8 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { withoutDigest } from '#shared/image/pin.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { policyId } from '#shared/policy/types.ts'
-import { listImages, type NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
+import type { NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
+import { listImages } from '#shared/tools/fleet/audit/pod-images.ts'
 import { askAboutPod, askPatiently, type PodReply } from './ask-pod.ts'
 import type { Outcome } from './denials.ts'
 import type { Denial, Question } from './questions.ts'
@@ -77,7 +78,7 @@ function listCandidates(
   const old = description && findCluster(description, cluster)
   if (!changes.hasOtherMutations) {
     // The serving version may pin other images, which a ValidatingPolicy can see.
-    const getTags = (object: JsonObject) => listImages({ object }).map(withoutDigest).join()
+    const getTags = (object: JsonObject) => listImages(object).map(withoutDigest).join()
     const isAlike =
       running && denial.policy.startsWith('vpol:') && getTags(running) === getTags(pod.object)
     return { objects: isAlike ? [running, pod.object] : [pod.object], isExact: true }

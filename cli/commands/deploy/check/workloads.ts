@@ -4,7 +4,7 @@ import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import type { Changes } from '#shared/deployment/changes.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { counted, numberText } from '#shared/numbers.ts'
-import { listImages } from '#shared/tools/fleet/audit/new-pods.ts'
+import { listImages } from '#shared/tools/fleet/audit/pod-images.ts'
 import { getRegistry } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { Job } from '../job.ts'
@@ -121,7 +121,10 @@ export class Workloads {
       const { pod, read, policies, changes } = question
       const about = { cluster: getName(read), workload: nameWorkload(pod) }
       const silent = this.#serving?.silentRegistries
-      if (listImages(pod).some((image) => silent?.has(getRegistry(image))) && !question.denial)
+      if (
+        listImages(pod.object).some((image) => silent?.has(getRegistry(image))) &&
+        !question.denial
+      )
         return []
       const reply = question.denial ? undefined : await askNext?.(question)
       if (reply?.failure !== undefined)
@@ -148,7 +151,7 @@ function shareAnswers({ version, waitForRights }: Next): (question: Question) =>
   const answers = new Map<object, Map<string, Promise<PodReply>>>()
   return ({ read, pod, sameAs }) => {
     const byImages = answers.get(sameAs) ?? new Map<string, Promise<PodReply>>()
-    const key = listImages(pod).join()
+    const key = listImages(pod.object).join()
     const answer =
       byImages.get(key) ??
       askPatiently(() => askAboutPod(version, read.subject.cluster, pod), waitForRights)

@@ -16,10 +16,12 @@ import {
 } from './cluster.ts'
 import { type AuditTarget, getAddedTerms, openSource } from './fleet.ts'
 import { type Listing, listCluster } from './listing.ts'
-import { createPodPinner, getImagesByName } from './pinned-pods.ts'
+import { getOwnerKey } from './owners.ts'
+import { createPodPinner } from './pinned-pods.ts'
 import { createPlanner } from './plans.ts'
 import { dropDebugContainers, getRunningReference, readPod, toCreateRequest } from './pod.ts'
 import type { ListedPod } from './pod-groups.ts'
+import { listImages, readImages } from './pod-images.ts'
 import type { PodFinding } from './report.ts'
 import { formatResource, type ObjectSource, WORKLOAD_RESOURCES } from './resources.ts'
 import { listRestartImages } from './restart.ts'
@@ -52,7 +54,7 @@ export interface NewPods {
   gaps: string[]
 }
 
-export type NewPodOptions = Omit<ClusterOptions, 'getPlan' | 'tally'>
+type NewPodOptions = Omit<ClusterOptions, 'getPlan' | 'tally'>
 
 /**
  * Returns the function that runs the what-if of these policies in one cluster, and gives its result
@@ -125,7 +127,9 @@ async function listRunning(
   const { contents, shared } = listing
   const mutate = createPodMutator(shared.mutations, shared, run.ports)
   const pin = createPodPinner(run)
-  const inTemplates = grouped(templates, ({ namespace, owner }) => getKey(namespace.name, owner))
+  const inTemplates = grouped(templates, ({ namespace, owner }) =>
+    getOwnerKey(namespace.name, owner),
+  )
   const evaluated = await evaluatePods(contents, run)
   const lists = evaluated.map(async (each): Promise<NewPod[]> => {
     const stored = findStored(each)
@@ -138,7 +142,7 @@ async function listRunning(
     }
     const [running, restarted] = [toCreated(stored), toCreated(stored, group)]
     const alternatives = { running }
-    const known = inTemplates.get(getKey(each.namespace, owner)) ?? []
+    const known = inTemplates.get(getOwnerKey(each.namespace, owner)) ?? []
     const pods: NewPod[] = [{ ...common, object: running, findings }]
     if (!isJsonEqual(running, restarted)) {
       pods[0] = {
@@ -146,19 +150,19 @@ async function listRunning(
         object: running,
         findings: findings.filter(({ type }) => type !== 'cannot-restart'),
       }
-      const images = listImages({ object: restarted }).join()
+      const images = listImages(restarted).join()
       const next = {
         ...common,
         object: restarted,
         alternatives,
         findings: findings.map(doubtIfAboutDigest),
       }
-      if (!known.some((template) => listImages(template).join() === images))
+      if (!known.some((template) => listImages(template.object).join() === images))
         pods.push(await pin(next))
     }
     // No template shows an operator's Pod or an injected sidecar, so the Pod itself is mutated.
-    const names = known.flatMap(({ object }) => [...getImagesByName(object).keys()])
-    const isShown = [...getImagesByName(running).keys()].every((name) => names.includes(name))
+    const names = known.flatMap(({ object }) => [...readImages(object).keys()])
+    const isShown = [...readImages(running).keys()].every((name) => names.includes(name))
     if (!mutate || isShown || !findController(stored)) return pods
     const { pod: object, verdict: mutated } = await mutate({ pod: restarted }, owner.kind)
     const found = object === restarted ? mutated.findings : [...mutated.findings, NOT_EVALUATED]
@@ -218,12 +222,4 @@ function toCreated(stored: JsonObject, replacement?: ListedPod['group']): JsonOb
 
 function getNamespace({ contents }: Listing, name: string): NewPod['namespace'] {
   return { name, labels: contents.namespaces.getLabelsWithoutBreakGlass(name) ?? {} }
-}
-
-function getKey(namespace: string, { kind, name }: Owner): string {
-  return `${namespace}/${kind}/${name}`
-}
-
-export function listImages({ object }: Pick<NewPod, 'object'>): string[] {
-  return [...getImagesByName(object).values()]
 }

@@ -2,7 +2,7 @@ import pLimit from 'p-limit'
 import { applyPatch } from '../../../admission/patch.ts'
 import { createMutate } from '../../../engine/mutate.ts'
 import { getPinScope } from '../../../engine/types.ts'
-import { getName, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
+import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { isValidatingKind } from '../../../policy/types.ts'
 import { withTimeout } from '../../../timeout.ts'
@@ -10,11 +10,10 @@ import { needsPods } from '../needs.ts'
 import type { AuditRun } from './cluster.ts'
 import { CONCURRENT_PODS, createAuditInstance, POD_TIMEOUT_MS } from './evaluate-pod.ts'
 import { PODS, readObject } from './objects/stored.ts'
-import { toCreation } from './pod.ts'
+import { toPodCreation } from './pod.ts'
+import { readImages, withImages } from './pod-images.ts'
 import type { PodFinding } from './report.ts'
 import { AUDIT_SCOPE } from './tags.ts'
-
-const CONTAINER_LISTS = ['containers', 'initContainers']
 
 interface Evaluated {
   object: JsonObject
@@ -36,11 +35,7 @@ export function createPodPinner({ cluster, shared, ports, evaluateObject }: Audi
     const [name, own] = [getName(sent), stringAt(sent, 'metadata', 'namespace')]
     for (const { namespace = own, ...route } of plan.routes) {
       if (namespace !== own) continue
-      const request = toCreation(
-        { ...POD, kind: 'Pod' },
-        { ...POD, resource: 'pods' },
-        { name, namespace, object },
-      )
+      const request = toPodCreation({ name, namespace, object })
       const { patch } = await mutate(request, {
         ...{ cluster: AUDIT_SCOPE, policies: [], signal, ...route },
         ...{ pin: getPinScope(cluster), trialUntilDeny: cluster.trialUntilDeny },
@@ -64,31 +59,10 @@ export function createPodPinner({ cluster, shared, ports, evaluateObject }: Audi
         pin(pod.object, signal),
       ),
     )
-    const images = getImagesByName(object)
-    const final = withImages(validated, (name) => images.get(name))
+    const images = readImages(object)
+    const final = withImages(validated, (own, container) => images.get(container) ?? own)
     const { findings } = await evaluateObject(readObject(final, PODS))
     const others = pod.findings.filter(({ policyKind }) => !isValidatingKind(policyKind))
     return { ...pod, object, findings: [...others, ...findings] }
   }
-}
-
-const POD = { group: '', version: 'v1' }
-
-export function getImagesByName(pod: JsonObject): Map<string, string> {
-  const containers = CONTAINER_LISTS.flatMap((list) => objectsAt(pod, 'spec', list))
-  return new Map(containers.map((each) => [stringAt(each, 'name'), stringAt(each, 'image')]))
-}
-
-/** The Pod with other images. A container keeps its own if `choose` gives none. */
-export function withImages(
-  pod: JsonObject,
-  choose: (name: string, image: string) => string | undefined,
-): JsonObject {
-  const spec = { ...objectAt(pod, 'spec') }
-  for (const list of CONTAINER_LISTS.filter((each) => spec[each]))
-    spec[list] = objectsAt(spec, list).map((container) => {
-      const image = stringAt(container, 'image')
-      return { ...container, image: choose(stringAt(container, 'name'), image) ?? image }
-    })
-  return { ...pod, spec }
 }

@@ -155,7 +155,11 @@ export function toCreateRequest(
       image: images[first + index] ?? '',
     }))
   }
-  return toCreation(KIND, RESOURCE, { name, namespace, object: { ...object, spec } })
+  return toPodCreation({ name, namespace, object: { ...object, spec } })
+}
+
+export function toPodCreation(pod: Omit<RunningPod, 'containers'>): AdmissionRequest {
+  return toCreation(KIND, RESOURCE, pod)
 }
 
 /** Makes a CREATE request with an empty user. `namespace` is empty for a cluster-scoped object. */

@@ -1,6 +1,6 @@
 import { objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getRepository } from '../audit/templates/pods.ts'
+import { getRepository } from '../audit/pod-images.ts'
 
 const LISTS = ['containers', 'initContainers', 'volumes'] as const
 

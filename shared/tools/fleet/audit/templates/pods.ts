@@ -1,4 +1,3 @@
-import { isReference, parseReference } from '../../../../image/reference.ts'
 import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { labelsIn } from '../../../../policy/selector.ts'
@@ -10,6 +9,7 @@ import { JOBS, PODS, REPLICA_SETS, readObject, type StoredObject } from '../obje
 import type { SharedPlan } from '../plans.ts'
 import { type Container, type RunningPod, readPod } from '../pod.ts'
 import type { PodGroup } from '../pod-groups.ts'
+import { getRepository, readImages, withImages } from '../pod-images.ts'
 import { toRunningImages } from '../replay.ts'
 import { listNames, withInjected } from './finished.ts'
 import { getTemplate, type Template } from './list.ts'
@@ -60,7 +60,7 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
     const [{ pod, job }, { pod: now, job: jobNow }] = [mutated ?? made, mutated?.current ?? made]
     const other = now === pod || isJsonEqual(now, pod) ? undefined : now
     const shown = sample?.group.first.containers.filter(({ name }) =>
-      [pod, now].every((each) => findImage(each, name) === findImage(sent, name)),
+      [pod, now].every((each) => readImages(each).get(name) === readImages(sent).get(name)),
     )
     // A container that one of our MutatingPolicies adds today may be gone under the proposed ones.
     const inject = (each: JsonObject) =>
@@ -94,16 +94,6 @@ function readNewPod(pod: JsonObject, shown: readonly Container[] | undefined): R
   const read = readPod(shown ? withReplacedImages(pod, shown) : pod)
   if (read === undefined) throw new TypeError('a new Pod cannot have finished')
   return { ...read, isTemplate: true }
-}
-
-function findImage(pod: JsonObject, name: string): string {
-  const containers = ['containers', 'initContainers'].flatMap((list) =>
-    objectsAt(pod, 'spec', list),
-  )
-  return stringAt(
-    containers.find((each) => each.name === name),
-    'image',
-  )
 }
 
 /**
@@ -148,19 +138,8 @@ export function isShownBySample({ object, sample }: Template): boolean {
 
 /** Another webhook may point an image to a mirror, or fill in a placeholder such as Istio's `auto`. */
 function withReplacedImages(pod: JsonObject, shown: readonly Container[]): JsonObject {
-  const replace = (container: JsonObject) => {
-    const own = stringAt(container, 'image')
-    const { image = own } = shown.find(({ name }) => name === container.name) ?? {}
-    return getRepository(image) === getRepository(own) ? container : { ...container, image }
-  }
-  const spec = { ...objectAt(pod, 'spec') }
-  for (const list of ['containers', 'initContainers'].filter((each) => spec[each]))
-    spec[list] = objectsAt(spec, list).map(replace)
-  return { ...pod, spec }
-}
-
-export function getRepository(image: string): string {
-  if (!isReference(image)) return image
-  const { registry, repository } = parseReference(image)
-  return `${registry}/${repository}`
+  return withImages(pod, (own, container) => {
+    const { image = own } = shown.find(({ name }) => name === container) ?? {}
+    return getRepository(image) === getRepository(own) ? own : image
+  })
 }

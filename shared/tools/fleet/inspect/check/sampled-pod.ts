@@ -13,7 +13,7 @@ import { matchesLabels } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
-import { dropDebugContainers, readPod, toCreation } from '../../audit/pod.ts'
+import { dropDebugContainers, readPod, toPodCreation } from '../../audit/pod.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
 import type { Subject } from '../wanted.ts'
 
@@ -162,11 +162,7 @@ export async function createCoverage(
   // A condition that needs a lookup ends in an error, and its policy counts as covering the Pod.
   const lookups = () => () => ({ kind: 'error' as const, message: 'not looked up' })
   return ({ namespace: { name: namespace, labels }, object, sealedImages }) => {
-    const request = toCreation(
-      { group: '', version: 'v1', kind: 'Pod' },
-      { group: '', version: 'v1', resource: 'pods' },
-      { name: stringAt(object, 'metadata', 'name'), namespace, object },
-    )
+    const request = toPodCreation({ name: stringAt(object, 'metadata', 'name'), namespace, object })
     const view = createView(request)
     const matching = all.flatMap(({ prepared, namespaceSelector }) =>
       (prepared.policy.namespace ?? namespace) === namespace &&
@@ -213,20 +209,6 @@ export async function createCoverage(
       }))
     })
   }
-}
-
-/** Returns the Pod with the image that `choose` gives for each container and init container. */
-export function withImages(
-  pod: JsonObject,
-  choose: (image: string, container: string) => string,
-): JsonObject {
-  const spec = { ...objectAt(pod, 'spec') }
-  for (const list of ['containers', 'initContainers'].filter((each) => spec[each]))
-    spec[list] = objectsAt(spec, list).map((each) => ({
-      ...each,
-      image: choose(stringAt(each, 'image'), stringAt(each, 'name')),
-    }))
-  return { ...pod, spec }
 }
 
 export function getRegistry(image: string): string {

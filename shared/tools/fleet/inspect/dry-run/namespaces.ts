@@ -14,6 +14,17 @@ export function selectForPods(webhooks: readonly JsonObject[]): WebhookReach[] {
   return webhooks.map(readReach).filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
 }
 
+/** Whether both selectors of a webhook match a Pod. */
+export function selectsPod(
+  { namespaceSelector, objectSelector }: WebhookReach,
+  pod: { namespace: Namespace; object: JsonObject },
+): boolean {
+  return (
+    matchesLabels(namespaceSelector, pod.namespace.labels) &&
+    matchesLabels(objectSelector, labelsIn(pod.object))
+  )
+}
+
 export interface Namespace {
   name: string
   labels: Labels

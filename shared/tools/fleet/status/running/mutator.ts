@@ -1,9 +1,9 @@
 import type { KubeClient } from '../../../../cluster/kube-client.ts'
-import { objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { everyExpression, NAMESPACE_NEED } from '../../../../policy/prepare.ts'
 import { type CompiledPolicy, isMutatingKind } from '../../../../policy/types.ts'
 import { Namespaces } from '../../audit/coverage.ts'
+import { readImages } from '../../audit/pod-images.ts'
 import { planAudit } from '../../audit/policies.ts'
 import { createApiSource } from '../../audit/resources.ts'
 import { createPodMutator, planMutations } from '../../audit/templates/mutations.ts'
@@ -95,10 +95,4 @@ export async function createMutator(
       })
     },
   }
-}
-
-/** The images of a Pod, by the names of their containers. */
-export function readImages(pod: JsonObject): Map<string, string> {
-  const all = ['containers', 'initContainers'].flatMap((list) => objectsAt(pod, 'spec', list))
-  return new Map(all.map((each) => [stringAt(each, 'name'), stringAt(each, 'image')]))
 }

@@ -5,9 +5,9 @@ import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { policyKeys } from '../../../../policy/types.ts'
 import { getAnnotation } from '../../../../seal/annotation.ts'
 import { groupsOf } from '../../../grouped.ts'
+import { getRepository, readImages, withImages } from '../../audit/pod-images.ts'
 import { createNextPod } from '../../audit/templates/next-pod.ts'
-import { getRepository } from '../../audit/templates/pods.ts'
-import { type ImageRewrite, type SampledPod, withImages } from '../../inspect/check/sampled-pod.ts'
+import type { ImageRewrite, SampledPod } from '../../inspect/check/sampled-pod.ts'
 import { fail, note, type Problem } from '../../inspect/problems.ts'
 import type { Subject } from '../../inspect/wanted.ts'
 import {
@@ -16,7 +16,6 @@ import {
   type Mutated,
   type Mutator,
   mayRewriteImages,
-  readImages,
 } from './mutator.ts'
 import { readOwners } from './owners.ts'
 import { noteUnusedTargets } from './rewrite-targets.ts'

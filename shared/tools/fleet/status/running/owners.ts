@@ -4,8 +4,8 @@ import { toApiVersion } from '../../../../admission/workloads.ts'
 import { type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { groupsOf } from '../../../grouped.ts'
+import { getRepository } from '../../audit/pod-images.ts'
 import { WORKLOAD_RESOURCES } from '../../audit/resources.ts'
-import { getRepository } from '../../audit/templates/pods.ts'
 import type { SampledPod } from '../../inspect/check/sampled-pod.ts'
 
 /** Each owner costs a request, so this many are read in one cluster, and this many at once. */

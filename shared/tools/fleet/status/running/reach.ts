@@ -1,12 +1,11 @@
 import type { JsonObject } from '../../../../json.ts'
-import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import { isImageScope } from '../../../../policy/types.ts'
 import type { WebhookReach } from '../../../webhook/reach.ts'
 import { findNotListed } from '../../../webhook/replacements/conditions.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
 import type { AskedPod } from '../../inspect/check/question.ts'
 import { listDenyingWebhooks } from '../../inspect/cluster/objects.ts'
-import { selectForPods } from '../../inspect/dry-run/namespaces.ts'
+import { selectForPods, selectsPod } from '../../inspect/dry-run/namespaces.ts'
 import { meetsConditions } from '../../inspect/dry-run/pod.ts'
 
 type Placed = Pick<AskedPod, 'namespace' | 'object'>
@@ -35,8 +34,8 @@ export function createMissTest(
       (each) => !known.has(each.expression) && each !== findNotListed(webhook),
     )
   return async (pod) => {
-    const needed = generated.filter((each) => selects(each, pod)).length
-    const selecting = stored.filter((each) => selects(each, pod))
+    const needed = generated.filter((each) => selectsPod(each, pod)).length
+    const selecting = stored.filter((each) => selectsPod(each, pod))
     if (!hasSamePolicies) return needed > 0 && selecting.length === 0
     const met = await Promise.all(
       selecting.map((each) => meetsConditions(pod.object, listAdded(each), async () => ANY_USER)),
@@ -52,12 +51,5 @@ function listVerifying(objects: readonly JsonObject[]): WebhookReach[] {
       const url = parseWebhookUrl(each)
       return url !== undefined && isImageScope(url.scope)
     }),
-  )
-}
-
-function selects({ namespaceSelector, objectSelector }: WebhookReach, pod: Placed): boolean {
-  return (
-    matchesLabels(namespaceSelector, pod.namespace.labels) &&
-    matchesLabels(objectSelector, labelsIn(pod.object))
   )
 }

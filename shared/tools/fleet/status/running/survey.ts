@@ -3,13 +3,13 @@ import type { JsonObject } from '../../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
 import { BREAK_GLASS_LABEL, getSafeSelector } from '../../../webhook/selectors.ts'
+import { withImages } from '../../audit/pod-images.ts'
 import type { Sample } from '../../inspect/check/sample.ts'
 import {
   type Covered,
   createCoverage,
   listPodPolicies,
   type SampledPod,
-  withImages,
 } from '../../inspect/check/sampled-pod.ts'
 import { getWebhooks } from '../../inspect/cluster/objects.ts'
 import { SERVER_NAMESPACE } from '../../inspect/cluster/uncovered-namespaces.ts'
