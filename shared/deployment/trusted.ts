@@ -51,7 +51,7 @@ export function listTrusted(
 }
 
 /** The `id` that a cluster's token has in the list. `token` is its SHA-256 hex, as in the config. */
-export function hashToken(cluster: string, token: string, hash: HashPort): string {
+export function getTokenId(cluster: string, token: string, hash: HashPort): string {
   return toId([cluster, token], hash)
 }
 

@@ -1,7 +1,5 @@
 import pLimit from 'p-limit'
 import { loadDeployment } from '#cli/common/deployment.ts'
-import { refuseInterrupted } from '#cli/common/errors.ts'
-import { connectCluster } from '#cli/common/kubeconfig.ts'
 import { getCaFile } from '#cli/common/webhooks/ca.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -9,19 +7,15 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { fieldAt, objectAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { withTimeout } from '#shared/timeout.ts'
 import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
+import { CLUSTERS_READ_AT_ONCE, tryCluster } from './check/clusters.ts'
+import { createFaultPrinter } from './check/faults.ts'
 import { CheckFailed } from './check.ts'
 import type { Job } from './job.ts'
 
 // A version that passes its check is of no use to a cluster that can no longer reach it or trust it.
-
-/** Clusters that are read at once. Each costs a kubectl process. */
-const CLUSTERS_READ_AT_ONCE = 20
-/** For reading one cluster's webhooks, milliseconds. */
-const READ_TIMEOUT_MS = 30_000
 
 /** An address that a cluster's API server calls. */
 export interface CalledAddress {
@@ -43,16 +37,13 @@ export interface Lockout {
   message: string
 }
 
-export async function listCalledAddresses({ io, configFile }: Job): Promise<CalledAddress[]> {
+export async function listCalledAddresses(job: Job): Promise<CalledAddress[]> {
+  const { configFile } = job
   const { deployment } = await loadDeployment(configFile, () => undefined)
-  const readWebhooks = (cluster: ClusterConfig) =>
-    withTimeout(io.signal, READ_TIMEOUT_MS, 'reading the webhooks', async (signal) => {
-      const client = await connectCluster(cluster, { ...io, signal })
-      const { own } = await readApplied({ deployment, cluster, hash: nodeHash }, client)
-      return own.flatMap(getWebhooks)
-    })
   const list = async (cluster: ClusterConfig): Promise<CalledAddress[]> => {
-    const webhooks = await readWebhooks(cluster).catch(() => refuseInterrupted(io.signal))
+    const subject = { deployment, cluster, hash: nodeHash }
+    const read = await tryCluster(job, cluster, (client) => readApplied(subject, client))
+    const webhooks = 'result' in read ? read.result.own.flatMap(getWebhooks) : undefined
     if (webhooks?.length) return webhooks.map((each) => ({ cluster, ...readClientConfig(each) }))
     const caFile = getCaFile({ config: configFile }, cluster)
     const ca = caFile === undefined ? undefined : await readTextIfThere(caFile)
@@ -79,12 +70,9 @@ function readClientConfig(webhook: JsonObject): Omit<CalledAddress, 'cluster'> {
 }
 
 /** Prints the lockouts. Throws `CheckFailed` if there is one, unless `--force` accepts them. */
-export function refuseLockouts({ io, isForced }: Job, lockouts: readonly Lockout[]): void {
-  const label = isForced ? 'warning, accepted by --force' : 'error'
-  for (const same of groupsOf(lockouts, ({ message }) => message)) {
-    const clusters = new Set(same.map(({ cluster }) => cluster))
-    io.err(`${label}: ${[...clusters].join(', ')}: ${same[0].message}\n`)
-  }
+export function refuseLockouts(job: Job, lockouts: readonly Lockout[]): void {
+  const { io, isForced } = job
+  createFaultPrinter(job)(lockouts.map((each) => ({ ...each, kind: 'caller' })))
   if (isForced || lockouts.length === 0) return
   io.err('If those clusters are meant to lose their calls, run `npm run deploy -- --force`.\n')
   throw new CheckFailed()

@@ -191,7 +191,8 @@ describe('a change of the release', () => {
 test('a lockout stops the deployment, unless --force accepts it', () => {
   const { io, ran } = recorder()
   const lockouts = ['eu', 'us'].map((cluster) => ({ cluster, message: 'gone' }))
-  expect(() => refuseLockouts({ io } as Job, lockouts)).toThrow(CheckFailed)
-  refuseLockouts({ io, isForced: true } as Job, lockouts)
+  const job = { io, config: { deployCheck: 'stop' } } as Job
+  expect(() => refuseLockouts(job, lockouts)).toThrow(CheckFailed)
+  refuseLockouts({ ...job, isForced: true }, lockouts)
   expect(ran.err).toMatch(/^error: eu, us: gone\n.*\nwarning, accepted by --force: eu, us: gone\n$/)
 })

@@ -1,7 +1,6 @@
 import pLimit from 'p-limit'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { isInRange, parseRange } from '#functions/middleware/address.ts'
-import { toHex, utf8 } from '#shared/bytes.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { findCluster } from '#shared/deployment/changes.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
@@ -10,15 +9,13 @@ import type { DescribedCluster } from '#shared/deployment/description.ts'
 import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { toTokenHash } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from '../job.ts'
-import { isPlaceholder, type ReadCluster, tryCluster } from './clusters.ts'
+import { CLUSTERS_READ_AT_ONCE, isPlaceholder, type ReadCluster, tryCluster } from './clusters.ts'
 import { listClusterNames } from './description.ts'
 import type { Fault } from './faults.ts'
 import { acceptsToken, listAppliedTokens, type Serving } from './serving.ts'
 import { hasStaticWebhooks, usesImagePolicyWebhook } from './static-callers.ts'
-
-/** Clusters that are looked into at once, where the config alone cannot tell who calls. */
-const CLUSTERS_AT_ONCE = 20
 
 type Found = Omit<Fault, 'cluster'>
 
@@ -29,7 +26,7 @@ export async function compareCallers(
   clusters: readonly ReadCluster[],
   serving: Serving,
 ): Promise<Fault[]> {
-  const limit = pLimit(CLUSTERS_AT_ONCE)
+  const limit = pLimit(CLUSTERS_READ_AT_ONCE)
   const inCluster = async (cluster: string, find: () => Promise<Found[]>) =>
     (await limit(find)).map((found) => ({ ...found, cluster }))
   const kept = clusters.map(({ subject }) => subject.cluster.name)
@@ -161,8 +158,7 @@ async function checkDropped(
   const findCaller = async (client: KubeClient) => {
     const hasWebhooks = listUrls(await listAdmissionObjects(client)).some(
       (url) =>
-        url.cluster === name &&
-        acceptsToken(serving, name, toHex(nodeHash.sha256(utf8(url.token)))),
+        url.cluster === name && acceptsToken(serving, name, toTokenHash(url.token, nodeHash)),
     )
     if (hasWebhooks) return 'its webhooks still call'
     const isStatic = await hasStaticWebhooks({ deployment, cluster, hash: nodeHash }, client)

@@ -4,8 +4,7 @@ import { listContexts } from '#cli/common/kubeconfig/context.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
 import { PLACEHOLDER_CLUSTER } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import type { KubeClient } from '#shared/cluster/kube-client.ts'
-import { isForbidden } from '#shared/cluster/kube-client.ts'
+import { isForbidden, type KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { toAdmissionError } from '#shared/errors.ts'
@@ -23,7 +22,7 @@ import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from '../job.ts'
 
 /** Clusters that are read at once. Each costs a kubectl process. */
-const CLUSTERS_READ_AT_ONCE = 20
+export const CLUSTERS_READ_AT_ONCE = 20
 /** For the login to one cluster, its webhooks and a sample of its Pods, milliseconds. */
 const READ_TIMEOUT_MS = 30_000
 

@@ -1,12 +1,12 @@
 import pLimit from 'p-limit'
 import { CommandError } from '#cli/common/errors.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { toHex, utf8 } from '#shared/bytes.ts'
-import { hashToken } from '#shared/deployment/trusted.ts'
+import { getTokenId } from '#shared/deployment/trusted.ts'
 import type { Sample } from '#shared/tools/fleet/inspect/check/sample.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { selectForPods } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
+import { toTokenHash } from '#shared/tools/fleet/inspect/wanted.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import type { Job } from '../job.ts'
 import type { Rollout, Version } from '../rollout.ts'
@@ -123,13 +123,13 @@ function without(sample: Sample, registries: ReadonlySet<string>): Sample {
 
 /** Whether the serving version accepts a token, given as its SHA-256 hex. Undefined if it cannot say. */
 export function acceptsToken({ trusted }: Described, cluster: string, token: string) {
-  const id = hashToken(cluster, token, nodeHash)
+  const id = getTokenId(cluster, token, nodeHash)
   return trusted?.some((each) => each.id === id)
 }
 
 export function listAppliedTokens({ applied = [] }: Pick<ReadCluster, 'applied'>): string[] {
   const tokens = new Set(listUrls(applied).map(({ token }) => token))
-  return [...tokens].map((token) => toHex(nodeHash.sha256(utf8(token))))
+  return [...tokens].map((token) => toTokenHash(token, nodeHash))
 }
 
 /**

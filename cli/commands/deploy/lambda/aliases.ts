@@ -38,7 +38,7 @@ export function describeRoutes(functions: readonly Routed[]): string {
 }
 
 /** Whether the alias sends calls to another version than the one that it names. */
-export function hasWeights({ weights }: Alias): boolean {
+function hasWeights({ weights }: Alias): boolean {
   return Object.keys(weights).length > 0
 }
 

@@ -1,12 +1,8 @@
-import * as z from 'zod'
 import { findRevoked } from '#shared/deployment/trusted.ts'
+import { readAnswers } from '../check/description.ts'
 import { CHECKED, type Version } from '../rollout.ts'
 import type { LambdaApi } from './api.ts'
 import { type AtVersion, isCalled, toName } from './functions.ts'
-
-const ANSWERS = z.array(
-  z.object({ trusted: z.array(z.object({ id: z.string(), name: z.string() })) }),
-)
 
 /** One version of each function, which `deploy` asks by direct invocations. */
 export function toVersion(api: LambdaApi, functions: readonly AtVersion[]): Required<Version> {
@@ -36,8 +32,10 @@ export async function listRevoked(
   before: AtVersion,
   after: AtVersion,
 ): Promise<string[] | undefined> {
-  const ask = (each: AtVersion) =>
-    api.invoke(each, { countersign: 'trusted' }, { outlastsInterruption: true }).catch(() => null)
-  const [old, next] = ANSWERS.safeParse(await Promise.all([before, after].map(ask))).data ?? []
-  return old && next && findRevoked(old.trusted, next.trusted)
+  const ask = async (each: AtVersion) => {
+    const asking = api.invoke(each, { countersign: 'trusted' }, { outlastsInterruption: true })
+    return readAnswers([await asking.catch(() => null)]).trusted
+  }
+  const [old, next] = await Promise.all([before, after].map(ask))
+  return old && next && findRevoked(old, next)
 }

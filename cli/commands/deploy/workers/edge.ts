@@ -7,7 +7,7 @@ import type { FetchPort } from '#shared/ports.ts'
 import { wait } from '#shared/timeout.ts'
 
 /** How long a version may take to reach every data centre, or Cloudflare to recover. Milliseconds. */
-export const VERSION_PATIENCE_MS = 20_000
+const VERSION_PATIENCE_MS = 20_000
 /** A new address answers 404 for a while, and its certificate has to be issued. Milliseconds. */
 export const ADDRESS_PATIENCE_MS = 120_000
 /** For one answer, milliseconds: a little more than the 30 seconds of a review. */

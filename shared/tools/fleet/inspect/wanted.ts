@@ -30,7 +30,12 @@ export interface Subject {
  * them.
  */
 export function rankToken({ cluster, hash }: Subject, token: string): number {
-  return cluster.tokens.indexOf(toHex(hash.sha256(utf8(token))))
+  return cluster.tokens.indexOf(toTokenHash(token, hash))
+}
+
+/** A token as `clusters[].tokens` has it. */
+export function toTokenHash(token: string, hash: HashPort): string {
+  return toHex(hash.sha256(utf8(token)))
 }
 
 export interface ListedToken {
