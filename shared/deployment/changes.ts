@@ -25,7 +25,7 @@ export function findChanges(
   name: string,
   now: number,
 ): Changes | undefined {
-  const [old, next] = [before, after].map((each) => each && findCluster(each, name))
+  const [old, next] = [findCluster(before, name), findCluster(after, name)]
   if (next === undefined) return undefined
   const is = listEnforced(after, next)
   if (before === undefined || old === undefined) {
@@ -60,8 +60,11 @@ export function findChanges(
 
 const SETTINGS = 'changes the settings in the config'
 
-export function findCluster({ clusters }: Description, name: string): DescribedCluster | undefined {
-  return clusters.find((each) => each.name === name)
+export function findCluster(
+  description: Description | undefined,
+  name: string,
+): DescribedCluster | undefined {
+  return description?.clusters.find((each) => each.name === name)
 }
 
 /** The cluster's policies, each with only the exceptions that apply in it. */

@@ -43,15 +43,11 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
     )
   })
   const run = { job, rollout, baseline, print: createFaultPrinter(job) }
-  const state: State = { end: 'Nothing was deployed' }
+  const state: State = { hasBegun: false }
   try {
     await deployOrStop(run, state)
   } catch (thrown) {
-    if (!(thrown instanceof CheckFailed) && state.end !== 'Nothing was deployed')
-      state.end = job.io.signal.aborted
-        ? 'The deployment was interrupted'
-        : 'The deployment did not finish'
-    await reportEnd(run, state)
+    await reportEnd(run, state, describeEnd(job, state, thrown))
     refuseInterrupted(job.io.signal)
     throw thrown
   }
@@ -59,8 +55,8 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
 
 /** How far a deployment has come. */
 interface State {
-  /** What to say if it ends here. */
-  end: string
+  /** The target was told to deploy. */
+  hasBegun: boolean
   version?: NewVersion | undefined
   /** What to do, if the new version keeps the traffic although it has failed. */
   advice?: string | undefined
@@ -69,7 +65,7 @@ interface State {
 async function deployOrStop(run: Run, state: State): Promise<void> {
   const { job, rollout, baseline } = run
   stopFor(run, await checkFiles(job, baseline))
-  state.end = 'The deployment was stopped'
+  state.hasBegun = true
   await rollout.deploy(baseline.serving !== undefined)
   const version = await rollout.findNew()
   if (version === undefined) {
@@ -91,7 +87,6 @@ async function deployOrStop(run: Run, state: State): Promise<void> {
     if (!(thrown instanceof CheckFailed)) throw thrown
     state.advice = hasTraffic ? await goBack(baseline, version) : undefined
     if (state.advice === undefined) await reportLosses(run)
-    else state.end = 'The check failed'
     throw thrown
   }
   const serving = await rollout.readServing()
@@ -172,8 +167,15 @@ async function reportLosses({ job, baseline: { serving }, print }: Run): Promise
   }
 }
 
+function describeEnd({ io }: Job, { hasBegun, advice }: State, thrown: unknown): string {
+  if (!hasBegun) return 'Nothing was deployed'
+  if (thrown instanceof CheckFailed)
+    return advice ? 'The check failed' : 'The deployment was stopped'
+  return io.signal.aborted ? 'The deployment was interrupted' : 'The deployment did not finish'
+}
+
 /** A tool may have stopped halfway, and others may have deployed, so the platform is asked what serves. */
-async function reportEnd({ job, rollout, baseline }: Run, { end, version, advice }: State) {
+async function reportEnd({ job, rollout, baseline }: Run, { version, advice }: State, end: string) {
   const { io } = job
   const before = baseline.serving?.version.name
   const read = () => rollout.readServing().catch(() => undefined)

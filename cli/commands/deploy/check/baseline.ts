@@ -20,8 +20,9 @@ import { Workloads } from './workloads.ts'
 
 /** What is known before anything is changed. */
 export interface Baseline {
-  /** The new files. */
+  /** The new files, and how a version that is built from them would describe itself. */
   deployment: Deployment
+  files: Description
   clusters: readonly ReadCluster[]
   /** Absent before the first deployment. */
   serving: Serving | undefined
@@ -39,6 +40,7 @@ export async function readBaseline(job: Job, rollout: Rollout): Promise<Baseline
   const workloads = new Workloads(job, deployment, serving)
   return {
     deployment,
+    files: describeDeployment(deployment, { version: packageVersion(), build: BUILD }, nodeHash),
     clusters: await Promise.all(clusters.map((each) => doubtContext(job, each, serving))),
     serving,
     workloads,
@@ -59,7 +61,7 @@ async function doubtContext(
     const reason = `${what}, and that cluster has no webhooks of ours`
     return { subject, sample, unreadWebhooks: reason, unreadPods: reason }
   }
-  const old = serving?.description && findCluster(serving.description, name)
+  const old = findCluster(serving?.description, name)
   if (old !== undefined && (old.context ?? name) !== context)
     return toUnread(`its context has changed to ${context}`)
   const found =
@@ -70,10 +72,9 @@ async function doubtContext(
 
 /** Finds the faults that show without the new version, so that those change nothing on the platform. */
 export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]> {
-  const { deployment, clusters, serving, workloads } = baseline
+  const { deployment, files, clusters, serving, workloads } = baseline
   const answered = clusters.filter((read) => getAdmission(serving, read) !== 'none')
   const callers = serving ? await compareCallers(job, deployment, clusters, serving) : []
-  const files = describeFiles(deployment)
   const stale = answered.flatMap((read) => checkAppliedWebhooks(read, serving?.description, files))
   const { faults, open } = await workloads.compare(listChanges(baseline))
   const all = [...callers, ...stale, ...faults]
@@ -85,14 +86,13 @@ export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]>
 }
 
 /**
- * The clusters in which the deployment changes admission. `next` is the new version's description,
+ * The clusters in which the deployment changes admission. `after` may be the new version's description,
  * which also has what the files do not show: its code, its pinned keys and its variables.
  */
 export function listChanges(
-  { deployment, clusters, serving }: Baseline,
-  next?: Description,
+  { files, clusters, serving }: Baseline,
+  after = files,
 ): Map<ReadCluster, Changes> {
-  const after = next ?? describeFiles(deployment)
   const entries = clusters.flatMap((read): [ReadCluster, Changes][] => {
     const admission = getAdmission(serving, read)
     if (admission === 'none') return []
@@ -102,10 +102,6 @@ export function listChanges(
     return changes ? [[read, changes]] : []
   })
   return new Map(entries)
-}
-
-export function describeFiles(deployment: Deployment): Description {
-  return describeDeployment(deployment, { version: packageVersion(), build: BUILD }, nodeHash)
 }
 
 /** What the serving version accepts and the new files do not. Undefined if the former cannot say. */

@@ -47,7 +47,7 @@ const ROTATE = 'docs/guides/rotate-token.md'
 
 async function compareKept(job: Job, read: ReadCluster, serving: Serving): Promise<Found[]> {
   const { cluster } = read.subject
-  const old = serving.description && findCluster(serving.description, cluster.name)
+  const old = findCluster(serving.description, cluster.name)
   const isReviewed =
     (old === undefined || old.imageReview !== undefined) && cluster.imageReview !== undefined
   const hasWebhooks = (read.applied ?? []).flatMap(getWebhooks).length > 0
@@ -111,7 +111,7 @@ function compareTokens({ subject }: ReadCluster, serving: Serving) {
   // A version that is down accepts no token, and any other that cannot say may lose one.
   if (serving.trusted === undefined)
     return { isAnyRemoved: serving.reply.state !== 'down', isAnyKept: true }
-  const old = serving.description && findCluster(serving.description, name)
+  const old = findCluster(serving.description, name)
   const isAnyRemoved = old
     ? old.tokens.some((token) => !tokens.includes(token))
     : findRevoked(serving.trusted, listTrusted(deployment, nodeHash)).includes(
@@ -152,7 +152,7 @@ async function checkDropped(
   name: string,
   serving: Serving,
 ): Promise<Found[]> {
-  const old = serving.description && findCluster(serving.description, name)
+  const old = findCluster(serving.description, name)
   const cluster = { name, tokens: [], timeouts: {}, ...(old?.context && { context: old.context }) }
   if (await isPlaceholder(job, cluster)) return []
   const findCaller = async (client: KubeClient) => {

@@ -3,7 +3,7 @@ import { findCluster, listPolicies } from '#shared/deployment/changes.ts'
 import type { Description } from '#shared/deployment/description.ts'
 import type { Job } from '../job.ts'
 import type { NewVersion } from '../rollout.ts'
-import { type Baseline, describeFiles, listChanges } from './baseline.ts'
+import { type Baseline, listChanges } from './baseline.ts'
 import type { ReadCluster } from './clusters.ts'
 import { compareReplies } from './compare.ts'
 import { type Fault, selectStopping } from './faults.ts'
@@ -71,10 +71,9 @@ export async function checkSample(
 /** Throws if the platform has published something else than these files, as another deployment can cause. */
 function refuseOtherFiles(
   { name }: NewVersion,
-  { deployment }: Baseline,
+  { files: own }: Baseline,
   found: Description | undefined,
 ): void {
-  const own = describeFiles(deployment)
   // Other code may compile the same policies differently.
   if (found?.version !== own.version || found.build !== own.build) return
   const select = (description: Description, name: string) => {

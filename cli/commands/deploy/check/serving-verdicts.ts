@@ -32,8 +32,7 @@ export class ServingVerdicts {
     const serving = this.#serving
     const { cluster } = read.subject
     if (serving === undefined || getAdmission(serving, read) === 'ignored') return 'admitted'
-    const reviewed =
-      serving.description && findCluster(serving.description, cluster.name)?.imageReview
+    const reviewed = findCluster(serving.description, cluster.name)?.imageReview
     if (!isSent && !reviewed?.includes(denial.policy)) return 'unsent'
     if (serving.obstacles.has(cluster.name) || serving.reply.state === 'too-old') return 'unasked'
     const { objects, isExact } = listCandidates(pod, denial, changes, serving, cluster.name)
@@ -75,7 +74,7 @@ function listCandidates(
   cluster: string,
 ) {
   const { written, running } = pod.alternatives
-  const old = description && findCluster(description, cluster)
+  const old = findCluster(description, cluster)
   if (!changes.hasOtherMutations) {
     // The serving version may pin other images, which a ValidatingPolicy can see.
     const getTags = (object: JsonObject) => listImages(object).map(withoutDigest).join()

@@ -43,7 +43,7 @@ export function checkAppliedWebhooks(
   if (deployment.config.policyBundle !== undefined || cluster.mode === 'audit') return []
   const toFault = (kind: Fault['kind'], names: readonly string[], say: (list: string) => string) =>
     names.length > 0 ? [{ kind, cluster: cluster.name, message: say(names.join(', ')) }] : []
-  const old = before && findCluster(before, cluster.name)
+  const old = findCluster(before, cluster.name)
   const was = before && old && listPolicies(before, old)
   const enforced = before && old ? listEnforced(before, old) : []
   const own = findCluster(after, cluster.name)
