@@ -51,31 +51,32 @@ async function compareKept(job: Job, read: ReadCluster, serving: Serving): Promi
   const isReviewed =
     (old === undefined || old.imageReview !== undefined) && cluster.imageReview !== undefined
   const hasWebhooks = (read.applied ?? []).flatMap(getWebhooks).length > 0
-  const locks = old ? listNewLocks(old, cluster) : []
+  const conditions = old ? listNewConditions(old, cluster) : []
   const { isAnyRemoved, isAnyKept } = compareTokens(read, serving)
-  const byConfig = isAnyKept ? locks : ['keeps none of its tokens', ...locks]
+  const byConfig = isAnyKept ? conditions : ['keeps none of its tokens', ...conditions]
   const found = findRefusedToken(read, serving)
   if (old?.imageReview && cluster.imageReview === undefined)
     found.push(...(await checkImageReviews(job, cluster, 'has no `imageReview` for it')))
   if (
     cluster.bearer &&
-    locks.length === 0 &&
+    conditions.length === 0 &&
     old?.bearer?.some((each) => !cluster.bearer?.includes(each))
   ) {
     const message =
       'the config removes one of its bearer tokens: make sure that every API server has the remaining one'
     found.push({ kind: 'note', message })
   }
-  if (!isAnyRemoved && locks.length === 0) return found
+  if (!isAnyRemoved && conditions.length === 0) return found
   if (read.applied === undefined) {
     const what = byConfig[0] ?? `${serving.trusted ? 'removes' : 'may remove'} one of its tokens`
     const message = `the config ${what}, and its webhooks could not be read: ${read.unreadWebhooks}`
     return [...found, { kind: byConfig.length > 0 ? 'caller' : 'unknown', message }]
   }
   const isStatic = hasWebhooks ? false : await mayHaveStaticWebhooks(job, read)
-  if (!isStatic && !isReviewed) return [...found, ...(hasWebhooks ? locks.map(describeLock) : [])]
+  if (!isStatic && !isReviewed)
+    return [...found, ...(hasWebhooks ? conditions.map(describeCondition) : [])]
   const files = isStatic ? 'static webhooks' : 'the kubeconfig of ImagePolicyWebhook'
-  if (byConfig.length > 0) return [...found, ...byConfig.map(describeLock)]
+  if (byConfig.length > 0) return [...found, ...byConfig.map(describeCondition)]
   const message = `the config removes one of its tokens, and ${files} cannot be read: make sure that every API server has the remaining one`
   return [...found, { kind: 'note', message }]
 }
@@ -85,10 +86,10 @@ async function mayHaveStaticWebhooks(job: Job, { subject, client }: ReadCluster)
   return hasStaticWebhooks(subject, client).catch(() => !job.io.signal.aborted)
 }
 
-function describeLock(what: string): Found {
+function describeCondition(what: string): Found {
   return {
     kind: 'caller',
-    message: `the config ${what}, and the cluster may not be ready for that, so all of its calls could be refused. Keep what it uses today beside the new value for one deployment (${ROTATE})`,
+    message: `the config ${what}, so the new version refuses the cluster unless its API servers already call in that way, which deploy cannot read. To replace a token or a certificate, list the old one beside the new one until every API server has changed (${ROTATE})`,
   }
 }
 
@@ -121,7 +122,7 @@ function compareTokens({ subject }: ReadCluster, serving: Serving) {
 }
 
 /** The conditions for callers that an API server meets in its own files, which nobody can read. */
-function listNewLocks(old: DescribedCluster, next: ClusterConfig): string[] {
+function listNewConditions(old: DescribedCluster, next: ClusterConfig): string[] {
   const isReplaced = (before?: readonly string[], after?: readonly string[]) =>
     after !== undefined && !before?.some((each) => after.includes(each))
   const hasEnded = ({ notAfter }: { notAfter?: string }) =>
@@ -166,8 +167,10 @@ async function checkDropped(
   }
   const read = await tryCluster(job, cluster, findCaller)
   const lacking = 'the config no longer has this cluster'
-  if ('reason' in read)
-    return [{ kind: 'unknown', message: `${lacking}, and it may still call: ${read.reason}` }]
+  if ('reason' in read) {
+    const message = `${lacking}, and it may still call: ${read.reason}. If it was dropped by mistake, put its entry back`
+    return [{ kind: 'unknown', message }]
+  }
   if (read.result === undefined)
     return old?.imageReview ? checkImageReviews(job, cluster, 'no longer has this cluster') : []
   const message = `${lacking}, but ${read.result} the functions, which would refuse them. Put its entry back, and remove it with \`countersign clusters remove ${name}\` (docs/guides/leaving.md)`

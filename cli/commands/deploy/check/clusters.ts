@@ -26,7 +26,7 @@ export const CLUSTERS_READ_AT_ONCE = 20
 /** For the login to one cluster, its webhooks and a sample of its Pods, milliseconds. */
 const READ_TIMEOUT_MS = 30_000
 
-/** Of clusters that the functions treat alike, so many have their Pods in the sample of a policy and registry. */
+/** Where the functions treat several clusters alike, Pods are sampled from this many of them. */
 const SAMPLES_OF_ALIKE_CLUSTERS = 2
 
 /** What `deploy` has read of a cluster before it changes anything. */

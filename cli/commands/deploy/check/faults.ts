@@ -17,11 +17,11 @@ export interface Fault {
   message: string
 }
 
-/** What `--force` accepts, and the reason that somebody may have for it. */
+/** The faults that `--force` accepts, each with the case in which that is right. */
 const FORCEABLE: Partial<Record<Fault['kind'], string>> = {
   denial: 'those workloads are meant to be denied, as after a key was revoked',
-  caller: 'those clusters are meant to be refused, as after a token has leaked',
-  unknown: 'you accept not knowing, as for a cluster that no longer exists',
+  caller: 'those clusters are ready for the change or meant to be refused, as after a leak',
+  unknown: 'you cannot correct the login and accept that this goes unchecked',
 }
 
 /** The faults that stop this deployment under `deployCheck: stop`. */
