@@ -689,6 +689,28 @@ describe('an emergency passes without --force, while the registry and a login ar
   ])
 })
 
+test.each([
+  ['a new exception', { exempt: { unsigned: true } }, 0, 'warning'],
+  ['a removed key', { keys: ['other'] }, 2, 'error'],
+] satisfies [string, Files, number, string][])(
+  'a workload that the new version has not evaluated is named after %s',
+  async (_, files, code, label) => {
+    const fleet = await openFleet({}, { east: [{ ...WEB, kind: 'CronJob', isLocked: true }] })
+    const build = await fleet.edit(files)
+    const { invoke } = build
+    build.invoke = (...call) =>
+      JSON.stringify(call).includes('shop/both')
+        ? Promise.reject(new Error('crash'))
+        : invoke(...call)
+    expect(await fleet.deploy()).toMatchObject({
+      code,
+      said: expect.stringContaining(
+        `${label}: east: the new version has not evaluated CronJob shop/web`,
+      ),
+    })
+  },
+)
+
 test('--force never accepts a version that cannot use its key', async () => {
   const fleet = await openFleet({}, { east: [WEB] })
   await fleet.edit({ env: { SEAL: '' } })

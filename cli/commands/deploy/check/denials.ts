@@ -16,6 +16,8 @@ export interface Outcome {
    * `unsent`: the webhooks do not send it today. `unanswered`: the new version has evaluated nothing.
    */
   state: 'admitted' | 'unsent' | 'failing' | 'unasked' | 'unanswered'
+  /** The deployment could deny more in this cluster. Otherwise only a certain denial stops it. */
+  couldDenyMore: boolean
   policy?: string
   message: string
 }
@@ -27,7 +29,7 @@ export function describeWorkloads(all: readonly Outcome[], job: Job): Fault[] {
   const outcomes = all.filter((each) => each.state === 'admitted' || !admitted.has(getKey(each)))
   return groupsOf(outcomes, ({ cluster, policy, state }) => `${cluster} ${policy} ${state}`).map(
     (same): Fault => {
-      const [{ cluster, state, policy, message }] = same
+      const [{ cluster, state, couldDenyMore, policy, message }] = same
       const names = listNames([...new Set(same.map(({ workload }) => workload))], job)
       const toFault = (kind: Fault['kind'], text: string) => ({
         kind,
@@ -42,7 +44,7 @@ export function describeWorkloads(all: readonly Outcome[], job: Job): Fault[] {
           )
         case 'unasked':
           return toFault(
-            'denial',
+            couldDenyMore ? 'denial' : 'note',
             `policy ${policy} denies ${names}, which the serving version may admit`,
           )
         case 'unsent':
@@ -53,7 +55,10 @@ export function describeWorkloads(all: readonly Outcome[], job: Job): Fault[] {
         case 'failing':
           return toFault('earlier', `neither version can give a Pod to ${names}`)
         default:
-          return toFault('unknown', `the new version has not evaluated ${names}`)
+          return toFault(
+            couldDenyMore ? 'unknown' : 'note',
+            `the new version has not evaluated ${names}`,
+          )
       }
     },
   )

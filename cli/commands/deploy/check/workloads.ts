@@ -119,7 +119,11 @@ export class Workloads {
         `asking the functions: ${numberText(done++)} of ${counted(questions.length, 'Pod')}`,
       )
       const { pod, read, policies, changes } = question
-      const about = { cluster: getName(read), workload: nameWorkload(pod) }
+      const about = {
+        cluster: getName(read),
+        workload: nameWorkload(pod),
+        couldDenyMore: changes.couldDenyMore,
+      }
       const silent = this.#serving?.silentRegistries
       if (
         listImages(pod.object).some((image) => silent?.has(getRegistry(image))) &&
@@ -128,16 +132,12 @@ export class Workloads {
         return []
       const reply = question.denial ? undefined : await askNext?.(question)
       if (reply?.failure !== undefined)
-        return changes.couldDenyMore
-          ? [{ ...about, state: 'unanswered', message: reply.failure }]
-          : []
+        return [{ ...about, state: 'unanswered', message: reply.failure }]
       const result = reply?.denying.find(({ name }) => policies?.includes(name) ?? true)
       const denial = question.denial ?? (result && toDenial(result))
       if (denial === undefined) return []
       const state = await this.#verdicts.ask(question, denial, canAskServing)
-      // Only a denial that is known to be new stops a change that is meant to admit more.
-      const isExcused = state === 'denied' || (state === 'unasked' && !changes.couldDenyMore)
-      return isExcused ? [] : [{ ...about, ...denial, state }]
+      return state === 'denied' ? [] : [{ ...about, ...denial, state }]
     }
     try {
       return (await limit.map(questions, compare)).flat()
