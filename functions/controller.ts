@@ -4,10 +4,11 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { hasVerifyingController } from '#shared/deployment/logins.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { withTimeout } from '#shared/timeout.ts'
+import { describeUnlisted } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeEnded } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
-import { type AuditFinding, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
+import type { AuditFinding } from '#shared/tools/fleet/audit/report.ts'
 import { describeFirstWarnings } from '#shared/tools/fleet/audit/warnings.ts'
 import {
   type AppliedWebhooks,

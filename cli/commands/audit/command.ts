@@ -13,15 +13,15 @@ import { readFleetStatus } from '#cli/common/status/fleet.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
-import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
-import type { AuditOptions } from '#shared/tools/fleet/audit/fleet.ts'
-import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import {
-  type AuditReport,
   describeUnforeseen,
   describeUnlisted,
   describeWebhooks,
-} from '#shared/tools/fleet/audit/report.ts'
+} from '#shared/tools/fleet/audit/blind-spots.ts'
+import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
+import type { AuditOptions } from '#shared/tools/fleet/audit/fleet.ts'
+import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
 import { countReplacements } from '#shared/tools/fleet/replacements/count.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'

@@ -1,6 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
 import { counted, numberText } from '#shared/numbers.ts'
+import { describeUnforeseen, describeWebhooks } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
@@ -13,7 +14,6 @@ import type {
   ClusterAudit,
   ReplacementCount,
 } from '#shared/tools/fleet/audit/report.ts'
-import { describeUnforeseen, describeWebhooks } from '#shared/tools/fleet/audit/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'

@@ -1,15 +1,10 @@
 import { packageVersion } from '#cli/common/package.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
+import { describeUnforeseen, describeUnlisted } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
-import {
-  type AuditedPolicy,
-  type AuditReport,
-  type ClusterAudit,
-  describeUnforeseen,
-  describeUnlisted,
-} from '#shared/tools/fleet/audit/report.ts'
+import type { AuditedPolicy, AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
 import { describeWarnings } from '#shared/tools/fleet/audit/warnings.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { getStatusLabel } from '#shared/tools/fleet/status/table.ts'

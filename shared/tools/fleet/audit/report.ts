@@ -275,33 +275,3 @@ export function findPolicy(
       [isValidatingKind, isMutatingKind].every((is) => is(each.kind) === is(kind)),
   )
 }
-
-/** A sentence for each resource that could not be listed. */
-export function describeUnlisted({ clusters }: AuditReport): string[] {
-  return clusters.flatMap(({ name, unlisted = [] }) =>
-    unlisted.map(
-      ({ type, resource, policies, message }) =>
-        `cluster ${name}: ${resource} ${type === 'unknown' ? 'are unknown' : 'are not covered'} for ${policies.join(', ')}: ${message}`,
-    ),
-  )
-}
-
-/** Warns that a cluster's new Pods may go unchecked. Undefined if it has webhooks, or is a dump. */
-export function describeWebhooks({ name, webhooks }: ClusterAudit): string | undefined {
-  const status = `run \`countersign status --cluster ${name}\``
-  if (webhooks === 'unknown')
-    return `this login may not list the webhooks, so the audit cannot tell whether there are any: ${status}`
-  return webhooks === 'missing'
-    ? `the cluster has no Countersign webhooks, so new Pods are not checked unless it has static ones: ${status}`
-    : undefined
-}
-
-/** Returns sentences about what the audit cannot know of Pods that do not exist yet. */
-export function describeUnforeseen({ clusters, unforeseen }: AuditReport): string[] {
-  const lacking = clusters.flatMap(({ notInDump }) =>
-    notInDump
-      ? `The dump has no ${notInDump.join(', ')}: those that have no Pods are not audited`
-      : [],
-  )
-  return [...lacking, ...(unforeseen ? [`Not foreseen: ${unforeseen.join('; ')}`] : [])]
-}
