@@ -61,8 +61,8 @@ export function hashAdmissionSettings(
   return hashJson(selectCompared({ ...config, clusters: [cluster] }, '', WITHOUT_ADMISSION), hash)
 }
 
-/** The keys that `hashVerdictSettings` leaves out. Every other key counts, a new one too. */
-const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
+/** The keys that `hashFormerVerdictSettings` leaves out. Stored lists depend on them. */
+const FORMERLY_WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   ...UNCOMPARED,
   // These say who may call, and how much.
   ...['clusters.tokens', 'clusters.bearer', 'clusters.mtls', 'clusters.cidrs'],
@@ -74,6 +74,28 @@ const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   // Not every command reads these files, and what a registry sends is checked by its digest.
   ...['registries.tls', 'clusters.pullSecrets.ca'],
 ])
+
+/** The keys that `hashVerdictSettings` leaves out. Every other key counts, a new one too. */
+const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
+  ...FORMERLY_WITHOUT_VERDICT,
+  // These say how a signature or a key is reached, so people change them during an outage. If a
+  // change refuses a registry or a login, the next refresh finds that out for each entry.
+  ...['registries', 'clusters.pullSecrets'],
+  ...['kms.preferRegion', 'kms.verifyRemotely', 'kms.additionalKeys', 'kms.azure', 'kms.google'],
+  ...['kms.vault.tokenEnv', 'kms.vault.kubernetes', 'kms.vault.aws'],
+  // No policy of a list calls a service, and a stale webhook is no reason to distrust a verdict.
+  ...['http', 'staleWebhooks'],
+])
+
+/** `hashVerdictSettings` of the releases before 0.6, whose webhooks may still be in a cluster. */
+export function hashFormerVerdictSettings(
+  config: Config,
+  cluster: ClusterConfig,
+  hash: HashPort,
+): string {
+  const own = { ...config, clusters: [cluster] }
+  return hashJson(selectCompared(own, '', FORMERLY_WITHOUT_VERDICT), hash)
+}
 
 /** A hash of the settings that can change whether a cluster's image policies pass a pinned image. */
 export function hashVerdictSettings(

@@ -1,5 +1,5 @@
 /** Names under which Docker Hub answers; with the first, container runtimes fill in `library/`. */
-const DOCKER_HUB = [
+export const DOCKER_HUB = [
   'docker.io',
   'index.docker.io',
   'registry-1.docker.io',

@@ -2,7 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import { parseReference } from '../../image/reference.ts'
 
 /** Alternatives of one glob that are checked, since each pair of braces can double their number. */
-const MAX_ALTERNATIVES = 256
+export const MAX_ALTERNATIVES = 256
 
 /** The escaped brackets of an IPv6 address, which are no set. */
 const ADDRESS = /^\\\[[\da-f:.]+\\?\]/i
@@ -27,7 +27,7 @@ function explainAlternatives(glob: string, explain: (alternative: string) => str
 }
 
 /** The globs without braces that a glob stands for. */
-function listAlternatives(glob: string): string[] {
+export function listAlternatives(glob: string): string[] {
   let globs = [glob]
   for (;;) {
     const next = globs.flatMap(expandInnermost).slice(0, MAX_ALTERNATIVES)

@@ -17,6 +17,13 @@ export const NOT_LISTED = 'countersign.dev/not-listed'
 /** A term of that condition, which names `managedFields` only to leave them out. */
 export const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
 
+/**
+ * CEL for the time of a creation in a mutating webhook, where the object has no timestamp yet. The
+ * API server has by then recorded when the request set its fields.
+ */
+export const FIELDS_TIME =
+  "[object.metadata.?managedFields.orValue([])].map(f, size(f) == 0 ? 'unknown' : string(f[size(f) - 1].?time.orValue('unknown')))[0]"
+
 /** Says why `NOT_LISTED` is false. */
 export function describeListed(operation: Operation): Pick<StepReport, 'reason' | 'mismatch'> {
   if (operation !== 'CREATE')

@@ -4,7 +4,7 @@ import {
   getClusterPolicies,
   getUrlPolicySet,
 } from '../../deployment/deployment.ts'
-import { hashVerdictSettings } from '../../deployment/settings-hash.ts'
+import { hashFormerVerdictSettings, hashVerdictSettings } from '../../deployment/settings-hash.ts'
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 import type { HashPort } from '../../ports.ts'
 import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from './names.ts'
@@ -42,7 +42,11 @@ export function toWebhookOptions(
     // Static webhooks are called before all others, and are meant to be out of reach of the API.
     ...(cluster.replacements &&
       !more.isStatic && {
-        replacements: { settings: hashVerdictSettings(deployment.config, cluster, hash) },
+        replacements: {
+          settings: hashVerdictSettings(deployment.config, cluster, hash),
+          formerSettings: hashFormerVerdictSettings(deployment.config, cluster, hash),
+          exceptions: cluster.exceptions && new Set(cluster.exceptions),
+        },
       }),
     timeouts,
     trialUntilDeny: cluster.trialUntilDeny,

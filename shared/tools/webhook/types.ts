@@ -97,6 +97,10 @@ export interface WebhookOptions extends TrialSetting {
   replacements?: {
     /** A hash of the settings that a verdict depends on. */
     settings: string
+    /** The hash that releases before 0.6 have made of them. */
+    formerSettings: string
+    /** The names of the cluster's exceptions. Absent means all. */
+    exceptions?: ReadonlySet<string> | undefined
     /** Leaves out the condition, and changes nothing else. */
     skipsNoPod?: true
   }

@@ -10,7 +10,7 @@ import type { CompileResult, Issue, TypeName } from '../../../cel/types.ts'
 import type { ObjectField } from '../kinds/validation/field.ts'
 import { quoted } from '../kinds/validation/printed.ts'
 import type { FieldError } from '../status.ts'
-import { MAY_DIFFER } from '../verified-list.ts'
+import { FIELDS_TIME, MAY_DIFFER } from '../verified-list.ts'
 
 export interface AdmissionExpression {
   /** What the trace calls it: `validations[1]`. */
@@ -76,7 +76,10 @@ export function compileExpression(
 ): AdmissionExpression {
   const { path, text: source } = field
   const made = getProgram(source, target, rules)
-  const readsManagedFields = source.replaceAll(MAY_DIFFER, '').includes('managedFields')
+  const readsManagedFields = source
+    .replaceAll(MAY_DIFFER, '')
+    .replaceAll(FIELDS_TIME, '')
+    .includes('managedFields')
   if ('evaluate' in made) return { name, path, source, readsManagedFields, program: made }
   field.errors.push({ path, ...made })
   return { name, path, source, readsManagedFields, program: { error: made.detail ?? made.type } }

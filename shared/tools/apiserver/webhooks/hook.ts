@@ -6,6 +6,7 @@ import { compileConditions } from '../expressions/conditions.ts'
 import { type MatchCriteria, readCriteria } from '../match.ts'
 import type { InputObject } from '../source.ts'
 import type { StepReport } from '../trace.ts'
+import { FIELDS_TIME } from '../verified-list.ts'
 import type { WebhookClient } from '../webhook-client.ts'
 import type { HookAllowance } from './allowance.ts'
 
@@ -17,6 +18,8 @@ export interface Hook {
   step: Pick<StepReport, 'stage' | 'name' | 'parent' | 'place'>
   criteria: MatchCriteria
   conditions: ReturnType<typeof compileConditions> | undefined
+  /** A condition has `FIELDS_TIME`. */
+  readsFieldsTime: boolean
   url: string
   isService: boolean
   caBundle: string
@@ -56,6 +59,9 @@ export function readHooks(inputs: readonly InputObject[], phase: Phase, minor: n
         step: { stage, name, parent: configuration, place: locate?.(`webhooks[${index}].name`) },
         criteria: readCriteria(webhook, 'rules'),
         conditions: conditions.length === 0 ? undefined : compileConditions(conditions, source),
+        readsFieldsTime: conditions.some((each) =>
+          stringAt(each, 'expression').includes(FIELDS_TIME),
+        ),
         ...getAddress(objectAt(webhook, 'clientConfig')),
         reviewVersion: `admission.k8s.io/${versions.find((each) => /^v1(beta1)?$/.test(each))}`,
         sideEffects: stringAt(webhook, 'sideEffects'),

@@ -1,7 +1,9 @@
+import { withMetadata } from '../../../json/fields.ts'
 import { isReview, UNSENT_REVIEWS_MINOR } from '../../../policy/unlabelled.ts'
 import { ADMISSION_GROUP } from '../api-version.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
+import { toTimestamp } from '../generated.ts'
 import type { RequestMatch } from '../match.ts'
 import { matchRequest } from '../match.ts'
 import { convertRequest } from '../review.ts'
@@ -32,7 +34,11 @@ export function selectHook(
   }
   const matched = match.resource
   const converted = convertRequest(matched, request, context)
-  const result = hook.conditions?.evaluate(matched, converted, context)
+  const result = hook.conditions?.evaluate(
+    matched,
+    addFieldsTime(hook, converted, context),
+    context,
+  )
   const step = { ...hook.step, ...(result && { expressions: result.expressions }) }
   if (result === undefined || result.outcome === 'match') {
     return { hook, matched, request: converted, step }
@@ -50,6 +56,14 @@ export function selectHook(
   context.report({ ...step, outcome: isIgnored ? 'ignored' : 'failed', reason })
   if (isIgnored) return undefined
   throw forbidden(request.resource.gvr, request.name, result.message)
+}
+
+/** Managed fields are not simulated, but the condition of the verified list reads their time. */
+function addFieldsTime(hook: Hook, request: RequestAttributes, context: ChainContext) {
+  if (!hook.readsFieldsTime || request.operation !== 'CREATE' || request.object === null)
+    return request
+  const managedFields = [{ operation: 'Update', time: toTimestamp(context.now()) }]
+  return { ...request, object: withMetadata(request.object, { managedFields }) }
 }
 
 function matchHook(hook: Hook, request: RequestAttributes, context: ChainContext): RequestMatch {

@@ -7,14 +7,16 @@ import type { HashPort } from '../../../ports.ts'
 import { selectPolicies, toWebhookOptions } from '../cluster-options.ts'
 import { planReplacements } from '../generate.ts'
 import { parseMinor } from '../version.ts'
-import type { VerifiedList } from './lists.ts'
+import type { ImageList, VerifiedList } from './lists.ts'
 import { IS_REVIEWED, type Obstacle } from './obstacles.ts'
 
 const EVERYWHERE = { namespaceSelector: undefined, objectSelector: undefined }
 
 /** What the files say about a cluster's replacement Pods. */
 export interface ReplacementLists {
-  lists: readonly VerifiedList[]
+  lists: readonly ImageList[]
+  /** The lists of ValidatingPolicies. Each has the one entry `CURRENT_NAME`. */
+  passing: readonly VerifiedList[]
   /** At most one for each policy. */
   obstacles: readonly Obstacle[]
 }
@@ -29,7 +31,7 @@ export async function findReplacementLists({
   cluster: ClusterConfig
   hash: HashPort
 }): Promise<ReplacementLists> {
-  if (cluster.replacements === undefined) return { lists: [], obstacles: [] }
+  if (cluster.replacements === undefined) return { lists: [], passing: [], obstacles: [] }
   const minor = parseMinor(cluster.kubernetes)
   const options = toWebhookOptions(deployment, cluster, hash, {
     // No list depends on where the webhooks call.
@@ -42,7 +44,7 @@ export async function findReplacementLists({
     .filter((policy) => isReviewed(policy, cluster))
     .map((policy) => ({ ...IS_REVIEWED, policy, selectors: EVERYWHERE }))
   const others = obstacles.filter(({ policy }) => !isReviewed(policy, cluster))
-  return { lists, obstacles: [...reviewed, ...others] }
+  return { lists, passing: [], obstacles: [...reviewed, ...others] }
 }
 
 function isReviewed(policy: CompiledPolicy, cluster: ClusterConfig): boolean {

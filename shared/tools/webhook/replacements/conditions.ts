@@ -1,15 +1,17 @@
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 import type { ResourceRule } from '../../../policy/types.ts'
-import { MAY_DIFFER, NOT_LISTED } from '../../apiserver/verified-list.ts'
+import { FIELDS_TIME, MAY_DIFFER, NOT_LISTED } from '../../apiserver/verified-list.ts'
 import { enclose } from '../condition-forms.ts'
 import { HAS_CONTROLLER } from '../owned.ts'
 import { matchesResource } from '../rules.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
+import { formatFilter } from './filter/apply.ts'
+import type { ImageFilter } from './filter/plan.ts'
 import {
+  GRANT_REASON,
   HOUR_CHARS,
   MAX_LISTED_ITEMS,
   PINNED_VERB,
-  UNLISTED_NAME,
   VERIFIED_ACCOUNT,
   VERIFIED_BINDING,
   VERIFIED_GROUP,
@@ -25,6 +27,7 @@ export const NOT_THE_LIST = 'countersign.dev/not-verified-role'
 export interface ListTerms {
   /** The resource of its rules in the role. It covers the policies and the settings. */
   hash: string
+  filter: ImageFilter
   /** The webhook's own conditions whose errors deny a Pod. */
   fallible: readonly WebhookCondition[]
   /** The functions would admit every update that only removes finalizers. */
@@ -63,27 +66,40 @@ const IMAGES = [
   `${VOLUMES}.filter(v, has(v.image)).map(v, v.image.?reference.orValue(''))`,
 ].join(', ')
 
-/** As `toEntryName`. */
-const ENTRY_NAME =
-  "request.namespace + ' ' + images.map(l, string(size(l)) + '=' + l.join(',')).join(' ')"
-
 /** The API server sets the timestamp after the mutating webhooks, whatever the request had. */
-const VERBS = {
-  mutate: `'${PINNED_VERB}'`,
-  validate: `string(object.metadata.creationTimestamp).substring(0, ${HOUR_CHARS})`,
+const CREATED = 'string(object.metadata.creationTimestamp)'
+
+/** CEL for the verb of a creation in a validating webhook, and for that of any other request. */
+export const VERBS = {
+  hour: `${CREATED}.substring(0, ${HOUR_CHARS})`,
+  pinned: `'${PINNED_VERB}'`,
 }
 
-/** Two questions to the authorizer take 700,000 of an expression's 1,000,000, so the rest is bounded. */
-function isListed({ hash }: ListTerms, phase: WebhookPhase): string {
-  const { namespace, name } = VERIFIED_ACCOUNT
-  const isAllowed = `authorizer.serviceAccount('${namespace}', '${name}').group('${VERIFIED_GROUP}').resource('${hash}').name(n).check(${VERBS[phase]}).allowed()`
+/**
+ * CEL that is true if the list has an entry. `name` and `verb` are CEL too. The question takes
+ * 350,000 of an expression's cost limit of 1,000,000.
+ */
+export function askList(hash: string, name: string, verb: string): string {
+  const { namespace, name: account } = VERIFIED_ACCOUNT
+  const answer = `authorizer.serviceAccount('${namespace}', '${account}').group('${VERIFIED_GROUP}').resource('${hash}').name(${name}).check(${verb})`
+  // Any other grant, such as a wildcard for all service accounts, would list every Pod.
+  return `[${answer}].all(answer, answer.allowed() && answer.reason().startsWith('${GRANT_REASON}'))`
+}
+
+function isListed({ hash, filter }: ListTerms, phase: WebhookPhase): string {
+  const isMutate = phase === 'mutate'
+  // This is the same name as that of `formatEntryName`.
+  const name = `request.namespace + ' ' + ${formatFilter(filter)}.map(l, string(size(l)) + '=' + l.join(',')).join(' ')`
   const hasEntry = all([
     `images.all(l, l.all(i, size(i) <= ${MAX_REFERENCE_CHARS}))`,
-    `[${ENTRY_NAME}, '${UNLISTED_NAME}'].all(n, ${isAllowed} == (n != '${UNLISTED_NAME}'))`,
+    askList(hash, name, isMutate ? VERBS.pinned : VERBS.hour),
   ])
+  const inTime = filter.terms.some(({ until }) => until !== undefined)
+    ? `[${isMutate ? FIELDS_TIME : CREATED}].all(created, ${hasEntry})`
+    : hasEntry
   return all([
     `size(${CONTAINERS}) + size(${INIT_CONTAINERS}) + size(${VOLUMES}) <= ${MAX_LISTED_ITEMS}`,
-    `[[${IMAGES}]].all(images, ${hasEntry})`,
+    `[[${IMAGES}]].all(images, ${inTime})`,
   ])
 }
 
@@ -106,10 +122,10 @@ export function findNotListed({
   return matchConditions.find(({ name }) => name === NOT_LISTED)
 }
 
-/** True for two conditions that differ at most in the list that they ask for. */
+/** True for two conditions that differ at most in the entry that they ask for. */
 export function differOnlyInHash(one: WebhookCondition, other: WebhookCondition): boolean {
   const strip = ({ expression }: WebhookCondition) =>
-    expression.replace(/\.resource\('[0-9a-f]+'\)\.name\(n\)/, '')
+    expression.replace(/\.resource\('[0-9a-f]+'\)/, '')
   return one.name === NOT_LISTED && strip(one) === strip(other)
 }
 

@@ -1,20 +1,22 @@
-import { sha256, toHex, utf8 } from '../../../bytes.ts'
 import {
   listFallibleConditions,
   listNeeds,
   readsFinalizers,
 } from '../../../policy/analysis/list-needs.ts'
-import { type CompiledPolicy, policyId } from '../../../policy/types.ts'
+import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
 import { autogenForms } from '../condition-forms.ts'
 import { deniesErrors } from '../conditions.ts'
 import { groupIntoEntries, type Prepared } from '../entries.ts'
 import { neverFails } from '../never-fails.ts'
 import { matchesResource } from '../rules.ts'
 import type { Selectors } from '../selectors.ts'
-import { checksImages, type PolicySource } from '../sources.ts'
+import { checksImages, mutates, type PolicySource } from '../sources.ts'
 import type { WebhookCondition, WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
 import type { ListTerms } from './conditions.ts'
+import { mayWriteImages } from './filter/image-writes.ts'
+import { describeTerm, type FilterOptions, planFilter } from './filter/plan.ts'
+import { hashFormerList, hashList } from './list-hash.ts'
 import {
   type Cause,
   describeCondition,
@@ -24,21 +26,28 @@ import {
   type Obstacle,
 } from './obstacles.ts'
 
-/** The Pods that one image webhook skips, with the webhook that pins for it. */
+/** What one webhook skips. For ValidatingPolicies, that is what passes them. */
 export interface VerifiedList extends Pick<ListTerms, 'hash'> {
-  /** Each must pass a Pod by itself, since any of the others may not apply to it. */
   policies: readonly CompiledPolicy[]
   /** Those of the webhook, with the cluster's own. */
   selectors: Selectors
 }
 
-/** A list, and what the condition of its webhooks needs to know. */
-export interface PlannedList extends VerifiedList, ListTerms {
-  sources: readonly PolicySource[]
+/**
+ * The Pods that one image webhook skips, with the webhook that pins for it. Each policy must pass a
+ * Pod by itself, since any of the others may not apply to it.
+ */
+export interface ImageList extends VerifiedList, FilterOptions, Pick<ListTerms, 'filter'> {
+  /** What a webhook from before 0.6 asks for under the same policies. Its entries name all images. */
+  formerHash: string
+  /** The MutatingPolicies of new Pods, in the order in which they run. `rewriting` is among them. */
+  mutating: readonly CompiledPolicy[]
 }
 
-/** 80 bits. Each rule of the role repeats the hash. */
-const HASH_CHARS = 20
+/** A list, and what the condition of its webhooks needs to know. */
+export interface PlannedList extends ImageList, ListTerms {
+  sources: readonly PolicySource[]
+}
 
 /**
  * Finds the image webhooks that may skip listed Pods, and the policies that stop such Pods anyway.
@@ -51,8 +60,15 @@ export async function planLists(
   { replacements, policySet = '' }: WebhookOptions,
 ): Promise<{ lists: PlannedList[]; obstacles: Obstacle[] }> {
   if (replacements === undefined) return { lists: [], obstacles: [] }
-  // With `policySet`, a stale webhook gets all policies evaluated, so its list must end when any changes.
-  const settings = `${replacements.settings} ${policySet}`
+  const { settings, formerSettings, exceptions } = replacements
+  const mutations = policies
+    .filter(({ source }) => mutates(source) && matchesPods(source, 'CREATE'))
+    .map(({ source: { base }, failure }) => ({ base, failure }))
+    .sort((a, b) => compareTexts(`${a.base.kind} ${a.base.name}`, `${b.base.kind} ${b.base.name}`))
+  const mutating = mutations.map(({ base }) => base)
+  const rewriting = mutations
+    .filter(({ base, failure }) => failure === 'ignore' && mayWriteImages(base))
+    .map(({ base }) => base)
   const judged = await Promise.all(
     policies.filter(({ source }) => matchesPods(source, 'CREATE')).map(judgePolicy),
   )
@@ -65,9 +81,17 @@ export async function planLists(
       if (!qualifies || findList(lists, sources)) continue
       // A pinning webhook gains nothing from a list while validate calls the functions.
       if (phase !== policies && !own.every(({ source }) => findList(lists, [source]))) continue
+      const all = sources.map(({ base }) => base)
+      const forPods = own.map(({ source }) => source.base)
+      const filter = planFilter(forPods, { rewriting, exceptions })
       lists.push({
-        hash: await hashList(sources, settings),
-        policies: own.map(({ source }) => source.base),
+        hash: await hashList(all, settings, filter.terms.map(describeTerm)),
+        formerHash: await hashFormerList(all, `${formerSettings} ${policySet}`),
+        policies: forPods,
+        filter,
+        mutating,
+        rewriting,
+        exceptions,
         selectors,
         sources,
         fallible: own.flatMap(({ fallible }) => fallible),
@@ -127,10 +151,4 @@ function matchesPods({ base }: PolicySource, operation: string): boolean {
 function matchesBinding({ base }: PolicySource): boolean {
   const binding = { ...PODS, subresource: 'binding', isNamespaced: true }
   return matchesResource(base.matchConstraints.resourceRules, binding, ['CREATE'])
-}
-
-/** A policy's own hash covers its keys, its trusted roots and its exceptions. */
-async function hashList(sources: readonly PolicySource[], settings: string): Promise<string> {
-  const members = sources.map(({ base }) => `${policyId(base)} ${base.hash}`).sort()
-  return toHex(await sha256(utf8(JSON.stringify([members, settings])))).slice(0, HASH_CHARS)
 }

@@ -2,7 +2,9 @@ import { objectsAt, stringAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject } from '../../../json.ts'
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 
-export { VERIFIED_BINDING, VERIFIED_GROUP, VERIFIED_ROLE } from '../../apiserver/verified-list.ts'
+import { VERIFIED_BINDING, VERIFIED_GROUP, VERIFIED_ROLE } from '../../apiserver/verified-list.ts'
+
+export { VERIFIED_BINDING, VERIFIED_GROUP, VERIFIED_ROLE }
 
 /** The service account that conditions ask about. It need not exist, and nobody logs in as it. */
 export const VERIFIED_ACCOUNT = {
@@ -10,9 +12,15 @@ export const VERIFIED_ACCOUNT = {
   name: 'verified-images',
 } as const
 
-/** The verb that mutating webhooks ask for, because their objects have no timestamp yet. */
+/** How RBAC's reason begins when the list's own binding has allowed a check. */
+export const GRANT_REASON = `RBAC: allowed by ClusterRoleBinding "${VERIFIED_BINDING}" of ClusterRole "${VERIFIED_ROLE}" `
+
+/** The one entry of a list of ValidatingPolicies. It says that the functions still run them. */
+export const CURRENT_NAME = 'current'
+
+/** The verb for a request without a timestamp: an update, or a creation in a mutating webhook. */
 export const PINNED_VERB = 'pinned'
-/** A name that is never listed. If it is allowed, the grant is a wildcard, and no Pod is skipped. */
+/** A name that is never listed. Webhooks from before 0.6 skip no Pod if it is allowed. */
 export const UNLISTED_NAME = 'unlisted'
 
 /** How much of a timestamp is the verb that validating webhooks ask for: `2026-12-28T09`. */
@@ -30,11 +38,11 @@ export function toHourVerb(time: number): string {
 export const MAX_LISTED_ITEMS = 200
 
 /**
- * The name of a Pod's entry, as the condition computes it: the namespace, and the images of its
- * containers, init containers and volumes. Undefined for a Pod that cannot be listed, because it is
- * too large, or an image is empty or has a separator, so that another Pod could get the same name.
+ * The images of a Pod's containers, init containers and volumes. Undefined for a Pod that cannot be
+ * listed, because it is too large, or an image is empty or has a separator, so that another Pod
+ * could get the same name.
  */
-export function toEntryName(namespace: string, spec: JsonObject): string | undefined {
+export function listEntryImages(namespace: string, spec: JsonObject): string[][] | undefined {
   const containers = objectsAt(spec, 'containers')
   const initContainers = objectsAt(spec, 'initContainers')
   const volumes = objectsAt(spec, 'volumes')
@@ -48,6 +56,15 @@ export function toEntryName(namespace: string, spec: JsonObject): string | undef
       .map((each) => stringAt(each, 'image', 'reference')),
   ]
   const isPlain = (text: string) => /^[^\s,]+$/.test(text) && text.length <= MAX_REFERENCE_CHARS
-  if (![namespace, ...lists.flat()].every(isPlain)) return undefined
+  return [namespace, ...lists.flat()].every(isPlain) ? lists : undefined
+}
+
+export function formatEntryName(namespace: string, lists: readonly (readonly string[])[]): string {
   return [namespace, ...lists.map((images) => `${images.length}=${images.join(',')}`)].join(' ')
+}
+
+/** The name of an entry that has all of a Pod's images. Undefined if the Pod cannot be listed. */
+export function toEntryName(namespace: string, spec: JsonObject): string | undefined {
+  const lists = listEntryImages(namespace, spec)
+  return lists && formatEntryName(namespace, lists)
 }

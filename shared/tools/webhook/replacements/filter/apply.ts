@@ -1,0 +1,142 @@
+import { compileRegex } from '../../../../cel/regex/engine.ts'
+import type { Regex } from '../../../../cel/types.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { formatEntryName, listEntryImages } from '../names.ts'
+import {
+  HUB_PREFIXES,
+  joinExemptingPatterns,
+  LOCALHOST,
+  MAX_USUAL_CHARS,
+  UNUSUAL_NAME,
+  USUAL_NAME,
+  WITHOUT_REGISTRY,
+} from './patterns.ts'
+import { type FilterTerm, type ImageFilter, MAX_FILTERED_IMAGES } from './plan.ts'
+
+// The API server applies a filter as CEL, and a refresh applies it here. Both forms are in this file,
+// because they have to give the same name.
+
+/**
+ * The name that the condition asks for when a Pod is created at this time, in epoch milliseconds.
+ * Undefined for a Pod that cannot be listed.
+ */
+export function toListedName(
+  { filter }: { filter: ImageFilter },
+  namespace: string,
+  spec: JsonObject,
+  time: number,
+): string | undefined {
+  const lists = listEntryImages(namespace, spec)
+  if (lists === undefined) return undefined
+  const isKept = (image: string) =>
+    lists.flat().length > MAX_FILTERED_IMAGES ||
+    !isUsual(image) ||
+    !filter.policies.every((policy) =>
+      filter.terms.some(
+        (term) => term.policy === policy && sparesImage(term, { namespace, image, time }),
+      ),
+    )
+  return formatEntryName(
+    namespace,
+    lists.map((images) => images.filter(isKept)),
+  )
+}
+
+/** The names that the condition asks for in a span of time. They differ if an exception ends in it. */
+export function listNames(
+  list: { filter: ImageFilter },
+  namespace: string,
+  spec: JsonObject,
+  { from, until }: { from: number; until: number },
+): string[] {
+  const ends = list.filter.terms
+    .flatMap((term) => term.until ?? [])
+    .filter((end) => end > from && end < until)
+  const names = [...new Set([from, ...ends])].flatMap(
+    (time) => toListedName(list, namespace, spec, time) ?? [],
+  )
+  return [...new Set(names)]
+}
+
+/** An image of a Pod that is created in a namespace at a time, in epoch milliseconds. */
+export interface CreatedImage {
+  namespace: string
+  image: string
+  time: number
+}
+
+export function sparesImage(term: FilterTerm, { namespace, image, time }: CreatedImage): boolean {
+  if ((term.namespace ?? namespace) !== namespace || time >= (term.until ?? Infinity)) return false
+  const isExempt = term.kind === 'exempt'
+  const regex =
+    compiled.get(term) ??
+    compileRegex(isExempt ? joinExemptingPatterns([term.pattern]) : term.pattern)
+  compiled.set(term, regex)
+  return regex.test(toFullName(image)) === isExempt
+}
+
+const compiled = new WeakMap<FilterTerm, Regex>()
+
+/** False for an image that is never left out, because the patterns may be wrong about it. */
+export function isUsual(image: string): boolean {
+  const name = toFullName(image)
+  return name.length <= MAX_USUAL_CHARS && USUAL.test(name) && !UNUSUAL.test(name)
+}
+
+const USUAL = new RegExp(USUAL_NAME)
+const UNUSUAL = new RegExp(UNUSUAL_NAME)
+const SHORT = new RegExp(WITHOUT_REGISTRY)
+
+function toFullName(image: string): string {
+  if (!image.includes('/')) return HUB_PREFIXES.library + image
+  return SHORT.test(image) && !image.startsWith(LOCALHOST) ? HUB_PREFIXES.hub + image : image
+}
+
+/** JSON's escapes are CEL's too. */
+const quote = (text: string) => JSON.stringify(text)
+const matches = (name: string, pattern: string) => `${name}.matches(${quote(pattern)})`
+
+const FULL_NAME = `!i.contains('/') ? '${HUB_PREFIXES.library}' + i : ${matches('i', WITHOUT_REGISTRY)} && !i.startsWith('${LOCALHOST}') ? '${HUB_PREFIXES.hub}' + i : i`
+
+/**
+ * CEL for the lists of the variable `images` without what the filter leaves out. If a term ends, it
+ * reads the variable `created`, which is the time as RFC 3339 in UTC.
+ */
+export function formatFilter({ policies, terms }: ImageFilter): string {
+  const ofPolicies = policies.map((policy) => terms.filter((term) => term.policy === policy))
+  if (ofPolicies.some((own) => own.length === 0)) return 'images'
+  const isSpared = [
+    `size(n) <= ${MAX_USUAL_CHARS}`,
+    ...new Set(ofPolicies.map((own) => `(${formatTerms(own)})`)),
+    matches('n', USUAL_NAME),
+    `!${matches('n', UNUSUAL_NAME)}`,
+  ].join(' && ')
+  const hasMany = `size(images[0]) + size(images[1]) + size(images[2]) > ${MAX_FILTERED_IMAGES}`
+  return `images.map(l, l.filter(i, ${hasMany} || ![${FULL_NAME}].all(n, ${isSpared})))`
+}
+
+function formatTerms(terms: readonly FilterTerm[]): string {
+  const uncovered = terms.filter(({ kind }) => kind === 'uncovered')
+  const exempt = terms.filter(({ kind }) => kind === 'exempt')
+  const tests = groupsOf(exempt, ({ namespace, until }) => `${namespace} ${until}`).map((same) => {
+    const [{ namespace, until }] = same
+    const pattern = joinExemptingPatterns(same.map((each) => each.pattern))
+    const end = until === undefined ? '' : `created < '${formatTime(until)}' && `
+    return { namespace, test: end + matches('n', pattern) }
+  })
+  const inNamespaces = groupsOf(tests, ({ test }) => test).map((same) => {
+    const names = same.map(({ namespace }) => namespace)
+    const [{ test }] = same
+    return names.includes(undefined)
+      ? test
+      : `request.namespace in ${JSON.stringify(names)} && ${test}`
+  })
+  return [...uncovered.map(({ pattern }) => `!${matches('n', pattern)}`), ...inNamespaces].join(
+    ' || ',
+  )
+}
+
+function formatTime(time: number): string {
+  return new Date(time).toISOString().replace('.000', '')
+}

@@ -1,0 +1,103 @@
+import { textsOf } from '../../../../policy/exception-spellings.ts'
+import { isExpired } from '../../../../policy/exemption.ts'
+import { compileGlob } from '../../../../policy/glob.ts'
+import {
+  type CompiledException,
+  type CompiledPolicy,
+  policyId,
+  policyKey,
+} from '../../../../policy/types.ts'
+import type { ImageList } from '../lists.ts'
+import { type CreatedImage, isUsual, sparesImage } from './apply.ts'
+import { listNamespaces } from './namespaces.ts'
+import { listExemptTerms, seesEveryImage } from './plan.ts'
+
+/** Why an entry has to name an image that the functions may admit without a signature. */
+export interface KeptImage {
+  /** The `namespace/name` of the exception that names the image, if there is one. */
+  exception?: string
+  /** A whole sentence. */
+  message: string
+  /** What to change, as an imperative. */
+  fix: string
+}
+
+/** Undefined if no exception of the list's policies can be about this image. */
+export function explainKept(
+  list: ImageList,
+  namespace: string,
+  image: string,
+  time: number,
+): KeptImage | undefined {
+  const created = { namespace, image, time }
+  const spares = (policy: CompiledPolicy) =>
+    isUsual(image) &&
+    list.filter.terms.some((term) => term.policy === policyId(policy) && sparesImage(term, created))
+  const found = list.policies
+    .filter((policy) => !spares(policy))
+    .flatMap((policy) =>
+      policy.exceptions
+        .filter((each) => (list.exceptions?.has(each.name) ?? true) && mayExempt(each, created))
+        .map((exception) => ({ policy, exception })),
+    )
+  // An exception that names the image is more likely meant than one for the whole policy.
+  const best = found.find(({ exception }) => exception.images) ?? found[0]
+  if (best === undefined) return undefined
+  const { name } = best.exception
+  const [cause, fix] = explainCause(list, best.policy, best.exception, created)
+  const message = `the API server cannot apply exception ${name} by itself, because ${cause}`
+  return { exception: name, message, fix }
+}
+
+function mayExempt(exception: CompiledException, { namespace, image, time }: CreatedImage) {
+  const { images, allowedValues } = exception
+  const namespaces = listNamespaces(exception) ?? 'all'
+  if (isExpired(exception, time) || (namespaces !== 'all' && !namespaces.includes(namespace)))
+    return false
+  if (images === undefined) return allowedValues === undefined
+  const { tagged = [], pinned = [], both = [] } = textsOf(image) ?? {}
+  const texts = [...tagged, ...pinned, ...both]
+  return images.map(compileGlob).some((glob) => texts.some((text) => glob.matches(text)))
+}
+
+function explainCause(
+  { rewriting, policies }: ImageList,
+  policy: CompiledPolicy,
+  exception: CompiledException,
+  created: CreatedImage,
+): [cause: string, fix: string] {
+  if (rewriting[0] !== undefined) {
+    return [
+      `MutatingPolicy ${policyKey(rewriting[0])} fails open and may write images`,
+      'write the images into the manifests and remove that policy, or replace it with a MutatingAdmissionPolicy',
+    ]
+  }
+  const seeing = policies.find(seesEveryImage)
+  if (seeing !== undefined) {
+    return [
+      `policy ${policyKey(seeing)} reads object.spec, or has an expression in matchImageReferences`,
+      'let that policy choose images by globs, and read them from the variable images',
+    ]
+  }
+  if (listNamespaces(exception) === undefined) {
+    return [
+      'its match conditions do more than name namespaces',
+      "exempt the image by its pattern, with no other condition than request.namespace in ['NAME']",
+    ]
+  }
+  if (!isUsual(created.image)) {
+    return [
+      'the image is spelled in an unusual way',
+      'write its registry in lower case and without :443, or sign the image',
+    ]
+  }
+  return listExemptTerms(policy, exception).some((term) => sparesImage(term, created))
+    ? [
+        "the patterns of the policies' exceptions are too long for a match condition",
+        'delete the exceptions that have ended, or cover several repositories with one pattern',
+      ]
+    : [
+        'none of its patterns matches the image as the Pod writes it, without asking the registry',
+        "write a pattern that ends in a star behind the repository, as in 'registry.example.com/vendor/*', or the image's exact text",
+      ]
+}

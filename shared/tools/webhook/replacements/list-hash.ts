@@ -1,0 +1,68 @@
+import { sha256, toHex, utf8 } from '../../../bytes.ts'
+import { canonicalJson, isRecord } from '../../../json.ts'
+import { type CompiledPolicy, policyId } from '../../../policy/types.ts'
+
+// A list's hash is the resource that its webhook asks RBAC about. A refresh cannot read webhooks, so
+// the hash itself has to say what the webhook's condition relies on.
+
+/** 80 bits for the policies and the settings. */
+const POLICIES_CHARS = 20
+/** 48 bits for each assumption. Each rule of the role repeats all of them. */
+const ASSUMPTION_CHARS = 12
+
+/**
+ * Hashes the policies without their exceptions, and then each assumption. An assumption is something
+ * that the condition repeats and that lets more in, such as one image pattern of an exception.
+ */
+export async function hashList(
+  policies: readonly CompiledPolicy[],
+  settings: string,
+  assumptions: readonly string[],
+): Promise<string> {
+  const members = policies.map(describePolicy).sort()
+  const own = await hashText(JSON.stringify([members, settings]), POLICIES_CHARS)
+  const others = new Set(await Promise.all(assumptions.map(hashAssumption)))
+  return own + [...others].sort().join('')
+}
+
+export function hashAssumption(assumption: string): Promise<string> {
+  return hashText(assumption, ASSUMPTION_CHARS)
+}
+
+/** The hash that webhooks from before 0.6 ask for. It covers the exceptions, and has no assumptions. */
+export function hashFormerList(
+  policies: readonly CompiledPolicy[],
+  settings: string,
+): Promise<string> {
+  const members = policies.map((policy) => `${policyId(policy)} ${policy.hash}`).sort()
+  return hashText(JSON.stringify([members, settings]), POLICIES_CHARS)
+}
+
+export function haveSamePolicies(one: string, other: string): boolean {
+  return one.slice(0, POLICIES_CHARS) === other.slice(0, POLICIES_CHARS)
+}
+
+/** The hashes of the assumptions in a list's hash. */
+export function listAssumptions(hash: string): string[] {
+  return hash.slice(POLICIES_CHARS).match(new RegExp(`.{1,${ASSUMPTION_CHARS}}`, 'g')) ?? []
+}
+
+/** True if a webhook that asks for `stored` lets in no more than one that asks for `current`. */
+export function isWithin(stored: string, current: string): boolean {
+  const granted = new Set(listAssumptions(current))
+  return haveSamePolicies(stored, current) && listAssumptions(stored).every((a) => granted.has(a))
+}
+
+/** An attestor's own hash covers its keys and its trusted root. */
+function describePolicy(policy: CompiledPolicy): string {
+  const { hash, source, exceptions, category, severity, timeoutSeconds, ...rest } = policy
+  const attestors = policy.attestors.map(({ name, hash }) => ({ name, hash }))
+  // The tree of an expression may differ between versions, and its text does not.
+  const toText = (_: string, value: unknown) =>
+    isRecord(value) && 'ast' in value && 'needs' in value ? value.source : value
+  return canonicalJson(JSON.parse(JSON.stringify({ ...rest, attestors }, toText)))
+}
+
+async function hashText(text: string, chars: number): Promise<string> {
+  return toHex(await sha256(utf8(text))).slice(0, chars)
+}
