@@ -17,5 +17,5 @@ export function listVerifiedListConditions(objects: readonly JsonObject[]): stri
 
 /** True if one of these webhooks looks Pods up in the verified list under this hash. */
 export function asksFor(objects: readonly JsonObject[], hash: string): boolean {
-  return listVerifiedListConditions(objects).some((expression) => expression.includes(hash))
+  return listVerifiedListConditions(objects).some((expression) => expression.includes(`'${hash}'`))
 }

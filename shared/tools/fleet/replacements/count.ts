@@ -10,11 +10,11 @@ import type { HashPort } from '../../../ports.ts'
 import { groupsOf } from '../../grouped.ts'
 import { selectPolicies, toWebhookOptions } from '../../webhook/cluster-options.ts'
 import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
-import type { VerifiedList } from '../../webhook/replacements/lists.ts'
-import { toEntryName } from '../../webhook/replacements/names.ts'
+import { toListedName } from '../../webhook/replacements/filter/apply.ts'
+import type { ImageList, VerifiedList } from '../../webhook/replacements/lists.ts'
 import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
 import { parseMinor } from '../../webhook/version.ts'
-import type { Listing, ListingPorts } from '../audit/listing.ts'
+import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
 import type { ReplacementCount } from '../audit/report.ts'
 import { CRON_JOB_CONTROLLER } from '../audit/templates/mutations.ts'
 import { type CallFinder, createCallFinder } from './calls.ts'
@@ -33,10 +33,12 @@ type Stored = ReadonlySet<string> | 'missing' | { unread: string }
 interface Run {
   cluster: ClusterConfig
   listing: Listing
-  lists: readonly (VerifiedList & { verify: NameVerifier })[]
+  lists: readonly (ImageList & { verify: NameVerifier })[]
   obstacles: readonly Obstacle[]
   findCalls: CallFinder
   stored: Stored
+  /** Epoch milliseconds. */
+  now: number
 }
 
 /**
@@ -60,10 +62,11 @@ export async function countReplacements(
     cluster,
     listing,
     obstacles,
+    now: ports.now(),
     lists: await Promise.all(
       lists.map(async (list) => ({
         ...list,
-        verify: await createNameVerifier(list.policies, ports),
+        verify: await createNameVerifier(list, toRunPorts(listing, ports)),
       })),
     ),
     findCalls: await createCallFinder(selectPolicies(deployment, cluster, hash), options, {
@@ -164,17 +167,17 @@ interface Lookup extends Pick<ReplacedWorkload, 'namespace' | 'pinsOnlyPods'> {
  */
 async function checkEntry(
   { namespace, pod, list, pinsOnlyPods }: Lookup,
-  { cluster, stored, listing, lists }: Run,
+  { cluster, stored, listing, lists, now }: Run,
 ) {
   const block = (
     reason: Parameters<typeof toBlock>[0],
     about?: Pick<Block, 'policy' | 'detail'>,
   ) => [toBlock(reason, cluster.name, about)]
   const getName = (object: ExpectedPod['object']) =>
-    toEntryName(namespace, objectAt(object, 'spec'))
+    toListedName(list, namespace, objectAt(object, 'spec'), now)
   const name = getName(pod.object)
   if (name === undefined) return block('too-large')
-  const verdict = await list.verify(name)
+  const verdict = await list.verify(name, [pod.object])
   if (verdict.status === 'rejected' && !verdict.lacksLogin) {
     const { policy, tag, message } = verdict
     if (tag === undefined) return block('rejected', { policy, detail: message })
@@ -206,6 +209,6 @@ function isUsedByWebhooks(
   lists: readonly VerifiedList[],
 ): boolean {
   if (conditions === undefined) return true
-  const asked = lists.filter(({ hash }) => conditions.some((each) => each.includes(hash)))
+  const asked = lists.filter(({ hash }) => conditions.some((each) => each.includes(`'${hash}'`)))
   return policies.every((policy) => asked.some((list) => list.policies.includes(policy)))
 }

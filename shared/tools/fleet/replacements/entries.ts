@@ -3,18 +3,27 @@ import { objectAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { grouped } from '../../grouped.ts'
-import type { VerifiedList } from '../../webhook/replacements/lists.ts'
-import { toEntryName } from '../../webhook/replacements/names.ts'
-import type { Listing, ListingPorts } from '../audit/listing.ts'
+import { listNames } from '../../webhook/replacements/filter/apply.ts'
+import type { ImageList } from '../../webhook/replacements/lists.ts'
+import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
+import { getValidity } from './role.ts'
 import type { EntryResult, EntryVerifier } from './verdicts.ts'
-import { createNameVerifier } from './verify-entry.ts'
+import { createNameVerifier, type NameVerifier } from './verify-entry.ts'
 import { listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
+
+/** A Pod that runs or may be created, and its top owner as `namespace/Kind/name`. */
+interface Candidate {
+  namespace: string
+  workload: string
+  pod: JsonObject
+}
 
 /** The entries that a cluster's Pods and templates need. */
 interface Candidates {
   gaps: string[]
-  /** The top owners, by the entry's name. */
-  find: (list: VerifiedList) => Map<string, string[]>
+  ports: ListingPorts
+  /** The Pods by the names of their entries. */
+  find: (list: ImageList) => ReadonlyMap<string, readonly Candidate[]>
 }
 
 /**
@@ -22,26 +31,28 @@ interface Candidates {
  */
 export function createEntryVerifier(
   list: () => Promise<Listing>,
-  ports: ListingPorts,
+  given: ListingPorts,
 ): EntryVerifier {
   return async (lists, stored = []) => {
     if (lists.length === 0) return { entries: [], isComplete: true, gaps: [] }
-    const { gaps, find } = await listCandidates(list, ports)
+    const { gaps, ports, find } = await listCandidates(list, given)
+    // An older hash of a list has the same policies, and so the same verdicts.
+    const verifiers = new Map<ImageList['policies'], NameVerifier>()
     const entries: EntryResult[][] = []
     for (const each of lists) {
-      const { hash } = each
-      const verify = await createNameVerifier(each.policies, ports)
+      const { hash, policies } = each
+      const verify = verifiers.get(policies) ?? (await createNameVerifier(each, ports))
+      verifiers.set(policies, verify)
       const needed = find(each)
-      const unmatched = gaps.length === 0 ? [] : stored.filter((entry) => entry.hash === hash)
-      const names = new Set([...needed.keys(), ...unmatched.map(({ name }) => name)])
-      const results = await Promise.all(
-        [...names].map(async (name) => {
-          return { hash, name, workloads: needed.get(name) ?? [], verdict: await verify(name) }
-        }),
-      )
-      entries.push(
-        results.filter(({ name, verdict }) => needed.has(name) || verdict.status !== 'pass'),
-      )
+      const listed = stored.filter((entry) => entry.hash === hash).map(({ name }) => name)
+      const results = [...new Set([...needed.keys(), ...listed])].map(async (name) => {
+        const pods = needed.get(name) ?? []
+        const workloads = [...new Set(pods.map(({ workload }) => workload))]
+        const examples = pods.map(({ pod }) => pod)
+        const verdict = await verify(name, examples)
+        return { hash, name, workloads, verdict, ...(pods.length === 0 && { isUnused: true }) }
+      })
+      entries.push(await Promise.all(results))
     }
     return { entries: entries.flat(), isComplete: gaps.length === 0, gaps }
   }
@@ -55,31 +66,34 @@ async function listCandidates(
     const listing = await list()
     const { namespaces, templateGaps } = listing.contents
     const pods = (await listReplacedWorkloads(listing, ports)).flatMap(listPods)
+    const [now, validHours] = [ports.now(), listing.cluster.replacements?.validHours ?? 0]
+    const span = { from: now, until: getValidity({ now, validHours }).until }
     return {
       gaps: templateGaps.map(({ resource, message }) => `${resource} were not listed: ${message}`),
-      // A Pod for which the webhook is not called needs no entry.
-      find({ selectors: { namespaceSelector, objectSelector = {} } }) {
-        const selected = pods.filter(
-          ({ namespace, labels }) =>
-            matchesLabels(objectSelector, labels) &&
-            namespaces.maySelect(namespaceSelector, namespace),
-        )
-        const byName = [...grouped(selected, ({ name }) => name)]
-        return new Map(
-          byName.map(([name, same]) => [name, [...new Set(same.map((each) => each.workload))]]),
-        )
+      ports: toRunPorts(listing, ports),
+      find(each) {
+        const { namespaceSelector, objectSelector = {} } = each.selectors
+        // A Pod for which the webhook is not called needs no entry.
+        const named = pods
+          .filter(({ pod }) => matchesLabels(objectSelector, labelsIn(pod)))
+          .filter(({ namespace }) => namespaces.maySelect(namespaceSelector, namespace))
+          .flatMap((candidate) =>
+            listNames(each, candidate.namespace, objectAt(candidate.pod, 'spec'), span).map(
+              (name) => ({ ...candidate, name }),
+            ),
+          )
+        return grouped(named, ({ name }) => name)
       },
     }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'listing the workloads')
-    return { gaps: [`the Pods and workloads were not listed: ${message}`], find: () => new Map() }
+    const gaps = [`the Pods and workloads were not listed: ${message}`]
+    return { gaps, ports, find: () => new Map() }
   }
 }
 
-function listPods({ namespace, owner, running, next }: ReplacedWorkload) {
+function listPods({ namespace, owner, running, next }: ReplacedWorkload): Candidate[] {
   const workload = `${namespace}/${owner.kind}/${owner.name}`
-  return [...next.map(({ object }) => object), ...running].flatMap((pod: JsonObject) => {
-    const name = toEntryName(namespace, objectAt(pod, 'spec'))
-    return name === undefined ? [] : { namespace, workload, name, labels: labelsIn(pod) }
-  })
+  const pods = [...next.map(({ object }) => object), ...running]
+  return pods.map((pod) => ({ namespace, workload, pod }))
 }

@@ -1,3 +1,4 @@
+import type { CompiledPolicy } from '../../../policy/types.ts'
 import { toEntryName } from '../../webhook/replacements/names.ts'
 import { type RunningPod, readPod } from '../audit/pod.ts'
 
@@ -26,7 +27,22 @@ export function readEntryPod(name: string): EntryPod | undefined {
       ],
     }),
   }
-  if (containers.length === 0 || toEntryName(namespace, spec) !== name) return undefined
+  if (toEntryName(namespace, spec) !== name) return undefined
   const pod = readPod({ metadata: { name: 'replacement', namespace }, spec })
   return pod && { ...pod, images: lists.flat() }
+}
+
+const EVERY_POD = {
+  resourceRules: [
+    { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
+  ],
+  excludeResourceRules: [],
+}
+
+/**
+ * An entry admits a Pod with any name, labels and creator. So the policy is evaluated without its
+ * selectors, conditions and exceptions.
+ */
+export function applyToEveryPod(policy: CompiledPolicy): CompiledPolicy {
+  return { ...policy, matchConstraints: EVERY_POD, matchConditions: [], exceptions: [] }
 }

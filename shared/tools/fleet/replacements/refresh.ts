@@ -1,20 +1,21 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { counted } from '../../../numbers.ts'
 import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
-import type { VerifiedList } from '../../webhook/replacements/lists.ts'
-import { VERIFIED_BINDING } from '../../webhook/replacements/names.ts'
+import { CURRENT_NAME, VERIFIED_BINDING } from '../../webhook/replacements/names.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
+import { addOlderLists, carryOver, type Lists } from './hashes.ts'
 import { isUnverified, type ListResult, listChanges } from './result.ts'
 import {
   type Entry,
   findFirstEnd,
+  formatEnd,
   getEntryKey,
   getValidity,
   isListBound,
   type StoredList,
 } from './role.ts'
 import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from './store.ts'
-import { dropRejected, updateEntries } from './update.ts'
+import { dropRejected, findNeededUntil, listUnused, updateEntries } from './update.ts'
 import type { EntryResult, EntryResults, EntryVerifier } from './verdicts.ts'
 
 /** How often a refresh starts over if another refresh writes in the meantime. */
@@ -40,6 +41,8 @@ export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
    * `apply`.
    */
   mode?: 'apply' | 'dry-run' | 'check'
+  /** Whether a webhook asks for a hash. Without it, any stored hash may still be in use. */
+  isAsked?: ((hash: string) => boolean) | undefined
 }
 
 interface Run extends RefreshOptions {
@@ -55,6 +58,7 @@ interface RefreshProblem {
 /** What the last round has left in the list, and what went wrong in it. */
 interface Outcome {
   entries: readonly Entry[] | undefined
+  neededUntil?: number | undefined
   summary?: Partial<ListResult>
   problems: RefreshProblem[]
 }
@@ -68,6 +72,7 @@ interface Round {
   isRun: (hash: string) => boolean
   entries: Entry[]
   leftOut: Entry[]
+  neededUntil: number | undefined
 }
 
 /**
@@ -80,15 +85,15 @@ export async function refreshList(options: RefreshOptions): Promise<ListResult> 
   // These warnings come before the steps that can throw, and must outlast their failure.
   const early: RefreshProblem[] = []
   const warn = (message: string) => early.push({ level: 'warning', message })
-  const { entries, summary, problems } = await refresh(run, warn).catch((thrown: unknown) =>
-    describeFailure(thrown, store),
+  const { entries, neededUntil, summary, problems } = await refresh(run, warn).catch(
+    (thrown: unknown) => describeFailure(thrown, store),
   )
   const isBound = store.known ? await isListBound(run.client).catch(() => undefined) : undefined
   const all = [...early, ...problems, ...(isBound === false ? [describeUnbound(run)] : [])]
   const isWarning = ({ level }: RefreshProblem) =>
     level === 'warning' || run.mode === 'check' || (level === 'excusable' && run.isOptional)
   const errors = all.filter((each) => !isWarning(each)).map(({ message }) => message)
-  const end = findFirstEnd(entries ?? [])
+  const end = findFirstEnd(entries ?? [], neededUntil)
   return {
     status: 'skipped',
     written: store.hasWritten,
@@ -98,7 +103,7 @@ export async function refreshList(options: RefreshOptions): Promise<ListResult> 
     ...(errors.length > 0 && { status: 'failed' }),
     ...(isBound !== undefined && { isBound }),
     ...(entries && { entries: entries.length }),
-    ...(end !== undefined && { until: new Date(end).toISOString().replace('.000', '') }),
+    ...(end !== undefined && { until: formatEnd(end) }),
   }
 }
 
@@ -110,18 +115,18 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
       warn(`${THE_ROLE} was found with ${stored.edited}, which a refresh removes`)
     return stored
   }
-  if (mode === 'check') return { entries: (await read()).entries, problems: [] }
-  const { lists } = await findReplacementLists(run)
-  if (lists.length === 0)
+  if (mode === 'check') return { ...(await read()), problems: [] }
+  const files = await findReplacementLists(run)
+  if (files.lists.length + files.passing.length === 0)
     warn('no webhook of these policies can skip Pods: `countersign status` says why')
   for (let count = 1; ; count++) {
     // The role is read first, so that a removal after any of the verdicts makes the write fail.
     const stored = await read()
     if (mode !== 'dry-run') await store.checkRight()
-    const round = await verifyRound(run, lists, stored)
+    const round = await verifyRound(run, files, stored)
     const isConfirmed = round.functions.refusal === undefined
     const running = isConfirmed ? describeRunning(run) : stored.running
-    if (mode === 'dry-run' || (await store.write(stored, round.entries, running)))
+    if (mode === 'dry-run' || (await store.write(stored, { ...round, running })))
       return describeRound(round, round.entries)
     // Another refresh has written, and may have rejected what passed here. Only removals are safe.
     const current = await store.remove((each) => dropRevoked(each, round))
@@ -136,33 +141,42 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
 function describeFailure(thrown: unknown, { known }: ListStore): Outcome {
   const { message } = toAdmissionError(thrown, 'refreshing the verified list')
   const level = thrown instanceof NoRightError ? 'excusable' : 'error'
-  return { entries: known === null ? [] : known?.entries, problems: [{ level, message }] }
+  const entries = known === null ? [] : known?.entries
+  return { entries, neededUntil: known?.neededUntil, problems: [{ level, message }] }
 }
 
-async function verifyRound(
-  run: Run,
-  lists: readonly VerifiedList[],
-  stored: StoredList,
-): Promise<Round> {
-  const hours = getValidity(run.store.clock())
-  const hashes = lists.map(({ hash }) => hash)
-  const found = await run.verify(lists, stored.entries).catch(toEmptyResults)
+async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<Round> {
+  const clock = run.store.clock()
+  const hashes = new Set(stored.entries.map(({ hash }) => hash))
+  const inUse = [...hashes].filter((hash) => run.isAsked?.(hash) ?? true)
+  const all = await addOlderLists(files, inUse)
+  const carried = carryOver(stored.entries, files.lists, clock.now)
+  const found = addCurrent(await run.verify(all.lists, carried).catch(toEmptyResults), all)
   // They are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
   // The command line may lack the functions' credentials, and an unconfirmed refresh could not add
   // a removed entry again. In both cases, missing credentials remove nothing.
   const results =
     run.isOptional || functions.refusal !== undefined ? treatMissingLoginAsOutage(found) : found
-  const isRun = createHashFilter(functions, stored, { hashes, running: describeRunning(run) })
-  const kept = stored.entries.filter(({ hash }) => isRun(hash))
-  const validity = functions.refusal === undefined ? hours : undefined
-  return {
-    ...updateEntries(kept, { results, hashes, validity }),
-    stored,
-    results,
-    functions,
-    isRun,
-  }
+  const running = describeRunning(run)
+  const isRun = createHashFilter(functions, stored, { hashes: listHashes(all), running })
+  const isConfirmed = functions.refusal === undefined
+  const kept = (isConfirmed ? carried : stored.entries).filter(({ hash }) => isRun(hash))
+  const validity = isConfirmed ? getValidity(clock) : undefined
+  const updated = updateEntries(kept, { results, hashes: listHashes(files), validity })
+  const neededUntil = findNeededUntil(updated.entries, results, stored.neededUntil)
+  return { ...updated, neededUntil, stored, results, functions, isRun }
+}
+
+function listHashes({ lists, passing }: Lists): string[] {
+  return [...lists, ...passing].map(({ hash }) => hash)
+}
+
+/** The API server evaluates ValidatingPolicies itself, so their entries need only the confirmation. */
+function addCurrent(results: EntryResults, { passing }: Lists): EntryResults {
+  const verdict = { status: 'pass', isUncovered: true } as const
+  const current = passing.map(({ hash }) => ({ hash, name: CURRENT_NAME, workloads: [], verdict }))
+  return { ...results, entries: [...results.entries, ...current] }
 }
 
 /** Treats missing credentials as an outage, which keeps an entry but does not renew it. */
@@ -214,9 +228,13 @@ function covers(current: readonly Entry[], wanted: readonly Entry[]): boolean {
 }
 
 function describeRound(round: Round, entries: readonly Entry[]): Outcome {
-  const { stored, results, functions } = round
+  const { stored, functions, neededUntil } = round
+  // A workload that is gone may take its registry or its login along, which is no failure.
+  const unverifiable = new Set(listUnused(round.results).filter(isUnverified))
+  const reported = round.results.entries.filter((entry) => !unverifiable.has(entry))
+  const results = { ...round.results, entries: reported }
   const { state, refusal, hasOtherFiles } = functions
-  const changes = listChanges(stored.entries, entries, round)
+  const changes = listChanges(stored.entries, entries, { ...round, results })
   const status = changes.unverified.length + changes.leftOut.length > 0 ? 'partial' : 'refreshed'
   const summary: Partial<ListResult> = {
     ...changes,
@@ -242,7 +260,7 @@ function describeRound(round: Round, entries: readonly Entry[]): Outcome {
     const message = `${counted(failed.length, 'entry', 'entries')} could not be verified: unless a service is down or a key was disabled, give this login the access to registries and keys that the functions have`
     problems.push({ level: 'error', message })
   }
-  return { entries, summary, problems }
+  return { entries, neededUntil, summary, problems }
 }
 
 function describeUnbound({ cluster }: Run): RefreshProblem {

@@ -23,6 +23,12 @@ const CLOCK_SKEW_HOURS = 1
 /** Records the policy set and settings that the functions ran at the last successful refresh. */
 export const RUNNING_ANNOTATION = 'countersign.dev/confirmed'
 
+/**
+ * Records when the first entry that a workload needs expires, if others run out before it. Only a
+ * refresh knows which entries are needed.
+ */
+export const NEEDED_ANNOTATION = 'countersign.dev/needed-until'
+
 const RBAC = { apiVersion: 'rbac.authorization.k8s.io/v1', namespace: '' }
 export const CLUSTER_ROLES = { ...RBAC, resource: 'clusterroles' }
 export const CLUSTER_ROLE_BINDINGS = { ...RBAC, resource: 'clusterrolebindings' }
@@ -43,6 +49,8 @@ export interface StoredList {
   entries: Entry[]
   /** The value of `RUNNING_ANNOTATION`, or the empty string. */
   running: string
+  /** The value of `NEEDED_ANNOTATION`, epoch milliseconds. */
+  neededUntil?: number | undefined
   /** Describes what the role has that no refresh writes. Such rules are not part of `entries`. */
   edited?: string
 }
@@ -96,11 +104,23 @@ export function getValidity({ validHours, now }: ListClock): Pick<Entry, 'from' 
   return { from: hour - HOUR_MS, until: hour + validHours * HOUR_MS }
 }
 
-/** When the first of the entries expires, epoch milliseconds. Undefined if there is none. */
-export function findFirstEnd(entries: readonly Entry[]): number | undefined {
+/**
+ * When the first of the entries expires, epoch milliseconds. Those that end before `neededUntil`
+ * count only if there are no others. Undefined if there is no entry.
+ */
+export function findFirstEnd(entries: readonly Entry[], neededUntil = 0): number | undefined {
+  const needed = entries.filter(({ until }) => until >= neededUntil)
   return entries.length === 0
     ? undefined
-    : entries.reduce((first, { until }) => Math.min(first, until), Number.POSITIVE_INFINITY)
+    : (needed.length > 0 ? needed : entries).reduce(
+        (first, { until }) => Math.min(first, until),
+        Number.POSITIVE_INFINITY,
+      )
+}
+
+/** The end of an entry as RFC 3339. */
+export function formatEnd(until: number): string {
+  return new Date(until).toISOString().replace('.000', '')
 }
 
 export function parseRole(role: JsonObject, clock: ListClock): StoredList {
@@ -113,7 +133,9 @@ export function parseRole(role: JsonObject, clock: ListClock): StoredList {
   const valid = all.filter(
     ({ from, until }) => from <= clock.now && until > clock.now && until <= latest,
   )
-  const list = { role, running, entries: groupsOf(valid, getEntryKey).map(([first]) => first) }
+  const entries = groupsOf(valid, getEntryKey).map(([first]) => first)
+  const needed = Date.parse(stringAt(role, 'metadata', 'annotations', NEEDED_ANNOTATION))
+  const list = { role, running, entries, neededUntil: Number.isNaN(needed) ? undefined : needed }
   if (rules.includes(undefined)) return { ...list, edited: 'rules that no refresh writes' }
   return all.some(({ until }) => until > latest)
     ? { ...list, edited: `entries that last more than ${clock.validHours} hours` }

@@ -17,8 +17,10 @@ import { formatSetupCommand } from '../rbac/replacements.ts'
 import {
   CLUSTER_ROLES,
   type Entry,
+  formatEnd,
   formatRules,
   type ListClock,
+  NEEDED_ANNOTATION,
   parseRole,
   RUNNING_ANNOTATION,
   readList,
@@ -39,6 +41,8 @@ interface StoreOptions {
   /** Epoch milliseconds. */
   now: () => number
 }
+
+export type ListContents = Pick<StoredList, 'entries' | 'running' | 'neededUntil'>
 
 /** Reads and updates a cluster's verified list. It never creates the role. */
 export class ListStore {
@@ -95,21 +99,26 @@ export class ListStore {
    * Writes the entries if they differ. Returns false if somebody has changed the role since
    * `stored` was read, even if no write was needed.
    */
-  async write(stored: StoredList, entries: readonly Entry[], running: string): Promise<boolean> {
+  async write(
+    stored: StoredList,
+    { entries, running, neededUntil }: ListContents,
+  ): Promise<boolean> {
     const { client, cluster } = this.#options
     const { aggregationRule, ...role } = stored.role
     const rules = formatRules(entries)
     const isSame =
       aggregationRule == null &&
       isJsonEqual(objectsAt(role, 'rules'), rules) &&
-      (running === stored.running || rules.length === 0)
+      ((running === stored.running && neededUntil === stored.neededUntil) || rules.length === 0)
     if (isSame) {
       const now = await client.get(CLUSTER_ROLES, VERIFIED_ROLE, { metadataOnly: true })
       return getVersion(now) === getVersion(role)
     }
+    const { [NEEDED_ANNOTATION]: _, ...others } = objectAt(role, 'metadata', 'annotations')
     const annotations = {
-      ...objectAt(role, 'metadata', 'annotations'),
+      ...others,
       [RUNNING_ANNOTATION]: running,
+      ...(neededUntil !== undefined && { [NEEDED_ANNOTATION]: formatEnd(neededUntil) }),
     }
     try {
       const { body } = await client.send({
@@ -137,7 +146,7 @@ export class ListStore {
     for (let tries = 0; tries < MAX_REMOVAL_TRIES; tries++) {
       const current = await this.read()
       const entries = select(current)
-      if (await this.write(current, entries, current.running)) return entries
+      if (await this.write(current, { ...current, entries })) return entries
     }
     throw new AdmissionError('CLUSTER_REFUSED', `nothing was removed, because ${KEEPS_CHANGING}`)
   }

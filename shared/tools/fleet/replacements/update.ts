@@ -1,7 +1,7 @@
 import { utf8 } from '../../../bytes.ts'
 import { compareTexts } from '../../../policy/types.ts'
-import { type Entry, formatRule, getEntryKey, getRuleKey } from './role.ts'
-import type { EntryResults } from './verdicts.ts'
+import { type Entry, findFirstEnd, formatRule, getEntryKey, getRuleKey } from './role.ts'
+import type { EntryResult, EntryResults } from './verdicts.ts'
 
 // These functions compute the entries of the verified list from the results of a refresh.
 
@@ -13,7 +13,7 @@ export const MAX_LIST_BYTES = 1_000_000
 
 export interface Update {
   results: EntryResults
-  /** The hashes that `results` covers. Entries under other hashes are left as they are. */
+  /** The hashes of the files. Copies under other hashes give way to them in a full list. */
   hashes: readonly string[]
   /** How long a verified entry is valid. If this is undefined, nothing is added or renewed. */
   validity: Pick<Entry, 'from' | 'until'> | undefined
@@ -24,22 +24,46 @@ export function updateEntries(
   stored: readonly Entry[],
   { results, hashes, validity }: Update,
 ): { entries: Entry[]; leftOut: Entry[] } {
-  const seen = new Set(results.entries.map(getEntryKey))
-  const isGone = (entry: Entry) =>
-    results.isComplete && hashes.includes(entry.hash) && !seen.has(getEntryKey(entry))
-  const kept = dropRejected(stored, results).filter((entry) => !isGone(entry))
+  const kept = dropRejected(stored, results)
   if (validity === undefined) return { entries: kept, leftOut: [] }
-  const passed = new Map(
-    results.entries
-      .filter(({ verdict }) => verdict.status === 'pass')
-      .map(({ hash, name }) => [getEntryKey({ hash, name }), { hash, name, ...validity }]),
-  )
+  const passed = results.entries
+    .filter(({ verdict, isUnused }) => verdict.status === 'pass' && !isUnused)
+    .map(({ hash, name }) => ({ hash, name, ...validity }))
+  const wanted = new Map([...kept, ...passed].map((entry) => [getEntryKey(entry), entry]))
   const listed = new Set(kept.map(getEntryKey))
+  const unused = new Set(listUnused(results).map(getEntryKey))
   // Existing entries come first, so that a new workload never pushes another out of a full list.
-  return fitEntries([
-    ...kept.map((entry) => passed.get(getEntryKey(entry)) ?? entry).sort(compareEntries),
-    ...[...passed.values()].filter((each) => !listed.has(getEntryKey(each))).sort(compareEntries),
-  ])
+  const rank = (entry: Entry) => {
+    if (unused.has(getEntryKey(entry))) return 3
+    if (!hashes.includes(entry.hash)) return 2
+    return listed.has(getEntryKey(entry)) ? 0 : 1
+  }
+  const { entries, leftOut } = fitEntries(
+    [...wanted.values()].sort((a, b) => rank(a) - rank(b) || compareEntries(a, b)),
+  )
+  return { entries, leftOut: leftOut.filter((entry) => !unused.has(getEntryKey(entry))) }
+}
+
+/** The stored entries that certainly no Pod or template needs now. They run out. */
+export function listUnused({ entries, isComplete }: EntryResults): EntryResult[] {
+  return entries.filter(({ isUnused }) => isUnused && isComplete)
+}
+
+/**
+ * When the first entry that a workload may need expires. Undefined if none runs out before that.
+ * An entry without a result is taken to be unused if it ends before `previous`.
+ */
+export function findNeededUntil(
+  entries: readonly Entry[],
+  results: EntryResults,
+  previous = 0,
+): number | undefined {
+  const unused = new Set(listUnused(results).map(getEntryKey))
+  const used = new Set(results.entries.filter(({ isUnused }) => !isUnused).map(getEntryKey))
+  const isNeeded = (entry: Entry) =>
+    used.has(getEntryKey(entry)) || (!unused.has(getEntryKey(entry)) && entry.until >= previous)
+  const end = findFirstEnd(entries.filter(isNeeded))
+  return end === findFirstEnd(entries) ? undefined : end
 }
 
 export function dropRejected(stored: readonly Entry[], { entries }: EntryResults): Entry[] {

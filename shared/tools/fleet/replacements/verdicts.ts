@@ -1,4 +1,4 @@
-import type { VerifiedList } from '../../webhook/replacements/lists.ts'
+import type { ImageList } from '../../webhook/replacements/lists.ts'
 
 /**
  * `pass`: every policy of the list has passed these images. `unavailable`: a registry or a key
@@ -27,6 +27,8 @@ export type EntryVerdict =
       lacksAccess?: true
       /** The only failure is that our credentials could not read the images. */
       lacksLogin?: true
+      /** It is rejected because `policy`, a MutatingPolicy that fails open, may replace an image. */
+      isRewritten?: true
     }
 
 /** The result for the images of an owned Pod, running or future, under one webhook's policies. */
@@ -36,6 +38,8 @@ export interface EntryResult {
   /** The top owners of such Pods, as `namespace/Kind/name`. Empty if the cluster showed none. */
   workloads: readonly string[]
   verdict: EntryVerdict
+  /** The cluster showed no Pod or template that needs this stored entry. It is not renewed. */
+  isUnused?: boolean
 }
 
 /** What a refresh learns from a cluster's Pods and templates. */
@@ -50,10 +54,9 @@ export interface EntryResults {
 
 /**
  * Lists a cluster and verifies the entries that it needs. `stored` has the entries of its verified
- * list. If the listing is incomplete, those are verified too, so that revoked ones are removed. A
- * stored entry that passes and has no known workload is left out of the result.
+ * list. Those are verified too, so that revoked ones are removed.
  */
 export type EntryVerifier = (
-  lists: readonly VerifiedList[],
+  lists: readonly ImageList[],
   stored?: readonly Pick<EntryResult, 'hash' | 'name'>[],
 ) => Promise<EntryResults>

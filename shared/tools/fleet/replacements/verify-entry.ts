@@ -3,26 +3,29 @@ import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
 import { AdmissionError, isOutage, toAdmissionError } from '../../../errors.ts'
 import { isPinned } from '../../../image/pin.ts'
 import { isReference } from '../../../image/reference.ts'
+import type { JsonObject } from '../../../json.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
 import { withOwnListeners, withTimeout } from '../../../timeout.ts'
 import { groupsOf } from '../../grouped.ts'
+import type { ImageList } from '../../webhook/replacements/lists.ts'
 import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
 import type { ListingPorts } from '../audit/listing.ts'
 import { toCreateRequest } from '../audit/pod.ts'
 import type { AuditPlan } from '../audit/policies.ts'
 import { createPodKey } from '../audit/reads.ts'
 import { Replay } from '../audit/replay.ts'
-import { type EntryPod, readEntryPod } from './entry-pod.ts'
+import { applyToEveryPod, type EntryPod, readEntryPod } from './entry-pod.ts'
 import { assumeVerified, isRefused, lacksAccess, lacksLogin } from './outage.ts'
+import { createRewriteCheck } from './skipped-rewrites.ts'
 import type { EntryVerdict } from './verdicts.ts'
 
 type EntryPorts = Omit<ListingPorts, 'context'>
 
-/** Verifies the images in an entry's name. It never rejects. */
-export type NameVerifier = (name: string) => Promise<EntryVerdict>
+/** Verifies the images in an entry's name. `examples` are Pods that have this name. It never rejects. */
+export type NameVerifier = (name: string, examples?: readonly JsonObject[]) => Promise<EntryVerdict>
 
 /** Policies that are evaluated in one request, and so can satisfy each other's `required`. */
 interface Group {
@@ -31,22 +34,17 @@ interface Group {
   validate: Engine['validate']
 }
 
-const EVERY_POD = {
-  resourceRules: [
-    { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
-  ],
-  excludeResourceRules: [],
-}
-
 /**
  * Returns the verifier for the entries of one webhook's policies. Entries that those policies
  * cannot tell apart are verified once.
  */
 export async function createNameVerifier(
-  written: readonly CompiledPolicy[],
-  given: EntryPorts,
+  list: ImageList,
+  given: ListingPorts,
 ): Promise<NameVerifier> {
   const ports = { ...given, signal: withOwnListeners(given.signal) }
+  const written = list.policies
+  const findRewrite = await createRewriteCheck(list, ports)
   const groups = groupsOf(written, getScopeKey)
     .flatMap(listVariants)
     .map((some) => createGroup(some, ports))
@@ -72,19 +70,25 @@ export async function createNameVerifier(
         }))
       )
     } catch (thrown) {
-      const error = toAdmissionError(thrown, 'verifying the images')
-      return { status: isOutage(error) ? 'unavailable' : 'rejected', message: error.message }
+      return toFailure(thrown)
     }
   }
-  return async (name) => {
+  return async (name, examples = []) => {
     const pod = readEntryPod(name)
     if (pod === undefined)
       return { status: 'rejected', message: 'the name of the entry is not valid' }
+    const rewritten = await limit(findRewrite, pod, examples).catch(toFailure)
+    if (rewritten !== undefined) return rewritten
     const key = JSON.stringify(pod.images) + getKey(pod)
     const verdict = verdicts.get(key) ?? limit(verify, pod)
     verdicts.set(key, verdict)
     return verdict
   }
+}
+
+function toFailure(thrown: unknown): EntryVerdict {
+  const error = toAdmissionError(thrown, 'verifying the images')
+  return { status: isOutage(error) ? 'unavailable' : 'rejected', message: error.message }
 }
 
 /**
@@ -94,14 +98,6 @@ export async function createNameVerifier(
 function getScopeKey({ kind, namespace, matchConstraints, matchConditions }: CompiledPolicy) {
   const conditions = matchConditions.map(({ expression }) => expression.source)
   return JSON.stringify([kind, namespace, matchConstraints, conditions])
-}
-
-/**
- * An entry admits a Pod with any name, labels and creator. So the policy is evaluated without its
- * selectors, conditions and exceptions.
- */
-function applyToEveryPod(policy: CompiledPolicy): CompiledPolicy {
-  return { ...policy, matchConstraints: EVERY_POD, matchConditions: [], exceptions: [] }
 }
 
 /**

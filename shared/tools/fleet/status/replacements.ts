@@ -12,8 +12,15 @@ import { type Commands, fail, note, type Problem, unknown } from '../inspect/pro
 import type { Subject } from '../inspect/wanted.ts'
 import { formatSetupCommand } from '../rbac/replacements.ts'
 import { asksFor } from '../replacements/conditions.ts'
+import { isUsable, type Lists } from '../replacements/hashes.ts'
 import { getAlarmSeconds } from '../replacements/remaining.ts'
-import { findFirstEnd, isListBound, readList, type StoredList } from '../replacements/role.ts'
+import {
+  findFirstEnd,
+  formatEnd,
+  isListBound,
+  readList,
+  type StoredList,
+} from '../replacements/role.ts'
 import type { ListStatus } from './report.ts'
 
 // This file finds the problems of a cluster's verified list.
@@ -77,7 +84,7 @@ export async function examineVerifiedList(
   stored: readonly JsonObject[],
 ): Promise<ExaminedList> {
   const { client, cluster, commands, now } = reader
-  const [found, isBound, { lists }] = await Promise.all([
+  const [found, isBound, files] = await Promise.all([
     readList(client, { ...config, now }).catch(ifForbidden),
     isListBound(client),
     findReplacementLists(reader),
@@ -92,8 +99,8 @@ export async function examineVerifiedList(
     const problem = fail('replacements-missing', message, `${setUp}, and then \`${commands.sync}\``)
     return { list: { state: 'missing' }, problems: [problem] }
   }
-  const hashes = lists.map(({ hash }) => hash)
-  const { list, problems } = examineEntries(found, hashes, config, reader)
+  const hashes = [...files.lists, ...files.passing].map(({ hash }) => hash)
+  const { list, problems } = examineEntries(found, files, config, reader)
   if (isBound === undefined) {
     const problem = describeUnread(`ClusterRoleBinding ${VERIFIED_BINDING}`, cluster)
     return { list: { ...list, state: 'unknown' }, problems: [problem, ...problems] }
@@ -108,20 +115,21 @@ export async function examineVerifiedList(
   }
   // If no webhook uses the list, the cause is drift, static webhooks, a later webhook or a policy.
   // Each of those has a problem of its own.
-  const isAsked = hashes.some((hash) => asksFor(stored, hash))
+  const older = found.entries.map(({ hash }) => hash).filter((hash) => isUsable(hash, files))
+  const isAsked = [...new Set([...hashes, ...older])].some((hash) => asksFor(stored, hash))
   return { list: isAsked ? list : { ...list, state: 'unused' }, problems }
 }
 
 function examineEntries(
-  { role, entries: all, edited }: StoredList,
-  hashes: readonly string[],
+  { role, entries: all, edited, neededUntil }: StoredList,
+  files: Lists,
   config: NonNullable<ClusterConfig['replacements']>,
   { commands, now }: Reader,
 ): ExaminedList {
-  const entries = all.filter(({ hash }) => hashes.includes(hash))
+  const entries = all.filter(({ hash }) => isUsable(hash, files))
   const outdated = all.length - entries.length
-  const end = findFirstEnd(entries)
-  const until = end === undefined ? undefined : new Date(end).toISOString().replace('.000', '')
+  const end = findFirstEnd(entries, neededUntil)
+  const until = end === undefined ? undefined : formatEnd(end)
   const hasExpired = all.length === 0 && edited === undefined && objectsAt(role, 'rules').length > 0
   const refresh = `run \`${commands.sync} --refresh-only\``
   const regularly = `${refresh}, and have the controller or a scheduled job do that regularly`
@@ -150,7 +158,7 @@ function examineEntries(
     all.length === 0 &&
       edited === undefined &&
       !hasExpired &&
-      hashes.length > 0 &&
+      files.lists.length + files.passing.length > 0 &&
       note(
         'replacements-empty',
         `${VERIFIED_LIST} is empty, so no Pod comes back during an outage`,

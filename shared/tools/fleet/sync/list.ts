@@ -7,6 +7,7 @@ import type { Deployed } from '../inspect/functions/compare.ts'
 import { chooseToken } from '../inspect/wanted.ts'
 import { asksFor, listVerifiedListConditions } from '../replacements/conditions.ts'
 import { confirmAnswer } from '../replacements/confirm.ts'
+import { isUsable } from '../replacements/hashes.ts'
 import { type RefreshOptions, refreshList } from '../replacements/refresh.ts'
 import type { ListResult } from '../replacements/result.ts'
 import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../replacements/role.ts'
@@ -39,7 +40,9 @@ export async function refresh(
   )?.token
   if (token !== undefined) mask.add(token)
   const caBundle = run.caBundle ?? applied?.caBundle
-  return { replacements: await refreshList({ ...run, ...refresher, token, caBundle, mode }) }
+  const isAsked = applied && ((hash: string) => asksFor(applied.own, hash))
+  const options = { ...run, ...refresher, token, caBundle, mode, isAsked }
+  return { replacements: await refreshList(options) }
 }
 
 /**
@@ -61,9 +64,30 @@ export async function prepareList(
     { reports: [...reports], problems: [] },
     { ...run, ...refresher },
   )
-  const { lists } = await findReplacementLists(run)
-  const isNew = lists.some(({ hash }) => !asksFor(applied.own, hash))
+  const { lists, passing } = await findReplacementLists(run)
+  const isNew = [...lists, ...passing].some(({ hash }) => !asksFor(applied.own, hash))
   return isNew && refusal === undefined ? refresh(run, 'apply', applied) : {}
+}
+
+/** Removes the older hashes that `prepareList` has kept for the webhooks that are now replaced. */
+export async function dropOlderHashes(
+  run: SyncRun,
+  prepared: ListResult | undefined,
+): Promise<Findings> {
+  if (run.refresher === undefined || prepared?.functions !== 'current') return {}
+  const files = await findReplacementLists(run)
+  const own = [...files.lists, ...files.passing].map(({ hash }) => hash)
+  const store = new ListStore({ ...run, ...run.refresher })
+  // Such entries admit nothing that the new ones do not, so a failure leaves them to the next sync.
+  const left = await store
+    .remove(({ entries }) =>
+      entries.filter(({ hash }) => own.includes(hash) || !isUsable(hash, files)),
+    )
+    .catch(() => undefined)
+  if (left === undefined || !store.hasWritten) return {}
+  const dropped = Math.max(0, (prepared.entries ?? 0) - left.length)
+  const removed = (prepared.removed ?? 0) + dropped
+  return { replacements: { ...prepared, entries: left.length, removed } }
 }
 
 /** Refreshes after the webhooks were written or failed, unless `prepareList` has done so. */

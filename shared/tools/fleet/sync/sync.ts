@@ -9,7 +9,14 @@ import type { Deployed } from '../inspect/functions/compare.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
-import { finishList, planListRemoval, prepareList, refresh, removeList } from './list.ts'
+import {
+  dropOlderHashes,
+  finishList,
+  planListRemoval,
+  prepareList,
+  refresh,
+  removeList,
+} from './list.ts'
 import { describeLoss, warnOfUncovered } from './losses.ts'
 import { describeApplied, record, runSteps, write } from './run.ts'
 import { chooseSyncToken } from './token.ts'
@@ -177,6 +184,7 @@ async function apply(
   if (hasChanges) record(result, await prepareList(run, applied, deployed))
   record(result, await write(run, plan, namespaces))
   if (result.error !== undefined) return 'failed'
+  record(result, await dropOlderHashes(run, result.replacements))
   if (!plan.isTokenCurrent) return 'drift'
   return hasChanges ? 'synced' : 'unchanged'
 }

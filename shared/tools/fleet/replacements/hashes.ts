@@ -1,0 +1,73 @@
+import { objectAt } from '../../../json/fields.ts'
+import { groupsOf } from '../../grouped.ts'
+import type { ReplacementLists } from '../../webhook/replacements/cluster.ts'
+import { listNames } from '../../webhook/replacements/filter/apply.ts'
+import { narrowFilter } from '../../webhook/replacements/filter/plan.ts'
+import { haveSamePolicies, isWithin } from '../../webhook/replacements/list-hash.ts'
+import type { ImageList, VerifiedList } from '../../webhook/replacements/lists.ts'
+import { readEntryPod } from './entry-pod.ts'
+import { type Entry, getEntryKey } from './role.ts'
+
+// Between a deployment and the next sync, webhooks ask for other hashes than those of the files.
+// These functions say which of those a refresh may keep, and fill the new ones from them.
+
+export type Lists = Pick<ReplacementLists, 'lists' | 'passing'>
+
+/**
+ * How many older hashes of one list a refresh renews if it does not know the webhooks. Each has its
+ * own copy of the entries.
+ */
+const MAX_OLDER_HASHES = 3
+
+/** True if a webhook that asks for this hash lets in no more than one of the files' would. */
+export function isUsable(hash: string, { lists, passing }: Lists): boolean {
+  return [...lists, ...passing].some((list) => standsFor(hash, list))
+}
+
+function standsFor(hash: string, list: VerifiedList & { formerHash?: string }): boolean {
+  return isWithin(hash, list.hash) || hash === list.formerHash
+}
+
+/** Adds the lists of the usable hashes among `stored`, after those of the files. */
+export async function addOlderLists(files: Lists, stored: readonly string[]): Promise<Lists> {
+  // A longer hash has more exceptions, and so is the newer one.
+  const newestFirst = stored.toSorted((a, b) => b.length - a.length)
+  const findOlder = <List extends VerifiedList>(list: List) =>
+    newestFirst
+      .filter((hash) => hash !== list.hash && standsFor(hash, list))
+      .slice(0, MAX_OLDER_HASHES)
+      .map((hash) => ({ ...list, hash }))
+  const older = files.lists
+    .flatMap(findOlder)
+    .map(async (list) => ({ ...list, filter: await narrowFilter(list.filter, list.hash) }))
+  return {
+    lists: [...files.lists, ...(await Promise.all(older))],
+    passing: [...files.passing, ...files.passing.flatMap(findOlder)],
+  }
+}
+
+/**
+ * Copies the stored entries of the same policies to each list's own hash, with the hours that they
+ * have. An entry's images have passed without exceptions, so no registry is needed for that. This is
+ * what keeps the list when an exception is deployed during an outage.
+ */
+export function carryOver(
+  stored: readonly Entry[],
+  lists: readonly ImageList[],
+  now: number,
+): Entry[] {
+  const copies = lists.flatMap((list) =>
+    stored
+      .filter(({ hash }) => hash !== list.hash)
+      .filter(({ hash }) => haveSamePolicies(hash, list.hash) || hash === list.formerHash)
+      .flatMap((entry) => {
+        const pod = readEntryPod(entry.name)
+        if (pod === undefined) return []
+        const span = { from: now, until: entry.until }
+        const names = listNames(list, pod.namespace, objectAt(pod.object, 'spec'), span)
+        return names.map((name) => ({ ...entry, hash: list.hash, name }))
+      }),
+  )
+  const longestFirst = [...stored, ...copies].sort((a, b) => b.until - a.until)
+  return groupsOf(longestFirst, getEntryKey).map(([first]) => first)
+}

@@ -1,0 +1,113 @@
+import { createInstanceState } from '../../../engine/instance.ts'
+import { mutateObject } from '../../../engine/mutating/request.ts'
+import type { JsonObject } from '../../../json.ts'
+import { SEAL_TTL_MS } from '../../../limits/seal.ts'
+import { matchesImage } from '../../../policy/images.ts'
+import { loadRuntime, preparePolicy } from '../../../policy/prepare.ts'
+import { createView } from '../../../policy/request-view.ts'
+import { matchesNamespace } from '../../../policy/selector.ts'
+import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
+import { creatorsOf } from '../../../policy/workload-pod.ts'
+import { withTimeout } from '../../../timeout.ts'
+import type { ImageList } from '../../webhook/replacements/lists.ts'
+import { type EvaluationPorts, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
+import { toPodCreation } from '../audit/pod.ts'
+import { AUDIT_SCOPE } from '../audit/tags.ts'
+import { applyToEveryPod, type EntryPod } from './entry-pod.ts'
+import { listImages } from './pod-images.ts'
+import type { EntryVerdict } from './verdicts.ts'
+
+// A MutatingPolicy that fails open does not run during an outage, so a Pod then arrives with the
+// images that it would have replaced. Those must not be listed.
+
+/** Rejects an entry, or returns undefined. `examples` are real Pods with the entry's images. */
+export type RewriteCheck = (
+  entry: EntryPod,
+  examples: readonly JsonObject[],
+) => Promise<EntryVerdict | undefined>
+
+export async function createRewriteCheck(
+  { policies, mutating, rewriting }: ImageList,
+  ports: EvaluationPorts,
+): Promise<RewriteCheck> {
+  if (rewriting.length === 0) return async () => undefined
+  const covering = await Promise.all(
+    policies.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
+  )
+  // One policy may prepare another's rewrite, or hide it.
+  const chains = [
+    ...rewriting.map((policy) => [policy]),
+    ...(mutating.length > 1 ? [mutating] : []),
+  ]
+  const runners = chains.map((chain) => createRunner(chain, ports))
+  return async (entry, examples) => {
+    const view = createView(toPodCreation(entry))
+    const isCovered = (image: string) =>
+      covering.some((each) => {
+        const match = matchesImage(each, view, image)
+        return match.status === 'error' || match.matched
+      })
+    const pods = [entry.object, ...examples]
+    const tried = await Promise.all(
+      runners.map((run) => Promise.all(pods.map((object) => run({ ...entry, object })))),
+    )
+    for (const { images, changedBy } of tried.flat()) {
+      const from = entry.images.find((image) => !images.includes(image))
+      const to = images.find((image) => !entry.images.includes(image) && isCovered(image))
+      if (from === undefined || to === undefined) continue
+      const policy = rewriting.map(policyKey).find((key) => changedBy.includes(key))
+      // What only a policy that fails closed rewrites never arrives like this.
+      if (policy === undefined) continue
+      const message = `it rewrites ${from} to ${to}, and is skipped during an outage`
+      return { status: 'rejected', policy, message, isRewritten: true }
+    }
+    // A policy may fail on the entry's bare Pod alone. If it fails on all, nothing is known of it.
+    const unverified = entry.images.find((image) => !isCovered(image))
+    const at = rewriting.findIndex((_, index) => tried[index]?.every(({ error }) => error))
+    const [failed] = tried[at] ?? []
+    const policy = rewriting[at]
+    if (unverified === undefined || failed === undefined || policy === undefined) return undefined
+    const message = `it may rewrite ${unverified}, and could not be tried: ${failed.error}`
+    return { status: 'rejected', policy: policyKey(policy), message, isRewritten: true }
+  }
+}
+
+interface Rewritten {
+  images: string[]
+  /** The keys of the policies that have changed the Pod. */
+  changedBy: string[]
+  error: string | undefined
+}
+
+/** An entry admits a Pod with any labels and creator, so the policies run without their conditions. */
+function createRunner(chain: readonly CompiledPolicy[], ports: EvaluationPorts) {
+  const instance = createInstanceState({
+    policies: chain.map((policy) => ({ ...applyToEveryPod(policy), failurePolicy: 'Fail' })),
+    live: async () => ports.live,
+    context: async () => ports.context,
+    outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
+    now: ports.now,
+  })
+  return (pod: EntryPod) =>
+    withTimeout(ports.signal, POD_TIMEOUT_MS, 'the mutations', async (signal) => {
+      const rewritten: Rewritten = { images: [], changedBy: [], error: undefined }
+      let { object } = pod
+      for (const { kind, name, namespace = pod.namespace, matchConstraints } of chain) {
+        const request = { ...toPodCreation({ ...pod, object }), userInfo: CREATOR }
+        // A namespace's labels may change, but its name cannot.
+        const isSelected = matchesNamespace(matchConstraints.namespaceSelector, request, undefined)
+        if (namespace !== pod.namespace || isSelected === false) continue
+        const call = { cluster: AUDIT_SCOPE, scope: POLICY_SCOPES[kind], policies: [name], signal }
+        const run = { call, instance, resolver: instance.createResolver(call, request) }
+        const mutation = await mutateObject(createView(request), run)
+        object = mutation.object
+        for (const { status, message, mutated, prepared } of mutation.findings) {
+          if (mutated) rewritten.changedBy.push(policyKey(prepared.policy))
+          if (status === 'error') rewritten.error ??= message
+        }
+      }
+      return { ...rewritten, images: listImages(object) }
+    })
+}
+
+const [CREATOR] = creatorsOf('ReplicaSet')
