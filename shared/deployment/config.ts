@@ -113,7 +113,7 @@ export interface ClusterConfig {
     companion?: boolean
     safeSelectors?: boolean
   }
-  /** If present, the image webhooks skip listed Pods. Admission does not use it. */
+  /** If present, the webhooks skip listed Pods, and mutate pins the old tags of a changed template. */
   replacements?: { validHours: number }
   /** Its presence, even if empty, enables image reviews. */
   imageReview?: ImageReviewConfig

@@ -57,6 +57,7 @@ import type { Engine, EngineDecision } from './types.ts'
 import { isFromTerraform, mustStayAsSent } from './unsealed-workloads.ts'
 
 const loadMutating = lazy(() => import('./mutating/request.ts'))
+const loadOldTags = lazy(() => import('./existing/old-tags.ts'))
 
 /**
  * The mutate phase: pins digests, evaluates the policies on the pinned object and seals what that
@@ -92,7 +93,7 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
   const restored = restoreDigests(kept)
   const view = patchView(sent, restored)
   const [decision, warnings] = await Promise.all([
-    pinAndSeal(await renewTags(view, run), run),
+    pinAllAndSeal(view, run),
     warnOfOldDigests(view, kept, run),
   ])
   const { calls } = run.resolver
@@ -102,6 +103,20 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
     patch: [...restored, ...decision.patch, ...(await recordManagers(view, decision, run))],
     warnings: [...warnOfIgnoredAnnotation(view.request), ...warnings, ...decision.warnings],
     record: { ...decision.record, ...(hasAsked && { kept: kept.length, calls }) },
+  }
+}
+
+/** The old tags that an update pins are new images to the rest of the phase. */
+async function pinAllAndSeal(view: RequestView, run: EngineRun): Promise<EngineDecision> {
+  if (!run.call.pinsOldTags || view.update === undefined)
+    return pinAndSeal(await renewTags(view, run), run)
+  const { patch, warnings } = await (await loadOldTags()).pinOldTags(view, run)
+  const decision = await pinAndSeal(await renewTags(patchView(view, patch), run), run)
+  return {
+    ...decision,
+    patch: [...patch, ...decision.patch],
+    warnings: [...warnings, ...decision.warnings],
+    record: { ...decision.record, ...(patch.length > 0 && { oldTags: patch.length }) },
   }
 }
 

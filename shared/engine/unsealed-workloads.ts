@@ -1,6 +1,7 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { getPodTemplate } from '../image/extract.ts'
 import { objectsAt, stringAt } from '../json/fields.ts'
+import type { JsonObject } from '../json.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { EngineRun } from './instance.ts'
 import type { EngineCall } from './types.ts'
@@ -37,6 +38,9 @@ export function mustStayAsSent(request: AdmissionRequest, run: EngineRun): boole
 export function isFromTerraform({ options, object }: AdmissionRequest): boolean {
   const named = stringAt(options, 'fieldManager')
   if (named !== '') return named === 'Terraform'
-  const entries = objectsAt(object, 'metadata', 'managedFields')
-  return entries.some((entry) => stringAt(entry, 'manager') === 'HashiCorp')
+  return listManagers(object).includes('HashiCorp')
+}
+
+export function listManagers(object: JsonObject | null): string[] {
+  return objectsAt(object, 'metadata', 'managedFields').map((entry) => stringAt(entry, 'manager'))
 }

@@ -6,7 +6,10 @@ import { blocksOf, readPage } from '#test/docs/pages.ts'
 import { pod } from './parts/objects.ts'
 import {
   chooseForOneWorkload,
+  pinByRestart,
   pinHelmRelease,
+  pinHelmReleaseInPlace,
+  pinInPlace,
   restartAfterPush,
   unpinWorkload,
 } from './parts/pinning-guide.ts'
@@ -97,5 +100,16 @@ describeCluster('GitOps', () => {
       'a release of Helm 4 that got its digest as the guide says can be upgraded and rolled back',
       pinHelmRelease,
     )
+  })
+
+  describe('with pinned workloads and replacements', () => {
+    installed(() => ({ cluster: { pin: 'workloads', replacements: { validHours: 24 } } }))
+
+    test("the guide's steps pin a Deployment, and replace no Pod", pinInPlace)
+
+    describe.skipIf(isMissing('helm'))('a release of Helm 4', () => {
+      test('is pinned by a restart, and can still be upgraded and rolled back', pinByRestart)
+      test('is pinned as the guide says, and keeps its Pods', pinHelmReleaseInPlace)
+    })
   })
 })

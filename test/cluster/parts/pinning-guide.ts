@@ -7,20 +7,29 @@ import { succeeded } from './workspace.ts'
 
 /** Runs a block of the page on pinning in the test's namespace, and expects the output that the page shows. */
 async function follow(heading: string, index = 0, image = ''): Promise<string> {
+  return run(readBlock(heading, index), image)
+}
+
+function readBlock(heading: string, index = 0) {
   const page = readPage('docs/guides/pinning.md')
     .replaceAll('--namespace shop', `--namespace ${ns.name}`)
     .replaceAll('registry.example.com/shop/web', `${stage.registry.host}/${ns.name}`)
-  const { text, output } = blockUnder(page, heading, index)
+  return blockUnder(page, heading, index)
+}
+
+async function run({ text, output }: ReturnType<typeof readBlock>, image: string): Promise<string> {
   const { stdout } = succeeded(await stage.project.shell(`exec 2>&1\nIMAGE=${image}\n${text}`))
   expect(stdout, text).toMatch(output ?? /^$/)
   return stdout
 }
 
-/** Pins a release of Helm 4 that is older than the webhooks, and then upgrades it and rolls it back. */
-export async function pinHelmRelease(): Promise<void> {
+async function helm(line: string) {
+  return succeeded(await stage.workspace.run('helm', `--namespace=${ns.name} ${line}`.split(' ')))
+}
+
+/** Installs a release that is older than the webhooks: its template has a tag, and its Pod a digest. */
+async function installOldRelease() {
   const { workspace, registry } = stage
-  const helm = async (line: string) =>
-    succeeded(await workspace.run('helm', `--namespace=${ns.name} ${line}`.split(' ')))
   workspace.write('chart/Chart.yaml', { apiVersion: 'v2', name: 'web', version: '1.0.0' })
   workspace.write('chart/templates/web.yaml', workload('Deployment', '{{ .Values.image }}'))
   const first = await registry.push(ns.name, { key: 'team' })
@@ -28,7 +37,12 @@ export async function pinHelmRelease(): Promise<void> {
   await ns.kubectl('delete pods --all')
   await expect.poll(() => ns.images('Pod')).toEqual([first.pinned])
   expect(await ns.images('Deployment')).toEqual([first.tag])
+  return first
+}
 
+/** Pins such a release of Helm 4, and then upgrades it and rolls it back. */
+export async function pinHelmRelease(): Promise<void> {
+  const first = await installOldRelease()
   const heading = 'Give a workload a digest'
   await follow(heading, 1, await follow(heading))
   expect(await ns.images('Deployment')).toEqual([first.pinned])
@@ -74,4 +88,54 @@ export async function unpinWorkload(): Promise<void> {
   await apply(next.pinned)
   await apply(next.tag)
   expect(await ns.images('Deployment')).toEqual([next.tag])
+}
+
+/** A restart pins the old tag, and Helm goes on applying the tag without a conflict or a rollout. */
+export async function pinByRestart(): Promise<void> {
+  const first = await installOldRelease()
+  await follow('Pin old tags with the next rollout')
+  const { spec } = await ns.get('Deployment')
+  await stage.registry.push(ns.name, { key: 'team' })
+  await helm('upgrade web chart --reuse-values')
+  expect((await ns.get('Deployment')).spec).toEqual(spec)
+  await helm(`upgrade web chart --set=image=${images.signed.tag}`)
+  expect(await ns.images('Deployment')).toEqual([images.signed.pinned])
+  await helm('rollback web')
+  expect((await ns.images('Deployment')).join()).toContain(`${first.tag}@`)
+}
+
+const IN_PLACE = 'Pin a Deployment without a rollout'
+
+/** Takes the steps, and expects the same ReplicaSet and Pod afterwards, with the digest in both templates. */
+async function expectNoRollout(pinned: string, steps: (image: string) => Promise<unknown>) {
+  const listUids = async () =>
+    [...(await ns.list('ReplicaSet')), ...(await ns.list('Pod'))].map(
+      ({ metadata }) => metadata.uid,
+    )
+  const before = await listUids()
+  await steps(await follow('Give a workload a digest'))
+  await ns.atRest()
+  expect(await listUids()).toEqual(before)
+  expect([await ns.images('Deployment'), await ns.images('ReplicaSet')]).toEqual([
+    [pinned],
+    [pinned],
+  ])
+}
+
+export async function pinInPlace(): Promise<void> {
+  const { tag, pinned } = await stage.registry.push(ns.name, { key: 'team' })
+  await stage.beforeWebhooks(() => ns.create(workload('Deployment', tag)))
+  await ns.kubectl('delete pods --all')
+  await expect.poll(() => ns.images('Pod')).toEqual([pinned])
+  await expectNoRollout(pinned, (image) => follow(IN_PLACE, 0, image))
+}
+
+export async function pinHelmReleaseInPlace(): Promise<void> {
+  const { pinned } = await installOldRelease()
+  const upgrade = readBlock('Give a workload a digest', 1).text.trim()
+  const block = readBlock(IN_PLACE)
+  const text = block.text.replace(/^kubectl set image .* deployment.*$/m, () => upgrade)
+  const output = /paused.*Happy Helming.*resumed/s
+  await expectNoRollout(pinned, (image) => run({ ...block, text, output }, image))
+  await helm(`upgrade web chart --set=image=${images.signed.tag}`)
 }

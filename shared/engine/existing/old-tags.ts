@@ -1,0 +1,185 @@
+import { isControllerOwned } from '../../admission/owner.ts'
+import type { JsonPatchOperation } from '../../admission/types.ts'
+import { pinPatches } from '../../image/pin.ts'
+import { getPinScopeOf } from '../../policy/pin-scope.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import type { RequestView } from '../../policy/request-view.ts'
+import { findTags, isNewAt } from '../../policy/tags.ts'
+import { type PolicyScope, policyKey } from '../../policy/types.ts'
+import { FactSet } from '../../seal/facts.ts'
+import { cancelled, withTimeout } from '../../timeout.ts'
+import { applyPolicies } from '../apply-policies.ts'
+import { type Applied, evaluateAll, type Finding } from '../evaluation.ts'
+import { CallCache } from '../host-calls/call-cache.ts'
+import type { EngineRun } from '../instance.ts'
+import { checkMirroredTags } from '../mirrored-tags.ts'
+import {
+  type Pin,
+  patchView,
+  planPins,
+  policiesToPin,
+  resolvePins,
+  selectKeepingTags,
+} from '../pinning.ts'
+import { requireEvidence } from '../required.ts'
+import type { EngineCall } from '../types.ts'
+import { isFromTerraform, listManagers } from '../unsealed-workloads.ts'
+import { changesTemplate, mayUnpin } from './unchanged.ts'
+
+// Only a digest comes back in an outage. So a cluster with a verified list pins the tags that a
+// workload already has, as soon as an update replaces its Pods for another reason.
+
+/**
+ * How long an update waits for old tags to be resolved and verified, in milliseconds. That is enough
+ * for a cold function, and leaves at least half of the deadline to the images that the update brings.
+ */
+const OLD_TAGS_TIMEOUT_MS = 4000
+
+/** The field managers of `kubernetes_manifest`, and of the provider's typed resources. */
+const TERRAFORM_MANAGERS: ReadonlySet<string> = new Set(['Terraform', 'HashiCorp'])
+
+export interface OldTags {
+  patch: JsonPatchOperation[]
+  warnings: string[]
+}
+
+/** The digests of the tags, or why the update has to keep its tags. */
+type Trial = { digests: ReadonlyMap<string, string> } | { obstacle: string }
+
+/**
+ * Pins the tags that an update takes over from the old object, if it changes the Pod template.
+ *
+ * A digest is a new image, and a new image ends the excuse that an update has for everything that
+ * was wrong before. So the tags are pinned all together, and only if the result would be admitted.
+ */
+export async function pinOldTags(view: RequestView, run: EngineRun): Promise<OldTags> {
+  const pins = mayPinOldTags(view, run) ? await planOldPins(view, run) : []
+  if (pins.length === 0) return { patch: [], warnings: [] }
+  const trial = await tryInTime(view, run)
+  if ('digests' in trial) return { patch: pinPatches(pins, trial.digests), warnings: [] }
+  const tags = [...new Set(pins.map(({ image }) => image))].join(', ')
+  const warning = `no digest was added to ${tags}, so this workload does not come back in an outage: ${trial.obstacle}`
+  return { patch: [], warnings: [warning] }
+}
+
+/** Terraform cannot apply a workload whose image is not the one that it wrote, whoever has pinned it. */
+function mayPinOldTags(view: RequestView, { call }: EngineRun): boolean {
+  const { request } = view
+  return (
+    getPinScopeOf(request.object, call.pin) === undefined &&
+    mayUnpin(request) &&
+    !isControllerOwned(request) &&
+    changesTemplate(view) &&
+    !isFromTerraform(request) &&
+    !listManagers(request.oldObject).some((name) => TERRAFORM_MANAGERS.has(name))
+  )
+}
+
+/** Lists the old tags that the policies of this webhook would pin in a new workload. */
+async function planOldPins(view: RequestView, run: EngineRun): Promise<Pin[]> {
+  const selected = await run.instance.select(view.request, run.call)
+  const withTags = selected.filter((each) => findTags(each, view).length > 0)
+  const { applied, pins } = await planAsNew(withTags, view, run)
+  const isOld = (pin: Pin) =>
+    applied.policies.some((each) => each.policy === pin.policy && !isNewAt(each, view, pin))
+  return pins.filter((pin) => pin.isWritten && isOld(pin))
+}
+
+async function planAsNew(
+  policies: readonly PreparedPolicy[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<{ applied: Applied; pins: Pin[] }> {
+  const applied = await applyPolicies(await policiesToPin(policies, view, run), view, run)
+  const keeping = await selectKeepingTags(applied.policies, view, run)
+  const { update: _, ...asCreation } = view
+  return { applied, pins: planPins(applied, asCreation, keeping, run.call) }
+}
+
+/** The trial has a resolver of its own, so that the rest of the phase does not inherit its failures. */
+function tryInTime(view: RequestView, { call, instance }: EngineRun): Promise<Trial> {
+  const timeMs = Math.min(OLD_TAGS_TIMEOUT_MS, (call.timeMs ?? Number.POSITIVE_INFINITY) / 2)
+  const what = 'pinning old tags'
+  const run = (signal: AbortSignal) => {
+    const own = { ...call, signal }
+    return tryPins(view, {
+      call: own,
+      instance,
+      resolver: instance.createResolver(own, view.request),
+    })
+  }
+  return withTimeout(call.signal, timeMs, what, run, () => cancelled({ what })).catch(() => ({
+    obstacle: 'its images could not be verified in time',
+  }))
+}
+
+/** Evaluates the policies of every webhook on the workload as it would be with all its digests. */
+async function tryPins(view: RequestView, run: EngineRun): Promise<Trial> {
+  const { resolver } = run
+  const calls = await listCalls(['ivpol', 'nivpol'], view, run)
+  const selected = await Promise.all(calls.map((each) => run.instance.select(view.request, each)))
+  const policies = selected.flat()
+  const { applied, pins } = await planAsNew(policies, view, run)
+  const resolved = await resolvePins(pins, resolver)
+  const unresolved = resolved.errors.find(({ image }) =>
+    pins.some((pin) => pin.isWritten && pin.image === image),
+  )
+  if (unresolved !== undefined) return { obstacle: `${unresolved.image} could not be resolved` }
+  const callCache = new CallCache(new FactSet(), { isSealed: () => false })
+  const mirrored = { applied, view, pins, resolver, callCache }
+  const digests = await checkMirroredTags(resolved.digests, mirrored)
+  const pinned = patchView(view, pinPatches(pins, digests))
+  // A digest can change which conditions and exceptions apply.
+  const again = await applyPolicies(policies, pinned, run)
+  const { exemptions } = again
+  const evaluated = await evaluateAll(again.policies, pinned, { callCache, resolver, exemptions })
+  const isPinning = ({ prepared }: Finding) =>
+    pins.some(({ policy, isWritten }) => isWritten && policy === prepared.policy)
+  const failed =
+    requireEvidence([...again.findings, ...evaluated], pinned, callCache).find(
+      (each) => isFailure(each) && (denies(each) || isPinning(each)),
+    ) ?? (await findValidatingDenial(pinned, run))
+  return failed === undefined
+    ? { digests }
+    : { obstacle: `policy ${policyKey(failed.prepared.policy)} does not pass its images` }
+}
+
+/**
+ * Makes one call for each policy of these scopes that matches. Without a login to the cluster, only
+ * a call that names a policy takes the namespace's labels to select it, which is the careful guess.
+ */
+async function listCalls(
+  scopes: readonly PolicyScope[],
+  { request }: RequestView,
+  { call, instance }: EngineRun,
+): Promise<EngineCall[]> {
+  const calls: EngineCall[] = []
+  for (const scope of scopes) {
+    const forAll = { ...call, scope, policies: [], stale: undefined }
+    const names = new Set((await instance.select(request, forAll)).map(({ policy }) => policy.name))
+    calls.push(...[...names].map((name) => ({ ...forAll, policies: [name] })))
+  }
+  return calls
+}
+
+/** A ValidatingPolicy that reads images excuses an old violation only while they stay the same. */
+async function findValidatingDenial(
+  view: RequestView,
+  run: EngineRun,
+): Promise<Finding | undefined> {
+  for (const call of await listCalls(['vpol', 'nvpol'], view, run)) {
+    const { judgeValidating } = await import('../validating.ts')
+    const findings = await judgeValidating(view, { ...run, call })
+    const denial = findings.find((each) => isFailure(each) && denies(each))
+    if (denial !== undefined) return denial
+  }
+  return undefined
+}
+
+function isFailure({ status }: Finding): boolean {
+  return status === 'fail' || status === 'error'
+}
+
+function denies({ prepared }: Finding): boolean {
+  return prepared.policy.validationActions.includes('Deny')
+}
