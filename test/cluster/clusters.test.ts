@@ -464,6 +464,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
       /^Next: (\w+)/m.exec(await succeeds(`clusters add shop-eu ${flags}--yes`))?.[1]
     const dropKey = () => edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
     expect(await getNext('')).toBe('deploy')
+    expect(await getNext('--with replacements ')).toBe('deploy')
     expect(await getNext('--with replacements ')).toBe('run')
     dropKey()
     expect(await getNext('--with controller ')).toBe('deploy')

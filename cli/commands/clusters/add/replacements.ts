@@ -3,6 +3,7 @@ import { getAccountName } from '#cli/common/logins/login-rbac.ts'
 import { DEFAULT_VALID_HOURS } from '#cli/config/schema/replacements.ts'
 import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
+import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import {
   getCollection as getWebhookCollection,
   MUTATING,
@@ -34,8 +35,19 @@ const WILDCARD_POLICY = "'countersign-rbac-wildcards'"
 
 const SECOND_ROLE = getAccountName('controller') + REPLACEMENTS_SUFFIX
 
-const TAGS_DO_NOT_COME_BACK =
-  'under pin: pods, a workload that names a tag does not come back in an outage: set pin: workloads for the cluster, or put digests in your manifests (docs/guides/outage.md#pin-the-workloads)'
+const PINNING_GUIDE = 'docs/guides/outage.md#pin-the-workloads'
+
+/** The command only proposes `pin: workloads`, because it cannot know which tools write the workloads. */
+function warnOfTags({ name, pin }: ClusterConfig): string[] {
+  if (pin !== 'pods')
+    return [
+      `a workload that still names a tag does not come back in an outage until a change of its template pins it: \`countersign audit --cluster ${name}\` names them (${PINNING_GUIDE})`,
+    ]
+  return [
+    `under pin: pods, a workload that names a tag does not come back in an outage: put digests in your manifests, or add \`pin: workloads\` to the entry of ${name}, and deploy (${PINNING_GUIDE})`,
+    `pin: workloads writes digests into templates, so a restart no longer takes up a moved tag, Argo CD needs server-side diff, and Terraform's workloads need the annotation ${PIN_ANNOTATION}: pods`,
+  ]
+}
 
 /** The keys that `--with replacements` adds to an entry. */
 export function describeReplacements(
@@ -72,7 +84,7 @@ export async function planList(
 ): Promise<() => Promise<void>> {
   const isAsked = flags.with?.includes('replacements') === true
   if (!isAsked && !flags.with?.includes('controller')) return async () => {}
-  if (isAsked && cluster.pin === 'pods') plan.warnings.push(TAGS_DO_NOT_COME_BACK)
+  if (isAsked) plan.warnings.push(...warnOfTags(cluster))
   const writes =
     cluster.replacements === undefined
       ? await planRemoval(client, cluster)

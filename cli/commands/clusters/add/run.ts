@@ -159,10 +159,11 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
   }
 }
 
-/** A controller reads the whole entry, and the functions only their settings. */
+/** A controller reads the whole entry. The functions read their settings, and whether `replacements` is set. */
 function needsDeploy(before: Config, after: Config, cluster: ClusterConfig): boolean {
   const known = before.clusters.find(({ name }) => name === cluster.name)
   if (known === undefined) return true
   if (cluster.controller !== undefined) return !isDeepStrictEqual(known, cluster)
+  if ((known.replacements === undefined) !== (cluster.replacements === undefined)) return true
   return hashSettings(before, known, nodeHash) !== hashSettings(after, cluster, nodeHash)
 }
