@@ -62,6 +62,7 @@ export async function prepareDryRunAnswer(
       bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
     trial: hasTrialEnded(path, call, deployment) ? 'ended' : undefined,
     keys: phase === 'validate' ? describePinnedKeys(config, hash) : undefined,
+    replacements: cluster.replacements && 'on',
   })
   const isAsked =
     stringAt(request.object, 'metadata', 'annotations', TRY_LOGINS_ANNOTATION) === 'true'

@@ -32,6 +32,8 @@ export interface FunctionReport {
   trial?: string | undefined
   /** Hashes of the pinned keys. Only validate sends them, and only if it has any. */
   keys?: string | undefined
+  /** `on` if the cluster has `replacements`, which `settings` leaves out. Absent in earlier builds. */
+  replacements?: string | undefined
 }
 
 /** Writes the warning for a request with this path. */
@@ -67,7 +69,17 @@ export function listFunctionReports(
 }
 
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
-const LATER_FIELDS = ['build', 'cluster', 'mode', 'config', 'settings', 'expires', 'trial', 'keys']
+const LATER_FIELDS = [
+  'build',
+  'cluster',
+  'mode',
+  'config',
+  'settings',
+  'expires',
+  'trial',
+  'keys',
+  'replacements',
+]
 
 /** Reads the `KEY=VALUE` words of a warning. */
 export function readFields(text: string): Map<string, string> {

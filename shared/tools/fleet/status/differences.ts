@@ -1,4 +1,5 @@
 import type { FunctionReport } from '../../../admission/dry-run/report.ts'
+import { getPinScope } from '../../../engine/types.ts'
 import { describeFiles, differsIn } from '../inspect/functions/compare.ts'
 import { type CodeVersion, formatVersion } from '../inspect/functions/version.ts'
 import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
@@ -49,8 +50,24 @@ export function listSettingsProblems(
         'the functions are an earlier build, so settings such as their sealing key and logins were not compared with the files',
         DEPLOY,
       ),
+    noteOldTags(comparable, subject),
     expires !== undefined &&
       Date.parse(expires) - subject.now <= ENDS_SOON_MS &&
       note('bundle-ends', `the policy bundle expires at ${expires}`, PUBLISH),
   ].filter((problem) => problem !== false)
+}
+
+/**
+ * The hash of the settings leaves `replacements` out, because the list works without a deployment.
+ * Only the pinning of old tags needs one, and that changes no verdict.
+ */
+function noteOldTags(reports: readonly FunctionReport[], { cluster }: Subject): Problem | false {
+  const isSet = cluster.replacements !== undefined
+  const differs = ({ phase, replacements }: FunctionReport) =>
+    phase === 'mutate' && (replacements !== undefined) !== isSet
+  if (getPinScope(cluster) === 'nothing' || !reports.some(differs)) return false
+  const message = isSet
+    ? 'the functions do not know of replacements, so a pinned workload keeps its old tags when its template changes'
+    : 'the functions still have replacements, so they pin the old tags of a pinned workload when its template changes'
+  return note('other-config', message, DEPLOY)
 }

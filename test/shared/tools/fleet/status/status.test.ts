@@ -79,3 +79,19 @@ test('break-glass counts only in a namespace that a webhook would cover', () => 
   const wanted = [{ kind: 'ValidatingWebhookConfiguration', webhooks }]
   expect(listBreakGlass(namespaces, wanted)).toEqual(['open'])
 })
+
+const LISTED = { replacements: { validHours: 24 } }
+
+test.each([
+  ['agree that it is set', LISTED, 'on', undefined],
+  ['agree that it is not', {}, undefined, undefined],
+  ['were deployed before it was set', LISTED, undefined, 'keeps its old tags'],
+  ['were deployed before it was removed', {}, 'on', 'still have replacements'],
+  ['pin nothing in audit mode', { ...LISTED, mode: 'audit' as const }, undefined, undefined],
+])('replacements is at most a note if the functions %s', (_, keys, replacements, says) => {
+  const reports = [{ ...REPORT, phase: 'mutate', replacements }]
+  const problems = listSettingsProblems(reports, { ...FILES, cluster: { ...cluster, ...keys } })
+  expect(problems).toMatchObject(
+    says ? [{ level: 'note', message: expect.stringContaining(says) }] : [],
+  )
+})
