@@ -194,8 +194,7 @@ function open(job: Job): OpenAudit {
     if (controller.sync && controller.audit)
       ({ addedTerms } = await checkWebhooks(
         client,
-        cluster,
-        deployment.config,
+        { deployment, cluster, hash: platform.hash },
         'controller.server',
       ))
     return client

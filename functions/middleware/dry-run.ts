@@ -4,7 +4,11 @@ import {
   TRY_LOGINS_ANNOTATION,
 } from '#shared/admission/dry-run/logins.ts'
 import { formatDryRunAnswer } from '#shared/admission/dry-run/pod.ts'
-import { type FunctionReport, formatFunctionReport } from '#shared/admission/dry-run/report.ts'
+import {
+  DEFAULT_BASE_NAME,
+  type FunctionReport,
+  formatFunctionReport,
+} from '#shared/admission/dry-run/report.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -63,6 +67,7 @@ export async function prepareDryRunAnswer(
     trial: hasTrialEnded(path, call, deployment) ? 'ended' : undefined,
     keys: phase === 'validate' ? describePinnedKeys(config, hash) : undefined,
     replacements: cluster.replacements && 'on',
+    baseName: cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME,
   })
   const isAsked =
     stringAt(request.object, 'metadata', 'annotations', TRY_LOGINS_ANNOTATION) === 'true'

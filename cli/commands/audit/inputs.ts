@@ -8,6 +8,7 @@ import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { isWithin, resolveRealPath } from '#cli/files/paths.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
 import { stringAt } from '#shared/json/fields.ts'
@@ -63,7 +64,8 @@ export async function loadInputs(io: Io, options: InputOptions) {
   const webhooks = new Map<string, AppliedWebhooks>()
   const connect = async (cluster: ClusterConfig) => {
     const client = await connectCluster(cluster, io, options)
-    webhooks.set(cluster.name, await checkWebhooks(client, cluster, config, 'context'))
+    const subject = { deployment, cluster, hash: nodeHash }
+    webhooks.set(cluster.name, await checkWebhooks(client, subject, 'context'))
     return client
   }
   const targets: AuditTarget[] = clusters.map((cluster) =>

@@ -1,5 +1,6 @@
 import { getDefaultNeeds } from '#cli/common/webhooks/setup.ts'
 import { readText } from '#cli/files/read.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { parseWebhookPath } from '#functions/middleware/review.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -9,6 +10,8 @@ import type { JsonObject, JsonValue } from '#shared/json.ts'
 import { compareTexts } from '#shared/policy/types.ts'
 import { validateLabelSelector } from '#shared/tools/apiserver/kinds/validation/selector.ts'
 import { causeText } from '#shared/tools/apiserver/status.ts'
+import { listOtherDeployments } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import {
   getKind,
   getWebhooks,
@@ -42,7 +45,12 @@ export async function loadAppliedWebhooks(
   for (const webhook of configurations.flatMap(getWebhooks))
     if (parseWebhookUrl(webhook)?.cluster === cluster.name) checkSelectors(webhook, file)
   const hasMutating = configurations.some((each) => getKind(each) === MUTATING)
-  return { ...(await describeApplied(configurations, deployment, cluster)), hasMutating }
+  const others = listOtherDeployments(configurations, { deployment, cluster, hash: nodeHash })
+  const rest = configurations.filter((each) => !others.includes(each))
+  // Webhooks with other names, tokens and URLs are still examined if the file has no better ones.
+  const hasOwn = listUrls(rest).some((url) => url.cluster === cluster.name)
+  const applied = await describeApplied(hasOwn ? rest : configurations, deployment, cluster)
+  return { ...applied, hasMutating }
 }
 
 /**

@@ -36,7 +36,8 @@ export function checkIsLast({
     ({ phase, webhook }) => phase === 'mutate' && findNotListed(webhook),
   )
   const name = lastConfigurationName(cluster.webhooks?.baseName)
-  const problem = skips && noteNotLast(stored?.all ?? applied?.configurations ?? [], name)
+  const problem =
+    skips && noteNotLast(stored?.all ?? applied?.configurations ?? [], name, stored?.others)
   return problem ? [warn(CHECK, problem.message, problem.fix ?? '')] : []
 }
 
@@ -47,7 +48,11 @@ async function checkRewrites(
   image: string | undefined,
 ): Promise<Diagnosis[]> {
   const { name, platform } = cluster
-  const later = listLaterWebhooks(stored?.all ?? applied?.configurations ?? [], name)
+  const later = listLaterWebhooks(
+    stored?.all ?? applied?.configurations ?? [],
+    name,
+    stored?.others,
+  )
   if (later.length === 0) return []
   const untested = (why: string) => [
     skip(CHECK, describeUntested(later, why), `run \`countersign status --cluster ${name}\``),
@@ -56,6 +61,7 @@ async function checkRewrites(
   try {
     const problems = await readClusterBriefly(io, cluster, options, async (client) =>
       noteLaterWebhooks(stored.all, {
+        others: stored.others,
         client,
         namespaces: await listNamespaces(client),
         cluster: name,

@@ -34,7 +34,12 @@ export interface FunctionReport {
   keys?: string | undefined
   /** `on` if the cluster has `replacements`, which `settings` leaves out. Absent in earlier builds. */
   replacements?: string | undefined
+  /** The base name of the cluster's webhooks, which tells deployments apart. Absent likewise. */
+  baseName?: string | undefined
 }
+
+/** The default suffix of webhook and configuration names. */
+export const DEFAULT_BASE_NAME = 'countersign.dev'
 
 /** Writes the warning for a request with this path. */
 export function formatFunctionReport(path: string, hash: HashPort, report: FunctionReport): string {
@@ -79,6 +84,7 @@ const LATER_FIELDS = [
   'trial',
   'keys',
   'replacements',
+  'baseName',
 ]
 
 /** Reads the `KEY=VALUE` words of a warning. */

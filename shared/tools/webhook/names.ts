@@ -1,11 +1,11 @@
+import { DEFAULT_BASE_NAME } from '../../admission/dry-run/report.ts'
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { isMutatingScope, type LabelSelector } from '../../policy/types.ts'
 import { mergeSelectors } from './selectors.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookOptions, WebhookPhase } from './types.ts'
 
-/** The default suffix of webhook and configuration names. */
-export const DEFAULT_BASE_NAME = 'countersign.dev'
+export { DEFAULT_BASE_NAME }
 /** The base name that selects Kyverno's naming scheme. */
 export const KYVERNO_BASE_NAME = 'kyverno.svc'
 

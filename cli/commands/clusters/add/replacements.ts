@@ -1,13 +1,18 @@
 import { badInput } from '#cli/common/errors.ts'
 import { getAccountName } from '#cli/common/logins/login-rbac.ts'
 import { DEFAULT_VALID_HOURS } from '#cli/config/schema/replacements.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
-import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { getName } from '#shared/json/fields.ts'
 import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
+import { listOtherDeployments } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import {
   getCollection as getWebhookCollection,
   MUTATING,
+  VALIDATING,
 } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import {
   applyAccount,
   describeWrite,
@@ -21,6 +26,7 @@ import {
   formatSetupCommand,
   REPLACEMENTS_SUFFIX,
 } from '#shared/tools/fleet/rbac/replacements.ts'
+import { listVerifiedListConditions } from '#shared/tools/fleet/replacements/conditions.ts'
 import { DEFAULT_BASE_NAME, lastConfigurationName } from '#shared/tools/webhook/names.ts'
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '#shared/tools/webhook/replacements/names.ts'
 import type { Plan } from '../carry-out.ts'
@@ -78,12 +84,23 @@ export async function planList(
   plan: Plan,
   {
     found: { client },
+    config,
     cluster,
     flags,
-  }: { found: Inspected; cluster: ClusterConfig; flags: AddFlags },
+  }: { found: Inspected; config: Config; cluster: ClusterConfig; flags: AddFlags },
 ): Promise<() => Promise<void>> {
   const isAsked = flags.with?.includes('replacements') === true
   if (!isAsked && !flags.with?.includes('controller')) return async () => {}
+  const other = await findOtherList(client, {
+    deployment: { config, policies: [], hash: '' },
+    cluster,
+    hash: nodeHash,
+  })
+  if (other !== undefined && cluster.replacements === undefined) return async () => {}
+  if (other !== undefined)
+    throw badInput(
+      `the webhooks ${other} of another deployment use the verified list, and a cluster can hold only one: take replacements out of one of the two configs`,
+    )
   if (isAsked) plan.warnings.push(...warnOfTags(cluster))
   const writes =
     cluster.replacements === undefined
@@ -91,6 +108,15 @@ export async function planList(
       : await planCreation(plan, client, cluster, isAsked)
   plan.changes.push(...writes.map(describeWrite))
   return () => applyAccount(client, writes)
+}
+
+/** Names a configuration of another deployment that uses the list. The role's label has only the cluster's name. */
+async function findOtherList(client: KubeClient, subject: Subject): Promise<string | undefined> {
+  const configurations = await client.list(getWebhookCollection(VALIDATING), (item) => item)
+  const found = listOtherDeployments(configurations, subject).find(
+    (each) => listVerifiedListConditions([each]).length > 0,
+  )
+  return found && getName(found)
 }
 
 /** A role without its binding is what the emergency step leaves, so only who asks for the binding gets it back. */

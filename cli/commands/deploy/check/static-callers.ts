@@ -12,7 +12,6 @@ import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.t
 import { listReports, testGroups } from '#shared/tools/fleet/inspect/dry-run/send.ts'
 import { groupStaticWebhooks } from '#shared/tools/fleet/inspect/dry-run/webhook-groups.ts'
 import { generateObjects, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
-import { DEFAULT_BASE_NAME } from '#shared/tools/webhook/names.ts'
 import type { Job } from '../job.ts'
 
 // An API server keeps static webhooks and ImagePolicyWebhook in its own files, so no object shows them.
@@ -23,14 +22,13 @@ const MAX_METRICS_BYTES = 256 * MIB
 
 /** Sends a dry-run Pod, and tells whether the functions answer it as this cluster. Throws if it is refused. */
 export async function hasStaticWebhooks(subject: Subject, client: KubeClient): Promise<boolean> {
-  const { cluster, hash } = subject
+  const { cluster } = subject
   const [{ wanted }, stored, namespaces] = await Promise.all([
     generateObjects(subject, 'token', undefined),
     listAdmissionObjects(client),
     listNamespaces(client),
   ])
-  const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
-  const groups = groupStaticWebhooks(wanted, { stored, baseName }, hash)
+  const groups = groupStaticWebhooks(wanted, stored, subject)
   const outcomes = await testGroups(groups, { client, namespaces, platform: cluster.platform })
   const reports = listReports(outcomes)
   if (reports.some((each) => (each.cluster ?? cluster.name) === cluster.name)) return true

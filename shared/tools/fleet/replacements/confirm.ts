@@ -2,10 +2,10 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { PinnedKeys } from '../../../deployment/config.ts'
 import { agreesWithPinned } from '../../../deployment/key-hashes.ts'
 import { toAdmissionError } from '../../../errors.ts'
-import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
+import { isSurelyOwn } from '../inspect/dry-run/other-deployments.ts'
 import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
-import { groupStaticWebhooks } from '../inspect/dry-run/webhook-groups.ts'
+import { describeOwnReport, groupStaticWebhooks } from '../inspect/dry-run/webhook-groups.ts'
 import {
   compareWithFiles,
   type Deployed,
@@ -111,14 +111,18 @@ async function checkPinnedKeys(
  * used.
  */
 async function ask(options: ConfirmOptions): Promise<FunctionsComparison> {
-  const { cluster, client, hash, token, caBundle } = options
+  const { client, token, caBundle } = options
   const { wanted } = await generateObjects(options, UNKNOWN_TOKEN, caBundle)
-  const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
-  const groups = groupStaticWebhooks(wanted, { stored: [], baseName }, hash)
+  const groups = groupStaticWebhooks(wanted, [], options)
   const dryRun = await askThroughCluster(options, groups, await listNamespaces(client))
   const has = (...results: DryRunOutcome['result'][]) =>
     dryRun.outcomes.some((each) => results.includes(each.result))
-  if (has('call-failed', 'not-evaluated') || hasValidate(dryRun.reports)) return dryRun
+  if (has('call-failed')) {
+    // While these functions are down, another deployment may be the only one that has answered.
+    const own = describeOwnReport(options)
+    return { ...dryRun, reports: dryRun.reports.filter((each) => isSurelyOwn(each, own)) }
+  }
+  if (has('not-evaluated') || hasValidate(dryRun.reports)) return dryRun
   const direct = token === undefined ? undefined : await askDirectly(options, { token, caBundle })
   if (direct?.state !== undefined)
     return { ...direct, reports: [...dryRun.reports, ...direct.reports] }
@@ -131,6 +135,8 @@ async function ask(options: ConfirmOptions): Promise<FunctionsComparison> {
  */
 function explainNoAnswer(outcomes: readonly DryRunOutcome[]): string {
   const { result = 'unmarked', text } = outcomes.find((each) => each.result !== 'answered') ?? {}
+  if (result === 'unmarked' && outcomes.some(({ otherCallers }) => otherCallers?.length))
+    return 'only functions with another webhooks.baseName answered a dry-run Pod: deploy if you have changed that key, or else run `countersign status`'
   if (result === 'unmarked')
     return 'no dry-run Pod reached them, so the cluster has no webhooks of this config, or they failed open: run `countersign status`'
   return result === 'not-allowed'

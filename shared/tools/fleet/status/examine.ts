@@ -4,7 +4,6 @@ import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
-import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
 import { notePlatform, noteVersion } from '../inspect/cluster/platform.ts'
 import {
@@ -109,7 +108,14 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
   record(describeComparison(run, comparison))
   if (comparison.state === 'down') return
   const image = pickTestImage(selectPolicies(deployment, cluster, hash))
-  const search = { ...run, cluster: cluster.name, namespaces, platform, image }
+  const search = {
+    ...run,
+    cluster: cluster.name,
+    namespaces,
+    platform,
+    image,
+    others: applied.others,
+  }
   const [later] = await Promise.all([
     noteLaterWebhooks(applied.all, search),
     checkRunningPods(run, comparison, { ...known, applied: applied.own }).then(record),
@@ -185,9 +191,8 @@ async function testStaticWebhooks(
   wanted: readonly JsonObject[],
   namespaces: readonly Namespace[],
 ): Promise<Findings & { comparison?: DryRunComparison }> {
-  const { cluster, client, hash, commands } = run
-  const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
-  const groups = groupStaticWebhooks(wanted, { stored: applied.all, baseName }, hash)
+  const { cluster, client, commands } = run
+  const groups = groupStaticWebhooks(wanted, applied.all, run)
   const comparison = await sendDryRun(run, groups, namespaces)
   const has = (...results: DryRunOutcome['result'][]) =>
     comparison.outcomes.some((each) => results.includes(each.result))

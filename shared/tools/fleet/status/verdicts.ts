@@ -50,7 +50,9 @@ export function createAskOptions(
   }
   return {
     send,
-    isOwn: (hash) => outcomes.some(({ group }) => group.isOwnReport(hash)),
+    isOwn: (hash) =>
+      outcomes.some(({ group }) => group.isOwnReport(hash)) &&
+      !outcomes.some(({ otherCallers }) => otherCallers?.includes(hash)),
     // The last group is called last, so a Pod that has reached it has passed everything else.
     fallback: outcomes.findLast(({ result }) => result === 'answered')?.namespace,
   }

@@ -147,7 +147,6 @@ export function getEngine(
     signal,
     pin: getPinScope(cluster ?? {}),
     hasPinPods: cluster?.pin === 'pods',
-    pinsOldTags: cluster?.replacements !== undefined,
     trialUntilDeny: cluster?.trialUntilDeny,
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }

@@ -294,8 +294,7 @@ describe("the cluster's list", () => {
       async () => Response.json({ items: [{ webhooks: [webhook] }] }),
       signal,
     )
-    const applied =
-      row.asks && (await checkWebhooks(stored, files.cluster, deployment.config, 'context'))
+    const applied = row.asks && (await checkWebhooks(stored, files, 'context'))
     const connect = async () => new KubeClient(api, signal)
     const target = { cluster: files.cluster, connect, getWebhooks: () => applied }
     if (row.isDown) world.registry.failures.add({ kind: 'status', status: row.status ?? 503 })

@@ -19,6 +19,7 @@ import {
   listAdmissionObjects,
   listUrls,
   nameTaken,
+  splitByDeployment,
 } from './installation.ts'
 import { findObject, getContent, getKind, getWebhooks, isSameContent } from './objects.ts'
 
@@ -67,6 +68,14 @@ export async function readApplied(
     .map((webhook) => stringAt(webhook, 'clientConfig', 'caBundle'))
     .find(Boolean)
   return { all, own, others, listed: chooseToken(subject, tokens), caBundle }
+}
+
+/** Lists the configurations of other deployments that know the cluster by the same name. */
+export function listOtherDeployments(
+  configurations: readonly JsonObject[],
+  subject: Subject,
+): JsonObject[] {
+  return splitByDeployment(configurations, getIdentity(subject)).others
 }
 
 /** Returns the names and tests by which this cluster's objects are recognized. */

@@ -56,22 +56,12 @@ export interface Installation {
  * this is another cluster, or somebody else's configuration has one of our names.
  */
 export function findInstallation(objects: readonly JsonObject[], identity: Identity): Installation {
-  const { cluster, names, isOwnDeployment } = identity
+  const { cluster, names } = identity
   const configurations = objects.filter(isWebhookConfiguration)
-  // The mutating and validating configurations of a base name are looked at together, because one
-  // may have no webhooks.
-  const pairOf = (object: JsonObject) =>
-    configurations.filter((each) => getPairName(each) === getPairName(object))
-  const clusterOf = (object: JsonObject) =>
-    getCluster(object) ??
-    (getWebhooks(object).length === 0 ? pairOf(object).map(getCluster).find(Boolean) : undefined)
-  const named = configurations.filter((each) => clusterOf(each) === cluster)
-  const own = named.filter(
-    (each) =>
-      names.includes(getName(each)) || pairOf(each).flatMap(getWebhooks).some(isOwnDeployment),
-  )
+  const { own, others } = splitByDeployment(configurations, identity)
+  const named = [...own, ...others]
   for (const object of configurations.filter((each) => !named.includes(each))) {
-    const other = clusterOf(object)
+    const other = findCluster(object, configurations)
     const isInTheWay = names.includes(getName(object))
     if (
       other !== undefined &&
@@ -82,12 +72,13 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
       )
     if (isInTheWay) throw nameTaken(object)
   }
-  const ofOtherDeployment = own.find((each) => callsOtherDeployment(pairOf(each), identity))
+  const ofOtherDeployment = own.find((each) =>
+    callsOtherDeployment(listPair(each, configurations), identity),
+  )
   if (ofOtherDeployment !== undefined)
     throw refusal(
       `${describeObject(ofOtherDeployment)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it`,
     )
-  const others = named.filter((each) => !own.includes(each))
   // Some companion policies have the same name under every base name, so only the config tells
   // whose they are.
   const isOthers = (name: string) =>
@@ -100,6 +91,30 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
       !isWebhookConfiguration(each) && isCompanion(each, cluster) && !isOthers(getName(each)),
   )
   return { own: [...own, ...companions], others }
+}
+
+/** Splits the webhook configurations that name this cluster into ours and those of other deployments. */
+export function splitByDeployment(
+  configurations: readonly JsonObject[],
+  { cluster, names, isOwnDeployment }: Identity,
+): Installation {
+  const named = configurations.filter((each) => findCluster(each, configurations) === cluster)
+  const own = named.filter(
+    (each) =>
+      names.includes(getName(each)) ||
+      listPair(each, configurations).flatMap(getWebhooks).some(isOwnDeployment),
+  )
+  return { own, others: named.filter((each) => !own.includes(each)) }
+}
+
+/** The configurations of a base name are looked at together, because one may have no webhooks. */
+function listPair(object: JsonObject, configurations: readonly JsonObject[]): JsonObject[] {
+  return configurations.filter((each) => getPairName(each) === getPairName(object))
+}
+
+function findCluster(object: JsonObject, all: readonly JsonObject[]): string | undefined {
+  const pair = getWebhooks(object).length === 0 ? listPair(object, all) : []
+  return [object, ...pair].map(getCluster).find(Boolean)
 }
 
 /** Returns the error for somebody else's object that has one of our names. */

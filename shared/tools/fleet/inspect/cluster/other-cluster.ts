@@ -1,11 +1,12 @@
 import { isForbidden, type KubeClient } from '../../../../cluster/kube-client.ts'
-import type { ClusterConfig, Config } from '../../../../deployment/config.ts'
 import { AdmissionError } from '../../../../errors.ts'
 import { objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { NOT_LISTED } from '../../../apiserver/verified-list.ts'
 import type { Term } from '../../../webhook/platforms.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
+import type { Subject } from '../wanted.ts'
+import { listOtherDeployments } from './applied.ts'
 import { runsMutations } from './objects.ts'
 import { listAddedTerms } from './platform-terms.ts'
 
@@ -34,11 +35,11 @@ export interface AppliedWebhooks {
  */
 export async function checkWebhooks(
   client: KubeClient,
-  cluster: ClusterConfig,
-  { clusters }: Config,
+  subject: Subject,
   key: 'context' | 'controller.server',
 ): Promise<AppliedWebhooks> {
-  const applied = await listWebhooks(client, cluster)
+  const { cluster, deployment } = subject
+  const applied = await listWebhooks(client, subject)
   if (applied === undefined) return { state: 'unknown' }
   const own = applied.filter((each) => each.cluster === cluster.name)
   const ofList = cluster.replacements && {
@@ -47,7 +48,7 @@ export async function checkWebhooks(
   if (own.length > 0)
     return { state: 'present', addedTerms: own.map(({ added }) => added), ...ofList }
   const called = applied.map((each) => each.cluster)
-  const other = clusters.find(({ name }) => called.includes(name))
+  const other = deployment.config.clusters.find(({ name }) => called.includes(name))
   if (other === undefined) return { state: 'missing', ...ofList }
   const where =
     key === 'context'
@@ -61,7 +62,8 @@ export async function checkWebhooks(
   )
 }
 
-async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
+async function listWebhooks(client: KubeClient, subject: Subject) {
+  const { platform } = subject.cluster
   const read = (configuration: JsonObject) => {
     const terms = listAddedTerms(configuration, { platform })
     return objectsAt(configuration, 'webhooks').map((each, index) => ({
@@ -72,17 +74,19 @@ async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
         .map((condition) => stringAt(condition, 'expression')),
     }))
   }
+  const listOwn = async (resource: string) => {
+    const all = await client.list({ ...WEBHOOKS, resource }, (item) => item)
+    const others = listOtherDeployments(all, subject)
+    return all.filter((each) => !others.includes(each))
+  }
   try {
-    const webhooks = await client.list(WEBHOOKS, read)
+    const webhooks = (await listOwn(WEBHOOKS.resource)).map(read)
     const validating = webhooks.flat()
     // If the cluster has only MutatingPolicies, our validating configuration is empty.
     if (validating.some(({ cluster }) => cluster) || webhooks.every((each) => each.length > 0))
       return validating
-    const mutating = { ...WEBHOOKS, resource: 'mutatingwebhookconfigurations' }
-    const found = await client.list(mutating, (configuration) =>
-      objectsAt(configuration, 'webhooks').every(runsMutations) ? read(configuration) : [],
-    )
-    return found.flat()
+    const mutating = await listOwn('mutatingwebhookconfigurations')
+    return mutating.filter((each) => objectsAt(each, 'webhooks').every(runsMutations)).flatMap(read)
   } catch (thrown) {
     // Webhook URLs hold tokens, so an auditor need not have the right to read them.
     if (isForbidden(thrown)) return undefined

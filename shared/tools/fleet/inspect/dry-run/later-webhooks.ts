@@ -30,6 +30,8 @@ export interface LaterWebhook {
 
 interface SearchOptions extends Omit<DryRunOptions, 'settle'> {
   cluster: string
+  /** The configurations of other deployments that have a cluster of the same name. */
+  others?: readonly JsonObject[]
   /** An image that the policies match, because no other image is pinned. */
   image: string | undefined
   signal: AbortSignal
@@ -48,9 +50,13 @@ function listPinning(configuration: JsonObject, cluster: string): JsonObject[] {
  * Lists the webhooks that are called after ours. The API server calls configurations in the order
  * of their names.
  */
-export function listLaterWebhooks(all: readonly JsonObject[], cluster: string): LaterWebhook[] {
+export function listLaterWebhooks(
+  all: readonly JsonObject[],
+  cluster: string,
+  others: readonly JsonObject[] = [],
+): LaterWebhook[] {
   const [own] = all
-    .filter((each) => listPinning(each, cluster).length > 0)
+    .filter((each) => !others.includes(each) && listPinning(each, cluster).length > 0)
     .map(getName)
     .sort()
   return own === undefined ? [] : listWebhooksAfter(all, own)
@@ -95,9 +101,10 @@ export async function noteLaterWebhooks(
   all: readonly JsonObject[],
   options: SearchOptions,
 ): Promise<Problem[]> {
-  const later = listLaterWebhooks(all, options.cluster)
+  const { cluster, others = [] } = options
+  const later = listLaterWebhooks(all, cluster, others)
   if (later.length === 0) return []
-  const pinning = all.flatMap((each) => listPinning(each, options.cluster))
+  const pinning = all.flatMap((each) => (others.includes(each) ? [] : listPinning(each, cluster)))
   try {
     return await withTimeout(options.signal, SEARCH_MS, 'the dry runs', () =>
       search(later, pinning, options),

@@ -19,6 +19,7 @@ import {
   readUserOnce,
   selectForPods,
 } from './namespaces.ts'
+import { dropOtherDeployments } from './other-deployments.ts'
 import { generateWithRunningImages, RefusingWebhooks } from './refusing-webhooks.ts'
 import { type DryRun, type DryRunResult, readDryRun } from './result.ts'
 import { groupWebhooks, type WebhookGroup } from './webhook-groups.ts'
@@ -47,6 +48,8 @@ export interface DryRunOutcome {
   reports: FunctionReport[]
   /** The results of the functions' logins, if the functions were asked to try them. */
   logins?: LoginResult[]
+  /** The `hashCaller` of each other deployment that has answered, if the token is unknown. */
+  otherCallers?: readonly string[]
 }
 
 export interface DryRunOptions {
@@ -204,7 +207,12 @@ async function tryPods(
   let found: DryRunOutcome | undefined
   let refusals = 0
   for await (const pod of pods) {
-    const run = await send(pod)
+    const sent = await send(pod)
+    const { ownReport, isOwnReport } = group
+    const { otherCallers, ...run } = {
+      ...sent,
+      ...(ownReport && dropOtherDeployments(sent.warnings, ownReport, isOwnReport)),
+    }
     const namespace = stringAt(pod, 'metadata', 'namespace')
     const [result, what] = readDryRun(run, group, namespace)
     // Match conditions see the Pod with the API server's defaults, and may rightly skip it then.
@@ -218,6 +226,7 @@ async function tryPods(
       text,
       reports: reports.filter(({ phase }) => phase === group.phase),
       logins: listLoginResults(run.warnings, group.isOwnReport),
+      ...(otherCallers && { otherCallers }),
     }
     if (hasGotThrough(outcome)) return outcome
     // The advice names the first namespace that refused, because the next run tries that one first.

@@ -1,0 +1,67 @@
+import { type FunctionReport, listFunctionReports } from '../../../../admission/dry-run/report.ts'
+
+// Every deployment with webhooks in a cluster answers the dry-run Pod, and all may know the cluster
+// by one name. A reader that has not seen the webhooks' URLs tells them apart by what they report.
+
+/** What the functions of these files would report. */
+export interface OwnReport extends Pick<FunctionReport, 'policySet' | 'config'> {
+  baseName: string
+}
+
+/** A warning of the functions: what it is, the hash of its path or caller, and the rest. */
+const WARNING = /countersign (answered|reports|login) ([0-9a-f]+)([^"\n]*)/g
+
+/** The rank of a report that is certainly another deployment's. */
+const FOREIGN = 0
+
+/**
+ * Ranks how surely a report comes from these files' webhooks. Two deployments cannot share a base
+ * name, but the functions know theirs only as of their last deployment, and older ones report none.
+ */
+function rankReport(report: FunctionReport, own: OwnReport): number {
+  const hasOwnTokens = report.config !== undefined && report.config === own.config
+  if (report.baseName === undefined) return hasOwnTokens ? 4 : 1
+  if (report.baseName === own.baseName) return hasOwnTokens ? 4 : 3
+  return hasOwnTokens && report.policySet === own.policySet ? 2 : FOREIGN
+}
+
+/** False for older functions with other tokens or settings, which may be another deployment's. */
+export function isSurelyOwn(report: FunctionReport, own: OwnReport): boolean {
+  return rankReport(report, own) > 1
+}
+
+/**
+ * Takes the warnings of other deployments out of a dry run's warnings, and returns their callers.
+ * One caller is one token, so instances that differ during a rollout all count.
+ */
+export function dropOtherDeployments(
+  warnings: string,
+  own: OwnReport,
+  mayBeOwn: (caller: string) => boolean,
+): { warnings: string; otherCallers: string[] } {
+  const lines = [...warnings.matchAll(WARNING)].map((match) => {
+    const [text, kind, hash = '', rest = ''] = match
+    const [report] = listFunctionReports(text, () => true)
+    const rank = report && mayBeOwn(hash) ? rankReport(report, own) : FOREIGN
+    return { at: match.index, kind, hash, rank, hasProblem: rest.startsWith(':') }
+  })
+  const reports = lines.filter(({ kind }) => kind === 'reports')
+  const best = Math.max(...reports.map(({ rank }) => rank), FOREIGN + 1)
+  const callers = new Set(reports.filter(({ rank }) => rank === best).map(({ hash }) => hash))
+  const ownReports = reports.filter(({ hash, rank }) => callers.has(hash) && rank !== FOREIGN)
+  if (ownReports.length === reports.length) return { warnings, otherCallers: [] }
+  // An answer has the hash of a whole path. Only the report that follows it says whose it is.
+  const kept = lines.filter((line, index) => {
+    if (line.kind === 'reports') return ownReports.includes(line)
+    if (line.kind === 'login') return callers.has(line.hash)
+    if (!line.hasProblem) return ownReports.length > 0
+    return ownReports.some((report) => report === lines[index + 1])
+  })
+  const isKept = (at: number) => kept.some((line) => line.at === at)
+  return {
+    warnings: warnings.replace(WARNING, (text, _kind, _hash, _rest, at) =>
+      isKept(at) ? text : '',
+    ),
+    otherCallers: reports.map(({ hash }) => hash).filter((hash) => !callers.has(hash)),
+  }
+}
