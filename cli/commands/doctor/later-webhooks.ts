@@ -36,8 +36,7 @@ export function checkIsLast({
     ({ phase, webhook }) => phase === 'mutate' && findNotListed(webhook),
   )
   const name = lastConfigurationName(cluster.webhooks?.baseName)
-  const problem =
-    skips && noteNotLast(stored?.all ?? applied?.configurations ?? [], name, stored?.others)
+  const problem = skips && noteNotLast(stored?.all ?? applied?.configurations ?? [], name)
   return problem ? [warn(CHECK, problem.message, problem.fix ?? '')] : []
 }
 
