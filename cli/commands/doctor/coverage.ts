@@ -7,12 +7,15 @@ import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import { isPlatformTerm } from '#shared/tools/webhook/platforms.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
 import { findNotListed } from '#shared/tools/webhook/replacements/conditions.ts'
+import { findNotPassing } from '#shared/tools/webhook/replacements/passing/condition.ts'
 import { formatNames } from './names.ts'
 import { excerpt } from './probe.ts'
 import type { AppliedWebhooks, ProbeTarget } from './types.ts'
 
 /** `kubectl apply` removes only what an earlier apply had set. */
 const WITH_KUBECTL = 'if you apply the webhooks yourself, use `kubectl replace -f -`'
+
+const LIST_UNUSED = 'the verified list is not used, so no Pod comes back during an outage'
 
 const CHECK = 'coverage'
 const PHASE_NAMES = { mutate: 'mutating', validate: 'validating' }
@@ -48,7 +51,12 @@ export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks):
     const beyond = cluster.api === undefined ? findMissingSelectors(need, webhooks) : []
     return {
       unsent: about(unsent),
-      others: about([...weaker, ...beyond, ...findOtherList(need, webhooks)]),
+      others: about([
+        ...weaker,
+        ...beyond,
+        ...findOtherList(need, webhooks),
+        ...findOtherCopy(need, webhooks),
+      ]),
     }
   })
   const fix = `deploy, then run \`countersign sync --cluster ${cluster.name}\``
@@ -125,9 +133,20 @@ function findWebhooksFor(need: NeededWebhook, { webhooks }: AppliedWebhooks): We
 function findOtherList({ webhook }: NeededWebhook, webhooks: readonly WebhookReach[]): string[] {
   const needed = findNotListed(webhook)?.expression
   const isAsked = webhooks.some((each) => findNotListed(each)?.expression === needed)
-  return needed === undefined || webhooks.length === 0 || isAsked
+  return needed === undefined || webhooks.length === 0 || isAsked ? [] : [LIST_UNUSED]
+}
+
+/** A condition from before a change skips what passed then, until a refresh ends its list. */
+function findOtherCopy({ webhook }: NeededWebhook, webhooks: readonly WebhookReach[]): string[] {
+  const needed = findNotPassing(webhook)?.expression
+  const applied = webhooks.flatMap((each) => findNotPassing(each)?.expression ?? [])
+  if (applied.length === 0)
+    return needed === undefined || webhooks.length === 0 ? [] : [LIST_UNUSED]
+  return applied.every((each) => each === needed)
     ? []
-    : ['the verified list is not used, so no Pod comes back during an outage']
+    : [
+        'the API server admits owned objects by earlier policies or exceptions, until a refresh ends that',
+      ]
 }
 
 /** Without cluster access, only the webhook enforces the policy's namespace selector. */

@@ -14,7 +14,10 @@ export const VERIFIED_GROUP = 'verified.countersign.dev'
 /** The name of the match condition that skips listed Pods. */
 export const NOT_LISTED = 'countersign.dev/not-listed'
 
-/** A term of that condition, which names `managedFields` only to leave them out. */
+/** The name of the match condition that skips owned objects which pass the ValidatingPolicies. */
+export const NOT_PASSING = 'countersign.dev/not-passing'
+
+/** A term of both conditions, which names `managedFields` only to leave them out. */
 export const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
 
 /**
@@ -23,6 +26,20 @@ export const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
  */
 export const FIELDS_TIME =
   "[object.metadata.?managedFields.orValue([])].map(f, size(f) == 0 ? 'unknown' : string(f[size(f) - 1].?time.orValue('unknown')))[0]"
+
+/** Says why a webhook is skipped whose match condition of this name is false. */
+export function describeSkip(
+  condition: string,
+  operation: Operation,
+): Pick<StepReport, 'reason' | 'mismatch'> {
+  if (condition === NOT_PASSING)
+    return {
+      reason:
+        "a controller owns the object, and the API server finds that the webhook's policies admit it",
+    }
+  if (condition !== NOT_LISTED) return { reason: `match condition ${condition} is false` }
+  return describeListed(operation)
+}
 
 /** Says why `NOT_LISTED` is false. */
 export function describeListed(operation: Operation): Pick<StepReport, 'reason' | 'mismatch'> {

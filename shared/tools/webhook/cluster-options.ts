@@ -46,6 +46,7 @@ export function toWebhookOptions(
           settings: hashVerdictSettings(deployment.config, cluster, hash),
           formerSettings: hashFormerVerdictSettings(deployment.config, cluster, hash),
           exceptions: cluster.exceptions && new Set(cluster.exceptions),
+          isAuditMode: cluster.mode === 'audit',
         },
       }),
     timeouts,

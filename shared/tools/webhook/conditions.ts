@@ -1,4 +1,3 @@
-import type { Node } from '../../cel/ast.ts'
 import { findChains } from '../../cel/chains.ts'
 import { compile } from '../../cel/compile/compile.ts'
 import { ADMISSION_VARIABLES } from '../../cel/compile/declare/admission.ts'
@@ -11,6 +10,7 @@ import { isQualifiedName } from '../../policy/document/names.ts'
 import type { CompiledCondition, CompiledPolicy } from '../../policy/types.ts'
 import { autogenForms, mutatingForms } from './condition-forms.ts'
 import { neverFails } from './never-fails.ts'
+import { findPlainOrValue } from './or-value.ts'
 import { checksImages, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition } from './types.ts'
 import { mayConvert } from './versions.ts'
@@ -177,7 +177,7 @@ function whyNotOffloaded(
   if (reach.converts && readsResource(expression)) {
     return 'it reads request.resource, which is the requested version in the API server, but the converted version in the function'
   }
-  if (isLenient && hasPlainOrValue(expression)) {
+  if (isLenient && findPlainOrValue(expression.ast)) {
     return 'it calls orValue on a value that may not be optional, which fails in the API server from Kubernetes 1.37 on'
   }
   if (reach.admitting !== undefined && !neverFails(expression.ast)) {
@@ -226,21 +226,6 @@ function readsResource({ ast }: CheckedExpression): boolean {
   return findChains(ast, 'request').some(
     ({ steps: [first] }) => (first?.key ?? 'resource') === 'resource',
   )
-}
-
-function hasPlainOrValue({ ast }: CheckedExpression): boolean {
-  let found = false
-  walk(ast, (node) => {
-    if (node.k === 'call' && node.fn === 'orValue' && !isOptional(node.target)) found = true
-  })
-  return found
-}
-
-/** True for a path with `.?` or `[?…]` in it. */
-function isOptional(node: Node | undefined): boolean {
-  if (node?.k === 'select') return isOptional(node.operand)
-  if (node?.k !== 'call') return false
-  return ['_?._', '_[?_]'].includes(node.fn) || (node.fn === '_[_]' && isOptional(node.args[0]))
 }
 
 function mentions({ ast }: CheckedExpression, name: string): boolean {

@@ -1,13 +1,15 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import type { Environment } from '../../cel/compile/environment.ts'
 import { isOnTrial } from '../../policy/trial.ts'
-import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
+import { type CompiledPolicy, compareTexts, isValidatingKind } from '../../policy/types.ts'
+import { NOT_PASSING } from '../apiserver/verified-list.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { selectConditions } from './conditions.ts'
 import type { EntryIdentity } from './names.ts'
 import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { NOT_LISTED, notTheListCondition } from './replacements/conditions.ts'
+import { matchesOwnedWorkloads } from './replacements/passing/requests.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
@@ -33,6 +35,8 @@ export interface Prepared {
   source: PolicySource
   failure: 'fail' | 'ignore'
   isFineGrained: boolean
+  /** It may share its webhook with the policies that have the same match conditions. */
+  sharesConditions: boolean
   conditions: WebhookCondition[]
   selectors: Selectors
   /** SHA-256 hex of the selectors. */
@@ -76,22 +80,27 @@ export async function preparePolicies(
         ownedCondition([source], 'mutate'),
         notTheListCondition(rules, options),
       ].flatMap((each) => each?.name ?? [])
-      if (options.replacements && checksImages(source)) reserved.push(NOT_LISTED)
+      if (options.replacements && !mutates(source))
+        reserved.push(checksImages(source) ? NOT_LISTED : NOT_PASSING)
       const offloaded = selectConditions(source, environment, reserved)
       const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
       for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
       const isOpen =
         options.forceIgnore || base.failurePolicy === 'Ignore' || isOnTrial(base, options)
+      const isAlone =
+        isExact(base) ||
+        base.isReinvoked === true ||
+        base.timeoutSeconds !== undefined ||
+        // In a shared webhook, the wildcards of other policies would get IPAddresses too.
+        namesIpAddresses(rules)
+      // Each webhook that may skip what passes has to ask the authorizer for itself.
+      const maySkip = options.replacements !== undefined && !isOpen && isValidatingKind(base.kind)
       return {
         source,
         failure: isOpen ? 'ignore' : 'fail',
-        isFineGrained:
-          offloaded.isFineGrained ||
-          isExact(base) ||
-          base.isReinvoked === true ||
-          base.timeoutSeconds !== undefined ||
-          // In a shared webhook, the wildcards of other policies would get IPAddresses too.
-          namesIpAddresses(rules),
+        isFineGrained: offloaded.isFineGrained || isAlone,
+        sharesConditions:
+          maySkip && offloaded.isFineGrained && !isAlone && matchesOwnedWorkloads(rules),
         conditions: offloaded.conditions,
         selectors,
         hash: await selectorHash(selectors),
@@ -119,7 +128,12 @@ export async function groupIntoEntries(policies: readonly Prepared[]): Promise<E
       const basic = ofRoute.filter(({ isFineGrained }) => !isFineGrained)
       const shadowed = basic.filter((policy) => isShadowedInGroup(policy, basic))
       const shared = basic.filter((policy) => !shadowed.includes(policy))
-      return [...fine.map(fineEntry), ...basicEntries(shared), ...(await shadowedEntries(shadowed))]
+      return [
+        ...fine.filter(({ sharesConditions }) => !sharesConditions).map(fineEntry),
+        ...(await conditionEntries(fine.filter(({ sharesConditions }) => sharesConditions))),
+        ...basicEntries(shared),
+        ...(await shadowedEntries(shadowed)),
+      ]
     })
   return (await Promise.all(entries)).flat()
 }
@@ -162,15 +176,42 @@ function basicEntries(policies: readonly Prepared[]): Entry[] {
 
 /** Groups shadowed policies by selectors and rules. */
 async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> {
-  const byHash = new Map<string, Prepared[]>()
-  for (const policy of policies) {
-    const text = JSON.stringify([policy.hash, toWebhookRules(getForms(policy.source))])
-    const hash = toHex(await sha256(utf8(text)))
-    byHash.set(hash, [...(byHash.get(hash) ?? []), policy])
-  }
-  return [...byHash].flatMap(([hash, group]) =>
+  const groups = await groupByHash(policies, ({ hash, source }) => [
+    hash,
+    toWebhookRules(getForms(source)),
+  ])
+  return [...groups].flatMap(([hash, group]) =>
     sharedEntries(group, { selectors: hash, isOnly: false }),
   )
+}
+
+/**
+ * Groups policies by selectors and match conditions, as the rules that `migrate` makes have them in
+ * common. The API server then sends the same requests as to a webhook for each.
+ */
+async function conditionEntries(policies: readonly Prepared[]): Promise<Entry[]> {
+  const groups = await groupByHash(policies, ({ hash, conditions, source }) => {
+    const forms = getForms(source)
+    return [hash, conditions, mayConvert(forms) ? toWebhookRules(forms) : []]
+  })
+  return [...groups].flatMap(([hash, group]) => {
+    if (group.length === 1) return group.map(fineEntry)
+    const conditions = group[0]?.conditions ?? []
+    const entries = sharedEntries(group, { selectors: hash, isOnly: false })
+    return entries.map((entry) => ({ ...entry, conditions }))
+  })
+}
+
+async function groupByHash(
+  policies: readonly Prepared[],
+  getKey: (policy: Prepared) => unknown,
+): Promise<Map<string, Prepared[]>> {
+  const byHash = new Map<string, Prepared[]>()
+  for (const policy of policies) {
+    const hash = toHex(await sha256(utf8(JSON.stringify(getKey(policy)))))
+    byHash.set(hash, [...(byHash.get(hash) ?? []), policy])
+  }
+  return byHash
 }
 
 /** One entry per failure policy in use. */

@@ -10,6 +10,8 @@ import {
   matchesTheList,
   NOT_THE_LIST_CONDITION,
 } from './replacements/conditions.ts'
+import { findPassingHash } from './replacements/passing/condition.ts'
+import { matchesOwnedWorkloads } from './replacements/passing/requests.ts'
 import type { Webhook } from './types.ts'
 import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
@@ -118,6 +120,9 @@ function skipping(applied: WebhookReach, needed: Needed, rule: ResourceRule): st
     if (skipsOnlyOwnRequests(condition, own)) return []
     // A refresh removes the entries of a list whose policies are no longer deployed.
     if (own.some((each) => differOnlyInHash(each, condition))) return []
+    const asked = findPassingHash(condition)
+    const isOtherList = own.every((each) => findPassingHash(each) !== asked)
+    if (asked !== undefined && (isOtherList || !matchesOwnedWorkloads([rule]))) return []
     if (condition.expression === NOT_THE_LIST_CONDITION.expression && !matchesTheList([rule]))
       return []
     // Of a shared webhook, this condition also lists the workloads of other policies.

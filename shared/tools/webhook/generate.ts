@@ -13,6 +13,7 @@ import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
 import { planLists } from './replacements/lists.ts'
 import { noteObstacle } from './replacements/obstacles.ts'
+import { type PassingList, planPassing, splitByLists } from './replacements/passing/plan.ts'
 import { splitOffPinning } from './replacements/pinning.ts'
 import {
   checksImages,
@@ -43,7 +44,7 @@ export async function generateWebhooks(
   options: WebhookOptions,
 ): Promise<GeneratedWebhooks> {
   const { sources, prepared, plan, notes, errors } = await prepare(policies, options)
-  const run = { options, lists: plan.lists, hashes: await hashUrls(sources, options) }
+  const run = { ...plan, options, hashes: await hashUrls(sources, options) }
   const whole = await buildConfiguration('mutate', inMutate(prepared, options), run)
   const { mutating, pinning } = splitOffPinning(whole, options)
   const validating = await buildConfiguration('validate', inValidate(prepared), run)
@@ -76,8 +77,9 @@ async function prepare(policies: readonly CompiledPolicy[], options: WebhookOpti
   const notes: WebhookNote[] = []
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes, errors })
-  const plan = await planLists(prepared, inMutate(prepared, options), options)
-  return { sources, prepared, plan, notes, errors }
+  const { passing, causes } = await planPassing(prepared, options)
+  const lists = await planLists(prepared, inMutate(prepared, options), options, causes)
+  return { sources, prepared, plan: { ...lists, passing }, notes, errors }
 }
 
 /** What one policy needs an API server to send in one phase. */
@@ -93,7 +95,7 @@ export async function listNeededWebhooks(
   options: WebhookOptions,
 ): Promise<NeededWebhook[]> {
   const { prepared, plan } = await prepare(policies, options)
-  const run = { options, lists: plan.lists }
+  const run = { ...plan, options }
   const needed: NeededWebhook[] = []
   for (const phase of ['validate', 'mutate'] as const) {
     for (const policy of phase === 'mutate' ? inMutate(prepared, options) : inValidate(prepared)) {
@@ -108,7 +110,7 @@ export async function listNeededWebhooks(
 export async function planReplacements(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
-): ReturnType<typeof planLists> {
+): Promise<Awaited<ReturnType<typeof planLists>> & { passing: PassingList[] }> {
   return (await prepare(policies, options)).plan
 }
 
@@ -147,7 +149,8 @@ async function buildConfiguration(
 ): Promise<WebhookConfiguration> {
   const { options, hashes } = run
   const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
-  const grouped = await groupIntoEntries(inValidate(policies))
+  const shared = await groupIntoEntries(inValidate(policies))
+  const grouped = (await Promise.all(shared.map((each) => splitByLists(each, run.passing)))).flat()
   // Mutate has nothing to pin or seal in an object without labels.
   const entries =
     phase === 'mutate'

@@ -93,7 +93,7 @@ export interface WebhookOptions extends TrialSetting {
    * supported version are offloaded.
    */
   minor?: number
-  /** If present, image webhooks skip listed Pods. */
+  /** If present, webhooks skip listed Pods, and owned objects that pass their ValidatingPolicies. */
   replacements?: {
     /** A hash of the settings that a verdict depends on. */
     settings: string
@@ -101,7 +101,9 @@ export interface WebhookOptions extends TrialSetting {
     formerSettings: string
     /** The names of the cluster's exceptions. Absent means all. */
     exceptions?: ReadonlySet<string> | undefined
-    /** Leaves out the condition, and changes nothing else. */
+    /** The functions deny nothing, so no condition may end in an error where a policy does. */
+    isAuditMode?: boolean
+    /** Leaves out the condition of the image webhooks, and changes nothing else. */
     skipsNoPod?: true
   }
   /** What this platform would refuse to store is an error. */

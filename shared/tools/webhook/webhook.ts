@@ -6,6 +6,8 @@ import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { notListedCondition, notTheListCondition } from './replacements/conditions.ts'
 import { findList, type PlannedList } from './replacements/lists.ts'
+import { findPassingList, type PassingList } from './replacements/passing/plan.ts'
+import { matchesOwnedWorkloads } from './replacements/passing/requests.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import type { PolicySource } from './sources.ts'
 import type {
@@ -22,6 +24,7 @@ import { matchesWorkload, PODS } from './workloads.ts'
 export interface Run {
   options: WebhookOptions
   lists: readonly PlannedList[]
+  passing: readonly PassingList[]
   hashes?: ReadonlyMap<PolicySource, string>
 }
 
@@ -90,7 +93,7 @@ function getClientConfig(
 function getConditions(
   { conditions, identity, sources, rules, selectors }: Entry,
   phase: WebhookPhase,
-  { options, lists }: Run,
+  { options, lists, passing }: Run,
 ): WebhookCondition[] {
   const bootstrap = identity.failure === 'fail' ? bootstrapCondition(options) : undefined
   const ownRequests = ownRequestsCondition(rules, selectors.namespaceSelector)
@@ -103,5 +106,6 @@ function getConditions(
     ownedCondition(sources, phase),
     notTheListCondition(rules, options),
     list && notListedCondition(list, phase),
+    matchesOwnedWorkloads(rules) ? findPassingList(passing, sources)?.condition : undefined,
   ].filter((each) => each !== undefined)
 }

@@ -9,7 +9,7 @@ import { matchRequest } from '../match.ts'
 import { convertRequest } from '../review.ts'
 import { forbidden, StatusError } from '../status.ts'
 import type { ExpressionTrace } from '../trace.ts'
-import { describeListed, NOT_LISTED } from '../verified-list.ts'
+import { describeSkip } from '../verified-list.ts'
 import type { Hook } from './hook.ts'
 
 /** A webhook that matches, with the request in the version that it asked for. */
@@ -44,10 +44,7 @@ export function selectHook(
     return { hook, matched, request: converted, step }
   }
   if (result.outcome === 'no-match') {
-    const why =
-      result.message === NOT_LISTED
-        ? describeListed(request.operation)
-        : { reason: `match condition ${result.message} is false` }
+    const why = describeSkip(result.message, request.operation)
     context.report({ ...step, outcome: 'skipped', ...why })
     return undefined
   }

@@ -7,8 +7,9 @@ import type { HashPort } from '../../../ports.ts'
 import { selectPolicies, toWebhookOptions } from '../cluster-options.ts'
 import { planReplacements } from '../generate.ts'
 import { parseMinor } from '../version.ts'
-import type { ImageList, VerifiedList } from './lists.ts'
+import type { ImageList } from './lists.ts'
 import { IS_REVIEWED, type Obstacle } from './obstacles.ts'
+import type { PassingList } from './passing/plan.ts'
 
 const EVERYWHERE = { namespaceSelector: undefined, objectSelector: undefined }
 
@@ -16,7 +17,7 @@ const EVERYWHERE = { namespaceSelector: undefined, objectSelector: undefined }
 export interface ReplacementLists {
   lists: readonly ImageList[]
   /** The lists of ValidatingPolicies. Each has the one entry `CURRENT_NAME`. */
-  passing: readonly VerifiedList[]
+  passing: readonly PassingList[]
   /** At most one for each policy. */
   obstacles: readonly Obstacle[]
 }
@@ -39,12 +40,12 @@ export async function findReplacementLists({
     ...(minor !== undefined && { minor }),
   })
   const policies = selectPolicies(deployment, cluster, hash)
-  const { lists, obstacles } = await planReplacements(policies, options)
+  const { lists, passing, obstacles } = await planReplacements(policies, options)
   const reviewed = policies
     .filter((policy) => isReviewed(policy, cluster))
     .map((policy) => ({ ...IS_REVIEWED, policy, selectors: EVERYWHERE }))
   const others = obstacles.filter(({ policy }) => !isReviewed(policy, cluster))
-  return { lists, passing: [], obstacles: [...reviewed, ...others] }
+  return { lists, passing, obstacles: [...reviewed, ...others] }
 }
 
 function isReviewed(policy: CompiledPolicy, cluster: ClusterConfig): boolean {

@@ -49,7 +49,7 @@ const FINALIZERS = 'object.metadata.?finalizers.orValue([])'
 const OLD_FINALIZERS = 'oldObject.metadata.?finalizers.orValue([])'
 
 /** Any other change, even of a label, can bring a Pod under a policy. This request cannot change the status. */
-const ONLY_REMOVES_FINALIZERS = all([
+export const ONLY_REMOVES_FINALIZERS = all([
   `size(${FINALIZERS}) < size(${OLD_FINALIZERS})`,
   'object.spec == oldObject.spec',
   `oldObject.metadata.all(k, ${MAY_DIFFER} || k in object.metadata)`,

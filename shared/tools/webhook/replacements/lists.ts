@@ -20,8 +20,8 @@ import { hashFormerList, hashList } from './list-hash.ts'
 import {
   type Cause,
   describeCondition,
+  describeMutating,
   describeNeed,
-  describeOtherKind,
   MATCHES_BINDING,
   type Obstacle,
 } from './obstacles.ts'
@@ -53,11 +53,13 @@ export interface PlannedList extends ImageList, ListTerms {
  * Finds the image webhooks that may skip listed Pods, and the policies that stop such Pods anyway.
  *
  * @param pinning those of `policies` that get a mutating webhook
+ * @param uncopied why the API server cannot evaluate a ValidatingPolicy by itself
  */
 export async function planLists(
   policies: readonly Prepared[],
   pinning: readonly Prepared[],
   { replacements, policySet = '' }: WebhookOptions,
+  uncopied: ReadonlyMap<PolicySource, Cause>,
 ): Promise<{ lists: PlannedList[]; obstacles: Obstacle[] }> {
   if (replacements === undefined) return { lists: [], obstacles: [] }
   const { settings, formerSettings, exceptions } = replacements
@@ -105,7 +107,8 @@ export async function planLists(
     // Even behind a webhook that fails open, such a policy denies while a registry is down.
     const denies = checksImages(source) && source.base.validationActions.includes('Deny')
     const blocks = failure === 'fail' || denies
-    const [found] = judged.find((each) => each.source === source)?.causes ?? []
+    const onPods = judged.find((each) => each.source === source)
+    const found = onPods && (onPods.causes[0] ?? uncopied.get(source))
     const cause =
       (blocks && found) || (failure === 'fail' && matchesBinding(source) && MATCHES_BINDING)
     return cause ? [{ ...cause, policy: source.base, selectors }] : []
@@ -130,7 +133,8 @@ interface Judged {
 
 async function judgePolicy({ source, conditions }: Prepared): Promise<Judged> {
   const { base } = source
-  if (!checksImages(source)) return { source, causes: [describeOtherKind(base)], fallible: [] }
+  if (mutates(source)) return { source, causes: [describeMutating(base)], fallible: [] }
+  if (!checksImages(source)) return { source, causes: [], fallible: [] }
   const mayFail = deniesErrors(base) ? await listFallibleConditions(base) : []
   const causes = listNeeds(base).map(describeNeed)
   const fallible: WebhookCondition[] = []

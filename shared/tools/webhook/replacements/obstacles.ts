@@ -1,5 +1,5 @@
 import type { ListNeed } from '../../../policy/analysis/list-needs.ts'
-import { type CompiledPolicy, isMutatingKind, policyKey } from '../../../policy/types.ts'
+import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 import type { Selectors } from '../selectors.ts'
 import type { WebhookNote } from '../types.ts'
 
@@ -36,6 +36,9 @@ export function noteObstacle({ policy, message, fix }: Obstacle): WebhookNote {
 
 const MAKE_NATIVE = 'move that check to a ValidatingAdmissionPolicy'
 
+export const MAKE_AUDITED =
+  'move that check to a policy with evaluation.admission.enabled: false, which only an audit evaluates'
+
 export function describeNeed({ kind, path, what }: ListNeed): Cause {
   if (kind === 'extractor') {
     return {
@@ -57,8 +60,18 @@ export function describeNeed({ kind, path, what }: ListNeed): Cause {
     fix:
       kind === 'field'
         ? `${MAKE_NATIVE}, or select the Pods in matchConditions`
-        : `write the value into the policy, or ${MAKE_NATIVE}`,
+        : adviseOnLookup(what),
   }
+}
+
+/** What to do about a lookup, given as an entry of an expression's `needs`. */
+export function adviseOnLookup(need: string): string {
+  if (need === 'namespaceObject')
+    return `select the namespaces with namespaceSelector or request.namespace, or ${MAKE_NATIVE}`
+  // No policy of the API server can look anything up, and the time cannot be written down.
+  return need === 'resource' || need === 'http'
+    ? `write the value into the policy, or ${MAKE_AUDITED}`
+    : MAKE_AUDITED
 }
 
 export function describeCondition(name: string): Cause {
@@ -69,14 +82,11 @@ export function describeCondition(name: string): Cause {
   }
 }
 
-export function describeOtherKind({ kind }: CompiledPolicy): Cause {
-  const isMutating = isMutatingKind(kind)
+export function describeMutating({ kind }: CompiledPolicy): Cause {
   return {
-    reason: isMutating ? 'mutating-policy' : 'validating-policy',
+    reason: 'mutating-policy',
     message: `is a ${kind} that fails closed on Pods`,
-    fix: isMutating
-      ? 'replace it with a MutatingAdmissionPolicy, or set failurePolicy: Ignore'
-      : 'replace it with a policy of countersign library or a ValidatingAdmissionPolicy, or set failurePolicy: Ignore',
+    fix: 'let it change the templates of Deployments, StatefulSets, DaemonSets and CronJobs instead of Pods, or from Kubernetes 1.36 on replace it with a MutatingAdmissionPolicy',
   }
 }
 

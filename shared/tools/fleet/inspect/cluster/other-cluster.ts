@@ -2,7 +2,7 @@ import { isForbidden, type KubeClient } from '../../../../cluster/kube-client.ts
 import { AdmissionError } from '../../../../errors.ts'
 import { objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { NOT_LISTED } from '../../../apiserver/verified-list.ts'
+import { NOT_LISTED, NOT_PASSING } from '../../../apiserver/verified-list.ts'
 import type { Term } from '../../../webhook/platforms.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
 import type { Subject } from '../wanted.ts'
@@ -70,7 +70,7 @@ async function listWebhooks(client: KubeClient, subject: Subject) {
       cluster: parseWebhookUrl(each)?.cluster,
       added: terms[index] ?? [],
       listConditions: objectsAt(each, 'matchConditions')
-        .filter(({ name }) => name === NOT_LISTED)
+        .filter(({ name }) => name === NOT_LISTED || name === NOT_PASSING)
         .map((condition) => stringAt(condition, 'expression')),
     }))
   }

@@ -115,10 +115,12 @@ test.each<[string, Cluster, object, string[]]>([
 })
 
 test('status names the policies that stand in the way, once for each reason', async () => {
+  const timed = { validations: [{ expression: 'time.now().getHours() < 18' }] }
   const rules = [
-    validatingDocument({}, 'labels'),
-    validatingDocument({}, 'limits'),
-    validatingDocument({ failurePolicy: 'Ignore' }, 'open'),
+    validatingDocument(timed, 'labels'),
+    validatingDocument(timed, 'limits'),
+    validatingDocument({ ...timed, failurePolicy: 'Ignore' }, 'open'),
+    validatingDocument({}, 'plain'),
   ]
   const { obstacles, problems } = await listObstacles(await subjectOf(policyDocument(), ...rules))
   expect(obstacles).toEqual(
@@ -132,7 +134,9 @@ test('status names the policies that stand in the way, once for each reason', as
     {
       level: 'note',
       message: expect.stringContaining('each of the policies labels, limits stops'),
-      fix: expect.stringMatching(/countersign library.*ValidatingAdmissionPolicy/),
+      fix: expect.stringMatching(
+        /^move that check to a policy with evaluation.admission.enabled: false/,
+      ),
     },
   ])
 })

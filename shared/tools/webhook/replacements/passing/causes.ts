@@ -1,0 +1,107 @@
+import { adviseOnLookup, type Cause, MAKE_AUDITED } from '../obstacles.ts'
+
+// These are the reasons why the API server cannot evaluate a ValidatingPolicy by itself.
+
+/** Ends the copy of a policy into a match condition. */
+export class NotCopied extends Error {
+  readonly why: Cause
+
+  constructor(message: string, fix: string) {
+    super(message)
+    this.why = { reason: 'validating-policy', message, fix }
+  }
+}
+
+const LOOKUPS: Readonly<Record<string, string>> = {
+  time: 'the time',
+  random: 'a random value',
+  resource: 'the cluster',
+  http: 'an HTTP service',
+  namespaceObject: 'namespaceObject',
+}
+
+/** `need` is an entry of an expression's `needs`. */
+export function readsOutside(need: string, path: string): NotCopied {
+  const what = LOOKUPS[need]
+  return new NotCopied(
+    `${what ? `reads ${what}` : `calls ${need}`} in ${path}, which the API server cannot do in a webhook's condition`,
+    adviseOnLookup(need),
+  )
+}
+
+export function readsExceptions(path: string): NotCopied {
+  return new NotCopied(
+    `reads exceptions in ${path}, which only the functions know`,
+    'write the allowed values into the policy, or use an exception that skips the whole policy',
+  )
+}
+
+export function hidesName(name: string, path: string): NotCopied {
+  return new NotCopied(
+    `has a loop variable named ${name} in ${path}, which hides a name that the API server needs`,
+    'rename the loop variable',
+  )
+}
+
+export function readsVariablesWhole(path: string): NotCopied {
+  return new NotCopied(
+    `reads variables in ${path} in another form than variables.NAME`,
+    'write variables.NAME there',
+  )
+}
+
+export function hasPlainOrValue(path: string): NotCopied {
+  return new NotCopied(
+    `calls orValue in ${path} on a value that may not be optional, which the API server refuses`,
+    'select the field with .? before orValue, or remove orValue',
+  )
+}
+
+export function needsVersion(minor: number): NotCopied {
+  return new NotCopied(
+    `uses CEL that the API server accepts only from Kubernetes 1.${minor} on`,
+    `set the cluster's kubernetes to its version once that is 1.${minor} or later, or write the expression without the newer function`,
+  )
+}
+
+export function doesNotCompile(issue: string): NotCopied {
+  return new NotCopied(
+    `uses CEL that the API server does not accept (${issue})`,
+    `write the expression with the functions of Kubernetes alone, or ${MAKE_AUDITED}`,
+  )
+}
+
+export function isTooLarge(): NotCopied {
+  return new NotCopied(
+    'is too long or too costly for a match condition of the API server',
+    'divide its validations among several policies, or merge its exceptions',
+  )
+}
+
+export function hasComplexException(name: string): NotCopied {
+  return new NotCopied(
+    `has the exception ${name}, whose conditions the API server cannot repeat`,
+    'write them with comparisons, in, has, size, startsWith, endsWith, contains, matches, all and exists, on fields of object and request',
+  )
+}
+
+export function selectsNamespaceLabels(): NotCopied {
+  return new NotCopied(
+    'is namespaced and has a namespaceSelector, which only the functions evaluate',
+    'remove the namespaceSelector, since the policy applies to its own namespace only',
+  )
+}
+
+export function onlyAudits(): NotCopied {
+  return new NotCopied(
+    'denies nothing, and yet its webhook fails closed',
+    'set trialUntilDeny: true for the cluster, or add Deny to its validationActions',
+  )
+}
+
+export function isInAuditMode(): NotCopied {
+  return new NotCopied(
+    'fails closed, although the cluster is in audit mode',
+    'remove mode: audit, or set webhooks.forceIgnore: true for as long as the cluster has that mode',
+  )
+}

@@ -1,0 +1,116 @@
+import { CEL_MAX_EXPRESSION_CHARS } from '../../../../limits/cel.ts'
+import { NOT_PASSING } from '../../../apiserver/verified-list.ts'
+import type { WebhookCondition } from '../../types.ts'
+import { askList, ONLY_REMOVES_FINALIZERS, VERBS } from '../conditions.ts'
+import { CURRENT_NAME, MAX_LISTED_ITEMS } from '../names.ts'
+import { estimateCost } from './cost.ts'
+import type { CopiedPolicy } from './policy.ts'
+import { ACTION, OWNED_WORKLOADS } from './requests.ts'
+import { COUNTING_COST, limitItems, listFieldNames } from './size.ts'
+import { and, bind, isOneOf, or, quote, TRUE } from './text.ts'
+
+export { NOT_PASSING }
+
+/** The object of the request, which a deletion has as its old object. */
+const WHOLE = "request.operation == 'DELETE' ? oldObject : object"
+
+const OWNERS = 'whole.metadata.?ownerReferences.orValue([])'
+
+/** A node controls its mirror Pods, which the functions admit without a verdict. */
+export const IS_OWNED = and(
+  isOneOf(
+    "request.resource.group + '/' + request.resource.resource",
+    OWNED_WORKLOADS.map(({ group, resource }) => `${group}/${resource}`),
+  ),
+  "(request.?subResource.orValue('') == '')",
+  bind(
+    'whole',
+    WHOLE,
+    [
+      `size(${OWNERS}) <= ${MAX_LISTED_ITEMS}`,
+      `${OWNERS}.exists(owner, owner.?controller.orValue(false))`,
+      "!whole.metadata.?annotations[?'kubernetes.io/config.mirror'].hasValue()",
+    ].join(' && '),
+  ),
+)
+
+/** The functions admit these updates under every ValidatingPolicy. */
+const IS_EXCUSED = `(request.operation == 'UPDATE' && (object == oldObject || ${ONLY_REMOVES_FINALIZERS}))`
+
+/**
+ * What the policies may cost. An expression has 1,000,000, of which the question to the authorizer
+ * takes 350,000. The rest is for the tests above.
+ */
+const POLICIES_COST = 600_000
+
+/** No object is evaluated with more items than this, so that one request takes milliseconds. */
+const MAX_ITEMS = 2000
+
+/** The most items that an object may have for these policies to stay within the cost limit. */
+export function findMaxItems(policies: readonly CopiedPolicy[]): number {
+  let [fitting, exceeding] = [0, MAX_ITEMS + 1]
+  while (exceeding - fitting > 1) {
+    const items = Math.floor((fitting + exceeding) / 2)
+    if (fitsCost(policies, items)) fitting = items
+    else exceeding = items
+  }
+  return fitting
+}
+
+export function fitsCost(policies: readonly CopiedPolicy[], items: number): boolean {
+  const costs = policies.map(({ verdicts }) =>
+    Math.max(0, ...verdicts.map(({ ast }) => estimateCost(ast, items))),
+  )
+  return costs.reduce((sum, cost) => sum + cost, items * COUNTING_COST) <= POLICIES_COST
+}
+
+/** What the policies may take of an expression's characters. The rest is for the tests above. */
+export const POLICIES_CHARS = CEL_MAX_EXPRESSION_CHARS - 10_000
+
+export function countChars(policies: readonly CopiedPolicy[]): number {
+  return formatPasses(policies).length
+}
+
+/** CEL that is true if an owned object is small enough for these policies to be evaluated. */
+export function formatFits(policies: readonly CopiedPolicy[]): string {
+  const names = policies.flatMap(({ verdicts }) =>
+    verdicts.flatMap(({ ast }) => listFieldNames(ast)),
+  )
+  return bind('whole', WHOLE, limitItems(new Set(names), findMaxItems(policies)))
+}
+
+/** CEL that is true if the functions would admit an owned object under these policies. */
+export function formatPasses(policies: readonly CopiedPolicy[], fits = TRUE): string {
+  const fixed = policies.flatMap((policy) => policy.fixed)
+  const verdicts = policies.flatMap((policy) => policy.verdicts.map(({ text }) => text))
+  return or(IS_EXCUSED, bind('action', ACTION, and(...fixed, fits, ...verdicts)))
+}
+
+/** However the condition goes on, it skips only owned objects, and only while the list has its entry. */
+function formatStart(hash: string): string {
+  const verb = `request.operation == 'CREATE' ? ${VERBS.hour} : ${VERBS.pinned}`
+  return `!(${IS_OWNED} && ${askList(hash, quote(CURRENT_NAME), verb)}) ? true : `
+}
+
+/** The match condition that skips an owned object if the functions would admit it. */
+export function notPassingCondition(
+  hash: string,
+  policies: readonly CopiedPolicy[],
+): WebhookCondition {
+  const passes = formatPasses(policies, formatFits(policies))
+  return { name: NOT_PASSING, expression: `${formatStart(hash)}!${passes}` }
+}
+
+export function findNotPassing({
+  matchConditions = [],
+}: {
+  matchConditions?: readonly WebhookCondition[]
+}): WebhookCondition | undefined {
+  return matchConditions.find(({ name }) => name === NOT_PASSING)
+}
+
+/** The hash of the list that a generated condition asks for. Undefined for any other condition. */
+export function findPassingHash({ expression }: WebhookCondition): string | undefined {
+  const hash = /\.resource\('([0-9a-f]+)'\)/.exec(expression)?.[1]
+  return hash !== undefined && expression.startsWith(formatStart(hash)) ? hash : undefined
+}

@@ -1,0 +1,81 @@
+import type { UserInfo } from '../../../../admission/types.ts'
+import { compile } from '../../../../cel/compile/compile.ts'
+import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
+import type { Program } from '../../../../cel/run/program.ts'
+import { stringAt, withMetadata } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import type { CompiledPolicy } from '../../../../policy/types.ts'
+import { getAdmissionEnvironment, getPlanner } from '../../../apiserver/expressions/compile.ts'
+import type { Cause } from '../obstacles.ts'
+import { findMaxItems, formatFits, formatPasses, IS_OWNED } from './condition.ts'
+import type { PassingList } from './plan.ts'
+import { OWNED_WORKLOADS } from './requests.ts'
+
+/** Why the API server does not admit a creation by itself, although the list has its entry. */
+export type NotPassing =
+  | { kind: 'not-owned' }
+  /** It has more containers, volumes and other items than the condition evaluates. */
+  | { kind: 'too-large'; maxItems: number }
+  /** Only the functions can evaluate the policy. */
+  | { kind: 'obstacle'; policy: CompiledPolicy; cause: Cause }
+  /** The policy fails or ends in an error, and no exception certainly skips it. */
+  | { kind: 'not-passed'; policy: CompiledPolicy }
+
+/** Empty if the condition skips the creation of this Pod, ReplicaSet or Job at that time. */
+export type PassingTest = (object: JsonObject, user: UserInfo, time: number) => NotPassing[]
+
+/** Evaluates the parts of a list's condition as the API server does. Selectors are not applied. */
+export function createPassingTest({ members }: PassingList): PassingTest {
+  const copies = members.map(({ copy }) => copy)
+  const [isOwned, fits] = [toProgram(IS_OWNED), toProgram(formatFits(copies))]
+  const maxItems = findMaxItems(copies)
+  const tests = members.map((each) => ({ ...each, passes: toProgram(formatPasses([each.copy])) }))
+  return (object, user, time) => {
+    const activation = toActivation(object, user, time)
+    const holds = (program: Program) => {
+      const result = program.evaluate(activation)
+      return result.kind === 'value' && result.value === true
+    }
+    if (!holds(isOwned)) return [{ kind: 'not-owned' }]
+    if (!holds(fits)) return [{ kind: 'too-large', maxItems }]
+    return tests
+      .filter(({ passes }) => !holds(passes))
+      .map(({ source: { base: policy }, cause }) =>
+        cause ? { kind: 'obstacle', policy, cause } : { kind: 'not-passed', policy },
+      )
+  }
+}
+
+function toProgram(source: string): Program {
+  const compiled = compile(source, getAdmissionEnvironment(NEWEST_MINOR, 'check', false))
+  const planned = compiled.ok ? getPlanner(NEWEST_MINOR)(compiled.checked) : undefined
+  if (!planned?.ok) throw new TypeError('a part of a generated condition does not compile')
+  return planned.program
+}
+
+/** The API server has named and dated the object before it calls a validating webhook. */
+function toActivation(written: JsonObject, userInfo: UserInfo, time: number) {
+  const metadata = (key: string) => stringAt(written, 'metadata', key)
+  const name = metadata('name') || `${metadata('generateName')}x7k2p`
+  const creationTimestamp = new Date(time).toISOString().replace(/\.\d+/, '')
+  const kindName = stringAt(written, 'kind')
+  const plural = `${kindName.toLowerCase()}s`
+  const group = OWNED_WORKLOADS.find(({ resource }) => resource === plural)?.group ?? ''
+  const kind = { group, version: 'v1', kind: kindName }
+  const resource = { group, version: 'v1', resource: plural }
+  return {
+    object: withMetadata(written, { name, creationTimestamp }),
+    oldObject: null,
+    request: {
+      kind,
+      resource,
+      requestKind: kind,
+      requestResource: resource,
+      name,
+      namespace: metadata('namespace'),
+      operation: 'CREATE',
+      userInfo,
+      dryRun: false,
+    },
+  }
+}

@@ -1,0 +1,111 @@
+import { spellField } from '../../../../cel/compile/parse/lexer.ts'
+import { quote } from './text.ts'
+
+/** A part of an expression, with what must hold for it not to end in an error. */
+export interface Value {
+  text: string
+  /** Each may rely on those before it. */
+  guards: readonly string[]
+  type?: 'string' | 'bool' | 'int' | 'list' | 'map' | 'optional' | undefined
+  /** The variable and the fields that lead to it. */
+  path?: readonly string[]
+  /** The functions show an exception another value here, of which only single fields can be read. */
+  isOverlaid?: boolean
+}
+
+/** What an exception's condition is evaluated on. */
+export interface Place {
+  /**
+   * As in `matchException`, a workload is also shown with the spec of its Pod template, and then
+   * with that template's metadata too.
+   */
+  view: 'written' | 'spec' | 'pod'
+  /** The request may be a deletion, which has no `object`. */
+  mayDelete: boolean
+}
+
+const OBJECTS = ['object', 'oldObject']
+
+/** The fields that every request about a Pod, a ReplicaSet or a Job has. */
+const ALWAYS: ReadonlyMap<string, Value['type']> = new Map([
+  ...OBJECTS.flatMap((root): [string, Value['type']][] => [
+    [`${root} metadata`, 'map'],
+    [`${root} metadata name`, 'string'],
+    [`${root} metadata namespace`, 'string'],
+    [`${root} kind`, 'string'],
+    [`${root} spec`, 'map'],
+  ]),
+  ['request namespace', 'string'],
+  ['request operation', 'string'],
+  ['request kind', undefined],
+  ['request kind group', 'string'],
+  ['request kind kind', 'string'],
+  ['request userInfo', undefined],
+  ['request userInfo username', 'string'],
+])
+
+/** Undefined for a variable that a match condition lacks. */
+export function readRoot(name: string, { view }: Place): Value | undefined {
+  if (name !== 'request' && !OBJECTS.includes(name)) return undefined
+  return { text: name, guards: [], path: [name], isOverlaid: view !== 'written' }
+}
+
+/**
+ * Writes `operand.field`, `operand.?field` or `has(operand.field)`. Undefined if the result could
+ * differ from what the functions find.
+ */
+export function selectField(
+  written: Value,
+  field: string,
+  how: 'plain' | 'maybe' | 'test',
+  place: Place,
+): Value | undefined {
+  if (written.path?.join() === 'request' && OBJECTS.includes(field))
+    return how === 'plain' ? readRoot(field, place) : undefined
+  const operand = written.isOverlaid ? overlay(written, field, place) : written
+  if (operand === undefined) return undefined
+  const { text } = operand
+  const name = spellField(field) === field ? field : undefined
+  const member = (mark: string) =>
+    name ? `${text}.${mark}${name}` : `${text}[${mark}${quote(field)}]`
+  const isThere = name ? `has(${member('')})` : `${member('?')}.hasValue()`
+  if (how === 'test') return { text: isThere, guards: operand.guards, type: 'bool' }
+  const path = operand.path && [...operand.path, field]
+  const isOverlaid =
+    operand.isOverlaid === true && path?.length === 2 && ['spec', 'metadata'].includes(field)
+  const selected = { guards: operand.guards, ...(path && { path }), isOverlaid }
+  if (how === 'maybe' || operand.type === 'optional')
+    return { ...selected, text: member('?'), type: 'optional' }
+  const key = path?.join(' ') ?? ''
+  const mayBeNull = path?.length === 2 && isNullable(path, place)
+  const guards = ALWAYS.has(key) ? (mayBeNull ? [`(${text} != null)`] : []) : [isThere]
+  return {
+    ...selected,
+    text: member(''),
+    type: ALWAYS.get(key),
+    guards: [...operand.guards, ...guards],
+  }
+}
+
+function isNullable([root]: readonly string[], { mayDelete }: Place): boolean {
+  return root === 'oldObject' || (root === 'object' && mayDelete)
+}
+
+/** The map in which the functions look this field of a workload's `spec` or `metadata` up. */
+function overlay(operand: Value, field: string, place: Place): Value | undefined {
+  const [root, part] = operand.path ?? []
+  const template = `${root}.spec.template`
+  const inMap = (value: string) => `{${quote(field)}: dyn(${value})}`
+  let text: string | undefined
+  if (part === 'spec') text = `(${quote(field)} in ${root}.spec ? ${root}.spec : ${template}.spec)`
+  else if (part === 'metadata' && place.view === 'pod') {
+    if (field === 'generateName') text = inMap(`${root}.metadata.name + '-'`)
+    if (field === 'labels' || field === 'annotations')
+      text = inMap(`${template}.?metadata.?${field}.orValue({})`)
+  }
+  if (text === undefined) return operand
+  if (operand.type !== 'optional') return { text, guards: operand.guards, type: 'map' }
+  return isNullable(operand.path ?? [], place)
+    ? undefined
+    : { text: `optional.of(${text})`, guards: operand.guards, type: 'optional' }
+}

@@ -1,0 +1,220 @@
+import type { Node } from '../../../../cel/ast.ts'
+import { macroShape } from '../../../../cel/macro-shape.ts'
+import type { CheckedExpression } from '../../../../cel/types.ts'
+import { type Place, readRoot, selectField, type Value } from './fields.ts'
+import { and, FALSE, not, or, quote, TRUE } from './text.ts'
+
+// CEL cannot catch an error, and an error in a match condition refuses the request. So an
+// exception's condition is rewritten to test first that each field is there and has the right type.
+
+/** Two expressions that never end in an error. Where the original does, both are false. */
+export interface Outcomes {
+  isTrue: string
+  isFalse: string
+}
+
+/** Thrown for an expression that has no guarded form. */
+export class Unguarded extends Error {}
+
+interface Scope extends Place {
+  source: string
+  loops: readonly string[]
+}
+
+/** Throws `Unguarded`. */
+export function guardCondition({ ast, source }: CheckedExpression, place: Place): Outcomes {
+  return decide(ast, { ...place, source, loops: [] })
+}
+
+function decide(node: Node, scope: Scope): Outcomes {
+  if (node.k === 'fold') return decideLoop(node, scope)
+  if (node.k !== 'call' || !LOGIC.includes(node.fn)) {
+    const { text, guards } = withType(read(node, scope), 'bool')
+    return { isTrue: and(...guards, text), isFalse: and(...guards, not(text)) }
+  }
+  const operands = node.args.map((each) => decide(each, scope))
+  const [ifTrue, ifFalse] = [operands.map((o) => o.isTrue), operands.map((o) => o.isFalse)]
+  if (node.fn === '_&&_') return { isTrue: and(...ifTrue), isFalse: or(...ifFalse) }
+  if (node.fn === '_||_') return { isTrue: or(...ifTrue), isFalse: and(...ifFalse) }
+  return { isTrue: and(...ifFalse), isFalse: and(...ifTrue) }
+}
+
+const LOGIC = ['_&&_', '_||_', '!_']
+
+function decideLoop(node: Extract<Node, { k: 'fold' }>, scope: Scope): Outcomes {
+  const shape = macroShape(node)
+  const { iterVar: name } = node
+  if (shape?.kind !== 'all' && shape?.kind !== 'exists') throw new Unguarded()
+  if (node.iterVar2 !== undefined || readRoot(name, scope)) throw new Unguarded()
+  const { text, guards } = withType(read(node.range, scope), 'list', 'map')
+  const each = decide(shape.predicate, { ...scope, loops: [...scope.loops, name] })
+  const loop = (macro: string, body: string) => and(...guards, `${text}.${macro}(${name}, ${body})`)
+  return {
+    isTrue: loop(shape.kind, each.isTrue),
+    isFalse: loop(shape.kind === 'all' ? 'exists' : 'all', each.isFalse),
+  }
+}
+
+/** A value that is used as a whole. */
+function read(node: Node | undefined, scope: Scope): Value {
+  const value = follow(node, scope)
+  if (value.isOverlaid) throw new Unguarded()
+  return value
+}
+
+/** A value from which a field may still be selected. */
+function follow(node: Node | undefined, scope: Scope): Value {
+  switch (node?.k) {
+    case 'const':
+      return readConstant(node, scope)
+    case 'ident': {
+      const isLoop = scope.loops.includes(node.name)
+      return orThrow(isLoop ? { text: node.name, guards: [] } : readRoot(node.name, scope))
+    }
+    case 'select': {
+      const how = node.test ? 'test' : 'plain'
+      return orThrow(selectField(follow(node.operand, scope), node.field, how, scope))
+    }
+    case 'list': {
+      if (node.optional !== undefined) throw new Unguarded()
+      const items = node.elements.map((each) => read(each, scope))
+      return combine(`[${items.map(({ text }) => text).join(', ')}]`, 'list', items)
+    }
+    case 'map':
+      return orThrow(node.entries.length === 0 ? combine('{}', 'map', []) : undefined)
+    case 'fold':
+      return toValue(decide(node, scope))
+    case 'call':
+      return LOGIC.includes(node.fn) ? toValue(decide(node, scope)) : readCall(node, scope)
+    default:
+      throw new Unguarded()
+  }
+}
+
+function readConstant({ value, pos }: Extract<Node, { k: 'const' }>, { source }: Scope): Value {
+  if ('string' in value) return combine(quote(value.string), 'string', [])
+  if ('bool' in value) return combine(value.bool ? TRUE : FALSE, 'bool', [])
+  if ('int' in value) return combine(value.int, 'int', [])
+  return { text: source.slice(...pos), guards: [] }
+}
+
+/** The functions on strings that cannot fail, each with the type of its result. */
+const ON_STRINGS: Readonly<Record<string, Value['type']>> = {
+  startsWith: 'bool',
+  endsWith: 'bool',
+  contains: 'bool',
+  matches: 'bool',
+  lowerAscii: 'string',
+  upperAscii: 'string',
+  trim: 'string',
+}
+
+function readCall(node: Extract<Node, { k: 'call' }>, scope: Scope): Value {
+  const { fn } = node
+  const operands = node.target ? [node.target, ...node.args] : node.args
+  const [first, second, third] = operands
+  const infix = (type: Value['type'], left: Value, right: Value) =>
+    combine(`(${left.text} ${fn.replace(/[_@]/g, '')} ${right.text})`, type, [left, right])
+  const typed = (operand: Node | undefined, ...types: Type[]) =>
+    withType(read(operand, scope), ...types)
+  switch (fn) {
+    case '_?._':
+    case '_[?_]':
+    case '_[_]':
+      return readMember(fn, follow(first, scope), second, scope)
+    case '_==_':
+    case '_!=_': {
+      const isNull = second?.k === 'const' && 'null' in second.value
+      return infix('bool', (isNull ? follow : read)(first, scope), read(second, scope))
+    }
+    case '_<_':
+    case '_<=_':
+    case '_>_':
+    case '_>=_':
+      return infix('bool', typed(first, 'int'), typed(second, 'int'))
+    case '@in':
+      return infix('bool', read(first, scope), typed(second, 'list', 'map'))
+    case '_+_': {
+      const type = operands.some((each) => read(each, scope).type === 'string') ? 'string' : 'list'
+      return infix(type, typed(first, type), typed(second, type))
+    }
+    case 'size': {
+      const sized = typed(first, 'string', 'list', 'map')
+      return combine(`size(${sized.text})`, 'int', [sized])
+    }
+    case 'dyn':
+      return wrapInDyn(read(first, scope))
+    case 'hasValue':
+    case 'orValue':
+      return readOptional(fn, read(first, scope), second && read(second, scope))
+    case '_?_:_':
+      return choose(decide(orThrow(first), scope), read(second, scope), read(third, scope))
+    default:
+      // Only a constant pattern is known to be valid.
+      if (!Object.hasOwn(ON_STRINGS, fn) || (fn === 'matches' && second?.k !== 'const'))
+        throw new Unguarded()
+      return callOnStrings(
+        fn,
+        operands.map((each) => typed(each, 'string')),
+      )
+  }
+}
+
+function readMember(fn: string, operand: Value, key: Node | undefined, scope: Scope): Value {
+  const constant = orThrow(key?.k === 'const' ? key.value : undefined)
+  if ('string' in constant)
+    return orThrow(selectField(operand, constant.string, fn === '_[_]' ? 'plain' : 'maybe', scope))
+  if (!('int' in constant) || fn !== '_[_]' || constant.int.startsWith('-')) throw new Unguarded()
+  const { text, guards } = withType(operand, 'list')
+  return {
+    text: `${text}[${constant.int}]`,
+    guards: [...guards, `(size(${text}) > ${constant.int})`],
+  }
+}
+
+function callOnStrings(fn: string, operands: readonly Value[]): Value {
+  const [target, ...args] = operands.map(({ text }) => text)
+  return combine(`${target}.${fn}(${args.join(', ')})`, ON_STRINGS[fn], operands)
+}
+
+function wrapInDyn(value: Value): Value {
+  return { ...value, text: `dyn(${value.text})` }
+}
+
+function readOptional(fn: string, target: Value, fallback: Value | undefined): Value {
+  // The functions let `orValue` pass on a value that is not optional.
+  if (target.type !== 'optional') return orThrow(fallback && target)
+  if (fallback === undefined) return combine(`${target.text}.${fn}()`, 'bool', [target])
+  const isSafe = or(`${target.text}.hasValue()`, and(...fallback.guards))
+  return { text: `${target.text}.${fn}(${fallback.text})`, guards: [...target.guards, isSafe] }
+}
+
+function choose({ isTrue, isFalse }: Outcomes, then: Value, otherwise: Value): Value {
+  if (then.type === 'optional' || otherwise.type === 'optional') throw new Unguarded()
+  return {
+    text: `(${isTrue} ? ${then.text} : ${otherwise.text})`,
+    guards: [or(and(isTrue, ...then.guards), and(isFalse, ...otherwise.guards))],
+  }
+}
+
+function toValue({ isTrue, isFalse }: Outcomes): Value {
+  return { text: `(${isTrue})`, type: 'bool', guards: [or(isTrue, isFalse)] }
+}
+
+function combine(text: string, type: Value['type'], operands: readonly Value[]): Value {
+  return { text, type, guards: operands.flatMap(({ guards }) => guards) }
+}
+
+type Type = Exclude<Value['type'], 'optional' | undefined>
+
+/** Adds the guard that the value has one of these types, unless that is known. */
+function withType(value: Value, ...types: Type[]): Value {
+  if (types.some((type) => type === value.type)) return value
+  const hasType = or(...types.map((type) => `(type(dyn(${value.text})) == ${type})`))
+  return { ...value, guards: [...value.guards, hasType] }
+}
+
+function orThrow<T>(value: T | undefined): T {
+  if (value === undefined) throw new Unguarded()
+  return value
+}

@@ -1,0 +1,86 @@
+import type { Node } from '../../../../cel/ast.ts'
+import { compile } from '../../../../cel/compile/compile.ts'
+import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
+import { selectsAll } from '../../../../policy/selector.ts'
+import type { CompiledPolicy } from '../../../../policy/types.ts'
+import { getAdmissionEnvironment } from '../../../apiserver/expressions/compile.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { getForms, type PolicySource } from '../../sources.ts'
+import * as causes from './causes.ts'
+import { addExceptions } from './exceptions.ts'
+import { listActions, matchActions } from './requests.ts'
+import { and, FALSE, not, or } from './text.ts'
+import { testUpdate } from './updates.ts'
+import { copyValidations } from './validations.ts'
+
+/** A policy as parts of a match condition. It admits a request for which all of them are true. */
+export interface CopiedPolicy {
+  /** These parts cost the same for every object. */
+  fixed: readonly string[]
+  /** These evaluate the policy. At most one of them applies to a request. */
+  verdicts: readonly { text: string; ast: Node }[]
+}
+
+/** The forms of a policy that match a Pod, a ReplicaSet or a Job. */
+export function listOwnedForms(source: PolicySource): CompiledPolicy[] {
+  return getForms(source).filter((form) => listActions(form).length > 0)
+}
+
+/** Copies the forms of one policy for an API server of this version. Throws `NotCopied`. */
+export function copyPolicy(forms: readonly CompiledPolicy[], minor: number): CopiedPolicy {
+  const copies = forms.map(copyForm)
+  return {
+    fixed: copies.flatMap(({ fixed }) => fixed),
+    verdicts: copies.map(({ verdict }) => ({ text: verdict, ast: compileFor(minor, verdict) })),
+  }
+}
+
+function copyForm(form: CompiledPolicy): { fixed: string[]; verdict: string } {
+  const { namespace, matchConstraints, validationActions } = form
+  if (!validationActions.includes('Deny')) throw causes.onlyAudits()
+  if (namespace !== undefined && !selectsAll(matchConstraints.namespaceSelector))
+    throw causes.selectsNamespaceLabels()
+  const actions = listActions(form)
+  const updates = groupsOf(
+    actions
+      .filter(({ operation }) => operation === 'UPDATE')
+      .map((action) => ({ action, ...testUpdate(form, action) })),
+    ({ isExcused, isEvaluated }) => `${isExcused} ${isEvaluated}`,
+  ).map((same) => ({ ...same[0], actions: same.map(({ action }) => action) }))
+  const unevaluated = updates.flatMap((each) => (each.isEvaluated === FALSE ? each.actions : []))
+  const evaluated = actions.filter((action) => !unevaluated.includes(action))
+  const excused = updates
+    .filter(({ isEvaluated }) => isEvaluated !== FALSE)
+    .map((each) => and(matchActions(form, each.actions), each.isExcused))
+  const mayDelete = actions.some(({ operation }) => operation === 'DELETE')
+  const passes = addExceptions(copyValidations(form), form, mayDelete)
+  return {
+    fixed: updates.map((each) =>
+      or(not(matchActions(form, each.actions)), each.isExcused, each.isEvaluated),
+    ),
+    verdict: or(not(matchActions(form, evaluated)), ...excused, passes),
+  }
+}
+
+/** Stands for a policy that only the functions can evaluate, so that they get all its requests. */
+export function leaveToFunctions(forms: readonly CompiledPolicy[]): CopiedPolicy {
+  const fixed = forms.map((form) => not(matchActions(form, listActions(form))))
+  return { fixed, verdicts: [] }
+}
+
+/** The whole condition nests a part this much deeper, and the parser has a limit for that. */
+const NESTING = 12
+
+function compileFor(minor: number, text: string): Node {
+  const source = `[''].all(action, ${'('.repeat(NESTING)}${text} && true${')'.repeat(NESTING)})`
+  const attempt = (each: number) => compile(source, getAdmissionEnvironment(each, 'check', false))
+  const compiled = attempt(minor)
+  if (compiled.ok) return compiled.checked.ast
+  const newest = attempt(NEWEST_MINOR)
+  const [issue] = newest.ok ? [] : newest.issues
+  if (issue?.kind === 'limit') throw causes.isTooLarge()
+  if (issue) throw causes.doesNotCompile(issue.message.replace(" (in container '')", ''))
+  let first = minor + 1
+  while (!attempt(first).ok) first++
+  throw causes.needsVersion(first)
+}

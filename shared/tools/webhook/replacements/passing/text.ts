@@ -1,0 +1,51 @@
+import { tokenize } from '../../../../cel/compile/parse/lexer.ts'
+
+// These functions write CEL. Each takes and returns texts that need no parentheses as an operand.
+
+export const TRUE = 'true'
+export const FALSE = 'false'
+
+function join(terms: readonly string[], operator: string, neutral: string, decisive: string) {
+  const kept = [...new Set(terms)].filter((term) => term !== neutral)
+  if (kept.includes(decisive)) return decisive
+  return kept.length > 1 ? `(${kept.join(` ${operator} `)})` : (kept[0] ?? neutral)
+}
+
+/** A false term decides, even beside one that ends in an error. */
+export function and(...terms: readonly string[]): string {
+  return join(terms, '&&', TRUE, FALSE)
+}
+
+/** A true term decides, even beside one that ends in an error. */
+export function or(...terms: readonly string[]): string {
+  return join(terms, '||', FALSE, TRUE)
+}
+
+export function not(term: string): string {
+  if (term === TRUE || term === FALSE) return term === TRUE ? FALSE : TRUE
+  return term.startsWith('!') ? `!(${term})` : `!${term}`
+}
+
+/** Gives a value a name, since the API server has no `cel.bind`. The value is always evaluated. */
+export function bind(name: string, value: string, body: string): string {
+  return `[${value}].all(${name}, ${body})`
+}
+
+export function quote(text: string): string {
+  return /^[\w ./-]*$/.test(text) ? `'${text}'` : JSON.stringify(text)
+}
+
+export function isOneOf(value: string, texts: readonly string[]): string {
+  return texts.length === 0 ? FALSE : `(${value} in [${texts.map(quote).join(', ')}])`
+}
+
+/** Puts an expression on one line, without its comments. */
+export function compact(source: string): string {
+  return tokenize(source)
+    .map(({ start, end }, at, all) => {
+      const hasGap = at > 0 && start > (all[at - 1]?.end ?? 0)
+      return `${hasGap ? ' ' : ''}${source.slice(start, end)}`
+    })
+    .join('')
+    .trim()
+}

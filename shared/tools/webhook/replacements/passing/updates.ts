@@ -1,0 +1,65 @@
+import { isJsonEqual } from '../../../../json.ts'
+import { selectsAll } from '../../../../policy/selector.ts'
+import type { CompiledPolicy } from '../../../../policy/types.ts'
+import { findDecidingFields } from '../../../../policy/update/validating.ts'
+import { PODS } from '../../workloads.ts'
+import { type Action, matchNames } from './requests.ts'
+import { and, FALSE, quote } from './text.ts'
+
+// The functions do not evaluate a policy for some updates. The condition must not either, because
+// its error would refuse them.
+
+/** Two tests of an update, as CEL. If both are false, the update goes to the functions. */
+export interface UpdateTests {
+  /** The functions admit it, since it leaves alone all fields that decide the policy. */
+  isExcused: string
+  /** If it is not excused so, the functions certainly evaluate the policy. */
+  isEvaluated: string
+}
+
+export function testUpdate(form: CompiledPolicy, update: Action): UpdateTests {
+  const fields = findDecidingFields(form)
+  const isCreated = matchNames(form, { ...update, operation: 'CREATE' })
+  // The whole condition already admits an update that changes nothing.
+  if (fields === undefined || isCreated === FALSE || fields.some(({ length }) => length === 0))
+    return { isExcused: FALSE, isEvaluated: IS_NEVER_EXCUSED }
+  const labels = selectsAll(form.matchConstraints.objectSelector) ? [] : [['metadata', 'labels']]
+  const read = [...fields, ...labels].filter(
+    ([first, second = '']) =>
+      update.workload !== PODS || first !== 'spec' || !['template', 'jobTemplate'].includes(second),
+  )
+  const paths = read.map(shorten)
+  const outermost = paths.filter((path) => !paths.some((other) => isInside(path, other)))
+  const comparisons = outermost.map((path) => {
+    const selection = path.map((key) => `[?${quote(key)}]`).join('')
+    return `(object${selection} == oldObject${selection})`
+  })
+  // A change of a shortened path need not be one of the field that the policy reads.
+  const isExact = outermost.every((path) => read.some((each) => isJsonEqual([...each], [...path])))
+  return {
+    isExcused: and(isCreated, ...comparisons.sort()),
+    isEvaluated: isExact ? IS_NEVER_EXCUSED : FALSE,
+  }
+}
+
+/** Keeps the part of a path that leads through maps only, since a list has no field to select. */
+function shorten(path: readonly string[]): readonly string[] {
+  const [first, second = ''] = path
+  if (first === 'metadata') return path.slice(0, ['labels', 'annotations'].includes(second) ? 3 : 2)
+  return path.slice(0, first === 'spec' ? 2 : 1)
+}
+
+function isInside(path: readonly string[], other: readonly string[]): boolean {
+  return other.length < path.length && other.every((key, at) => key === path[at])
+}
+
+const countFinalizers = (root: string) => `size(${root}.metadata.?finalizers.orValue([]))`
+
+/**
+ * CEL that is false for the other updates that the functions may excuse from any policy: those that
+ * remove a finalizer, and those of a ReplicaSet that start no Pod.
+ */
+const IS_NEVER_EXCUSED = and(
+  `(${countFinalizers('object')} >= ${countFinalizers('oldObject')})`,
+  "(action != 'UPDATE replicasets' || object.spec.replicas > oldObject.spec.replicas || object.spec.template != oldObject.spec.template)",
+)

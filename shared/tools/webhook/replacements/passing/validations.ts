@@ -1,0 +1,174 @@
+import type { Node } from '../../../../cel/ast.ts'
+import { findAllChains } from '../../../../cel/chains.ts'
+import { getChildren, walk } from '../../../../cel/tree.ts'
+import type { CheckedExpression } from '../../../../cel/types.ts'
+import { CEL_MAX_EXPRESSION_CHARS } from '../../../../limits/cel.ts'
+import type { CompiledPolicy } from '../../../../policy/types.ts'
+import { findPlainOrValue } from '../../or-value.ts'
+import * as causes from './causes.ts'
+import { and, bind, compact, TRUE } from './text.ts'
+
+/** The names that a copied expression reads, which its own loops must not hide. */
+const RESERVED = /^(object|oldObject|request|variables|variables_.*)$/
+
+/**
+ * Writes CEL that is true if the policy admits a request that its rules match and no exception
+ * skips. It ends in an error only where the functions deny. Throws `NotCopied`.
+ */
+export function copyValidations(policy: CompiledPolicy): string {
+  const variables = new Variables(policy)
+  const conditions = policy.matchConditions.map(({ expression }, at) => {
+    const text = variables.copy(expression, `spec.matchConditions[${at}].expression`)
+    return expression.type === 'bool' ? text : `(${text} == true)`
+  })
+  const validations = policy.validations.map(({ expression }, at) =>
+    variables.copy(expression, `spec.validations[${at}].expression`),
+  )
+  // The value of an audit annotation decides nothing, but an error or another type denies.
+  const annotations = policy.auditAnnotations
+    .map(({ valueExpression }, at) => ({ valueExpression, at }))
+    .filter(({ valueExpression: { ast, type } }) => ast.k !== 'const' || type !== 'string')
+    .map(({ valueExpression, at }) => {
+      const value = variables.copy(valueExpression, `spec.auditAnnotations[${at}].valueExpression`)
+      return bind('value', `dyn(${value})`, 'value == null || type(value) == string')
+    })
+  const passes = variables.bindAround(and(...validations, ...annotations))
+  return conditions.length === 0 ? passes : `(${and(...conditions)} ? ${passes} : ${TRUE})`
+}
+
+/**
+ * The functions evaluate a variable when it is first read, and a binding evaluates it at once. So a
+ * variable is bound only if its error would fail the policy anyway. Others are written in where
+ * they are read.
+ */
+class Variables {
+  readonly #policy: CompiledPolicy
+  readonly #needed: ReadonlySet<string>
+  readonly #texts = new Map<string, string>()
+
+  constructor(policy: CompiledPolicy) {
+    this.#policy = policy
+    const needs = new Map<string, string[]>()
+    for (const { name, expression } of policy.variables)
+      needs.set(name, listNeeded(expression.ast, needs))
+    this.#needed = new Set(
+      policy.validations.flatMap(({ expression }) => listNeededIfTrue(expression.ast, needs)),
+    )
+  }
+
+  /** The expression in parentheses, as the API server can read it. */
+  copy(expression: CheckedExpression, path: string): string {
+    const { source, ast } = expression
+    checkExpression(expression, path, this.#policy)
+    const ofVariables = findAllChains(ast, 'variables').map(({ steps: [first, second], test }) => {
+      if (first?.key === undefined || first.optional || (test && second === undefined))
+        throw causes.readsVariablesWhole(path)
+      return { pos: first.pos, text: this.#read(first.key, path) }
+    })
+    // Only Kyverno has the objects in `request` too.
+    const ofRequest = findAllChains(ast, 'request').flatMap(({ steps: [first, second], test }) => {
+      const isObject = first?.key === 'object' || first?.key === 'oldObject'
+      return isObject && !first.optional && (second || !test)
+        ? [{ pos: first.pos, text: String(first.key) }]
+        : []
+    })
+    const edits = [...ofVariables, ...ofRequest, ...rewriteFlatten(expression)].sort(
+      (a, b) => b.pos[0] - a.pos[0],
+    )
+    let text = source
+    for (const { pos, text: replacement } of edits) {
+      text = text.slice(0, pos[0]) + replacement + text.slice(pos[1])
+      // Variables that read each other can double the text with each step.
+      if (text.length > 2 * CEL_MAX_EXPRESSION_CHARS) throw causes.isTooLarge()
+    }
+    return `(${compact(text)})`
+  }
+
+  bindAround(body: string): string {
+    return this.#policy.variables.reduceRight((inner, { name }) => {
+      const value = this.#needed.has(name) ? this.#texts.get(name) : undefined
+      return value === undefined ? inner : bind(`variables_${name}`, value, inner)
+    }, body)
+  }
+
+  #read(name: string, path: string): string {
+    const { variables } = this.#policy
+    const at = variables.findIndex((each) => each.name === name)
+    const variable = variables[at]
+    if (variable === undefined) throw causes.readsVariablesWhole(path)
+    const text =
+      this.#texts.get(name) ?? this.copy(variable.expression, `spec.variables[${at}].expression`)
+    this.#texts.set(name, text)
+    return this.#needed.has(name) ? `variables_${name}` : text
+  }
+}
+
+interface Edit {
+  pos: [number, number]
+  text: string
+}
+
+/**
+ * `migrate` writes `[value].flatten()` for a value that may be a list, and the API server accepts
+ * `flatten` only from Kubernetes 1.35 on.
+ */
+function rewriteFlatten({ ast, source }: CheckedExpression): Edit[] {
+  const edits = new Map<number, Edit[]>()
+  walk(ast, (node) => {
+    if (node.k !== 'call' || node.fn !== 'flatten' || node.target?.k !== 'list') return
+    const { elements, optional, pos } = node.target
+    const end: Edit['pos'] = [pos[1] - 1, node.pos[1]]
+    if (elements.length !== 1 || optional || compact(source.slice(...end)) !== '].flatten()') return
+    edits.set(pos[0], [
+      { pos: [pos[0], pos[0] + 1], text: '[dyn(' },
+      { pos: end, text: ')].map(one, type(one) == list ? one : [one])[0]' },
+    ])
+  })
+  return [...edits.values()].flat()
+}
+
+function checkExpression(
+  { ast, needs }: CheckedExpression,
+  path: string,
+  { variables }: CompiledPolicy,
+): void {
+  const need = needs.find((each) => each !== 'regex')
+  if (need !== undefined) throw causes.readsOutside(need, path)
+  if (findAllChains(ast, 'exceptions').length > 0) throw causes.readsExceptions(path)
+  if (findPlainOrValue(ast, variables)) throw causes.hasPlainOrValue(path)
+  walk(ast, (node) => {
+    const names = node.k === 'fold' ? [node.iterVar, node.iterVar2 ?? '', node.accuVar] : []
+    const hidden = names.find((name) => RESERVED.test(name))
+    if (hidden !== undefined) throw causes.hidesName(hidden, path)
+  })
+}
+
+type Needs = ReadonlyMap<string, readonly string[]>
+
+/** These calls may have a result although an operand after the first ends in an error. */
+const LAZY = ['or', 'orValue', '_[_]', '_[?_]', '_?._']
+
+/** The variables whose error is an error of this expression. */
+function listNeeded(node: Node, needs: Needs): string[] {
+  const ofChild = (child: Node) => listNeeded(child, needs)
+  if (node.k === 'select' && node.operand.k === 'ident' && node.operand.name === 'variables')
+    return [node.field, ...(needs.get(node.field) ?? [])]
+  if (node.k === 'fold') return ofChild(node.range)
+  const [first = [], ...others] = getChildren(node).map(ofChild)
+  const fn = node.k === 'call' ? node.fn : ''
+  if (fn === '_&&_' || fn === '_||_') return intersect([first, ...others])
+  if (fn === '_?_:_') return [...first, ...intersect(others)]
+  return LAZY.includes(fn) ? first : [...new Set([first, ...others].flat())]
+}
+
+/** The variables whose error keeps this expression from being true. */
+function listNeededIfTrue(node: Node, needs: Needs): string[] {
+  if (node.k !== 'call' || (node.fn !== '_&&_' && node.fn !== '_||_'))
+    return listNeeded(node, needs)
+  const operands = node.args.map((each) => listNeededIfTrue(each, needs))
+  return node.fn === '_&&_' ? operands.flat() : intersect(operands)
+}
+
+function intersect([first = [], ...others]: readonly string[][]): string[] {
+  return first.filter((name) => others.every((each) => each.includes(name)))
+}
