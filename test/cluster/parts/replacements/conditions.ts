@@ -114,11 +114,17 @@ export function testConditions(): void {
     }),
   )
 
-  test('a rule without names admits nothing', () =>
-    shop.withRules(
-      (rules) => rules.map((rule) => ({ ...rule, resourceNames: [] })),
-      async () => expect(await shop.findNeeded(owned(pushed.unsigned.pinned))).toEqual(BOTH),
-    ))
+  test('a rule without names lasts only until the next refresh', async () => {
+    const pod = owned(pushed.unsigned.pinned)
+    const [rule] = await shop.readRules()
+    await shop.withRules(
+      (rules) => [...rules, { ...rule!, resourceNames: [] }],
+      async () => {
+        expect((await shop.refresh()).warnings).toEqual([expect.stringContaining('removes')])
+        expect(await shop.findNeeded(pod)).toEqual(BOTH)
+      },
+    )
+  })
 
   test('cluster-admin for the account admits nothing', async () => {
     const roleRef = { kind: 'ClusterRole', name: 'cluster-admin' }

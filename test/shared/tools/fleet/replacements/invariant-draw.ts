@@ -4,6 +4,7 @@ import type { Submission } from '#cli/http/submission.ts'
 import { objectAt, objectsAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+import { labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { ownedPod, toSpec } from '#test/fakes/workloads.ts'
 import type { PushedImage, World } from '#test/fakes/world.ts'
 import type { Random } from '#test/generator/random.ts'
@@ -140,29 +141,90 @@ function drawPolicy(
     : document
 }
 
-export function drawDocuments(random: Random, { world }: Supply): object[] {
+type Document = ReturnType<typeof drawPolicy> & { spec?: object }
+
+/** A registry that no policy covers, until a MutatingPolicy rewrites its images. */
+const ELSEWHERE = 'other.test'
+
+/** Half of them are such that a condition can repeat them. */
+function drawException(random: Random, { registry, clock }: World, policy: Document) {
+  const at = (hours: number) => ({
+    expiresAt: new Date(clock.now + hours * 3_600_000).toISOString(),
+  })
+  const inShop = { matchConditions: [{ name: 'when', expression: "request.namespace == 'shop'" }] }
+  const images = ['*', 'unsigned*', 'foreign:*'].map((end) => ({
+    images: [`${registry.host}/${end}`],
+  }))
+  const effects = policy.kind.includes('Image')
+    ? [...images, ...images, { allowedValues: ['any'] }, { reportResult: 'pass' }]
+    : [{}]
+  return toException(policy, {
+    ...random.pick([{}, inShop, drawCondition(random), drawCondition(random)]),
+    ...maybe(random, 0.8, ...effects),
+    ...maybe(random, 0.3, at(-1), at(1)),
+  })
+}
+
+function drawMutation(random: Random, { registry }: World, failurePolicy: string): Document {
+  const rewrite = rewriting(ELSEWHERE, registry.host)
+  const policy = random.chance(0.8) ? rewrite : labelling('rewrite', 'seen', "'yes'")
+  const spec = { ...policy.spec, failurePolicy, ...maybe(random, 0.4, drawCondition(random)) }
+  return { ...policy, metadata: { name: 'rewrite' }, spec }
+}
+
+function drawValidating(random: Random): Document {
+  const expression = random.pick([`!(${IS_STRICT})`, 'size(object.spec.containers) == 1'])
+  const { metadata: _, ...policy } = validatingDocument({ validations: [{ expression }] })
+  return { ...policy, metadata: { name: 'rule' } }
+}
+
+export function drawDocuments(random: Random, { world }: Supply): Document[] {
   const usual = drawWebhook(random)
-  const policies = ['a', 'b', 'c']
-    .slice(0, random.pick([1, 2, 2, 3]))
-    .map((name) =>
-      drawPolicy(random, world, name, random.chance(0.8) ? usual : drawWebhook(random)),
-    )
-  const effects = [
-    { images: [`${world.registry.host}/*`] },
-    { allowedValues: ['any'] },
-    { reportResult: 'pass' },
+  const policies = [
+    ...['a', 'b', 'c']
+      .slice(0, random.pick([1, 1, 2, 2, 3]))
+      .map((name) =>
+        drawPolicy(random, world, name, random.chance(0.8) ? usual : drawWebhook(random)),
+      ),
+    ...(random.chance(0.25) ? [drawValidating(random)] : []),
   ]
   const exceptions = policies
     .filter(() => random.chance(0.7))
-    .map((each) =>
-      toException(each, { ...drawCondition(random), ...maybe(random, 0.7, ...effects) }),
-    )
-  const other = validatingDocument({ validations: [{ expression: `!(${IS_STRICT})` }] })
-  return [...policies, ...exceptions, ...(random.chance(0.1) ? [other] : [])]
+    .map((each) => drawException(random, world, each))
+  return [
+    ...policies,
+    ...exceptions,
+    ...(random.chance(0.25)
+      ? [drawMutation(random, world, random.pick(['Ignore', 'Ignore', 'Fail']))]
+      : []),
+  ]
+}
+
+/** The same policies, made stricter or more lenient in a way that adds no webhook that fails closed. */
+export function drawChange(random: Random, { world }: Supply, documents: Document[]): Document[] {
+  const policy = random.pick(documents.filter(({ kind }) => kind.includes('Validating')))
+  const without = (wanted: string) => documents.filter(({ kind }) => kind !== wanted)
+  const edit = (spec: object) =>
+    documents.map((each) => (each === policy ? { ...each, spec: { ...each.spec, ...spec } } : each))
+  const added = {
+    ...drawException(random, world, policy),
+    metadata: { name: 'added', namespace: 'shop' },
+  }
+  const edits = policy.kind.includes('Image')
+    ? [{ matchImageReferences: [{ glob: '*' }] }, { validations: [{ expression: SIGNED }] }]
+    : [{ validations: [{ expression: 'false' }] }]
+  return random.pick([
+    documents,
+    without('PolicyException'),
+    without('PolicyException'),
+    [...documents, added],
+    [...without('MutatingPolicy'), drawMutation(random, world, 'Ignore')],
+    edit(random.pick(edits)),
+  ])
 }
 
 /** Combinations that decide the invariant, and that a few draws rarely give. */
-export function listRareDocuments({ world }: Supply): object[][] {
+export function listRareDocuments({ world }: Supply): Document[][] {
   const resourceRules = [{ ...POD_RULE, resources: ['pods'] }]
   const policy = (name: string, expression: string, spec: object = {}) =>
     policyDocument(
@@ -189,10 +251,52 @@ export function listRareDocuments({ world }: Supply): object[][] {
   ]
 }
 
-function drawImage(random: Random, { signed, unsigned }: Supply): string {
-  if (random.chance(0.1)) return 'other.test/proxy:1'
+/** Pairs of a project and its change that decide the invariant in an outage. */
+export function listRareChanges({ world }: Supply): [Document[], Document[]][] {
+  const { host } = world.registry
+  const policy = policyDocument(
+    { ...getCommonSpec(world), validations: [{ expression: SIGNED }] },
+    'a',
+  )
+  const wider = { ...policy, spec: { ...policy.spec, matchImageReferences: [{ glob: '*' }] } }
+  const exception = toException(policy, { images: [`${host}/*`] })
+  const rewrite = (spec: object = {}) => {
+    const { spec: own, ...rest } = rewriting(ELSEWHERE, host)
+    return {
+      ...rest,
+      metadata: { name: 'rewrite' },
+      spec: { ...own, failurePolicy: 'Ignore', ...spec },
+    }
+  }
+  const ofStrict = rewrite({ matchConditions: [{ name: 'when', expression: IS_STRICT }] })
+  const rule = {
+    ...validatingDocument({ validations: [{ expression: `!(${IS_STRICT})` }] }),
+    metadata: { name: 'rule' },
+  }
+  return [
+    [
+      [policy, rewrite()],
+      [policy, rewrite()],
+    ],
+    [
+      [policy, ofStrict],
+      [policy, ofStrict],
+    ],
+    [[policy], [policy, rewrite()]],
+    [[policy], [wider]],
+    [[policy, exception], [policy]],
+    [[policy], [policy, exception]],
+    [
+      [policy, rule, toException(rule, {})],
+      [policy, rule],
+    ],
+  ]
+}
+
+function drawImage(random: Random, { world, signed, unsigned }: Supply): string {
   const { pinned, tagged } = random.pick(random.chance(0.7) ? signed : unsigned)
-  return random.chance(0.85) ? pinned : tagged
+  const image = random.chance(0.85) ? pinned : tagged
+  return random.chance(0.2) ? image.replace(world.registry.host, ELSEWHERE) : image
 }
 
 export function drawLabels(random: Random): Record<string, string> {
@@ -227,6 +331,8 @@ export function drawRequests(
   stored: JsonObject,
 ): Record<'creations' | 'updates', [string, Submission][]> {
   const image = drawImage(random, { ...supply, signed: supply.unsigned })
+  const owner = { apiVersion: 'v1', kind: random.pick(['Secret', 'Node']), name: 'a', uid: 'a' }
+  const madeUp = { ownerReferences: [{ ...owner, controller: true }] }
   const withSpec = (pod: JsonObject, change: JsonObject) => ({
     ...pod,
     spec: { ...objectAt(pod, 'spec'), ...change },
@@ -257,6 +363,7 @@ export function drawRequests(
     creations: [
       ['strict', create(withMetadata(sent, { name: 'other', ...strict }))],
       ['other', { ...create(withMetadata(sent, other)), userInfo: { username: 'mallory' } }],
+      ['made up', create(withMetadata(random.pick([sent, ...altered]), madeUp))],
       ['altered', create(withMetadata(random.pick(altered), strict))],
     ],
     updates: [

@@ -48,6 +48,8 @@ export interface Files {
   isOff?: boolean
   key?: KeyName
   name?: string
+  /** Further policies and exceptions. */
+  documents?: object[]
   config?: object
   cluster?: object
   controller?: object
@@ -57,6 +59,7 @@ export function load({
   isOff,
   key = 'release',
   name = 'signed',
+  documents = [],
   config,
   cluster,
   controller,
@@ -66,7 +69,7 @@ export function load({
   const policy = parse(policyText(world.keys, { name, spec, attestors: [key] }))
   const login = { server: SERVER, tokenEnv: 'KUBE', replacements: true, ...controller }
   return deploymentOf(
-    [policy],
+    [policy, ...documents],
     { registries: { allow: [host], plainHttp: [host] }, staleWebhooks: 'evaluate', ...config },
     isOff ? {} : { replacements: { validHours: 24 }, controller: login, ...cluster },
   )
@@ -160,7 +163,7 @@ export async function start(images: Record<string, string>) {
   }
   const logged: Record<string, unknown>[] = []
   const platform = {
-    env: { ...ENV, KUBE: 'secret', HOOK: TOKEN },
+    env: { ...ENV, KUBE: 'secret', HOOK: TOKEN, USER: 'shop', PASSWORD: 'password' },
     fetch,
     log: (record: object) => void logged.push({ ...record }),
     hash: nodeHash,

@@ -95,8 +95,15 @@ describe('two hours after a refresh', () => {
     ['a pass renews', () => undefined, RENEWED],
     ['a new workload is added', addWorkload, [...RENEWED, 'shop 02T13']],
     ['a deleted signature removes', () => deleteSignature('web'), ['db 02T13']],
-    ['a deleted workload is removed', (it) => delete it.images.web, ['db 02T13']],
-    ['no rule stays without an entry', (it) => Object.assign(it, { images: {} }), []],
+    ['an absent Pod keeps its hours', (it) => delete it.images.web, ['db 02T13', 'web 02T11']],
+    ['its entry runs out', (it) => [delete it.images.web, passHours(22)], ['db 03T11']],
+    ['it is still revoked', (it) => [delete it.images.web, deleteSignature('web')], ['db 02T13']],
+    [
+      'it fails no refresh if its registry is gone too',
+      (it) => [delete it.images.web, fail('web', 503)],
+      ['db 02T13', 'web 02T11'],
+    ],
+    ['no rule stays without an entry', () => deleteSignature('(web|db)'), []],
     [
       'a registry that is down keeps, and does not extend',
       () => fail('web', 503),
@@ -221,7 +228,18 @@ test('a login that verifies nothing keeps failing, although uncovered Pods are l
   const { errors, warnings } = await cluster.refresh()
   expect(errors).toEqual([expect.stringContaining('1 entry could not be verified')])
   expect(warnings).toEqual([expect.stringMatching(/not verified: shop\/App\/web: .*403/)])
-  expect(cluster.listEntries()).toEqual(['other 02T11'])
+  expect(cluster.getRules()).toMatchObject([{ resourceNames: ['shop 0= 0= 0='] }])
+})
+
+test('an entry that runs out sets off no alarm, also while the functions are down', async () => {
+  const cluster = await startListed()
+  delete cluster.images.web
+  passHours(20)
+  for (const isDown of [false, true]) {
+    cluster.isDown = isDown
+    const { replacements } = await cluster.refresh()
+    expect(replacements).toMatchObject({ entries: 2, secondsLeft: 24 * 3600 })
+  }
 })
 
 test('outdated files keep what a newer refresh has written, and do not renew it', async () => {

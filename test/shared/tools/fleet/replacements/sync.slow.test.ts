@@ -203,6 +203,7 @@ test.each([
 
 test('workloads past the size of the list are named', async () => {
   const cluster = await startSynced()
+  cluster.editRole({ rules: [] })
   const verify: RefreshPorts['verify'] = async ([list]) => {
     const entries = Array.from({ length: 111 }, (_, at) => ({
       hash: list!.hash,

@@ -8,9 +8,9 @@ const validity = getValidity(clock)
 const earlier = getValidity({ ...clock, now: Date.parse('2026-12-28T07:00:00Z') })
 const PASS = { status: 'pass' } as const
 
-function verify(names: readonly string[], verdict: EntryVerdict = PASS, isComplete = true) {
-  const entries = names.map((name) => ({ hash: 'a', name, workloads: [], verdict }))
-  return { results: { entries, isComplete, gaps: [] }, hashes: ['a'] }
+function verify(names: readonly string[], verdict: EntryVerdict = PASS, isUnused = false) {
+  const entries = names.map((name) => ({ hash: 'a', name, workloads: [], verdict, isUnused }))
+  return { results: { entries, isComplete: true, gaps: [] }, hashes: ['a'] }
 }
 
 test('an entry lasts from the previous hour until validHours after the start of this one', () => {
@@ -25,8 +25,7 @@ test.each([
   ['a pass that the functions have not confirmed only keeps', verify(['web']), undefined, earlier],
   ['an outage keeps', verify(['web'], { status: 'unavailable', message: '' }), validity, earlier],
   ['a rejection removes', verify(['web'], { status: 'rejected', message: '' }), undefined, null],
-  ['absence removes', verify([]), validity, null],
-  ['absence from an incomplete listing keeps', verify([], PASS, false), validity, earlier],
+  ['a pass without a Pod only keeps', verify(['web'], PASS, true), validity, earlier],
   ['absence under other hashes keeps', { ...verify([]), hashes: ['b'] }, undefined, earlier],
 ])('%s', (_, update, validity, hours) => {
   const entry = { hash: 'a', name: 'web' }

@@ -158,17 +158,17 @@ describe('an entry', () => {
     metadata: { name: 'let', namespace: 'shop' },
     spec: { policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed' }], ...spec },
   })
-  const inShop = [{ name: 'shop', expression: "request.namespace == 'shop'" }]
+  const forDb = [{ name: 'db', expression: "object.metadata.name in ['db', 'replacement']" }]
   const rules = (more: object) => ({ matchConstraints: { resourceRules: [POD_RULE], ...more } })
 
   test.each<[string, Setup]>([
     [
       'an exception',
-      { policies: [policy(), exception({ matchConditions: inShop, reportResult: 'pass' })] },
+      { policies: [policy(), exception({ matchConditions: forDb, reportResult: 'pass' })] },
     ],
     [
       'an exception for the image',
-      { policies: [policy(), exception({ matchConditions: inShop, images: [`${host}/*`] })] },
+      { policies: [policy(), exception({ matchConditions: forDb, images: [`${host}/*`] })] },
     ],
     [
       'a false match condition',
@@ -237,7 +237,14 @@ describe('an entry', () => {
 
 describe('the candidates', () => {
   const app = { name: 'c0', image: signed.pinned }
-  const injected = { containers: [{ name: 'proxy', image: 'other.test/proxy:1' }, app] }
+  const injected = { containers: [{ name: 'proxy', image: unsigned.pinned }, app] }
+  const elsewhere = signed.pinned.replace(host, 'other.test')
+  const beside = (mutating: { spec: object }, spec: object = {}) => ({
+    policies: [
+      policy(),
+      { ...mutating, spec: { ...mutating.spec, failurePolicy: 'Ignore', ...spec } },
+    ],
+  })
   const ofWeb = { owner: ['apps/v1', 'ReplicaSet', 'web'] } as const
 
   test.each<[string, JsonObject[], string[], Setup?]>([
@@ -265,16 +272,36 @@ describe('the candidates', () => {
       'a new template gets the sidecar of the running Pods, in its place',
       [storedWorkload('ReplicaSet', 'web', [second.pinned]), ownedPod('a', injected, ofWeb)],
       [
-        'pass shop 2=other.test/proxy:1,second@ 0= 0=',
+        'rejected shop 2=unsigned@,second@ 0= 0=',
         'pass shop 1=second@ 0= 0=',
-        'pass shop 2=other.test/proxy:1,signed@ 0= 0=',
+        'rejected shop 2=unsigned@,signed@ 0= 0=',
       ],
     ],
     [
-      'a template counts as a MutatingPolicy leaves it, and as it is while that fails open',
-      [storedWorkload('Deployment', 'web', [signed.pinned.replace(host, 'other.test')])],
-      ['pass shop 1=signed@ 0= 0=', 'pass shop 1=other.test/signed@ 0= 0='],
-      { policies: [policy(), rewriting('other.test', host)] },
+      'a template counts as a MutatingPolicy leaves it, and not as it arrives if that fails open',
+      [storedWorkload('Deployment', 'web', [elsewhere])],
+      ['pass shop 1=signed@ 0= 0=', 'rejected shop 1=other.test/signed@ 0= 0='],
+      beside(rewriting('other.test', host)),
+    ],
+    [
+      'that also holds if only Pods with another label are rewritten',
+      [ownedPod('db', [elsewhere])],
+      ['rejected shop 1=other.test/signed@ 0= 0='],
+      beside(rewriting('other.test', host), {
+        matchConditions: [{ name: 'a', expression: "object.metadata.name == 'x'" }],
+      }),
+    ],
+    [
+      'an image that such a policy leaves alone is listed',
+      [ownedPod('db', [signed.pinned, 'mesh.test/proxy:1'])],
+      ['pass shop 2=signed@,mesh.test/proxy:1 0= 0='],
+      beside(rewriting('other.test', host)),
+    ],
+    [
+      'if the policy cannot be tried, only verified images are listed',
+      [ownedPod('a', [signed.pinned]), ownedPod('b', [elsewhere])],
+      ['pass shop 1=signed@ 0= 0=', 'rejected shop 1=other.test/signed@ 0= 0='],
+      beside(rewriting('other.test', "' + object.metadata.annotations.registry + '")),
     ],
   ])('%s', async (_, objects, expected, setup) => {
     expect(await verify(objects, setup)).toEqual(expected)
@@ -300,7 +327,11 @@ describe('the candidates', () => {
       expect(found).toMatchObject({
         isComplete: false,
         gaps: [expect.stringContaining('not listed')],
-        entries: stored.slice(1).map((name) => ({ name, verdict: { status: 'rejected' } })),
+        entries: ['pass', 'rejected', 'rejected'].map((status, at) => ({
+          name: stored[at],
+          verdict: { status },
+          isUnused: true,
+        })),
       })
     },
   )

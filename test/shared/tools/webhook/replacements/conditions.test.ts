@@ -97,8 +97,8 @@ describe('the condition', () => {
     ['has another hash', () => listed('0'), ['sent', 'sent']],
     ['is not bound', (hash) => [listingRole(hash, NOW)], ['sent', 'sent']],
     [
-      'has a rule without names',
-      (hash) => [listingRole(hash, NOW, { resourceNames: [] }), listingBinding()],
+      'is granted by another binding',
+      (hash) => [listingRole(hash, NOW), withMetadata(listingBinding(), { name: 'other' })],
       ['sent', 'sent'],
     ],
     ['is cluster-admin', () => [listingBinding('cluster-admin')], ['sent', 'sent']],

@@ -261,7 +261,7 @@ describe('a policy stands in the way', () => {
     expect(await summarize([imagePolicy(), ...documents], settings)).toBe(expected)
   })
 
-  test('never by asking the authorizer, which would not fit beside the two questions of the list', async () => {
+  test('never by asking the authorizer, whose answer a refresh cannot know', async () => {
     const policy = imagePolicy(withCondition('authorizer.path("/a").check("get").allowed()'))
     await expect(summarize([policy])).rejects.toThrow('authorizer is not available')
   })
@@ -279,8 +279,9 @@ describe('the hash of a list', () => {
   test.each<[string, object[], Settings, boolean]>([
     ['another key', [signedBy(`${KEY}-2`)], {}, true],
     ['a second policy in the webhook', [policy, imagePolicy({}, 'q')], {}, true],
-    ['an exception', [policy, exception({ images: ['a/*'] })], {}, true],
-    ['the allowed registries', [policy], { config: { registries: { allow: ['a.test'] } } }, true],
+    ['an exception that the condition repeats', [policy, exception({ images: ['a/*'] })], {}, true],
+    ['any other exception', [policy, exception({ allowedValues: ['a'] })], {}, false],
+    ['the allowed registries', [policy], { config: { registries: { allow: ['a.test'] } } }, false],
     ['revocation checks', [policy], { config: { revocation: { mode: 'strict' } } }, true],
     ['a policy of another webhook', [policy, apart], {}, false],
     ['a new token', [policy], { cluster: { tokens: [hash('b')] } }, false],
@@ -290,9 +291,9 @@ describe('the hash of a list', () => {
     expect((await hashOf(documents, settings)) !== (await hashOf([policy]))).toBe(changes)
   })
 
-  test('changes with every policy where a stale webhook would evaluate them all', async () => {
+  test('stays for a policy of another webhook, also where a stale webhook would evaluate that', async () => {
     const settings = { config: { staleWebhooks: 'evaluate' } }
-    expect(await hashOf([policy, apart], settings)).not.toBe(await hashOf([policy], settings))
+    expect(await hashOf([policy, apart], settings)).toBe(await hashOf([policy], settings))
   })
 })
 
