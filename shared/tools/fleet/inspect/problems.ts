@@ -49,6 +49,7 @@ export type ProblemType =
   | 'replacements-empty'
   | 'replacements-outdated'
   | 'replacements-blocked'
+  | 'replacements-not-granted'
   | 'replacements-unread'
 
 export interface Problem {

@@ -6,12 +6,18 @@ import { counted } from '../../../numbers.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { groupsOf } from '../../grouped.ts'
 import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
-import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/replacements/names.ts'
+import {
+  VERIFIED_ACCOUNT,
+  VERIFIED_BINDING,
+  VERIFIED_GROUP,
+  VERIFIED_ROLE,
+} from '../../webhook/replacements/names.ts'
 import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
 import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import { formatSetupCommand } from '../rbac/replacements.ts'
-import { asksFor } from '../replacements/conditions.ts'
+import { asksFor, listVerifiedListConditions } from '../replacements/conditions.ts'
+import { type Grant, reviewGrant } from '../replacements/grant.ts'
 import { isUsable, type Lists } from '../replacements/hashes.ts'
 import { getAlarmSeconds } from '../replacements/remaining.ts'
 import {
@@ -117,7 +123,41 @@ export async function examineVerifiedList(
   // Each of those has a problem of its own.
   const older = found.entries.map(({ hash }) => hash).filter((hash) => isUsable(hash, files))
   const isAsked = [...new Set([...hashes, ...older])].some((hash) => asksFor(stored, hash))
-  return { list: isAsked ? list : { ...list, state: 'unused' }, problems }
+  const grant = await reviewGrant(client, found.entries, listVerifiedListConditions(stored))
+  const ofGrant = grant && describeGrant(grant, cluster)
+  const isUsed = isAsked && ofGrant?.level !== 'fail'
+  return {
+    list: isUsed ? list : { ...list, state: 'unused' },
+    problems: [...(ofGrant ? [ofGrant] : []), ...problems],
+  }
+}
+
+/** A review that cannot be made is only a note, because the roles of earlier releases lack that right. */
+function describeGrant(grant: Grant, { name }: ClusterConfig): Problem | undefined {
+  if (grant.status === 'granted') return undefined
+  if (grant.status === 'unknown') {
+    const message = `status did not check that the API server honours ${VERIFIED_LIST}, because`
+    return grant.isForbidden
+      ? note(
+          'replacements-unread',
+          `${message} this login may not create a SubjectAccessReview`,
+          `apply its roles again: those of \`countersign rbac --cluster ${name} --for sync\` have that right`,
+        )
+      : note('replacements-unread', `${message} the SubjectAccessReview failed: ${grant.message}`)
+  }
+  const reason = grant.reason === '' ? 'it gives no reason' : `its reason is: ${grant.reason}`
+  const effect = `so listed Pods do not come back during an outage (${reason})`
+  return grant.status === 'refused'
+    ? fail(
+        'replacements-not-granted',
+        `the API server does not allow an entry of ${VERIFIED_LIST}, ${effect}`,
+        `have the API server ask RBAC before any authorizer that denies the API group ${VERIFIED_GROUP}`,
+      )
+    : fail(
+        'replacements-not-granted',
+        `the API server allows an entry of ${VERIFIED_LIST} without naming ClusterRoleBinding ${VERIFIED_BINDING}, ${effect}`,
+        `take the service account ${VERIFIED_ACCOUNT.namespace}/${VERIFIED_ACCOUNT.name} and its groups out of the binding or authorizer that has answered; if the reason names ${VERIFIED_BINDING}, upgrade Countersign`,
+      )
 }
 
 function examineEntries(

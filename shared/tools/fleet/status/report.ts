@@ -72,7 +72,7 @@ export interface Coverage {
 export interface ListStatus {
   /**
    * `missing` means that the role is missing, and `unbound` that its binding is. `unused` means
-   * that no webhook looks Pods up in the list.
+   * that no webhook looks Pods up in the list, or that the API server does not honour it.
    */
   state: 'in-force' | 'empty' | 'expired' | 'missing' | 'unbound' | 'unused' | 'unknown'
   /**

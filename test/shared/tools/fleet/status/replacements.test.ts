@@ -8,6 +8,7 @@ import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { formatRules, getValidity, HOUR_MS } from '#shared/tools/fleet/replacements/role.ts'
 import { examineVerifiedList, listObstacles } from '#shared/tools/fleet/status/replacements.ts'
 import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
+import { GRANT_REASON } from '#shared/tools/webhook/replacements/names.ts'
 import { having, minimal } from '#test/cli/config/parse-setup.ts'
 import { deploymentOf, TOKEN } from '#test/functions/policy-bundle/setup.ts'
 import { policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
@@ -43,11 +44,29 @@ interface Cluster {
   role?: object | number
   binding?: object | number
   webhooks?: readonly JsonObject[]
+  review?: object | number
+  /** The review of a name that is not listed. */
+  unlisted?: object
 }
 
-function judge({ role = listing(entry('a')), binding = BINDING, webhooks = wanted }: Cluster) {
-  const client = new KubeClient(async (path) => {
-    const found = path.includes('/clusterroles/') ? role : binding
+const answering = (allowed: boolean, reason: string) => ({ status: { allowed, reason } })
+const GRANTED = answering(
+  true,
+  `${GRANT_REASON}to ServiceAccount "verified-images/countersign-system"`,
+)
+const NOT_GRANTED = ['fail replacements-not-granted']
+
+function judge({
+  role = listing(entry('a')),
+  binding = BINDING,
+  webhooks = wanted,
+  review = GRANTED,
+  unlisted = answering(false, ''),
+}: Cluster) {
+  const client = new KubeClient(async (path, init) => {
+    if (String(init?.body).includes('"unlisted"')) return Response.json(unlisted)
+    const ofRbac = path.includes('/clusterroles/') ? role : binding
+    const found = path.includes('/subjectaccessreviews') ? review : ofRbac
     if (typeof found !== 'number') return Response.json(found)
     return Response.json({ kind: 'Status', code: found, message: 'no' }, { status: found })
   }, new AbortController().signal)
@@ -101,6 +120,38 @@ test.each<[string, Cluster, object, string[]]>([
     { state: 'unused', entries: 1 },
     [],
   ],
+  [
+    'another binding grants first',
+    { review: answering(true, 'RBAC: allowed by ClusterRoleBinding "all"') },
+    { state: 'unused' },
+    NOT_GRANTED,
+  ],
+  [
+    'an authorizer allows without a reason',
+    { review: answering(true, '') },
+    { state: 'unused' },
+    NOT_GRANTED,
+  ],
+  [
+    'a wildcard grants too',
+    { unlisted: answering(true, 'RBAC: allowed by ClusterRoleBinding "all"') },
+    { state: 'unused' },
+    NOT_GRANTED,
+  ],
+  [
+    'comes before an authorizer that allows all',
+    { unlisted: answering(true, '') },
+    { state: 'in-force' },
+    [],
+  ],
+  ['an authorizer denies', { review: answering(false, 'no') }, { state: 'unused' }, NOT_GRANTED],
+  [
+    'this login may not review',
+    { review: 403 },
+    { state: 'in-force' },
+    ['note replacements-unread'],
+  ],
+  ['cannot be reviewed', { review: 400 }, { state: 'in-force' }, ['note replacements-unread']],
   ['may not be read', { role: 403 }, { state: 'unknown' }, ['unknown replacements-unread']],
   [
     'has a binding that may not be read',

@@ -1,0 +1,75 @@
+import { isForbidden, type KubeClient } from '../../../cluster/kube-client.ts'
+import { toAdmissionError } from '../../../errors.ts'
+import { fieldAt, stringAt } from '../../../json/fields.ts'
+import {
+  GRANT_REASON,
+  PINNED_VERB,
+  UNLISTED_NAME,
+  VERIFIED_ACCOUNT,
+  VERIFIED_GROUP,
+} from '../../webhook/replacements/names.ts'
+import type { Entry } from './role.ts'
+
+// A condition skips a Pod only if the authorizer's reason names the list's binding. Another grant or
+// authorizer can answer first, and Kubernetes may reword that reason. An access review shows both.
+
+/** How the reason begins if any binding has allowed a check. */
+const RBAC_ALLOWS = 'RBAC: allowed by '
+
+export type Grant =
+  | { status: 'granted' }
+  /** `reason` is the authorizer's own text, and may be empty. */
+  | { status: 'other-reason' | 'refused'; reason: string }
+  | { status: 'unknown'; isForbidden: boolean; message: string }
+
+/**
+ * Asks the API server about one entry that these conditions look up, as they would. Undefined if none
+ * of them depends on the reason for a stored entry. It never throws.
+ */
+export async function reviewGrant(
+  client: KubeClient,
+  entries: readonly Entry[],
+  conditions: readonly string[],
+): Promise<Grant | undefined> {
+  const reading = conditions.filter((expression) => expression.includes(GRANT_REASON))
+  const hashes = [...new Set(entries.map(({ hash }) => hash))]
+  const asked = hashes.filter((hash) => reading.some((each) => each.includes(`'${hash}'`)))
+  const entry = entries.find(({ hash }) => asked.includes(hash))
+  if (entry === undefined) return undefined
+  try {
+    const { isAllowed, reason } = await review(client, entry)
+    if (!isAllowed) return { status: 'refused', reason }
+    if (!reason.startsWith(GRANT_REASON)) return { status: 'other-reason', reason }
+    // RBAC tries its bindings in any order, so a wildcard answers first only for some Pods. It always
+    // answers for a name that is never listed.
+    const other = await review(client, { ...entry, name: UNLISTED_NAME })
+    const isOtherBinding =
+      other.reason.startsWith(RBAC_ALLOWS) && !other.reason.startsWith(GRANT_REASON)
+    return isOtherBinding ? { status: 'other-reason', reason: other.reason } : { status: 'granted' }
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, 'creating a SubjectAccessReview')
+    return { status: 'unknown', isForbidden: isForbidden(thrown), message }
+  }
+}
+
+async function review(client: KubeClient, entry: Entry) {
+  const { namespace, name } = VERIFIED_ACCOUNT
+  const apiVersion = 'authorization.k8s.io/v1'
+  const spec = {
+    user: `system:serviceaccount:${namespace}:${name}`,
+    // CEL's `serviceAccount()` gives these two groups, and not `system:authenticated`.
+    groups: ['system:serviceaccounts', `system:serviceaccounts:${namespace}`],
+    resourceAttributes: {
+      group: VERIFIED_GROUP,
+      resource: entry.hash,
+      name: entry.name,
+      verb: PINNED_VERB,
+    },
+  }
+  const { body } = await client.create(
+    { apiVersion, resource: 'subjectaccessreviews', namespace: '' },
+    { apiVersion, kind: 'SubjectAccessReview', spec },
+  )
+  const isAllowed = fieldAt(body, 'status', 'allowed') === true
+  return { isAllowed, reason: stringAt(body, 'status', 'reason') }
+}
