@@ -41,6 +41,7 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     expect(await shop.findNeeded(owned(pushed.web.pinned))).toEqual(BOTH)
     await withoutHarm(
       () => follow('Turn it on'),
+      () => stage.project.deploy(),
       () => follow('Turn it on', { index: 1 }),
     )
     expect(await shop.findNeeded(owned(pushed.web.pinned))).toEqual([])

@@ -17,7 +17,7 @@ import type {
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
-import { describeCount } from './replacements.ts'
+import { describeCount, describeRisk } from './replacements.ts'
 
 /** The reasons of one cluster that are shown without `--verbose`: with their workloads, a screen. */
 const MAX_REASONS = 4
@@ -108,7 +108,8 @@ function printReplacements(out: Printer, count: ReplacementCount): void {
   out.line('  ', ['bold', first])
   for (const note of notes) out.line(['dim', `    ${note}`])
   const shown = out.isVerbose ? count.blocked : count.blocked.slice(0, MAX_REASONS)
-  for (const { message, fix, workloads } of shown) {
+  const risks = (count.atRisk ?? []).map((each) => ({ ...each, message: describeRisk(each) }))
+  for (const { message, fix, workloads } of [...shown, ...risks]) {
     out.line('    ', ['yellow', counted(workloads.length, 'workload')], `  ${message}`)
     const names = workloads.map(formatName)
     const described = workloads.map(

@@ -1,10 +1,10 @@
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
 import { numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
-import type { AuditReport, BlockedGroup } from '#shared/tools/fleet/audit/report.ts'
+import type { AuditReport, WorkloadGroup } from '#shared/tools/fleet/audit/report.ts'
 import { renderCard, renderFigure, renderTable } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
-import { describeCount } from '../replacements.ts'
+import { describeCount, describeRisk } from '../replacements.ts'
 
 /** The workloads of a reason that the page names. */
 const MAX_NAMED = 10
@@ -15,7 +15,12 @@ export function renderReplacements({ clusters }: AuditReport): Markup | false {
     replacements ? { name, ...replacements } : [],
   )
   if (counts.length === 0) return false
-  const rows = counts.flatMap(({ name, blocked }) => blocked.map((group) => ({ name, ...group })))
+  const rows = counts.flatMap(
+    ({ name, blocked, atRisk = [] }): (WorkloadGroup & { name: string })[] => [
+      ...blocked.map((group) => ({ name, ...group })),
+      ...atRisk.map((group) => ({ name, ...group, message: describeRisk(group) })),
+    ],
+  )
   const table = renderTable({
     columns: ['Why not', 'What to change', 'Workloads'],
     rows,
@@ -33,7 +38,7 @@ export function renderReplacements({ clusters }: AuditReport): Markup | false {
   return renderCard('replacements', 'Replacement Pods', note, body)
 }
 
-function nameWorkloads(workloads: BlockedGroup['workloads']): string {
+function nameWorkloads(workloads: WorkloadGroup['workloads']): string {
   const names = workloads
     .slice(0, MAX_NAMED)
     .map(

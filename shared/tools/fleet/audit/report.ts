@@ -48,7 +48,9 @@ export interface ReplacementCount {
   /** Why the verified list could not be read. `comeBack` then counts what a refresh would list. */
   listUnread?: string
   /** The largest group comes first. A workload with several reasons is in several groups. */
-  blocked: readonly BlockedGroup[]
+  blocked: readonly WorkloadGroup<BlockReason>[]
+  /** Workloads that count as coming back, and may not do so later. Absent if there are none. */
+  atRisk?: readonly WorkloadGroup<RiskReason>[]
 }
 
 export type BlockReason =
@@ -61,13 +63,21 @@ export type BlockReason =
   | 'foreign-tag'
   | 'too-large'
   | 'rejected'
+  | 'exception'
+  | 'rewritten'
+  | 'violation'
+  | 'skipped-mutation'
   | 'unavailable'
   | 'not-listed'
+  | 'not-synced'
   | 'not-asked'
+  | 'not-granted'
   | 'no-list'
 
-export interface BlockedGroup {
-  reason: BlockReason
+export type RiskReason = 'exception-ends' | 'injected-image'
+
+export interface WorkloadGroup<Reason = string> {
+  reason: Reason
   policy?: string | undefined
   message: string
   /** What to change, as an imperative. */

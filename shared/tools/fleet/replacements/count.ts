@@ -1,44 +1,40 @@
-import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { Deployment } from '../../../deployment/deployment.ts'
-import { toAdmissionError } from '../../../errors.ts'
-import { withoutDigest } from '../../../image/pin.ts'
-import { objectAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
 import { type CompiledPolicy, compareTexts, policyKey } from '../../../policy/types.ts'
 import { creatorsOf } from '../../../policy/workload-pod.ts'
 import type { HashPort } from '../../../ports.ts'
 import { groupsOf } from '../../grouped.ts'
 import { selectPolicies, toWebhookOptions } from '../../webhook/cluster-options.ts'
 import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
-import { toListedName } from '../../webhook/replacements/filter/apply.ts'
-import type { ImageList, VerifiedList } from '../../webhook/replacements/lists.ts'
 import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
 import { parseMinor } from '../../webhook/version.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
-import type { ReplacementCount } from '../audit/report.ts'
+import type { ReplacementCount, WorkloadGroup } from '../audit/report.ts'
 import { CRON_JOB_CONTROLLER } from '../audit/templates/mutations.ts'
 import { type CallFinder, createCallFinder } from './calls.ts'
-import { mapImages } from './pod-images.ts'
-import { type Block, fromObstacle, toBlock } from './reasons.ts'
-import { getEntryKey, isListBound, type ListClock, readList } from './role.ts'
-import { createNameVerifier, type NameVerifier } from './verify-entry.ts'
-import { type ExpectedPod, listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
+import type { ExpectedPod } from './expected-pod.ts'
+import type { Forecast } from './forecast.ts'
+import { createImageForecast, type ImageForecast } from './image-forecast.ts'
+import { createListLookup } from './lookup.ts'
+import { createPassingForecast, type PassingForecast } from './passing-forecast.ts'
+import { type Block, fromObstacle, type Reason, toBlock } from './reasons.ts'
+import { getValidity } from './role.ts'
+import { listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
 
-/**
- * The keys of the valid entries, `missing` if the role or its binding is missing, or why the
- * verified list could not be read.
- */
-type Stored = ReadonlySet<string> | 'missing' | { unread: string }
+/** A webhook that can skip creations, with the policies that it is called for. */
+interface Skipping<Forecaster> {
+  policies: readonly CompiledPolicy[]
+  forecast: Forecaster
+}
 
 interface Run {
   cluster: ClusterConfig
   listing: Listing
-  lists: readonly (ImageList & { verify: NameVerifier })[]
+  images: readonly Skipping<ImageForecast>[]
+  passing: readonly Skipping<PassingForecast>[]
   obstacles: readonly Obstacle[]
   findCalls: CallFinder
-  stored: Stored
-  /** Epoch milliseconds. */
-  now: number
 }
 
 /**
@@ -52,163 +48,140 @@ export async function countReplacements(
 ): Promise<ReplacementCount | undefined> {
   const { deployment, cluster, hash } = files
   if (cluster.replacements === undefined) return undefined
-  const { lists, obstacles } = await findReplacementLists(files)
+  const { lists, passing, obstacles } = await findReplacementLists(files)
   const minor = parseMinor(cluster.kubernetes)
   const options = toWebhookOptions(deployment, cluster, hash, {
     target: { kind: 'url', base: '' },
     ...(minor !== undefined && { minor }),
   })
+  const clock = { ...cluster.replacements, now: ports.now() }
+  const lookup = await createListLookup(listing, clock)
+  const shared = { cluster, lookup, now: clock.now, until: getValidity(clock).until }
   const run: Run = {
     cluster,
     listing,
     obstacles,
-    now: ports.now(),
-    lists: await Promise.all(
+    images: await Promise.all(
       lists.map(async (list) => ({
-        ...list,
-        verify: await createNameVerifier(list, toRunPorts(listing, ports)),
+        policies: list.policies,
+        forecast: await createImageForecast(list, shared, toRunPorts(listing, ports)),
+      })),
+    ),
+    passing: await Promise.all(
+      passing.map(async (list) => ({
+        policies: list.policies,
+        forecast: await createPassingForecast(list, shared),
       })),
     ),
     findCalls: await createCallFinder(selectPolicies(deployment, cluster, hash), options, {
       namespaces: listing.contents.namespaces,
       isAuditOnly: cluster.mode === 'audit',
     }),
-    stored: await readStored(listing.client, { ...cluster.replacements, now: ports.now() }),
   }
-  const workloads = await listReplacedWorkloads(listing, ports)
   const found = await Promise.all(
-    workloads.map(async (workload) => {
-      const { namespace, owner } = workload
-      const blocks = groupsOf(await findBlocks(workload, run), getGroupKey)
-      return blocks.map(([{ detail, ...block }]) => ({
-        block,
-        workload: { namespace, kind: owner.kind, name: owner.name, ...(detail && { detail }) },
-      }))
+    (await listReplacedWorkloads(listing, ports)).map(async (workload) => {
+      const all = await forecastWorkload(workload, run)
+      const blocks = all.flatMap((each) => each.blocks)
+      return { workload, blocks, risks: all.flatMap(({ risks = [] }) => risks) }
     }),
   )
-  const { stored } = run
+  const back = found.filter(({ blocks }) => blocks.length === 0)
+  const atRisk = groupByReason(back.map(({ workload, risks }) => [workload, risks]))
   return {
-    workloads: workloads.length,
-    comeBack: found.filter((blocks) => blocks.length === 0).length,
-    ...(typeof stored === 'object' && 'unread' in stored && { listUnread: stored.unread }),
-    blocked: groupsOf(found.flat(), ({ block }) => getGroupKey(block))
-      .map((same) => ({ ...same[0].block, workloads: same.map(({ workload }) => workload) }))
-      .sort(
-        (a, b) => b.workloads.length - a.workloads.length || compareTexts(a.message, b.message),
-      ),
+    workloads: found.length,
+    comeBack: back.length,
+    ...(lookup.unread !== undefined && { listUnread: lookup.unread }),
+    blocked: groupByReason(found.map(({ workload, blocks }) => [workload, blocks])),
+    ...(atRisk.length > 0 && { atRisk }),
   }
 }
 
-function getGroupKey({ reason, message }: Pick<Block, 'reason' | 'message'>): string {
-  return `${reason} ${message}`
+/** Groups the workloads by reason and advice, the largest group first. */
+function groupByReason<Name extends string>(
+  found: readonly (readonly [ReplacedWorkload, readonly Reason<Name>[]])[],
+): WorkloadGroup<Name>[] {
+  const getKey = ({ reason, message, fix }: Reason<Name>) => `${reason} ${message} ${fix}`
+  const rows = found.flatMap(([{ namespace, owner }, reasons]) =>
+    groupsOf(reasons, getKey).map((same) => {
+      const [{ detail: _, ...group }] = same
+      const detail = [...new Set(same.flatMap((each) => each.detail || []))].join(', ')
+      const { kind, name } = owner
+      return { group, workload: { namespace, kind, name, ...(detail && { detail }) } }
+    }),
+  )
+  return groupsOf(rows, ({ group }) => getKey(group))
+    .map((same) => ({ ...same[0].group, workloads: same.map(({ workload }) => workload) }))
+    .sort((a, b) => b.workloads.length - a.workloads.length || compareTexts(a.message, b.message))
 }
 
-async function readStored(client: KubeClient | undefined, clock: ListClock): Promise<Stored> {
-  if (client === undefined) return { unread: 'a dump does not have it' }
-  try {
-    const list = await readList(client, clock)
-    const isBound = list !== undefined && (await isListBound(client))
-    if (isBound === undefined) return { unread: 'this login may not get its binding' }
-    return list && isBound ? new Set(list.entries.map(getEntryKey)) : 'missing'
-  } catch (thrown) {
-    return { unread: toAdmissionError(thrown, 'reading the verified list').message }
-  }
-}
-
-async function findBlocks(workload: ReplacedWorkload, run: Run): Promise<Block[]> {
-  const { namespace, next, jobs } = workload
-  const { cluster, obstacles, findCalls, listing } = run
-  const findObstacle = (policy: CompiledPolicy) => obstacles.find((each) => each.policy === policy)
+async function forecastWorkload(workload: ReplacedWorkload, run: Run): Promise<Forecast[]> {
+  const { namespaces } = run.listing.contents
   // These obstacles stop a Pod outside the webhooks that are called for its creation.
-  const blocks = obstacles
+  const blocks = run.obstacles
     .filter(({ reason }) => reason === 'binding' || reason === 'image-review')
     .filter(({ selectors }) =>
-      listing.contents.namespaces.maySelect(selectors.namespaceSelector, namespace),
+      namespaces.maySelect(selectors.namespaceSelector, workload.namespace),
     )
     .map(fromObstacle)
-  for (const pod of next) {
-    const { called, refusals } = findCalls(pod.object, creatorsOf(pod.sender)[0])
-    const lists = run.lists.filter(({ policies }) => policies.some((each) => called.includes(each)))
-    const unlisted = called.filter((each) => !lists.some(({ policies }) => policies.includes(each)))
-    const known = unlisted.flatMap((policy) => findObstacle(policy) ?? [])
-    // If one policy keeps a shared webhook from using the verified list, only that policy is named.
-    blocks.push(
-      ...(known.length > 0
-        ? known.map(fromObstacle)
-        : unlisted.map((each) =>
-            toBlock('shared-webhook', cluster.name, { policy: policyKey(each) }),
-          )),
+  const ofPods = await Promise.all(workload.next.map((pod) => forecastPod(workload, pod, run)))
+  return [{ blocks }, ...ofPods.flat(), ...workload.jobs.flatMap((job) => forecastJob(job, run))]
+}
+
+async function forecastPod(
+  workload: ReplacedWorkload,
+  pod: ExpectedPod,
+  run: Run,
+): Promise<Forecast[]> {
+  const { cluster } = run
+  const [user] = creatorsOf(pod.sender)
+  const { called, refusals } = run.findCalls(pod.object, user)
+  const [images, passing] = [selectCalled(run.images, called), selectCalled(run.passing, called)]
+  const unlisted = withoutListed(called, [...images, ...passing])
+  const known = unlisted.flatMap((policy) => findObstacle(policy, run) ?? [])
+  // If one policy keeps a shared webhook from using the verified list, only that policy is named.
+  const blocks =
+    known.length > 0
+      ? known
+      : unlisted.map((each) => toBlock('shared-webhook', cluster.name, { policy: policyKey(each) }))
+  const refused = [...refusals]
+    .filter(([policy]) => !unlisted.includes(policy))
+    .map(([policy, detail]) =>
+      toBlock('match-condition', cluster.name, { policy: policyKey(policy), detail }),
     )
-    for (const [policy, detail] of refusals) {
-      if (unlisted.includes(policy)) continue
-      blocks.push(toBlock('match-condition', cluster.name, { policy: policyKey(policy), detail }))
-    }
-    for (const list of lists) blocks.push(...(await checkEntry({ ...workload, pod, list }, run)))
-  }
-  for (const policy of jobs.flatMap((job) => findCalls(job, CRON_JOB_CONTROLLER).called)) {
-    const obstacle = findObstacle(policy)
-    blocks.push(
-      obstacle
-        ? fromObstacle(obstacle)
-        : toBlock('job', cluster.name, { policy: policyKey(policy) }),
-    )
-  }
-  return blocks
+  // The list's condition shares the error of a match condition, so it has nothing to add.
+  if (refused.length > 0) return [{ blocks: [...blocks, ...refused] }]
+  return [
+    { blocks },
+    ...(await Promise.all(images.map(({ forecast }) => forecast(workload, pod)))),
+    ...passing.map(({ forecast }) => forecast(pod, user)),
+  ]
 }
 
-interface Lookup extends Pick<ReplacedWorkload, 'namespace' | 'pinsOnlyPods'> {
-  pod: ExpectedPod
-  list: Run['lists'][number]
+function forecastJob(job: JsonObject, run: Run): Forecast[] {
+  const { called } = run.findCalls(job, CRON_JOB_CONTROLLER)
+  const passing = selectCalled(run.passing, called)
+  const blocks = withoutListed(called, passing).map(
+    (policy) =>
+      findObstacle(policy, run) ?? toBlock('job', run.cluster.name, { policy: policyKey(policy) }),
+  )
+  return [
+    { blocks },
+    ...passing.map(({ forecast }) => forecast({ object: job }, CRON_JOB_CONTROLLER)),
+  ]
 }
 
-/**
- * Returns no reason if the verified list has the Pod. If the list cannot be read, returns none if a
- * refresh would add the Pod.
- */
-async function checkEntry(
-  { namespace, pod, list, pinsOnlyPods }: Lookup,
-  { cluster, stored, listing, lists, now }: Run,
-) {
-  const block = (
-    reason: Parameters<typeof toBlock>[0],
-    about?: Pick<Block, 'policy' | 'detail'>,
-  ) => [toBlock(reason, cluster.name, about)]
-  const getName = (object: ExpectedPod['object']) =>
-    toListedName(list, namespace, objectAt(object, 'spec'), now)
-  const name = getName(pod.object)
-  if (name === undefined) return block('too-large')
-  const verdict = await list.verify(name, [pod.object])
-  if (verdict.status === 'rejected' && !verdict.lacksLogin) {
-    const { policy, tag, message } = verdict
-    if (tag === undefined) return block('rejected', { policy, detail: message })
-    if (pod.foreign.includes(tag)) return block('foreign-tag', { policy, detail: tag })
-    return block(pinsOnlyPods ? 'pin-pods' : 'tag', { policy, detail: tag })
-  }
-  if (pod.maybeTags.length > 0 && list.policies.some(({ mutateDigest }) => mutateDigest)) {
-    const dropDigest = (image: string) =>
-      pod.maybeTags.includes(image) ? withoutDigest(image) : image
-    const asSent = await list.verify(getName(mapImages(pod.object, dropDigest)) ?? '')
-    if (asSent.status === 'rejected' && asSent.tag !== undefined)
-      return block('foreign-tag', { policy: asSent.policy, detail: asSent.tag })
-  }
-  const isListed = stored instanceof Set && stored.has(getEntryKey({ hash: list.hash, name }))
-  if (!isListed && verdict.status !== 'pass')
-    return block('unavailable', { detail: verdict.message })
-  if (stored === 'missing') return block('no-list')
-  if (!isUsedByWebhooks(list, listing.listConditions, lists)) return block('not-asked')
-  return stored instanceof Set && !isListed ? block('not-listed') : []
+function selectCalled<Forecaster>(
+  all: readonly Skipping<Forecaster>[],
+  called: readonly CompiledPolicy[],
+): Skipping<Forecaster>[] {
+  return all.filter(({ policies }) => policies.some((each) => called.includes(each)))
 }
 
-/**
- * False if the cluster's validating webhooks do not use the verified list for these policies. The
- * hash is not compared directly, because a pinning webhook may have a hash of its own.
- */
-function isUsedByWebhooks(
-  { policies }: VerifiedList,
-  conditions: readonly string[] | undefined,
-  lists: readonly VerifiedList[],
-): boolean {
-  if (conditions === undefined) return true
-  const asked = lists.filter(({ hash }) => conditions.some((each) => each.includes(`'${hash}'`)))
-  return policies.every((policy) => asked.some((list) => list.policies.includes(policy)))
+function withoutListed(called: readonly CompiledPolicy[], lists: readonly Skipping<unknown>[]) {
+  return called.filter((each) => !lists.some(({ policies }) => policies.includes(each)))
+}
+
+function findObstacle(policy: CompiledPolicy, { obstacles }: Run): Block | undefined {
+  const obstacle = obstacles.find((each) => each.policy === policy)
+  return obstacle && fromObstacle(obstacle)
 }

@@ -24,7 +24,8 @@ export function isUsable(hash: string, { lists, passing }: Lists): boolean {
   return [...lists, ...passing].some((list) => standsFor(hash, list))
 }
 
-function standsFor(hash: string, list: VerifiedList & { formerHash?: string }): boolean {
+/** True if a webhook that asks for this hash lets in no more than that of the list would. */
+export function standsFor(hash: string, list: VerifiedList & { formerHash?: string }): boolean {
   return isWithin(hash, list.hash) || hash === list.formerHash
 }
 

@@ -4,7 +4,7 @@ import { getRepository } from '../audit/pod-images.ts'
 
 const LISTS = ['containers', 'initContainers', 'volumes'] as const
 
-function getImage(item: JsonObject): string {
+export function getImage(item: JsonObject): string {
   return stringAt(item, 'image') || stringAt(item, 'image', 'reference')
 }
 

@@ -2,15 +2,34 @@ import { PIN_ANNOTATION } from '../../../policy/pin-scope.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { MAX_LISTED_ITEMS } from '../../webhook/replacements/names.ts'
 import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
-import type { BlockedGroup, BlockReason } from '../audit/report.ts'
+import type { BlockReason, RiskReason, WorkloadGroup } from '../audit/report.ts'
 import { formatSetupCommand } from '../rbac/replacements.ts'
+import type { ReplacedWorkload } from './workloads.ts'
+
+export type Reason<Name> = Omit<WorkloadGroup<Name>, 'workloads'> & { detail?: string | undefined }
 
 /** Why a workload's Pods could not be replaced during an outage. */
-export type Block = Omit<BlockedGroup, 'workloads'> & { detail?: string | undefined }
+export type Block = Reason<BlockReason>
 
-type Texts = (about: { policy: string; cluster: string }) => [message: string, fix: string]
+/** Why a workload that would come back now may not do so later. */
+export type Risk = Reason<RiskReason>
 
-const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
+interface Particulars {
+  /** The condition would leave out an image that an exception names. */
+  mayExempt?: boolean
+  maxItems?: number | undefined
+}
+
+type Texts = (
+  about: Particulars & { policy: string; cluster: string },
+) => [message: string, fix: string]
+
+const DEPLOY_AND_SYNC = 'and then deploy and sync'
+
+const TEXTS: Record<
+  Exclude<BlockReason, 'blocking-policy' | 'exception' | 'tag' | 'pin-pods'>,
+  Texts
+> = {
   'shared-webhook': ({ policy }) => [
     `policy ${policy} shares its webhook with a policy that cannot use the verified list`,
     'set webhookConfiguration.timeoutSeconds in this policy, which gives it a webhook of its own',
@@ -20,59 +39,129 @@ const TEXTS: Record<Exclude<BlockReason, 'blocking-policy'>, Texts> = {
     "let the condition handle a missing field, as in object.metadata.?labels.?tier.orValue('')",
   ],
   job: ({ policy }) => [
-    `policy ${policy} is evaluated for each new Job, and the verified list has only Pods`,
+    `policy ${policy} is evaluated for each new Job, and the API server cannot do that by itself`,
     'keep Jobs out of the policy, which for autogen means removing jobs from podControllers; an image policy still evaluates their Pods',
-  ],
-  tag: ({ policy }) => [
-    `the template has no digest for an image that policy ${policy} covers`,
-    'write the digest into the template, as IMAGE:TAG@sha256:…',
-  ],
-  'pin-pods': ({ policy }) => [
-    `under pin: pods, the template keeps the tag of an image that policy ${policy} covers`,
-    `write the digest into the template, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that its next new image is pinned`,
   ],
   'foreign-tag': ({ policy }) => [
     `another webhook or an operator writes an image that policy ${policy} covers, and may write it as a tag`,
-    'configure it with the digest, and then restart one Pod, so that the audit sees the digest',
+    'configure it with the digest and replace its Pods; after the next refresh, replace one more, so that the audit sees the digest',
   ],
-  'too-large': () => [
-    `the Pod has more than ${MAX_LISTED_ITEMS} containers and volumes, or an invalid image reference`,
-    'correct the image, or split the Pod',
+  'too-large': ({ maxItems }) => [
+    maxItems === undefined
+      ? `the Pod has more than ${MAX_LISTED_ITEMS} containers and volumes, or an invalid image reference`
+      : `the Pod has more than ${maxItems} containers, volumes and other items, which is more than the API server evaluates`,
+    maxItems === undefined ? 'correct the image, or split the Pod' : 'split the Pod',
   ],
-  rejected: ({ policy }) => [
+  rejected: ({ policy, mayExempt }) => [
     policy === ''
       ? 'the images do not pass'
-      : `policy ${policy} does not pass the images by itself and without exceptions`,
-    'run images that pass; neither an exception nor the Audit action gets an image onto the verified list',
+      : `policy ${policy} does not pass the images by itself`,
+    mayExempt
+      ? `sign the images, or add an exception with a pattern for them, ${DEPLOY_AND_SYNC}`
+      : 'run images that pass; with these policies, no exception gets an image onto the verified list',
+  ],
+  rewritten: ({ policy }) => [
+    `MutatingPolicy ${policy} fails open, so during an outage the Pod arrives with an image that it would have replaced`,
+    'write the image that it produces into the template, with its digest',
+  ],
+  violation: ({ policy }) => [
+    `policy ${policy} does not pass what the controller creates next`,
+    `correct the workload, or add an exception for the whole policy, ${DEPLOY_AND_SYNC}`,
+  ],
+  'skipped-mutation': ({ policy }) => [
+    `policy ${policy} passes the Pod only after a MutatingPolicy, which does not run during an outage`,
+    'write what the MutatingPolicy adds into the template',
   ],
   unavailable: () => [
     'a registry or key service did not answer or needs a login, so the images could not be verified',
     'run the audit again when it answers, with a login that it accepts',
   ],
   'not-listed': ({ cluster }) => [
-    "the images pass, but are not on the cluster's verified list yet",
+    "the workload passes, but the cluster's verified list lacks its entry",
     `wait for the next refresh, or run \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
   'not-asked': ({ cluster }) => [
-    "the images pass, but the cluster's webhooks do not use the verified list: they are outdated or static, or another Pod webhook runs after them",
+    "the workload passes, but the cluster's webhooks do not use the verified list: they are outdated or static, or another Pod webhook runs after them",
+    `run \`countersign status --cluster ${cluster}\`, which says what to change`,
+  ],
+  'not-synced': ({ cluster }) => [
+    "the workload passes, but the cluster's webhooks lack a newer exception, or are of an earlier release",
+    `deploy these files, and run \`countersign sync --cluster ${cluster}\``,
+  ],
+  'not-granted': ({ cluster }) => [
+    'the workload passes, but another grant or authorizer answers before the verified list',
     `run \`countersign status --cluster ${cluster}\`, which says what to change`,
   ],
   'no-list': ({ cluster }) => [
-    'the images pass, but the cluster lacks the ClusterRole of the verified list, or its binding',
+    'the workload passes, but the cluster lacks the ClusterRole of the verified list, or its binding',
     `unless that is meant, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+}
+
+const RISKS: Record<RiskReason, Texts> = {
+  'exception-ends': () => [
+    "an exception that it depends on ends before the list's hours are over",
+    `make it pass without the exception, or extend expiresAt, ${DEPLOY_AND_SYNC}`,
+  ],
+  'injected-image': ({ cluster }) => [
+    'its entry names an injected image, and no longer fits once the injector is upgraded',
+    `after each upgrade, replace one Pod in the namespace, and run \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
 }
 
 export function toBlock(
   reason: keyof typeof TEXTS,
   cluster: string,
-  { policy, detail }: Pick<Block, 'policy' | 'detail'> = {},
+  { policy, detail, ...more }: Pick<Block, 'policy' | 'detail'> & Particulars = {},
 ): Block {
-  const [message, fix] = TEXTS[reason]({ policy: policy ?? '', cluster })
+  const [message, fix] = TEXTS[reason]({ policy: policy ?? '', cluster, ...more })
   return { reason, ...(policy && { policy }), message, fix, detail }
 }
 
-export function fromObstacle({ policy: compiled, message, fix }: Obstacle): Block {
+export function toRisk(reason: RiskReason, cluster: string, detail: string): Risk {
+  const [message, fix] = RISKS[reason]({ policy: '', cluster })
+  return { reason, message, fix, detail }
+}
+
+export function fromObstacle({
+  policy: compiled,
+  message,
+  fix,
+}: Omit<Obstacle, 'selectors'>): Block {
   const policy = policyKey(compiled)
   return { reason: 'blocking-policy', policy, message: `policy ${policy} ${message}`, fix }
+}
+
+const WRITE_DIGEST = 'write the digest into the template, as IMAGE:TAG@sha256:…'
+
+/** The kinds that `kubectl rollout restart` knows. */
+const RESTARTED_KINDS = ['Deployment', 'StatefulSet', 'DaemonSet']
+
+/** Who can put a digest into a template depends on its owner. With `isPinning`, a restart can. */
+export function adviseOnTag(
+  { policy, detail }: Pick<Block, 'policy' | 'detail'>,
+  { owner, hasOwnedTemplate, pinsOnlyPods }: ReplacedWorkload,
+  isPinning: boolean,
+): Block {
+  const message = `the template has no digest for an image that policy ${policy} covers`
+  const advise = (fix: string): Block => ({ reason: 'tag', policy, message, fix, detail })
+  if (hasOwnedTemplate)
+    return advise(
+      'write the digest into the resource that owns the template, as IMAGE:TAG@sha256:…',
+    )
+  if (owner.kind === 'Job') return advise('create the Job again, with IMAGE:TAG@sha256:…')
+  if (!isPinning) return advise(WRITE_DIGEST)
+  if (pinsOnlyPods)
+    return {
+      ...advise(
+        `write the digest into the template, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that the next change of its template pins it`,
+      ),
+      reason: 'pin-pods',
+      message: `under pin: pods, the template keeps the tag of an image that policy ${policy} covers`,
+    }
+  return RESTARTED_KINDS.includes(owner.kind)
+    ? advise(
+        `${WRITE_DIGEST}; unless Terraform manages the workload, \`kubectl rollout restart\` does that for you`,
+      )
+    : advise(WRITE_DIGEST)
 }

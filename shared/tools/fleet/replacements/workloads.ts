@@ -1,10 +1,8 @@
 import pLimit from 'p-limit'
-import type { Owner } from '../../../admission/owner.ts'
-import { isPinned } from '../../../image/pin.ts'
-import { objectAt } from '../../../json/fields.ts'
+import { findController, type Owner } from '../../../admission/owner.ts'
+import { objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
-import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
 import { toEntryName } from '../../webhook/replacements/names.ts'
 import { CONCURRENT_PODS } from '../audit/evaluate-pod.ts'
@@ -14,20 +12,8 @@ import { getOwnerKey } from '../audit/owners.ts'
 import { getTemplate, type Template } from '../audit/templates/list.ts'
 import { createPodMutator, type PodMutator } from '../audit/templates/mutations.ts'
 import { createNextPod } from '../audit/templates/next-pod.ts'
+import { type ExpectedPod, expectPod, withNewestSidecars } from './expected-pod.ts'
 import { addInjected, type ExamplePod, listImageItems, listImages } from './pod-images.ts'
-
-/** A Pod that a controller may create. */
-export interface ExpectedPod {
-  object: JsonObject
-  /** The kind of that controller. */
-  sender: string
-  /**
-   * The images that are known only from running Pods, and may have been plain tags before pinning.
-   */
-  maybeTags: readonly string[]
-  /** The images that another webhook or an operator writes. */
-  foreign: readonly string[]
-}
 
 /** A top owner whose Pods a controller replaces. */
 export interface ReplacedWorkload {
@@ -41,6 +27,8 @@ export interface ReplacedWorkload {
   jobs: readonly JsonObject[]
   /** Admission writes no digest into its templates. */
   pinsOnlyPods: boolean
+  /** A controller, such as an operator, writes its templates and would undo an edit. */
+  hasOwnedTemplate: boolean
 }
 
 /** The workloads of a listing, in the order of namespace, kind and name. */
@@ -59,30 +47,35 @@ export async function listReplacedWorkloads(
   ]
   const byOwner = grouped(members, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   const sorted = [...byOwner].sort(([a], [b]) => compareTexts(a, b))
-  return pLimit(CONCURRENT_PODS).map(sorted, async ([, own]): Promise<ReplacedWorkload> => {
-    await options.onProgress?.('evaluated', 0)
-    const [{ namespace, owner }] = own
-    const templates = own.flatMap(({ template }) => template ?? [])
-    const running = [...new Set(own.flatMap(({ pod }) => (pod ? [pod] : [])))]
-    const exclusion = namespaces.findExclusion(namespace, cluster)
-    const isMutated = !exclusion || exclusion.isBreakGlass
-    const made = await Promise.all(
-      templates.map((each) =>
-        listTemplatePods(each, { templates, running }, isMutated ? mutate : undefined),
-      ),
-    )
-    const hasTemplate = templates.length > 0
-    return {
-      namespace,
-      owner,
-      running,
-      next: hasTemplate
-        ? made.flatMap(({ pods }) => pods)
-        : running.map((pod) => expectPod(pod, owner.kind, listImages(pod), running)),
-      jobs: made.flatMap(({ job }) => (job ? [job] : [])),
-      pinsOnlyPods: pinsOnlyPods(templates, cluster),
-    }
-  })
+  const workloads = await pLimit(CONCURRENT_PODS).map(
+    sorted,
+    async ([, own]): Promise<ReplacedWorkload> => {
+      await options.onProgress?.('evaluated', 0)
+      const [{ namespace, owner }] = own
+      const templates = own.flatMap(({ template }) => template ?? [])
+      const running = [...new Set(own.flatMap(({ pod }) => (pod ? [pod] : [])))]
+      const exclusion = namespaces.findExclusion(namespace, cluster)
+      const isMutated = !exclusion || exclusion.isBreakGlass
+      const made = await Promise.all(
+        templates.map((each) =>
+          listTemplatePods(each, { templates, running }, isMutated ? mutate : undefined),
+        ),
+      )
+      const hasTemplate = templates.length > 0
+      return {
+        namespace,
+        owner,
+        running,
+        next: hasTemplate
+          ? made.flatMap(({ pods }) => pods)
+          : running.map((pod) => expectPod(pod, owner.kind, listImages(pod), running)),
+        jobs: made.flatMap(({ job }) => (job ? [job] : [])),
+        pinsOnlyPods: pinsOnlyPods(templates, cluster),
+        hasOwnedTemplate: templates.every(({ object }) => findController(object) !== undefined),
+      }
+    },
+  )
+  return withNewestSidecars(workloads)
 }
 
 interface Members {
@@ -105,17 +98,27 @@ async function listTemplatePods(
   const example = findExamplePod(template, { sent, mutated }, members)
   const sender = owned ? String(owned.kind) : template.self.kind
   const all = [...new Set([mutated, sent])].flatMap((pod) => {
-    const plain = expectPod(pod, sender, [], [])
+    const known = { sample: template.sample?.owned, mutated: pod === mutated ? undefined : mutated }
+    const plain: ExpectedPod = { ...expectPod(pod, sender, [], []), ...known }
     if (example === undefined) return plain
     const [whole, own] = [addInjected(pod, example), listImages(pod)]
     const foreign = listImages(whole).filter((image) => !own.includes(image))
-    const injected = expectPod(whole, sender, foreign, members.running)
+    const added = listItemNames(whole).filter((name) => !listItemNames(pod).includes(name))
+    const injected = {
+      ...expectPod(whole, sender, foreign, members.running),
+      ...known,
+      injected: added,
+    }
     // A Pod of an older template may have a container that has been removed since.
     return template.sample ? injected : [injected, plain]
   })
-  const getName = ({ object }: ExpectedPod) =>
-    toEntryName(template.namespace, objectAt(object, 'spec'))
-  return { job, pods: groupsOf(all, getName).map(([first]) => first) }
+  const getKey = (pod: ExpectedPod) =>
+    `${pod.mutated === undefined} ${toEntryName(template.namespace, objectAt(pod.object, 'spec'))}`
+  return { job, pods: groupsOf(all, getKey).map(([first]) => first) }
+}
+
+function listItemNames(pod: JsonObject): string[] {
+  return listImageItems(pod).map((item) => stringAt(item, 'name'))
 }
 
 /**
@@ -126,39 +129,23 @@ function findExamplePod(
   { sent, mutated }: Record<'sent' | 'mutated', JsonObject>,
   { templates, running }: Members,
 ): ExamplePod | undefined {
-  const listNames = (pod: JsonObject) => listImageItems(pod).map(({ name }) => name)
   const findImage = (pod: JsonObject, name: string) =>
     listImageItems(pod).find((each) => each.name === name)?.image
   if (finished) {
     const isInjected = (name: string) =>
-      finished.injected.includes(name) && !listNames(mutated).includes(name)
+      finished.injected.includes(name) && !listItemNames(mutated).includes(name)
     return { pod: finished.object, isInjected, mayBeReplaced: () => false }
   }
   const pod =
     sample?.owned ??
-    running.find((each) => listNames(sent).every((name) => listNames(each).includes(name)))
+    running.find((each) => listItemNames(sent).every((name) => listItemNames(each).includes(name)))
   if (pod === undefined) return undefined
   const others = sample ? [] : templates.map(({ object }) => getTemplate(object))
-  const known = [sent, mutated, ...others].flatMap(listNames)
+  const known = [sent, mutated, ...others].flatMap(listItemNames)
   return {
     pod,
     isInjected: (name) => !known.includes(name),
     mayBeReplaced: (name) =>
       sample !== undefined && findImage(sent, name) === findImage(mutated, name),
   }
-}
-
-/** A Pod without the outcomes annotation was not pinned by us, so its creator wrote its digests. */
-function expectPod(
-  object: JsonObject,
-  sender: string,
-  foreign: readonly string[],
-  running: readonly JsonObject[],
-): ExpectedPod {
-  const unpinned = running.filter((pod) => getAnnotation(pod, OUTCOMES_ANNOTATION) === undefined)
-  const asWritten = unpinned.flatMap(listImages)
-  const maybeTags = foreign.filter(
-    (image) => isPinned(image) && /:[^/]*@/.test(image) && !asWritten.includes(image),
-  )
-  return { object, sender, foreign, maybeTags }
 }

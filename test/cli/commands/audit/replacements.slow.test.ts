@@ -1,67 +1,30 @@
 import { describe, expect, test } from 'vitest'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { auditClusters } from '#functions/fleet/audit.ts'
-import { KubeClient } from '#shared/cluster/kube-client.ts'
 import { withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
-import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
-import type { ReplacementCount } from '#shared/tools/fleet/audit/report.ts'
-import { checkWebhooks } from '#shared/tools/fleet/inspect/cluster/other-cluster.ts'
-import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
-import { countReplacements } from '#shared/tools/fleet/replacements/count.ts'
-import { formatRules, getValidity } from '#shared/tools/fleet/replacements/role.ts'
-import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
-import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
-import { runningPod, storedNamespace } from '#test/fakes/running.ts'
-import { ownedPod, serveObjects, storedRun, storedWorkload } from '#test/fakes/workloads.ts'
+import { storedNamespace } from '#test/fakes/running.ts'
+import { ownedPod, storedRun, storedWorkload } from '#test/fakes/workloads.ts'
+import { validatingDocument } from '#test/shared/policy/documents.ts'
 import {
-  keyAttestor,
-  POD_RULE,
-  policyDocument,
-  validatingDocument,
-} from '#test/shared/policy/documents.ts'
-import { type Setup, startAudits } from './setup.ts'
+  cluster,
+  deployed,
+  PINNED,
+  SIGNED,
+  startForecasts,
+  summarize,
+  web,
+} from './replacements-setup.ts'
+import type { Setup } from './setup.ts'
 
-const { world, signed, unsigned, run, audit } = await startAudits()
-const { host } = world.registry
+const { BARE, forecast, host, policy, run, signed, unsigned } = await startForecasts()
 
-const cluster = { replacements: { validHours: 24 } }
-const SIGNED = 'images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)'
-const policy = (spec: object = {}, name = 'signed') =>
-  policyDocument(
-    {
-      matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods'] }] },
-      matchImageReferences: [{ glob: `${host}/*` }],
-      attestors: [keyAttestor('release', { data: world.keys.release })],
-      validations: [{ expression: SIGNED }],
-      ...spec,
-    },
-    name,
-  )
 const readsLabels = { validations: [{ expression: `${SIGNED} && has(object.metadata.labels)` }] }
+const readsTime = {
+  validations: [{ expression: "time.now() > timestamp('2020-01-01T00:00:00Z')" }],
+}
 const readsTier = {
   matchConditions: [{ name: 'a', expression: "object.metadata.labels.tier == 'strict'" }],
-}
-const web = (image: string, options = {}) => storedWorkload('Deployment', 'web', [image], options)
-/** A dump needs a Pod. This one has no controller, and so is not counted. */
-const BARE = runningPod('bare', [[signed.pinned, '']])
-const PINNED = { annotations: { [OUTCOMES_ANNOTATION]: '{}' } }
-
-/** A Deployment with a running Pod that has these images. */
-function deployed(template: string, running: readonly string[], options = {}): JsonObject[] {
-  return [
-    web(template),
-    storedWorkload('ReplicaSet', 'web-1', [template], { owner: ['apps/v1', 'Deployment', 'web'] }),
-    ownedPod('web-1-a', running, { owner: ['apps/v1', 'ReplicaSet', 'web-1'], ...options }),
-  ]
-}
-
-function summarize(count: ReplacementCount | undefined): string {
-  const reasons = count?.blocked.map(({ reason, policy }) => [reason, policy].join(' ').trim())
-  return [`${count?.comeBack} of ${count?.workloads}`, ...(reasons ?? [])].join(', ')
 }
 
 test.each<[string, JsonObject[], string, Setup?]>([
@@ -122,7 +85,7 @@ test.each<[string, JsonObject[], string, Setup?]>([
   [
     'a sidecar that came with its digest is not',
     deployed('other.test/app:1', ['other.test/app:1', signed.pinned]),
-    '1 of 1',
+    '1 of 1, risk injected-image',
   ],
   [
     "an operator's Pod that we may have pinned is in doubt",
@@ -140,10 +103,10 @@ test.each<[string, JsonObject[], string, Setup?]>([
     '0 of 1, too-large',
   ],
   [
-    'a ValidatingPolicy blocks',
+    'a ValidatingPolicy that reads the time blocks',
     [web(signed.pinned)],
     '0 of 1, blocking-policy rule',
-    { policies: [policy(), validatingDocument()] },
+    { policies: [policy(), validatingDocument(readsTime)] },
   ],
   [
     'it does not block a Pod that its condition leaves out',
@@ -153,6 +116,7 @@ test.each<[string, JsonObject[], string, Setup?]>([
       policies: [
         policy(),
         validatingDocument({
+          ...readsTime,
           matchConditions: [{ name: 'a', expression: "request.namespace == 'tools'" }],
         }),
       ],
@@ -162,7 +126,7 @@ test.each<[string, JsonObject[], string, Setup?]>([
     'nor if it fails open',
     [web(signed.pinned)],
     '1 of 1',
-    { policies: [policy(), validatingDocument({ failurePolicy: 'Ignore' })] },
+    { policies: [policy(), validatingDocument({ ...readsTime, failurePolicy: 'Ignore' })] },
   ],
   [
     'an image policy that reads labels blocks its whole webhook',
@@ -222,7 +186,7 @@ test.each<[string, JsonObject[], string, Setup?]>([
   [
     'a template is judged after MutatingPolicies',
     [web(signed.tagged.replace(host, 'other.test'))],
-    '0 of 1, tag signed',
+    '0 of 1, rewritten rewrite, tag signed',
     {
       policies: [
         policy(),
@@ -234,78 +198,7 @@ test.each<[string, JsonObject[], string, Setup?]>([
     },
   ],
 ])('%s', async (_, objects, expected, setup) => {
-  const { report } = await audit([BARE, ...objects], {
-    policies: [policy()],
-    ...setup,
-    cluster: { ...cluster, ...setup?.cluster },
-  })
-  expect(summarize(report.clusters[0]?.replacements)).toBe(expected)
-})
-
-describe("the cluster's list", () => {
-  test.each([
-    ['has the entry', {}, '1 of 1'],
-    ['lacks it', { image: unsigned.pinned }, '0 of 1, not-listed'],
-    ['has it under other policies', { hash: 'abc' }, '0 of 1, not-listed'],
-    ['has let it expire', { hours: -48 }, '0 of 1, not-listed'],
-    ['has lost its binding', { refused: { clusterrolebindings: 404 } }, '0 of 1, no-list'],
-    ['is asked by the webhooks', { asks: (hash: string) => hash }, '1 of 1'],
-    ['is not asked by outdated ones', { asks: () => 'abc' }, '0 of 1, not-asked'],
-    ['is not asked without the condition', { asks: () => undefined }, '0 of 1, not-asked'],
-    ['has it while the registry wants a login', { isDown: true, status: 401 }, '1 of 1'],
-    ['may not be read', { refused: { clusterroles: 403 } }, '1 of 1 unread'],
-    ['has it while the registry is down', { isDown: true }, '1 of 1'],
-    ['lacks it while the registry is down', { isDown: true, hash: 'abc' }, '0 of 1, unavailable'],
-  ] as [
-    string,
-    {
-      image?: string
-      hash?: string
-      hours?: number
-      refused?: Record<string, number>
-      isDown?: boolean
-      status?: number
-      asks?: (hash: string) => string | undefined
-    },
-    string,
-  ][])('%s', async (_, row, expected) => {
-    const deployment = await deploymentOf(
-      [policy()],
-      { registries: { plainHttp: [host] } },
-      cluster,
-    )
-    const files = { deployment, cluster: deployment.config.clusters[0]!, hash: nodeHash }
-    const { lists } = await findReplacementLists(files)
-    const { image = signed.pinned, hash = lists[0]!.hash, hours = 0 } = row
-    const validity = getValidity({ validHours: 24, now: Date.now() + hours * 3_600_000 })
-    const { role, binding } = JSON.parse(JSON.stringify(createList('prod')))
-    const rules = formatRules([{ hash, name: `shop 1=${image} 0= 0=`, ...validity }])
-    const api = serveObjects(
-      [web(signed.pinned), { ...role, rules }, binding],
-      (each) => row.refused?.[each],
-    )
-    const { signal } = new AbortController()
-    const expression = row.asks?.(hash)
-    const webhook = {
-      clientConfig: { url: `https://functions.test/v1/prod/${TOKEN}/ivpol/validate` },
-      matchConditions: expression ? [{ name: 'countersign.dev/not-listed', expression }] : [],
-    }
-    const stored = new KubeClient(
-      async () => Response.json({ items: [{ webhooks: [webhook] }] }),
-      signal,
-    )
-    const applied = row.asks && (await checkWebhooks(stored, files, 'context'))
-    const connect = async () => new KubeClient(api, signal)
-    const target = { cluster: files.cluster, connect, getWebhooks: () => applied }
-    if (row.isDown) world.registry.failures.add({ kind: 'status', status: row.status ?? 503 })
-    const { clusters } = await auditClusters(deployment, [target], {
-      platform: { env: ENV, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES },
-      signal,
-      countReplacements: (_, ...rest) => countReplacements(files, ...rest),
-    }).finally(world.reset)
-    const count = clusters[0]?.replacements
-    expect(`${summarize(count)}${count?.listUnread ? ' unread' : ''}`).toBe(expected)
-  })
+  expect(summarize(await forecast(objects, setup))).toBe(expected)
 })
 
 describe('the output', () => {
@@ -332,6 +225,13 @@ describe('the output', () => {
       ].join(' '),
     )
     expect((await print({ cluster }, '-v')).out).toContain(`shop/CronJob/d: ${signed.tagged}`)
+  })
+
+  test.each(['text', 'html'])('sets a risk apart from the reasons in %s', async (format) => {
+    const injected = deployed('other.test/app:1', ['other.test/app:1', signed.pinned])
+    const { out } = await run(injected, { policies: [policy()], cluster }, '-o', format)
+    expect(out).toContain('1 of 1 workload would come back')
+    expect(out).toContain('would come back for now, but its entry names an injected image')
   })
 
   test('has a card in the page', async () => {

@@ -1,10 +1,10 @@
 import { isForbidden, type KubeClient } from '../../../../cluster/kube-client.ts'
 import { AdmissionError } from '../../../../errors.ts'
-import { objectsAt, stringAt } from '../../../../json/fields.ts'
+import { objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { NOT_LISTED, NOT_PASSING } from '../../../apiserver/verified-list.ts'
 import type { Term } from '../../../webhook/platforms.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
+import { listVerifiedListConditions } from '../../replacements/conditions.ts'
 import type { Subject } from '../wanted.ts'
 import { listOtherDeployments } from './applied.ts'
 import { runsMutations } from './objects.ts'
@@ -15,6 +15,8 @@ const WEBHOOKS = {
   resource: 'validatingwebhookconfigurations',
   namespace: '',
 }
+
+const MUTATING_RESOURCE = 'mutatingwebhookconfigurations'
 
 export interface AppliedWebhooks {
   state?: 'present' | 'missing' | 'unknown' | undefined
@@ -43,7 +45,7 @@ export async function checkWebhooks(
   if (applied === undefined) return { state: 'unknown' }
   const own = applied.filter((each) => each.cluster === cluster.name)
   const ofList = cluster.replacements && {
-    listConditions: own.flatMap(({ listConditions }) => listConditions),
+    listConditions: await readListConditions(client, subject),
   }
   if (own.length > 0)
     return { state: 'present', addedTerms: own.map(({ added }) => added), ...ofList }
@@ -69,26 +71,38 @@ async function listWebhooks(client: KubeClient, subject: Subject) {
     return objectsAt(configuration, 'webhooks').map((each, index) => ({
       cluster: parseWebhookUrl(each)?.cluster,
       added: terms[index] ?? [],
-      listConditions: objectsAt(each, 'matchConditions')
-        .filter(({ name }) => name === NOT_LISTED || name === NOT_PASSING)
-        .map((condition) => stringAt(condition, 'expression')),
     }))
   }
-  const listOwn = async (resource: string) => {
-    const all = await client.list({ ...WEBHOOKS, resource }, (item) => item)
-    const others = listOtherDeployments(all, subject)
-    return all.filter((each) => !others.includes(each))
-  }
   try {
-    const webhooks = (await listOwn(WEBHOOKS.resource)).map(read)
+    const webhooks = (await listOwn(client, subject, WEBHOOKS.resource)).map(read)
     const validating = webhooks.flat()
     // If the cluster has only MutatingPolicies, our validating configuration is empty.
     if (validating.some(({ cluster }) => cluster) || webhooks.every((each) => each.length > 0))
       return validating
-    const mutating = await listOwn('mutatingwebhookconfigurations')
+    const mutating = await listOwn(client, subject, MUTATING_RESOURCE)
     return mutating.filter((each) => objectsAt(each, 'webhooks').every(runsMutations)).flatMap(read)
   } catch (thrown) {
     // Webhook URLs hold tokens, so an auditor need not have the right to read them.
+    if (isForbidden(thrown)) return undefined
+    throw thrown
+  }
+}
+
+/** Lists the configurations of one resource, without those of other deployments. */
+async function listOwn(client: KubeClient, subject: Subject, resource: string) {
+  const all = await client.list({ ...WEBHOOKS, resource }, (item) => item)
+  const others = listOtherDeployments(all, subject)
+  return all.filter((each) => !others.includes(each))
+}
+
+/** A webhook that pins may have a list of its own, so both kinds of configuration are read. */
+async function readListConditions(client: KubeClient, subject: Subject) {
+  try {
+    const lists = [WEBHOOKS.resource, MUTATING_RESOURCE].map((each) =>
+      listOwn(client, subject, each),
+    )
+    return listVerifiedListConditions((await Promise.all(lists)).flat())
+  } catch (thrown) {
     if (isForbidden(thrown)) return undefined
     throw thrown
   }

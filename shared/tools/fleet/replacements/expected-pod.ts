@@ -1,0 +1,111 @@
+import { isPinned } from '../../../image/pin.ts'
+import { objectAt, stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { compareTexts } from '../../../policy/types.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
+import { grouped } from '../../grouped.ts'
+import { getRepository } from '../audit/pod-images.ts'
+import { getImage, listImageItems, listImages, mapImages } from './pod-images.ts'
+
+/** A Pod that a controller may create. */
+export interface ExpectedPod {
+  object: JsonObject
+  /** The kind of that controller. */
+  sender: string
+  /**
+   * The images that are known only from running Pods, and may have been plain tags before pinning.
+   */
+  maybeTags: readonly string[]
+  /** The images that another webhook or an operator writes. */
+  foreign: readonly string[]
+  /** The names of the containers and volumes that another webhook adds to a template's Pod. */
+  injected?: readonly string[]
+  /** A running Pod of the same template. It also shows what others change besides images. */
+  sample?: JsonObject | undefined
+  /** Set if this is the Pod that arrives without the MutatingPolicies: what they would make of it. */
+  mutated?: JsonObject | undefined
+}
+
+/** A Pod without the outcomes annotation was not pinned by us, so its creator wrote its digests. */
+export function expectPod(
+  object: JsonObject,
+  sender: string,
+  foreign: readonly string[],
+  running: readonly JsonObject[],
+): ExpectedPod {
+  const unpinned = running.filter((pod) => getAnnotation(pod, OUTCOMES_ANNOTATION) === undefined)
+  const asWritten = unpinned.flatMap(listImages)
+  const maybeTags = foreign.filter(
+    (image) => isPinned(image) && /:[^/]*@/.test(image) && !asWritten.includes(image),
+  )
+  return { object, sender, foreign, maybeTags }
+}
+
+interface Workload {
+  namespace: string
+  running: readonly JsonObject[]
+  next: readonly ExpectedPod[]
+}
+
+/** An injected container of a running Pod. */
+interface Sidecar {
+  key: string
+  image: string
+  pod: JsonObject
+}
+
+/**
+ * Gives each next Pod the sidecars that the newest Pod of its namespace has got. After an upgrade of
+ * an injector, a workload's own Pods still show the old version.
+ */
+export function withNewestSidecars<Each extends Workload>(workloads: readonly Each[]): Each[] {
+  const getTime = ({ pod }: Sidecar) => stringAt(pod, 'metadata', 'creationTimestamp')
+  const newestFirst = workloads
+    .flatMap(listSidecars)
+    .sort((a, b) => compareTexts(getTime(b), getTime(a)))
+  const byKey = grouped(newestFirst, ({ key }) => key)
+  return workloads.map((workload) => {
+    const next = workload.next.map((pod) => {
+      const seen = listImageItems(pod.object)
+        .filter(
+          (item) =>
+            pod.foreign.includes(getImage(item)) && !isChosenBy(pod.sample ?? pod.object, item),
+        )
+        .flatMap((item) => {
+          const same = byKey.get(getSidecarKey(workload.namespace, item))
+          return same ? [[getImage(item), same] as const] : []
+        })
+      if (seen.length === 0) return pod
+      const newest = new Map(seen.map(([image, [first]]) => [image, first.image]))
+      const update = (image: string) => newest.get(image) ?? image
+      const evidence = [
+        ...workload.running,
+        ...seen.flatMap(([, same]) => same.map((each) => each.pod)),
+      ]
+      const updated = mapImages(pod.object, update)
+      return { ...pod, ...expectPod(updated, pod.sender, pod.foreign.map(update), evidence) }
+    })
+    return { ...workload, next }
+  })
+}
+
+function listSidecars({ namespace, running, next }: Workload): Sidecar[] {
+  const names = new Set(next.flatMap(({ injected = [] }) => injected))
+  return running.flatMap((pod) =>
+    listImageItems(pod)
+      .filter((item) => names.has(stringAt(item, 'name')) && !isChosenBy(pod, item))
+      .map((item) => ({ key: getSidecarKey(namespace, item), image: getImage(item), pod })),
+  )
+}
+
+function getSidecarKey(namespace: string, item: JsonObject): string {
+  return `${namespace} ${stringAt(item, 'name')} ${getRepository(getImage(item))}`
+}
+
+/** Injectors let a Pod name its own sidecar in an annotation. That says nothing about other Pods. */
+function isChosenBy(pod: JsonObject, item: JsonObject): boolean {
+  const repository = getRepository(getImage(item))
+  return Object.values(objectAt(pod, 'metadata', 'annotations')).some(
+    (value) => typeof value === 'string' && getRepository(value) === repository,
+  )
+}

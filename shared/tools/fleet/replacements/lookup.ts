@@ -1,0 +1,78 @@
+import type { UserInfo } from '../../../admission/types.ts'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import { toAdmissionError } from '../../../errors.ts'
+import type { JsonObject } from '../../../json.ts'
+import type { VerifiedList } from '../../webhook/replacements/lists.ts'
+import type { Listing } from '../audit/listing.ts'
+import { readAppliedConditions } from './applied-conditions.ts'
+import { reviewGrant } from './grant.ts'
+import { standsFor } from './hashes.ts'
+import { type Entry, getEntryKey, isListBound, type ListClock, readList } from './role.ts'
+
+/** A creation that the webhook of the files would skip if the list had the entry `name`. */
+export interface Wanted {
+  list: VerifiedList
+  name: string
+  object: JsonObject
+  user: UserInfo
+}
+
+/**
+ * Whether the cluster, as it is, skips such a creation. With `unread`, nothing speaks against it.
+ * `not-synced` means that the webhook asks for an older hash, which may need other entries.
+ */
+export type Presence =
+  | 'listed'
+  | 'unread'
+  | 'no-list'
+  | 'not-asked'
+  | 'not-granted'
+  | 'not-synced'
+  | 'not-listed'
+
+export interface ListLookup {
+  /** Why the verified list could not be read. */
+  unread: string | undefined
+  find: (wanted: Wanted) => Presence
+}
+
+/** Reads the list. Without the webhooks' conditions, the cluster is taken to have those of the files. */
+export async function createListLookup(
+  { client, listConditions }: Listing,
+  clock: ListClock,
+): Promise<ListLookup> {
+  const stored = await readStored(client, clock)
+  const entries = 'entries' in stored ? stored.entries : []
+  const keys = new Set(entries.map(getEntryKey))
+  const applied =
+    listConditions && (await readAppliedConditions(listConditions, entries, clock.now))
+  const grant = client && listConditions && (await reviewGrant(client, entries, listConditions))
+  const unread = 'unread' in stored ? stored.unread : undefined
+  const find = ({ list, name, object, user }: Wanted): Presence => {
+    if ('isMissing' in stored) return 'no-list'
+    const own = applied?.filter(({ hash }) => standsFor(hash, list))
+    if (own?.length === 0) return 'not-asked'
+    if (unread !== undefined) return 'unread'
+    if (own === undefined)
+      return keys.has(getEntryKey({ hash: list.hash, name })) ? 'listed' : 'not-listed'
+    if (grant?.status === 'refused' || grant?.status === 'other-reason') return 'not-granted'
+    if (own.every(({ skips }) => skips(object, user))) return 'listed'
+    return own.every(({ hash }) => hash === list.hash) ? 'not-listed' : 'not-synced'
+  }
+  return { unread, find }
+}
+
+async function readStored(
+  client: KubeClient | undefined,
+  clock: ListClock,
+): Promise<{ entries: Entry[] } | { isMissing: true } | { unread: string }> {
+  if (client === undefined) return { unread: 'a dump does not have it' }
+  try {
+    const list = await readList(client, clock)
+    const isBound = list !== undefined && (await isListBound(client))
+    if (isBound === undefined) return { unread: 'this login may not get its binding' }
+    return list && isBound ? { entries: list.entries } : { isMissing: true }
+  } catch (thrown) {
+    return { unread: toAdmissionError(thrown, 'reading the verified list').message }
+  }
+}

@@ -1,0 +1,65 @@
+import type { UserInfo } from '../../../admission/types.ts'
+import { objectAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { policyKey } from '../../../policy/types.ts'
+import { CURRENT_NAME } from '../../webhook/replacements/names.ts'
+import { createPassingTest, type NotPassing } from '../../webhook/replacements/passing/explain.ts'
+import type { PassingList } from '../../webhook/replacements/passing/plan.ts'
+import type { ExpectedPod } from './expected-pod.ts'
+import {
+  createExceptionFinder,
+  describeEnding,
+  explainPresence,
+  type Forecast,
+  type ForecastRun,
+} from './forecast.ts'
+import { type Block, fromObstacle, toBlock } from './reasons.ts'
+
+/** A Pod or a Job that a controller may create. */
+type Expected = Pick<ExpectedPod, 'object' | 'sample' | 'mutated'>
+
+/** Tells whether one webhook of ValidatingPolicies skips a creation, and what to change if it does not. */
+export type PassingForecast = (expected: Expected, user: UserInfo) => Forecast
+
+export async function createPassingForecast(
+  list: PassingList,
+  run: ForecastRun,
+): Promise<PassingForecast> {
+  const { cluster, lookup, now, until } = run
+  const test = createPassingTest(list)
+  const findExceptions = await createExceptionFinder(list.policies, run)
+  return ({ object: made, sample, mutated }, user) => {
+    const passes = (each: JsonObject) => test(toCreated(each), user, now).length === 0
+    // The mutated Pod has its own forecast, which then says all that is wrong.
+    if (mutated !== undefined && !passes(mutated)) return { blocks: [] }
+    // Another webhook or a LimitRange may supply what the template lacks.
+    const isRepaired =
+      mutated === undefined && sample !== undefined && !passes(made) && passes(sample)
+    const object = toCreated(isRepaired ? sample : made)
+    const faults = test(object, user, now)
+    if (faults.length > 0)
+      return { blocks: faults.map((each) => explainFault(each, { object, mutated }, cluster.name)) }
+    const endsSoon = test(object, user, until).length > 0
+    return {
+      blocks: explainPresence(lookup.find({ list, name: CURRENT_NAME, object, user }), run),
+      risks: endsSoon ? [describeEnding(findExceptions(object, user), run)] : [],
+    }
+  }
+}
+
+/** A running Pod has a node, and may have debug containers, which its replacement is created without. */
+function toCreated(object: JsonObject): JsonObject {
+  if (objectAt(object, 'metadata').resourceVersion === undefined) return object
+  const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(object, 'spec')
+  return { ...object, spec }
+}
+
+function explainFault(fault: NotPassing, { object, mutated }: Expected, cluster: string): Block {
+  if (fault.kind === 'obstacle') return fromObstacle({ ...fault.cause, policy: fault.policy })
+  if (fault.kind === 'not-passed') {
+    const about = { policy: policyKey(fault.policy), detail: `its next ${object.kind}` }
+    return toBlock(mutated ? 'skipped-mutation' : 'violation', cluster, about)
+  }
+  const maxItems = fault.kind === 'too-large' ? fault.maxItems : undefined
+  return toBlock('too-large', cluster, { maxItems })
+}
