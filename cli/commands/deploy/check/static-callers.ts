@@ -10,7 +10,7 @@ import { withTimeout } from '#shared/timeout.ts'
 import { listAdmissionObjects } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
 import { listReports, testGroups } from '#shared/tools/fleet/inspect/dry-run/send.ts'
-import { groupStaticWebhooks } from '#shared/tools/fleet/inspect/dry-run/webhook-groups.ts'
+import { groupStaticWebhooks } from '#shared/tools/fleet/inspect/dry-run/static-groups.ts'
 import { generateObjects, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from '../job.ts'
 

@@ -5,7 +5,7 @@ import { toAdmissionError } from '../../../errors.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
 import { isSurelyOwn } from '../inspect/dry-run/other-deployments.ts'
 import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
-import { describeOwnReport, groupStaticWebhooks } from '../inspect/dry-run/webhook-groups.ts'
+import { describeOwnReport, groupStaticWebhooks } from '../inspect/dry-run/static-groups.ts'
 import {
   compareWithFiles,
   type Deployed,

@@ -14,11 +14,8 @@ import {
 import { noteLaterWebhooks } from '../inspect/dry-run/later-webhooks.ts'
 import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
 import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
-import {
-  groupStaticWebhooks,
-  groupWebhooks,
-  type WebhookGroup,
-} from '../inspect/dry-run/webhook-groups.ts'
+import { groupStaticWebhooks } from '../inspect/dry-run/static-groups.ts'
+import { groupWebhooks, type WebhookGroup } from '../inspect/dry-run/webhook-groups.ts'
 import { askDirectly, type Caller, type Credentials } from '../inspect/functions/direct.ts'
 import { explainRefusal } from '../inspect/functions/gateway-errors.ts'
 import { examineFunctionLogins, listFunctionLogins } from '../inspect/functions/logins.ts'

@@ -4,12 +4,9 @@ import { stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { compareTexts, POLICY_KINDS, toClusterScope } from '../../../../policy/types.ts'
 import type { HashPort } from '../../../../ports.ts'
-import { DEFAULT_BASE_NAME, STATIC_SUFFIX } from '../../../webhook/names.ts'
 import { parseWebhookUrl, type WebhookUrl } from '../../../webhook/url.ts'
 import { listUrls } from '../cluster/installation.ts'
 import { getWebhooks } from '../cluster/objects.ts'
-import { describeFiles } from '../functions/compare.ts'
-import type { Subject } from '../wanted.ts'
 import type { OwnReport } from './other-deployments.ts'
 
 /**
@@ -65,44 +62,6 @@ export function groupWebhooks(stored: readonly JsonObject[], hash: HashPort): We
   })
 }
 
-/**
- * Groups the webhooks that a cluster with manifest-based admission would have. Such webhooks are
- * not stored as objects and their token is unknown, so every answer counts unless it comes from one
- * of the `stored` webhooks, or its report shows another deployment.
- */
-export function groupStaticWebhooks(
-  wanted: readonly JsonObject[],
-  stored: readonly JsonObject[],
-  subject: Subject,
-): WebhookGroup[] {
-  const { hash } = subject
-  const ownReport = describeOwnReport(subject)
-  const paths = listUrls(stored).map(({ path }) => path)
-  const others = new Set(paths.flatMap((path) => [hashPath(path, hash), hashCaller(path, hash)]))
-  const names = listNames(stored)
-  return groupWebhooks(wanted, hash).map((group) => ({
-    ...group,
-    isStatic: true,
-    ownReport,
-    isOwnAnswer: (each) => !others.has(each),
-    isOwnReport: (each) => !others.has(each),
-    isOurWebhook: (each) => hasBaseName(each, ownReport.baseName) && !names.has(each),
-  }))
-}
-
-export function describeOwnReport(subject: Subject): OwnReport {
-  const { policySet, config } = describeFiles(subject)
-  return { baseName: subject.cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME, policySet, config }
-}
-
-/** One base name may end in another, as `audit.countersign.dev` does. */
-function hasBaseName(webhook: string, baseName: string): boolean {
-  return ['mutate', 'validate'].some((phase) => {
-    const rest = webhook.split(`.${phase}.${baseName}`)[1]
-    return rest === '' || rest === STATIC_SUFFIX || /^-(fail|ignore)/.test(rest ?? '')
-  })
-}
-
-function listNames(objects: readonly JsonObject[]): Set<string> {
+export function listNames(objects: readonly JsonObject[]): Set<string> {
   return new Set(objects.flatMap(getWebhooks).map((webhook) => stringAt(webhook, 'name')))
 }
