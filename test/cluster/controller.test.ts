@@ -180,8 +180,11 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
       ]
       expect(await Promise.all(others.map(can))).toEqual(others.map(() => false))
 
-      const labelled = validatingPolicy({ name: 'labels' }, ['true', 'a'])
-      const policies = [stage.policy('signed'), labelled]
+      const isOpen = "time.now() > timestamp('2020-01-01T00:00:00Z')"
+      const policies = [
+        stage.policy('signed'),
+        validatingPolicy({ name: 'office-hours' }, [isOpen, 'a']),
+      ]
       await configure({ sync: true, replacements: true }, on, { policies })
       await project.deploy()
       expect(await runOnce()).toMatchObject({ code: 0, replacements: { entries: 1 }, errors: [] })

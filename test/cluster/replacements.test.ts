@@ -3,6 +3,7 @@ import { createDryRunPod } from '#shared/tools/fleet/inspect/dry-run/pod.ts'
 import { whileAsking } from './parts/load.ts'
 import { testChanges } from './parts/replacements/changes.ts'
 import { testConditions } from './parts/replacements/conditions.ts'
+import { noticeOtherGrant } from './parts/replacements/grant.ts'
 import { follow } from './parts/replacements/guide.ts'
 import { bare, INJECT, owned } from './parts/replacements/objects.ts'
 import { testOutages } from './parts/replacements/outages.ts'
@@ -74,6 +75,8 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     await follow('See what would come back', { index: 1, exitCode: 1 })
     await follow('Rehearse an outage')
   })
+
+  test('status and audit notice a grant that answers before the list', noticeOtherGrant)
 
   describe('in an outage', testOutages)
 

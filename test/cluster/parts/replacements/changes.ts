@@ -167,9 +167,10 @@ export function testChanges(): void {
       expect(await shop.tryPod(owned(pushed.web.pinned))).toContain('Policy signed failed')
     })
 
-    test('a ValidatingPolicy that fails closed still blocks, and status names it', async () => {
-      const limits = validatingPolicy({ name: 'limits' }, ['has(object.spec)', 'has no spec'])
-      await release({ policies: [shop.starter, limits] })
+    test('a ValidatingPolicy that reads the time still blocks, and status names it', async () => {
+      const isOpen = "time.now() > timestamp('2020-01-01T00:00:00Z')"
+      const hours = validatingPolicy({ name: 'office-hours' }, [isOpen, 'is closed'])
+      await release({ policies: [shop.starter, hours] })
       expect(await shop.findNeeded(owned(pushed.web.pinned))).toEqual(['validate'])
       await follow('Replace other policies that block')
     })
