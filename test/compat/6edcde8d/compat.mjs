@@ -17,9 +17,8 @@ const earlierCommands = ['8e7b51a8', 'a9155503', '445d737d'].map((release) =>
 
 // The checks of the first line share a cluster, which each of them fills anew.
 await Promise.all([
-  checkList().then(checkFunctions).then(checkBundle).then(checkDeploy),
+  checkList().then(checkConditions).then(checkFunctions).then(checkBundle).then(checkDeploy),
   checkFlags(...earlierCommands)
-    .then(checkConditions)
     .then(checkCommands)
     .then(checkDeployments),
 ])

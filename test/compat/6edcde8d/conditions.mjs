@@ -1,4 +1,4 @@
-// Today's match conditions have to skip the Pods on the release's list, and no others.
+// Once a sync has migrated the release's list, today's match conditions have to skip the same Pods.
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { check, compareRecorded } from '../harness/checks.mjs'
@@ -46,7 +46,7 @@ export async function checkConditions() {
     JSON.stringify({ apiVersion: 'v1', kind: 'List', items: PODS }),
   )
   // Kubernetes accepts image volumes by default from 1.35 on.
-  const line = `simulate ${CONFIG} --kubernetes 1.35 -f pods.json --existing listed/list.json --offline -o json`
+  const line = `simulate ${CONFIG} --kubernetes 1.35 -f pods.json --existing migrated.json --offline -o json`
   for (const [name, hours] of Object.entries(TIMES)) {
     await check(`conditions: the stored list ${name}`, async () => {
       const { code, out } = await countersign(words(line), afterHours(hours))

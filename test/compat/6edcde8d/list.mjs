@@ -1,8 +1,18 @@
 // Today's commands and controller in a cluster that has the release's webhooks and list of verified Pods.
+import { writeFileSync } from 'node:fs'
+import path from 'node:path'
 import { check, compareRecorded, expectCode, shorten } from '../harness/checks.mjs'
 import { scrapeMetrics, takePort } from '../harness/http.mjs'
 import { findChanged, findGone } from '../harness/shape.mjs'
-import { countersign, program, start, waitForEvent, words } from '../harness/workspace.mjs'
+import {
+  countersign,
+  program,
+  read,
+  start,
+  waitForEvent,
+  words,
+  work,
+} from '../harness/workspace.mjs'
 import {
   afterHours,
   CONFIG,
@@ -28,6 +38,37 @@ const listEntries = (role) =>
     .sort()
 
 const storedEntries = listEntries(findRole(readSynced('list')))
+
+// A refresh migrates the list: it adds entries under today's hashes, and keeps the release's for as
+// long as a webhook may ask for them. The recordings are compared with the release's part.
+const getHash = (entry) => entry.split(' ')[1]
+const isOfRelease = (entry) => storedEntries.some((each) => getHash(each) === getHash(entry))
+const listOfRelease = () => listEntries(findRole()).filter(isOfRelease)
+
+/** The copies: two for the policy that denies, and one each for the trial and the ValidatingPolicy. */
+const MIGRATED_ENTRIES = 4
+
+/** What a refresh has printed, without the entries that it has added under today's hashes. */
+function dropMigrated(printed) {
+  const drop = (key, value) =>
+    key === 'replacements' && value.added > 0
+      ? {
+          ...value,
+          added: value.added - MIGRATED_ENTRIES,
+          entries: value.entries - MIGRATED_ENTRIES,
+        }
+      : value
+  return JSON.parse(printed, drop)
+}
+
+/** The hashes that an image webhook asks for although the role has no entry under them. */
+function listUnserved() {
+  const served = listEntries(findRole()).map(getHash)
+  const asked = JSON.stringify(cluster.objects.flatMap(({ webhooks = [] }) => webhooks))
+  return [...asked.matchAll(/\.resource\('(\w+)'\)/g)]
+    .filter(([, hash]) => !served.includes(hash))
+    .map(([, hash]) => `a webhook asked for ${hash}, which had no entry`)
+}
 
 function remove(isRemoved) {
   cluster.objects = cluster.objects.filter((each) => !isRemoved(each))
@@ -72,11 +113,22 @@ const REFRESHES = {
   'sync removes the webhooks and the list': { line: 'sync --remove' },
 }
 
+/** Today's entries leave out images, so there are fewer of them. */
+function withStoredCount({ clusters: [first], ...rest }) {
+  const { entries } = first.replacements
+  const count = entries === MIGRATED_ENTRIES ? storedEntries.length : entries
+  return {
+    ...rest,
+    clusters: [{ ...first, replacements: { ...first.replacements, entries: count } }],
+  }
+}
+
 const READINGS = {
-  'status of the stored list': { line: STATUS },
+  'status of the stored list': { line: STATUS, keep: withStoredCount },
   'status of a list that has expired': { line: STATUS, hours: 13 },
   'status of a list without its binding': {
     line: STATUS,
+    keep: withStoredCount,
     change: () => remove(({ kind }) => kind === 'ClusterRoleBinding'),
   },
   'audit counts the workloads that come back': { line: 'audit' },
@@ -89,12 +141,20 @@ export async function checkList() {
   await checkRuns(REFRESHES, stored)
   cluster.objects = structuredClone(stored)
   // A later version may write other rules, which status would report as drift.
-  await check('sync takes over the stored webhooks, and keeps the entries', async () => [
-    expectCode(await countersign(words(`sync ${TARGET}`)), 0),
-    ...findChanged(storedEntries, listEntries(findRole()), '$.entries'),
-  ])
-  const webhooks = cluster.objects.filter((each) => each.webhooks)
-  await checkRuns(READINGS, [...listWorkloads(), ...webhooks, ...readSynced('list')])
+  await check('sync replaces the stored webhooks and entries without a gap', async () => {
+    const gaps = []
+    const watch = () => gaps.push(...listUnserved())
+    cluster.on('write', watch)
+    const synced = await countersign(words(`sync ${TARGET}`))
+    cluster.off('write', watch)
+    return [expectCode(synced, 0), ...gaps, ...listOfRelease().map((each) => `${each} is left`)]
+  })
+  const items = cluster.objects.filter(({ kind }) => kind.startsWith('ClusterRole'))
+  writeFileSync(
+    path.join(work, 'migrated.json'),
+    JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
+  )
+  await checkRuns(READINGS, cluster.objects)
   cluster.objects = structuredClone(stored)
   await checkController()
   await check('serve: metrics', async () => {
@@ -111,10 +171,10 @@ async function checkRuns(runs, objects) {
       cluster.objects = structuredClone(objects)
       change?.()
       const { code, out } = await countersign(words(`${line} ${TARGET}`), afterHours(hours))
-      const differences = compare(name, { code, printed: keep(JSON.parse(out)) })
+      const differences = compare(name, { code, printed: keep(dropMigrated(out)) })
       if (!line.startsWith('sync')) return differences
       const role = findRole()
-      const entries = listEntries(role)
+      const entries = listOfRelease()
       return [
         ...differences,
         ...compare(`${name}: annotations`, role?.metadata.annotations),
@@ -133,9 +193,12 @@ function checkController() {
       const { metricsPort } = await waitForEvent(running, 'started')
       const { replacements, audit } = await waitForEvent(running, 'controller')
       return [
-        ...compare('controller', { replacements, audit }),
+        ...compare('controller', {
+          replacements: { ...replacements, entries: replacements.entries - MIGRATED_ENTRIES },
+          audit,
+        }),
         ...compare('metrics of the controller', await scrapeMetrics(metricsPort), findGone),
-        ...findChanged(storedEntries, listEntries(findRole()), '$.entries'),
+        ...findChanged(storedEntries, listOfRelease(), '$.entries'),
       ]
     } finally {
       running.child.kill('SIGTERM')
