@@ -7,7 +7,6 @@ import { findChanged, findGone } from '../harness/shape.mjs'
 import {
   countersign,
   program,
-  read,
   start,
   waitForEvent,
   words,
