@@ -28,7 +28,10 @@ export async function hasStaticWebhooks(subject: Subject, client: KubeClient): P
     listAdmissionObjects(client),
     listNamespaces(client),
   ])
-  const groups = groupStaticWebhooks(wanted, stored, subject)
+  // The files may have dropped the cluster or changed its base name, so any static caller counts.
+  const groups = groupStaticWebhooks(wanted, stored, subject).map(
+    ({ ownReport: _, ...rest }) => rest,
+  )
   const outcomes = await testGroups(groups, { client, namespaces, platform: cluster.platform })
   const reports = listReports(outcomes)
   if (reports.some((each) => (each.cluster ?? cluster.name) === cluster.name)) return true
