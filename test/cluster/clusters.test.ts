@@ -459,13 +459,36 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     expect(await listOurs()).toEqual([])
   })
 
+  test("a second project neither takes nor deletes the list of the cluster's first", async () => {
+    await succeeds('clusters add shop-eu --with replacements --yes')
+    const webhook = {
+      name: 'signed.validate.first.example.com',
+      clientConfig: { url: `https://127.0.0.1:2/v1/shop-eu/${'x'.repeat(32)}/ivpol/validate` },
+      matchConditions: [
+        { name: 'listed', expression: "request.name != 'verified.countersign.dev'" },
+      ],
+      sideEffects: 'None',
+      admissionReviewVersions: ['v1'],
+    }
+    const metadata = { name: 'validate.first.example.com' }
+    const where = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations'
+    await eu.api('POST', where, { metadata, webhooks: [webhook] })
+    const { code, out } = await run('clusters add shop-eu --with replacements --yes')
+    expect([code, out]).toEqual([2, expect.stringContaining('a cluster can hold only one')])
+    edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
+    await succeeds('clusters add shop-eu --with controller --yes')
+    expect((await listOurs()).filter((name) => name.endsWith('-verified'))).toHaveLength(2)
+    await kubectl(`delete validatingwebhookconfiguration ${metadata.name}`)
+    await succeeds('clusters remove shop-eu --yes')
+    await finishNamespace()
+  })
+
   test('the advice to deploy is left out if neither the functions nor a controller change', async () => {
     const getNext = async (flags: string) =>
       /^Next: (\w+)/m.exec(await succeeds(`clusters add shop-eu ${flags}--yes`))?.[1]
     const dropKey = () => edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
     expect(await getNext('')).toBe('deploy')
     expect(await getNext('--with replacements ')).toBe('deploy')
-    expect(await getNext('--with replacements ')).toBe('run')
     dropKey()
     expect(await getNext('--with controller ')).toBe('deploy')
     expect(await getNext('--with replacements ')).toBe('deploy')

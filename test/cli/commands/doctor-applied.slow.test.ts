@@ -40,6 +40,20 @@ describe('doctor, while policies change', () => {
     return doctor(endpoint, '--applied', path.join(folder, 'applied'))
   }
 
+  test("leaves out a second project's webhooks, which have the same cluster name", async () => {
+    await havePolicies('theirs')
+    const theirs = (await webhooks())
+      .replaceAll('.countersign.dev', '.second.example.com')
+      .replaceAll(TOKEN, 'x'.repeat(32))
+      .replace(/https:\/\/[^/]+/g, 'https://second.example.com')
+    await havePolicies('ours')
+    const [endpoint, ours] = [await deploy(), await webhooks()]
+    const codes = []
+    for (const applied of [ours, `${ours}---\n${theirs}`, theirs])
+      codes.push((await doctorWith(endpoint, applied)).code)
+    expect(codes).toEqual([0, 0, 1])
+  })
+
   const other = {
     kind: 'MutatingWebhookConfiguration',
     metadata: { name: 'swapper' },

@@ -117,7 +117,7 @@ describe('the answer of the functions to the test Pod', () => {
     const answer = await post(`/v1/prod-eu/${TOKEN}/ivpol/validate`, body, told)
     expect(JSON.parse(await answer.text()).response.warnings[1]).toMatch(
       new RegExp(
-        `^countersign reports .* source=${source} cluster=prod-eu mode=enforce config=\\w{12} settings=\\w{12}$`,
+        `^countersign reports .* source=${source} cluster=prod-eu mode=enforce config=\\w{12} settings=\\w{12} baseName=countersign.dev$`,
       ),
     )
   })

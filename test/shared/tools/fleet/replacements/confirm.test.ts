@@ -1,8 +1,12 @@
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { formatDryRunAnswer } from '#shared/admission/dry-run/pod.ts'
+import { formatFunctionReport } from '#shared/admission/dry-run/report.ts'
+import { KubeClient } from '#shared/cluster/kube-client.ts'
 import { type Deployed, describeFiles } from '#shared/tools/fleet/inspect/functions/compare.ts'
-import { confirmAnswer } from '#shared/tools/fleet/replacements/confirm.ts'
+import { confirmAnswer, confirmFiles } from '#shared/tools/fleet/replacements/confirm.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
+import { storedNamespace } from '#test/fakes/running.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 
 const MUTATE = { phase: 'mutate' }
@@ -37,4 +41,59 @@ test.each<[string, Partial<Deployed>[], RegExp | undefined, number]>([
     refusal && expect.stringMatching(refusal),
     told,
   ])
+})
+
+const OLD_SECOND = { policySet: 'x', config: 'x', settings: 'x' }
+const SECOND = { ...OLD_SECOND, baseName: 'audit.countersign.dev' }
+const failing = (baseName: string) => `failed calling webhook "a.validate.${baseName}": refused`
+
+// The number is that of the answers which may show that the policies of the list were replaced.
+test.each<[string, object[], string | undefined, string, number]>([
+  ['is confirmed beside a second project', [SECOND, {}], undefined, 'current', 2],
+  ['is confirmed beside one of an earlier release', [OLD_SECOND, {}], undefined, 'current', 2],
+  [
+    'sees its own functions change beside one',
+    [SECOND, { policySet: 'y' }],
+    undefined,
+    'other-policies',
+    2,
+  ],
+  ['learns nothing from a second project alone', [SECOND], undefined, 'unknown', 0],
+  [
+    'nor from an earlier one while its functions are down',
+    [OLD_SECOND],
+    failing('countersign.dev'),
+    'down',
+    0,
+  ],
+  [
+    "does not take a second project's outage for its own",
+    [],
+    failing(SECOND.baseName),
+    'unknown',
+    0,
+  ],
+])('a refresh %s', async (_, answers, refusal, state, told) => {
+  const deployment = await deploymentOf([policyDocument()])
+  const cluster = deployment.config.clusters[0]!
+  const subject = { deployment, cluster, hash: nodeHash, version: '1.0.0' }
+  const own = { ...describeFiles(subject), source: 'build', version: '1.0.0' }
+  const warnings = answers.flatMap((change, at) => {
+    const path = `/v1/prod/token-${at}`
+    const baseName = change === OLD_SECOND ? undefined : 'countersign.dev'
+    return ['mutate', 'validate'].flatMap((phase) => [
+      formatDryRunAnswer(`${path}/ivpol/${phase}`, nodeHash),
+      formatFunctionReport(path, nodeHash, { ...own, phase, baseName, ...change }),
+    ])
+  })
+  const headers = { warning: warnings.map((text) => `299 - "${text}"`).join(', ') }
+  const { signal } = new AbortController()
+  const client = new KubeClient(async (path) => {
+    if (!path.includes('/pods')) return Response.json({ items: [storedNamespace('shop')] })
+    const body = refusal ? { kind: 'Status', code: 400, message: refusal } : {}
+    return Response.json(body, { status: refusal ? 400 : 201, headers })
+  }, signal)
+  const fetch = () => Promise.reject(new Error('the refresh has no token'))
+  const confirmation = await confirmFiles({ ...subject, client, signal, fetch })
+  expect([confirmation.state, confirmation.running.length]).toEqual([state, told])
 })
