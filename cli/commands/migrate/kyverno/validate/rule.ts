@@ -63,8 +63,10 @@ function hasRoundedNumber(value: unknown): boolean {
 function addNotes({ rule, parent, at, hoisted }: Source, requests: Requests, enforced: Formula) {
   const namesDeletion = JSON.stringify(rule).includes('DELETE')
   if (enforced !== false && requests.operations.includes('DELETE') && !namesDeletion) {
-    const message =
-      'as in Kyverno, an object that fails this rule cannot be deleted: to allow that, set operations: [CREATE, UPDATE]'
+    const effect = /\bobject\b/.test(JSON.stringify(rule.validate.cel ?? ''))
+      ? 'this rule also gets deletions, where object is null, so even an object that passes may not be deleted'
+      : 'an object that fails this rule cannot be deleted'
+    const message = `as in Kyverno, ${effect}: to allow that, set operations: [CREATE, UPDATE]`
     at.at('match').report('note', message)
   }
   const filtered = listFilteredKinds(requests.targets).join(' and ')

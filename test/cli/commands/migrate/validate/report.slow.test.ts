@@ -133,6 +133,11 @@ test.each<[string, object, string]>([
   ],
   ['a denied deletion', oldPolicy({ deny: {} }), 'cannot be deleted'],
   [
+    'a deletion without an object',
+    oldPolicy({ cel: { expressions: [{ expression: 'has(object.spec)' }] } }),
+    'even an object that passes',
+  ],
+  [
     'a guessed resource',
     oldPolicy(PATTERN, { match: kinds('Redis') }),
     'taken to be redises or redis',
