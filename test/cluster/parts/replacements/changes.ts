@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
+import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/replacements/filter/plan.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import type { KubeObject } from '../objects.ts'
+import type { KubeObject, Metadata } from '../objects.ts'
 import { exception, matching, trusting } from '../policies.ts'
 import type { Setup } from '../project.ts'
 import { stage } from '../suite.ts'
@@ -106,6 +107,28 @@ export function testChanges(): void {
       .poll(() => shop.tryPod(owned(pushed.unsigned.pinned)))
       .toContain('failed: not signed')
     expect(await shop.readEntries()).not.toContain(pushed.unsigned.pinned)
+  })
+
+  test('an exception counts in both phases until it ends, with the most patterns and images', async () => {
+    const { host } = stage.registry
+    const inHours = (hours: number) => new Date(Date.now() + hours * 3_600_000).toISOString()
+    const teams = Array.from({ length: 200 }, (_, at) => `${host}/team-${at}/*`)
+    const policies = [
+      plain(),
+      exception('ended', { images: [`${host}/shop/*`], expiresAt: inHours(-1) }),
+      exception('teams', { images: teams, expiresAt: inHours(1) }),
+    ]
+    await release({ policies })
+    onTestFinished(() => release({}))
+    const image = `${host}/team-0/`.padEnd(253, 'a').concat(':1')
+    const initContainers = Array.from({ length: MAX_FILTERED_IMAGES - 1 }, (_, at) =>
+      container(`agent-${at}`, image),
+    )
+    expect(await shop.findNeeded(owned(pushed.web.pinned, {}, { initContainers }))).toEqual([])
+    // A signed tag under the ended exception is pinned again, and is then listed.
+    expect(await shop.findNeeded(owned(pushed.web.tag))).toEqual(['mutate'])
+    const backdated = { creationTimestamp: inHours(-2).replace(/\.\d+/, '') } as Metadata
+    expect(await shop.tryPod(owned(pushed.unsigned.pinned, backdated))).toContain('signed failed')
   })
 
   describe('under other policies', FULL_ONLY, () => {
