@@ -21,9 +21,10 @@ export function copyValidations(policy: CompiledPolicy): string {
     const text = variables.copy(expression, `spec.matchConditions[${at}].expression`)
     return expression.type === 'bool' ? text : `(${text} == true)`
   })
-  const validations = policy.validations.map(({ expression }, at) =>
-    variables.copy(expression, `spec.validations[${at}].expression`),
-  )
+  const validations = policy.validations.map(({ expression }, at) => ({
+    bindings: variables.bindNeeded(expression),
+    text: variables.copy(expression, `spec.validations[${at}].expression`),
+  }))
   // The value of an audit annotation decides nothing, but an error or another type denies.
   const annotations = policy.auditAnnotations
     .map(({ valueExpression }, at) => ({ valueExpression, at }))
@@ -32,28 +33,42 @@ export function copyValidations(policy: CompiledPolicy): string {
       const value = variables.copy(valueExpression, `spec.auditAnnotations[${at}].valueExpression`)
       return bind('value', `dyn(${value})`, 'value == null || type(value) == string')
     })
-  const passes = variables.bindAround(and(...validations, ...annotations))
+  const passes = validations.reduceRight(
+    (later, { bindings, text }) =>
+      bindings.reduceRight((body, [name, value]) => bind(name, value, body), and(text, later)),
+    and(...annotations),
+  )
   return conditions.length === 0 ? passes : `(${and(...conditions)} ? ${passes} : ${TRUE})`
 }
 
 /**
  * The functions evaluate a variable when it is first read, and a binding evaluates it at once. So a
- * variable is bound only if its error would fail the policy anyway. Others are written in where
- * they are read.
+ * variable is bound from the first validation that its error would end in an error too. Until then
+ * it is written in where it is read.
  */
 class Variables {
   readonly #policy: CompiledPolicy
-  readonly #needed: ReadonlySet<string>
+  readonly #needs = new Map<string, string[]>()
+  readonly #bound = new Set<string>()
   readonly #texts = new Map<string, string>()
 
   constructor(policy: CompiledPolicy) {
     this.#policy = policy
-    const needs = new Map<string, string[]>()
     for (const { name, expression } of policy.variables)
-      needs.set(name, listNeeded(expression.ast, needs))
-    this.#needed = new Set(
-      policy.validations.flatMap(({ expression }) => listNeededIfTrue(expression.ast, needs)),
-    )
+      this.#needs.set(name, listNeeded(expression.ast, this.#needs))
+  }
+
+  /** The names and values to bind before this validation, beside those that are bound already. */
+  bindNeeded({ ast }: CheckedExpression): [name: string, value: string][] {
+    const needed = listNeeded(ast, this.#needs).filter((name) => !this.#bound.has(name))
+    return this.#policy.variables
+      .filter(({ name }) => needed.includes(name))
+      .map(({ name }) => {
+        const value = this.#read(name, 'spec.variables')
+        this.#bound.add(name)
+        this.#texts.clear()
+        return [`variables_${name}`, value]
+      })
   }
 
   /** The expression in parentheses, as the API server can read it. */
@@ -84,14 +99,8 @@ class Variables {
     return `(${compact(text)})`
   }
 
-  bindAround(body: string): string {
-    return this.#policy.variables.reduceRight((inner, { name }) => {
-      const value = this.#needed.has(name) ? this.#texts.get(name) : undefined
-      return value === undefined ? inner : bind(`variables_${name}`, value, inner)
-    }, body)
-  }
-
   #read(name: string, path: string): string {
+    if (this.#bound.has(name)) return `variables_${name}`
     const { variables } = this.#policy
     const at = variables.findIndex((each) => each.name === name)
     const variable = variables[at]
@@ -99,7 +108,7 @@ class Variables {
     const text =
       this.#texts.get(name) ?? this.copy(variable.expression, `spec.variables[${at}].expression`)
     this.#texts.set(name, text)
-    return this.#needed.has(name) ? `variables_${name}` : text
+    return text
   }
 }
 
@@ -121,7 +130,7 @@ function rewriteFlatten({ ast, source }: CheckedExpression): Edit[] {
     if (elements.length !== 1 || optional || compact(source.slice(...end)) !== '].flatten()') return
     edits.set(pos[0], [
       { pos: [pos[0], pos[0] + 1], text: '[dyn(' },
-      { pos: end, text: ')].map(one, type(one) == list ? one : [one])[0]' },
+      { pos: end, text: ')].map(one, type(one) == type([]) ? one : [one])[0]' },
     ])
   })
   return [...edits.values()].flat()
@@ -159,14 +168,6 @@ function listNeeded(node: Node, needs: Needs): string[] {
   if (fn === '_&&_' || fn === '_||_') return intersect([first, ...others])
   if (fn === '_?_:_') return [...first, ...intersect(others)]
   return LAZY.includes(fn) ? first : [...new Set([first, ...others].flat())]
-}
-
-/** The variables whose error keeps this expression from being true. */
-function listNeededIfTrue(node: Node, needs: Needs): string[] {
-  if (node.k !== 'call' || (node.fn !== '_&&_' && node.fn !== '_||_'))
-    return listNeeded(node, needs)
-  const operands = node.args.map((each) => listNeededIfTrue(each, needs))
-  return node.fn === '_&&_' ? operands.flat() : intersect(operands)
 }
 
 function intersect([first = [], ...others]: readonly string[][]): string[] {
