@@ -1,5 +1,6 @@
 import type { Node } from '../../../../cel/ast.ts'
 import { macroShape } from '../../../../cel/macro-shape.ts'
+import { getChildren } from '../../../../cel/tree.ts'
 import type { CheckedExpression } from '../../../../cel/types.ts'
 import { type Place, readRoot, selectField, type Value } from './fields.ts'
 import { and, FALSE, not, or, quote, TRUE } from './text.ts'
@@ -63,7 +64,8 @@ function read(node: Node | undefined, scope: Scope): Value {
 }
 
 /** A value from which a field may still be selected. */
-function follow(node: Node | undefined, scope: Scope): Value {
+function follow(written: Node | undefined, scope: Scope): Value {
+  const node = written && selectInBranches(written)
   switch (node?.k) {
     case 'const':
       return readConstant(node, scope)
@@ -89,6 +91,17 @@ function follow(node: Node | undefined, scope: Scope): Value {
     default:
       throw new Unguarded()
   }
+}
+
+/** Turns `(c ? a : b).field` into `c ? a.field : b.field`, so that each path starts at a variable. */
+function selectInBranches(node: Node): Node {
+  const isMember = node.k === 'call' && ['_?._', '_[?_]', '_[_]'].includes(node.fn)
+  const [operand, ...key] = node.k === 'select' || isMember ? getChildren(node) : []
+  const choice = operand && selectInBranches(operand)
+  if (choice?.k !== 'call' || choice.fn !== '_?_:_') return node
+  const select = (from: Node): Node =>
+    node.k === 'call' ? { ...node, args: [from, ...key] } : { ...node, ...{ operand: from } }
+  return { ...choice, args: choice.args.map((each, at) => (at === 0 ? each : select(each))) }
 }
 
 function readConstant({ value, pos }: Extract<Node, { k: 'const' }>, { source }: Scope): Value {
@@ -135,8 +148,9 @@ function readCall(node: Extract<Node, { k: 'call' }>, scope: Scope): Value {
     case '@in':
       return infix('bool', read(first, scope), typed(second, 'list', 'map'))
     case '_+_': {
-      const type = operands.some((each) => read(each, scope).type === 'string') ? 'string' : 'list'
-      return infix(type, typed(first, type), typed(second, type))
+      const [left, right] = [read(first, scope), read(second, scope)]
+      const type = left.type === 'string' || right.type === 'string' ? 'string' : 'list'
+      return infix(type, withType(left, type), withType(right, type))
     }
     case 'size': {
       const sized = typed(first, 'string', 'list', 'map')
@@ -190,8 +204,9 @@ function readOptional(fn: string, target: Value, fallback: Value | undefined): V
 }
 
 function choose({ isTrue, isFalse }: Outcomes, then: Value, otherwise: Value): Value {
-  if (then.type === 'optional' || otherwise.type === 'optional') throw new Unguarded()
+  if ((then.type === 'optional') !== (otherwise.type === 'optional')) throw new Unguarded()
   return {
+    type: then.type === otherwise.type ? then.type : undefined,
     text: `(${isTrue} ? ${then.text} : ${otherwise.text})`,
     guards: [or(and(isTrue, ...then.guards), and(isFalse, ...otherwise.guards))],
   }
