@@ -74,7 +74,7 @@ export function doesNotCompile(issue: string): NotCopied {
 export function isTooLarge(): NotCopied {
   return new NotCopied(
     'is too long or too costly for a match condition of the API server',
-    'divide its validations among several policies, or merge its exceptions',
+    'divide its validations among several policies, merge its exceptions, or nest fewer loops',
   )
 }
 
@@ -95,7 +95,7 @@ export function selectsNamespaceLabels(): NotCopied {
 export function onlyAudits(): NotCopied {
   return new NotCopied(
     'denies nothing, and yet its webhook fails closed',
-    'set trialUntilDeny: true for the cluster, or add Deny to its validationActions',
+    'set trialUntilDeny: true in the config, or add Deny to its validationActions',
   )
 }
 

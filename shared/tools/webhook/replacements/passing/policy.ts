@@ -3,7 +3,7 @@ import { compile } from '../../../../cel/compile/compile.ts'
 import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
 import { selectsAll } from '../../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
-import { getAdmissionEnvironment } from '../../../apiserver/expressions/compile.ts'
+import { getAdmissionEnvironment, getPlanner } from '../../../apiserver/expressions/compile.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { getForms, type PolicySource } from '../../sources.ts'
 import * as causes from './causes.ts'
@@ -75,7 +75,12 @@ function compileFor(minor: number, text: string): Node {
   const source = `[''].all(action, ${'('.repeat(NESTING)}${text} && true${')'.repeat(NESTING)})`
   const attempt = (each: number) => compile(source, getAdmissionEnvironment(each, 'check', false))
   const compiled = attempt(minor)
-  if (compiled.ok) return compiled.checked.ast
+  if (compiled.ok) {
+    // The API server evaluates constants in advance, such as a variable that was written in.
+    const planned = getPlanner(minor)(compiled.checked)
+    if (!planned.ok) throw causes.doesNotCompile(planned.message)
+    return compiled.checked.ast
+  }
   const newest = attempt(NEWEST_MINOR)
   const [issue] = newest.ok ? [] : newest.issues
   if (issue?.kind === 'limit') throw causes.isTooLarge()
