@@ -16,6 +16,7 @@ import type { AppliedWebhooks, ProbeTarget } from './types.ts'
 const WITH_KUBECTL = 'if you apply the webhooks yourself, use `kubectl replace -f -`'
 
 const LIST_UNUSED = 'the verified list is not used, so no Pod comes back during an outage'
+const EARLIER_COPY = 'the API server admits owned objects by earlier policies or exceptions'
 
 const CHECK = 'coverage'
 const PHASE_NAMES = { mutate: 'mutating', validate: 'validating' }
@@ -140,13 +141,9 @@ function findOtherList({ webhook }: NeededWebhook, webhooks: readonly WebhookRea
 function findOtherCopy({ webhook }: NeededWebhook, webhooks: readonly WebhookReach[]): string[] {
   const needed = findNotPassing(webhook)?.expression
   const applied = webhooks.flatMap((each) => findNotPassing(each)?.expression ?? [])
-  if (applied.length === 0)
-    return needed === undefined || webhooks.length === 0 ? [] : [LIST_UNUSED]
-  return applied.every((each) => each === needed)
-    ? []
-    : [
-        'the API server admits owned objects by earlier policies or exceptions, until a refresh ends that',
-      ]
+  if (needed === undefined || webhooks.length === 0) return []
+  if (applied.length === 0) return [LIST_UNUSED]
+  return applied.every((each) => each === needed) ? [] : [EARLIER_COPY]
 }
 
 /** Without cluster access, only the webhook enforces the policy's namespace selector. */

@@ -121,7 +121,7 @@ function skipping(applied: WebhookReach, needed: Needed, rule: ResourceRule): st
     // A refresh removes the entries of a list whose policies are no longer deployed.
     if (own.some((each) => differOnlyInHash(each, condition))) return []
     const asked = findPassingHash(condition)
-    const isOtherList = own.every((each) => findPassingHash(each) !== asked)
+    const isOtherList = own.some((each) => (findPassingHash(each) ?? asked) !== asked)
     if (asked !== undefined && (isOtherList || !matchesOwnedWorkloads([rule]))) return []
     if (condition.expression === NOT_THE_LIST_CONDITION.expression && !matchesTheList([rule]))
       return []

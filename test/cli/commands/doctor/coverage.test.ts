@@ -8,6 +8,11 @@ import { checkOrder } from '#cli/commands/doctor/order.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
 import {
+  exception,
+  matching,
+  rule,
+} from '#test/shared/tools/webhook/replacements/passing/documents.ts'
+import {
   CONFIG,
   constraint,
   type Edit,
@@ -211,13 +216,11 @@ describe('the check of coverage', () => {
   })
 })
 
+const turn = (isOn: boolean) =>
+  writeFile(path.join(folder, 'countersign.yaml'), CONFIG + (isOn ? '    replacements: {}\n' : ''))
+
 describe('under replacements', () => {
   const NAMESPACED: Edit = ['object.metadata.name', 'request.namespace']
-  const turn = (isOn: boolean) =>
-    writeFile(
-      path.join(folder, 'countersign.yaml'),
-      CONFIG + (isOn ? '    replacements: {}\n' : ''),
-    )
   const UNASKED = /^warn: .*the verified list is not used/
 
   test.each<[string, [boolean, boolean], Edit, RegExp]>([
@@ -258,6 +261,37 @@ describe('under replacements', () => {
       expect(checkIsLast({ cluster, applied }).map(({ found }) => found)).toEqual(expected)
     },
   )
+})
+
+describe('the check of coverage, for ValidatingPolicies under replacements', () => {
+  const WEB = [rule("object.metadata.name != 'a'")]
+  const TIMED = [rule('time.now().getHours() < 18')]
+  const unchanged = (text: string) => text
+  const EARLIER = /^warn: .*admits owned objects by earlier policies/
+  const OUT_OF_DATE = /^fail: .*not-passing" is out of date/
+
+  /** The files when the webhooks were applied and now. Undefined stands for `WEB` without replacements. */
+  // biome-ignore format: one row per line
+  test.each<[string, object[] | undefined, object[] | undefined, (text: string) => string, RegExp]>([
+    ['no change', [...WEB, rule('true', matching({ resources: ['services'] }), 'q')], [...WEB, rule('true', matching({ resources: ['services'] }), 'q')], unchanged, /^ok/],
+    ['a stricter policy', WEB, [rule('false')], unchanged, EARLIER],
+    ['an added exception', WEB, [...WEB, exception('true')], unchanged, EARLIER],
+    ['a policy that no longer qualifies', WEB, TIMED, unchanged, OUT_OF_DATE],
+    ['replacements turned on', undefined, WEB, unchanged, /^warn: .*the verified list is not used/],
+    ['replacements turned off', WEB, undefined, unchanged, OUT_OF_DATE],
+    ['an edited copy of the policy', WEB, WEB, (text) => text.replace("!= 'a'", "!= 'b'"), OUT_OF_DATE],
+    ['an edited test of the owner', WEB, [rule('false')], (text) => text.replace('.orValue(false))', '.orValue(true))'), OUT_OF_DATE],
+  ])('%s', async (_, before, after, change, expected) => {
+    const write = async (documents: object[] | undefined) => {
+      const text = (documents ?? WEB).map((each) => JSON.stringify(each)).join('\n---\n')
+      await writeFile(path.join(folder, 'policies/rules.yaml'), text)
+      await turn(documents !== undefined)
+    }
+    await write(before)
+    const applied = change(await webhooks('-o', 'json'))
+    await write(after)
+    expect(await diagnose(checkCoverage, applied)).toMatch(expected)
+  })
 })
 
 describe('the check of order', () => {
