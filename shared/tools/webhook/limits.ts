@@ -1,3 +1,5 @@
+import { utf8 } from '../../bytes.ts'
+import { KIB } from '../../limits/units.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
 import type { WebhookConfiguration, WebhookNote } from './types.ts'
 
@@ -15,6 +17,17 @@ export function longUrls({ kind, webhooks }: WebhookConfiguration): WebhookNote[
     const message = `the URL of ${name} has ${length} characters, and gateways allow about ${MAX_WEBHOOK_URL_CHARS}: give some of its policies a selector or a timeout of their own`
     return [{ path: `${kind} webhooks[${index}].clientConfig`, message }]
   })
+}
+
+/** The API server's limit for all annotations of an object, in bytes. */
+const MAX_ANNOTATION_BYTES = 256 * KIB
+
+/** `kubectl apply` keeps a copy of the object in an annotation, which long conditions can overfill. */
+export function tooLargeToApply(configuration: WebhookConfiguration): WebhookNote[] {
+  if (utf8(JSON.stringify(configuration)).length < MAX_ANNOTATION_BYTES - KIB) return []
+  const message =
+    'is too large for the annotation of kubectl apply: use `kubectl apply --server-side` or `countersign sync`'
+  return [{ path: configuration.kind, message }]
 }
 
 /** Warns if there are more distinct client configs than the API server caches clients for. */
