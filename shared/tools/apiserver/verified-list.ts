@@ -32,11 +32,10 @@ export function describeSkip(
   condition: string,
   operation: Operation,
 ): Pick<StepReport, 'reason' | 'mismatch'> {
-  if (condition === NOT_PASSING)
-    return {
-      reason:
-        "a controller owns the object, and the API server finds that the webhook's policies admit it",
-    }
+  if (condition === NOT_PASSING) {
+    const reason = `a controller owns the object, it passes the webhook's policies, and ClusterRole ${VERIFIED_ROLE} lists them as current`
+    return { reason, mismatch: { kind: 'listed' } }
+  }
   if (condition !== NOT_LISTED) return { reason: `match condition ${condition} is false` }
   return describeListed(operation)
 }
