@@ -5,6 +5,7 @@ import { parse } from 'yaml'
 import { describeVariants } from '#test/runner/variants.ts'
 import { describeMigrated } from './parts/migrated.ts'
 import { type KubeObject, type Metadata, pod, type Workload, workload } from './parts/objects.ts'
+import { describePassing } from './parts/passing/describe.ts'
 import { describeCluster, installed, ns, stage } from './parts/suite.ts'
 import { validatingPolicy } from './parts/validating.ts'
 import { succeeded } from './parts/workspace.ts'
@@ -54,6 +55,8 @@ describeCluster('objects under ValidatingPolicies', () => {
     const { server } = kubeconfig.clusters[0].cluster
     cluster = { api: { server, tokenEnv: 'API_TOKEN', caFile: 'ca.pem' } }
   })
+
+  describePassing()
 
   describeVariants([
     ['the user', noIpc(`${NO_IPC} || request.userInfo.username == 'installer'`)],
