@@ -2,19 +2,12 @@ import { applyPatch } from '../admission/patch.ts'
 import { isPatchable } from '../admission/patchable.ts'
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
-import { type AdmissionError, toAdmissionError, toPublicError } from '../errors.ts'
+import { toAdmissionError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
 import { lazy, startEarly } from '../lazy.ts'
 import { decide } from '../policy/decide.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
-import {
-  annotationPatch,
-  getAnnotation,
-  OUTCOMES_ANNOTATION,
-  type OutcomeAnnotations,
-  SEAL_ANNOTATION,
-} from '../seal/annotation.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { withEarlierWebhooks } from '../seal/record.ts'
 import { applyPolicies } from './apply-policies.ts'
@@ -39,6 +32,7 @@ import { withOtherImages } from './messages/other-images.ts'
 import { warnOfIgnoredAnnotation, warnOfUnwantedPins } from './messages/pin-annotation.ts'
 import { toRecord, toResults, unjudgedWarnings, unpinnedWarnings } from './messages/reporting.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
+import { annotationsOn, keepAnnotations, unmutated } from './own-annotations.ts'
 import {
   leavesTagsToPods,
   type Pin,
@@ -278,36 +272,4 @@ function respond(
     }),
   })
   return { applied: () => appliedPolicies(findings, resolver), ...decision }
-}
-
-/**
- * An UPDATE without a new image keeps the old object's annotations. Otherwise re-applying a
- * manifest would change the object, and controllers that copy annotations would loop.
- */
-function keepAnnotations(request: AdmissionRequest): EngineDecision {
-  const annotations = {
-    outcomes: getAnnotation(request.oldObject, OUTCOMES_ANNOTATION),
-    seal: getAnnotation(request.oldObject, SEAL_ANNOTATION),
-  }
-  return admitted({
-    patch: annotationsOn(request, annotations),
-    record: { pinned: 0, kept: 0, sealed: false },
-  })
-}
-
-/** A subresource stores only its own part of the object, so that annotations on it would be lost or refused. */
-function annotationsOn(
-  request: AdmissionRequest,
-  values: OutcomeAnnotations,
-): JsonPatchOperation[] {
-  return (request.subResource ?? '') === '' ? annotationPatch(request.object, values) : []
-}
-
-/** After an error nothing was proved, so incoming outcomes and seal are removed. */
-function unmutated(request: AdmissionRequest, error: AdmissionError): Decision {
-  return admitted({
-    patch: annotationsOn(request, {}),
-    warnings: [`images were not pinned: ${toPublicError(error).message}`],
-    record: { error: error.code, message: error.message },
-  })
 }
