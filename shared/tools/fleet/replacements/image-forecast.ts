@@ -59,9 +59,9 @@ async function forecast(each: Case): Promise<Forecast> {
   const name = getName(pod.object, each)
   if (name === undefined) return { blocks: [toBlock('too-large', cluster.name)] }
   const verdict = await verify(name, [pod.object])
-  if (isRejection(verdict)) return { blocks: await explainRejection(name, verdict, each) }
-  const asSent = await verifyAsSent(each)
-  if (asSent?.tag !== undefined) return { blocks: [await explainTag(asSent.tag, asSent, each)] }
+  const rejected = isRejection(verdict) ? { name, verdict } : undefined
+  const fault = rejected?.verdict.isRewritten ? rejected : ((await findTagAsSent(each)) ?? rejected)
+  if (fault) return { blocks: await explainRejection(fault.name, fault.verdict, each) }
   const presence = lookup.find({ list, name, object: pod.object, user: getUser(pod) })
   if (presence !== 'listed' && verdict.status !== 'pass')
     return { blocks: [toBlock('unavailable', cluster.name, { detail: verdict.message })] }
@@ -82,15 +82,18 @@ function isRejection(verdict: EntryVerdict): verdict is Rejection {
 }
 
 /** Verifies the Pod without the digests that mutate may have added to its running example. */
-async function verifyAsSent(each: Case): Promise<Rejection | undefined> {
+async function findTagAsSent(
+  each: Case,
+): Promise<{ name: string; verdict: Rejection } | undefined> {
   const { list, verify, pod } = each
   if (pod.maybeTags.length === 0 || !list.policies.some(({ mutateDigest }) => mutateDigest))
     return undefined
   const sent = mapImages(pod.object, (image) =>
     pod.maybeTags.includes(image) ? withoutDigest(image) : image,
   )
-  const verdict = await verify(getName(sent, each) ?? '')
-  return isRejection(verdict) ? verdict : undefined
+  const name = getName(sent, each) ?? ''
+  const verdict = await verify(name)
+  return isRejection(verdict) && verdict.tag !== undefined ? { name, verdict } : undefined
 }
 
 /**

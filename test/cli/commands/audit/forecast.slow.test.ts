@@ -222,6 +222,12 @@ describe('the advice for a tag', () => {
     ])
   })
 
+  test('comes together with that for a sidecar which may be a tag', async () => {
+    const sidecar = await world.push('sidecar', ['release'])
+    const count = await forecast(deployed(signed.tagged, [signed.pinned, sidecar.pinned], PINNED))
+    expect(summarize(count)).toBe('0 of 1, foreign-tag signed, tag signed')
+  })
+
   test('says at once that the digest which runs is not signed', async () => {
     const count = await forecast(deployed(unsigned.tagged, [unsigned.pinned], PINNED))
     expect(summarize(count)).toBe('0 of 1, rejected signed, tag signed')
