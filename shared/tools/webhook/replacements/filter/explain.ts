@@ -33,18 +33,20 @@ export function explainKept(
   const spares = (policy: CompiledPolicy) =>
     isUsual(image) &&
     list.filter.terms.some((term) => term.policy === policyId(policy) && sparesImage(term, created))
-  const found = list.policies
-    .filter((policy) => !spares(policy))
-    .flatMap((policy) =>
-      policy.exceptions
-        .filter((each) => (list.exceptions?.has(each.name) ?? true) && mayExempt(each, created))
-        .map((exception) => ({ policy, exception })),
-    )
+  const found = list.policies.flatMap((policy) =>
+    policy.exceptions
+      .filter((each) => (list.exceptions?.has(each.name) ?? true) && mayExempt(each, created))
+      .map((exception) => ({ policy, exception })),
+  )
+  const unapplied = found.filter(({ policy }) => !spares(policy))
   // An exception that names the image is more likely meant than one for the whole policy.
-  const best = found.find(({ exception }) => exception.images) ?? found[0]
-  if (best === undefined) return undefined
+  const best = unapplied.find(({ exception }) => exception.images) ?? unapplied[0] ?? found[0]
+  const other = list.policies.find((policy) => !spares(policy))
+  if (best === undefined || other === undefined) return undefined
   const { name } = best.exception
-  const [cause, fix] = explainCause(list, best.policy, best.exception, created)
+  const [cause, fix] = spares(best.policy)
+    ? explainSharing(best.policy, other)
+    : explainCause(list, best.policy, best.exception, created)
   const message = `the API server cannot apply exception ${name} by itself, because ${cause}`
   return { exception: name, message, fix }
 }
@@ -58,6 +60,14 @@ function mayExempt(exception: CompiledException, { namespace, image, time }: Cre
   const { tagged = [], pinned = [], both = [] } = textsOf(image) ?? {}
   const texts = [...tagged, ...pinned, ...both]
   return images.map(compileGlob).some((glob) => texts.some((text) => glob.matches(text)))
+}
+
+/** An image stays in the entry for one policy, and then has to pass all policies of the webhook. */
+function explainSharing(exempting: CompiledPolicy, other: CompiledPolicy): [string, string] {
+  return [
+    `its policy shares a webhook with policy ${policyKey(other)}, which does not exempt the image`,
+    `set webhookConfiguration.timeoutSeconds in policy ${policyKey(exempting)}, which gives it a webhook of its own; if policy ${policyKey(other)} is to exempt the image too, add it to the exception's policyRefs instead`,
+  ]
 }
 
 function explainCause(
