@@ -73,6 +73,8 @@ interface Round {
   entries: Entry[]
   leftOut: Entry[]
   neededUntil: number | undefined
+  /** The list has entries, but none under a hash that the files' webhooks ask for. */
+  lacksOwnHash: boolean
 }
 
 /**
@@ -165,7 +167,9 @@ async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<
   const validity = isConfirmed ? getValidity(clock) : undefined
   const updated = updateEntries(kept, { results, hashes: listHashes(files), validity })
   const neededUntil = findNeededUntil(updated.entries, results, stored.neededUntil)
-  return { ...updated, neededUntil, stored, results, functions, isRun }
+  const served = new Set(updated.entries.map(({ hash }) => hash))
+  const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
+  return { ...updated, neededUntil, lacksOwnHash, stored, results, functions, isRun }
 }
 
 function listHashes({ lists, passing }: Lists): string[] {
@@ -227,6 +231,12 @@ function covers(current: readonly Entry[], wanted: readonly Entry[]): boolean {
   return wanted.every((entry) => (ends.get(getEntryKey(entry)) ?? 0) >= entry.until)
 }
 
+const NOT_DEPLOYED: RefreshProblem = {
+  level: 'warning',
+  message:
+    'the entries are for other policies or exceptions, so webhooks from these files let no Pod come back during an outage: deploy these files, and run `countersign sync` again',
+}
+
 function describeRound(round: Round, entries: readonly Entry[]): Outcome {
   const { stored, functions, neededUntil } = round
   // A workload that is gone may take its registry or its login along, which is no failure.
@@ -245,6 +255,7 @@ function describeRound(round: Round, entries: readonly Entry[]): Outcome {
   if (refusal !== undefined) {
     const message = `nothing was added or renewed, because ${refusal}`
     problems.push({ level: hasOtherFiles ? 'excusable' : 'error', message })
+    if (hasOtherFiles && round.lacksOwnHash) problems.push(NOT_DEPLOYED)
   }
   for (const gap of results.gaps)
     problems.push({ level: 'error', message: `not every workload was verified: ${gap}` })
