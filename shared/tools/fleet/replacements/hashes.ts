@@ -25,8 +25,8 @@ export function isUsable(hash: string, { lists, passing }: Lists): boolean {
 }
 
 /** True if a webhook that asks for this hash lets in no more than that of the list would. */
-export function standsFor(hash: string, list: VerifiedList & { formerHash?: string }): boolean {
-  return isWithin(hash, list.hash) || hash === list.formerHash
+export function standsFor(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
+  return isWithin(hash, list.widestHash ?? list.hash) || hash === list.formerHash
 }
 
 /** Adds the lists of the usable hashes among `stored`, after those of the files. */

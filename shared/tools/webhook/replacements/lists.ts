@@ -40,6 +40,8 @@ export interface VerifiedList extends Pick<ListTerms, 'hash'> {
 export interface ImageList extends VerifiedList, FilterOptions, Pick<ListTerms, 'filter'> {
   /** What a webhook from before 0.6 asks for under the same policies. Its entries name all images. */
   formerHash: string
+  /** The hash with every term of the filter, also those that do not fit into the condition. */
+  widestHash: string
   /** The MutatingPolicies of new Pods, in the order in which they run. `rewriting` is among them. */
   mutating: readonly CompiledPolicy[]
 }
@@ -88,6 +90,11 @@ export async function planLists(
       const filter = planFilter(forPods, { rewriting, exceptions })
       lists.push({
         hash: await hashList(all, settings, filter.terms.map(describeTerm)),
+        widestHash: await hashList(
+          all,
+          settings,
+          [...filter.terms, ...filter.unfit].map(describeTerm),
+        ),
         formerHash: await hashFormerList(all, `${formerSettings} ${policySet}`),
         policies: forPods,
         filter,

@@ -8,11 +8,12 @@ import {
   joinExemptingPatterns,
   LOCALHOST,
   MAX_USUAL_CHARS,
+  toFullName,
   UNUSUAL_NAME,
   USUAL_NAME,
   WITHOUT_REGISTRY,
 } from './patterns.ts'
-import { type FilterTerm, type ImageFilter, MAX_FILTERED_IMAGES } from './plan.ts'
+import { type FilterTerm, getGroupKey, type ImageFilter, MAX_FILTERED_IMAGES } from './plan.ts'
 
 // The API server applies a filter as CEL, and a refresh applies it here. Both forms are in this file,
 // because they have to give the same name.
@@ -68,6 +69,7 @@ export interface CreatedImage {
 
 export function sparesImage(term: FilterTerm, { namespace, image, time }: CreatedImage): boolean {
   if ((term.namespace ?? namespace) !== namespace || time >= (term.until ?? Infinity)) return false
+  if (term.kind === 'named') return toFullName(image) === term.pattern
   const isExempt = term.kind === 'exempt'
   const regex =
     compiled.get(term) ??
@@ -86,12 +88,6 @@ export function isUsual(image: string): boolean {
 
 const USUAL = new RegExp(USUAL_NAME)
 const UNUSUAL = new RegExp(UNUSUAL_NAME)
-const SHORT = new RegExp(WITHOUT_REGISTRY)
-
-function toFullName(image: string): string {
-  if (!image.includes('/')) return HUB_PREFIXES.library + image
-  return SHORT.test(image) && !image.startsWith(LOCALHOST) ? HUB_PREFIXES.hub + image : image
-}
 
 /** JSON's escapes are CEL's too. */
 const quote = (text: string) => JSON.stringify(text)
@@ -118,12 +114,16 @@ export function formatFilter({ policies, terms }: ImageFilter): string {
 
 function formatTerms(terms: readonly FilterTerm[]): string {
   const uncovered = terms.filter(({ kind }) => kind === 'uncovered')
-  const exempt = terms.filter(({ kind }) => kind === 'exempt')
-  const tests = groupsOf(exempt, ({ namespace, until }) => `${namespace} ${until}`).map((same) => {
-    const [{ namespace, until }] = same
-    const pattern = joinExemptingPatterns(same.map((each) => each.pattern))
+  const exempt = terms.filter(({ kind }) => kind !== 'uncovered')
+  const tests = groupsOf(exempt, getGroupKey).map((same) => {
+    const [{ kind, namespace, until }] = same
+    const patterns = same.map(({ pattern }) => pattern)
+    const test =
+      kind === 'named'
+        ? `n in ${JSON.stringify(patterns)}`
+        : matches('n', joinExemptingPatterns(patterns))
     const end = until === undefined ? '' : `created < '${formatTime(until)}' && `
-    return { namespace, test: end + matches('n', pattern) }
+    return { namespace, test: end + test }
   })
   const inNamespaces = groupsOf(tests, ({ test }) => test).map((same) => {
     const names = same.map(({ namespace }) => namespace)

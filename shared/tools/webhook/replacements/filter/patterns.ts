@@ -12,6 +12,14 @@ export const WITHOUT_REGISTRY = '^[^./:]*/'
 export const LOCALHOST = 'localhost/'
 export const HUB_PREFIXES = { hub: HUB, library: HUB + LIBRARY }
 
+const SHORT = new RegExp(WITHOUT_REGISTRY)
+
+/** The image with the registry and the `library/` that a name of Docker Hub may leave out. */
+export function toFullName(image: string): string {
+  if (!image.includes('/')) return HUB_PREFIXES.library + image
+  return SHORT.test(image) && !image.startsWith(LOCALHOST) ? HUB_PREFIXES.hub + image : image
+}
+
 /** The full names that are certainly valid references, with their registry in lower case. */
 export const USUAL_NAME = String.raw`^[a-z0-9]+((\.|-+)[a-z0-9]+)*(:[0-9]{1,5})?(/[a-z0-9][a-z0-9_.-]+)+(:[\w.-]{1,128})?(@sha256:[0-9a-f]{64})?$`
 /** The default port, and a `library/` that is part of the repository, add spellings that no pattern tries. */
@@ -72,6 +80,11 @@ export function toExemptingPattern(glob: string): string | undefined {
     return each.includes('@') ? undefined : `${translate(each, '[^@]')}$`
   })
   return patterns.includes(undefined) ? undefined : patterns.join('|')
+}
+
+/** True for a glob that matches one text only. */
+export function isLiteral(glob: string): boolean {
+  return !/[*?[{\\]/.test(glob)
 }
 
 /** Joins such patterns into one that also tries Docker Hub's short names. */

@@ -1,17 +1,21 @@
 import { listsImageVolumes } from '../../../../policy/analysis/image-volumes.ts'
 import { type CompiledException, type CompiledPolicy, policyId } from '../../../../policy/types.ts'
 import { readBy } from '../../../../policy/update/affected.ts'
+import { distinct } from '../../../grouped.ts'
 import { hashAssumption, listAssumptions } from '../list-hash.ts'
 import { listNamespaces } from './namespaces.ts'
-import { toCoveringPattern, toExemptingPattern } from './patterns.ts'
+import { isLiteral, toCoveringPattern, toExemptingPattern, toFullName } from './patterns.ts'
 
 /** Images that one policy certainly does not ask a signature of. */
 export interface FilterTerm {
   /** The `policyId` of that policy. */
   policy: string
-  /** `uncovered`: the images that do not match the pattern. `exempt`: those that match it. */
-  kind: 'uncovered' | 'exempt'
-  /** A regular expression for an image's full name. */
+  /**
+   * `uncovered`: the images that do not match the pattern. `exempt`: those that match it. `named`:
+   * one exempt image, which costs a condition far less.
+   */
+  kind: 'uncovered' | 'exempt' | 'named'
+  /** A regular expression for an image's full name or, for `named`, that name. */
   pattern: string
   /** Absent for all namespaces. */
   namespace?: string
@@ -23,6 +27,8 @@ export interface FilterTerm {
 export interface ImageFilter {
   policies: readonly string[]
   terms: readonly FilterTerm[]
+  /** The terms that hold too, and do not fit into the condition. An older webhook may have them. */
+  unfit: readonly FilterTerm[]
 }
 
 /** The most images of a Pod that are filtered, and the most characters of all patterns together. */
@@ -51,15 +57,19 @@ export function planFilter(
 ): ImageFilter {
   const ids = policies.map(policyId).sort()
   // A skipped rewrite leaves an uncovered image where the functions would have seen a covered one.
-  if (rewriting.length > 0 || policies.some(seesEveryImage)) return { policies: ids, terms: [] }
+  if (rewriting.length > 0 || policies.some(seesEveryImage))
+    return { policies: ids, terms: [], unfit: [] }
   const exempt = policies.flatMap((policy) =>
     policy.exceptions
       .filter(({ name }) => exceptions?.has(name) ?? true)
       .flatMap((exception) => listExemptTerms(policy, exception)),
   )
-  // Those that end come last, so that an exception for an incident pushes no lasting one out.
-  const lastingFirst = exempt.toSorted((a, b) => Number('until' in a) - Number('until' in b))
-  return { policies: ids, terms: fitTerms([...policies.flatMap(findUncovered), ...lastingFirst]) }
+  // Those that end soonest come last, so that an exception for an incident pushes no other one out.
+  const getEnd = ({ until = Number.MAX_SAFE_INTEGER }: FilterTerm) => until
+  const lastingFirst = exempt.toSorted((a, b) => getEnd(b) - getEnd(a))
+  const all = distinct([...policies.flatMap(findUncovered), ...lastingFirst])
+  const terms = fitTerms(all)
+  return { policies: ids, terms, unfit: all.filter((term) => !terms.includes(term)) }
 }
 
 /** True if an image that the policy does not cover, or exempts, may still change its verdict. */
@@ -95,19 +105,17 @@ export function listExemptTerms(
   const namespaces = listNamespaces(exception) ?? []
   const places = namespaces === 'all' ? [{}] : namespaces.map((namespace) => ({ namespace }))
   const end = expiresAt !== undefined && { until: Math.floor(expiresAt / 1000) * 1000 }
-  return images
-    .flatMap((glob) => toExemptingPattern(glob) ?? [])
-    .flatMap((pattern) =>
-      places.map(
-        (place): FilterTerm => ({
-          policy: policyId(policy),
-          kind: 'exempt',
-          pattern,
-          ...place,
-          ...end,
-        }),
-      ),
-    )
+  return images.flatMap((glob) => {
+    const kind = isLiteral(glob) ? 'named' : 'exempt'
+    const pattern = kind === 'named' ? toFullName(glob) : toExemptingPattern(glob)
+    if (pattern === undefined) return []
+    return places.map((place) => ({ policy: policyId(policy), kind, pattern, ...place, ...end }))
+  })
+}
+
+/** Terms with the same key share one test in the condition. */
+export function getGroupKey({ policy, kind, namespace, until }: FilterTerm): string {
+  return JSON.stringify([policy, kind, namespace, until])
 }
 
 /** A request is in one namespace, so only the patterns of that one are matched. */
@@ -115,18 +123,19 @@ function fitTerms(terms: readonly FilterTerm[]): FilterTerm[] {
   const groups = new Set<string>()
   const used = new Map<string | undefined, number>()
   let [shared, total] = [0, 0]
-  const unique = new Map(terms.map((term) => [describeTerm(term), term]))
-  return [...unique.values()].filter(({ policy, pattern, namespace, until }) => {
-    const group = JSON.stringify([policy, namespace, until])
-    const chars = pattern.length + (groups.has(group) ? 0 : GROUP_CHARS)
-    const own = namespace === undefined ? 0 : (used.get(namespace) ?? 0) + chars
-    const next = shared + TERM_CHARS + (namespace === undefined ? chars : 0)
-    if (next + Math.max(own, ...used.values()) > MAX_PATTERN_CHARS) return false
-    if (total + chars > MAX_TOTAL_CHARS) return false
+  return terms.filter((term) => {
+    const { kind, pattern, namespace } = term
+    const group = groups.has(getGroupKey(term)) ? 0 : GROUP_CHARS
+    const matched = group + (kind === 'named' ? 0 : pattern.length)
+    const own = namespace === undefined ? 0 : (used.get(namespace) ?? 0) + matched
+    const next = shared + TERM_CHARS + (namespace === undefined ? matched : 0)
+    const written = total + group + pattern.length
+    if (next + Math.max(own, ...used.values()) > MAX_PATTERN_CHARS || written > MAX_TOTAL_CHARS)
+      return false
     shared = next
-    total += chars
+    total = written
     used.set(namespace, own)
-    groups.add(group)
+    groups.add(getGroupKey(term))
     return true
   })
 }
@@ -139,6 +148,7 @@ export function describeTerm({ policy, kind, pattern, namespace, until }: Filter
 /** The filter of an older webhook, whose hash has only some of this filter's terms. */
 export async function narrowFilter(filter: ImageFilter, hash: string): Promise<ImageFilter> {
   const assumed = new Set(listAssumptions(hash))
-  const hashes = await Promise.all(filter.terms.map(describeTerm).map(hashAssumption))
-  return { ...filter, terms: filter.terms.filter((_, at) => assumed.has(hashes[at] ?? '')) }
+  const all = [...filter.terms, ...filter.unfit]
+  const hashes = await Promise.all(all.map(describeTerm).map(hashAssumption))
+  return { ...filter, terms: all.filter((_, at) => assumed.has(hashes[at] ?? '')), unfit: [] }
 }

@@ -83,6 +83,13 @@ describe('while the registry is down, a listed Pod stays listed at every moment'
         documents: [exempting('vendor'), exempting('web', { expiresAt: '2026-03-01T20:00:00Z' })],
       }),
     ],
+    [
+      'an exception is added that has more patterns than fit',
+      () => {
+        const images = Array.from({ length: 300 }, (_, at) => `${world.registry.host}/team-${at}/*`)
+        return { documents: [exempting('a', { images }), exempting('vendor')] }
+      },
+    ],
     ['another webhook gets a policy', () => ({ documents: [exempting('vendor'), audited] })],
     ['a login is added', () => registries({ credentials: login() })],
     ['a mirror is added that lacks the image', () => mirror(true)],
@@ -138,9 +145,12 @@ describe('a refresh ends the entries of webhooks that let in more than the funct
   })
 })
 
-test('an exception that is not deployed gets no entries', async () => {
+test('an exception that is not deployed gets no entries, and the refresh says what that means', async () => {
   const cluster = await startSynced()
-  await cluster.refresh({ documents: [exempting('vendor'), exempting('urgent')] })
+  const { warnings } = await cluster.refresh({
+    documents: [exempting('vendor'), exempting('urgent')],
+  })
+  expect(warnings).toEqual([expect.stringContaining('let no Pod come back')])
   expect(listHashes(cluster)).toEqual([...new Set(cluster.listAsked())])
 })
 

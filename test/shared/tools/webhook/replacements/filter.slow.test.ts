@@ -4,6 +4,7 @@ import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { createView } from '#shared/policy/request-view.ts'
 import { toPodCreation } from '#shared/tools/fleet/audit/pod.ts'
+import { explainKept } from '#shared/tools/webhook/replacements/filter/explain.ts'
 import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/replacements/filter/plan.ts'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { Random } from '#test/generator/random.ts'
@@ -157,6 +158,34 @@ test('the most patterns fit the cost limit for the most images, and larger Pods 
   const [most, more] = [0, 1].map((extra) => Array(MAX_FILTERED_IMAGES + extra).fill(image))
   expect([getName(most!) === EMPTY, getName(more!) === EMPTY]).toEqual([true, false])
   expect(await findSkipped([EMPTY], [toSpec(most!), toSpec(more!)])).toEqual([true, false])
+})
+
+test('an exception for an incident that names 150 digests fits, and pushes no other one out', async () => {
+  const images = Array.from(
+    { length: 150 },
+    (_, at) => `registry.example.com/shop/app-${at}:1${DIGEST}`,
+  )
+  const many = Array.from({ length: 300 }, (_, at) => `vendor.example.com/team-${at}/*`)
+  const vendor = exempting(VENDOR, { expiresAt: '2030-01-01T00:00:00Z' }, 'vendor')
+  const incident = exempting(
+    [...images, ...many],
+    { expiresAt: '2026-12-29T00:00:00Z' },
+    'incident',
+  )
+  for (const image of [PROXY, images.at(-1)!])
+    expect(await isLeftOut([ALL, incident, vendor], image)).toBe(true)
+})
+
+test('an image that one policy exempts and another verifies is explained by their shared webhook', async () => {
+  const apart = { webhookConfiguration: { timeoutSeconds: 10 } }
+  const documents = (spec: object) => [
+    covering(['*'], spec),
+    covering(VENDOR, {}, 'q'),
+    exempting(VENDOR),
+  ]
+  const { list } = await openFilter(documents({}))
+  expect(explainKept(list, 'default', PROXY, NOW)?.fix).toContain('timeoutSeconds in policy p')
+  expect((await openFilter(documents(apart))).getName([PROXY])).toBe(EMPTY)
 })
 
 test('the functions ask no signature of an image that an entry leaves out', async () => {
