@@ -21,12 +21,17 @@ export function findFieldManager(
 ): string | undefined {
   const named = stringAt(options, 'fieldManager')
   if (named !== '') return named
-  const path = pointer.split('/').slice(1).map(unescapePointer)
-  const owners = objectsAt(object, 'metadata', 'managedFields').filter((entry) =>
-    ownsField(getOwn(entry, 'fieldsV1'), object, path),
-  )
-  const manager = owners.length === 1 ? stringAt(owners[0], 'manager') : ''
+  const owners = listFieldOwners(object, pointer)
+  const manager = owners.length === 1 ? owners[0] : ''
   return manager === 'kubectl' ? ROLLOUT_UNDO : manager || undefined
+}
+
+/** Names the manager of each entry of `managedFields` that owns the field at this pointer. */
+export function listFieldOwners(object: AdmissionRequest['object'], pointer: string): string[] {
+  const path = pointer.split('/').slice(1).map(unescapePointer)
+  return objectsAt(object, 'metadata', 'managedFields')
+    .filter((entry) => ownsField(getOwn(entry, 'fieldsV1'), object, path))
+    .map((entry) => stringAt(entry, 'manager'))
 }
 
 /** Follows the path through a value and through the `fieldsV1` that describe it. */

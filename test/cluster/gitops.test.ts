@@ -5,6 +5,7 @@ import { parse } from 'yaml'
 import { blocksOf, readPage } from '#test/docs/pages.ts'
 import { pod } from './parts/objects.ts'
 import {
+  applySharedImage,
   chooseForOneWorkload,
   pinByRestart,
   pinHelmRelease,
@@ -106,6 +107,10 @@ describeCluster('GitOps', () => {
     installed(() => ({ cluster: { pin: 'workloads', replacements: { validHours: 24 } } }))
 
     test("the guide's steps pin a Deployment, and replace no Pod", pinInPlace)
+    test(
+      'an image with two field managers keeps its tag, and can still be applied',
+      applySharedImage,
+    )
 
     describe.skipIf(isMissing('helm'))('a release of Helm 4', () => {
       test('is pinned by a restart, and can still be upgraded and rolled back', pinByRestart)

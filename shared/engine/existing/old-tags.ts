@@ -1,3 +1,4 @@
+import { listFieldOwners } from '../../admission/field-manager.ts'
 import { isControllerOwned } from '../../admission/owner.ts'
 import type { JsonPatchOperation } from '../../admission/types.ts'
 import { pinPatches } from '../../image/pin.ts'
@@ -55,7 +56,7 @@ type Trial = { digests: ReadonlyMap<string, string> } | { obstacle: string }
 export async function pinOldTags(view: RequestView, run: EngineRun): Promise<OldTags> {
   const pins = mayPinOldTags(view, run) ? await planOldPins(view, run) : []
   if (pins.length === 0) return { patch: [], warnings: [] }
-  const trial = await tryInTime(view, run)
+  const trial = findSharedField(pins, view) ?? (await tryInTime(view, run))
   if ('digests' in trial) return { patch: pinPatches(pins, trial.digests), warnings: [] }
   const tags = [...new Set(pins.map(({ image }) => image))].join(', ')
   const warning = `no digest was added to ${tags}, so this workload does not come back in an outage: ${trial.obstacle}`
@@ -72,6 +73,21 @@ function mayPinOldTags(view: RequestView, { call }: EngineRun): boolean {
     changesTemplate(view) &&
     !isFromTerraform(request) &&
     !listManagers(request.oldObject).some((name) => TERRAFORM_MANAGERS.has(name))
+  )
+}
+
+/**
+ * A server-side apply of the tag changes a pinned field. That is a conflict if another manager owns
+ * the field too, and the API server refuses it before any webhook can write the digest back.
+ */
+function findSharedField(pins: readonly Pin[], { request }: RequestView): Trial | undefined {
+  const owners = pins
+    .map(({ pointer }) => listFieldOwners(request.object, pointer))
+    .find(({ length }) => length > 1)
+  return (
+    owners && {
+      obstacle: `the field managers ${owners.join(' and ')} share the image, so write the digest into the manifest, and apply it with --force-conflicts`,
+    }
   )
 }
 

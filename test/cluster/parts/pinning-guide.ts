@@ -139,3 +139,15 @@ export async function pinHelmReleaseInPlace(): Promise<void> {
   await expectNoRollout(pinned, (image) => run({ ...block, text, output }, image))
   await helm(`upgrade web chart --set=image=${images.signed.tag}`)
 }
+
+/** Two field managers own the image of a Deployment that was created, and is then applied server-side. */
+export async function applySharedImage(): Promise<void> {
+  const { tag } = images.signed
+  await stage.beforeWebhooks(() => ns.create(workload('Deployment', tag)))
+  const manifest = workload('Deployment', tag)
+  const apply = () => ns.kubectl('apply --server-side --field-manager=gitops -f -', manifest)
+  await apply()
+  expect((await ns.kubectl('rollout restart deployment/web')).stderr).toContain('share the image')
+  await apply()
+  expect(await ns.images('Deployment')).toEqual([tag])
+}

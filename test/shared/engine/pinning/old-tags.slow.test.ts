@@ -151,6 +151,28 @@ test('a registry that hangs costs a restart half of its deadline, and no denial'
   })
 })
 
+test.each([
+  { managers: ['helm'], stored: 'pinned', warns: [] },
+  {
+    managers: ['kubectl-create', 'flux'],
+    stored: 'tagged',
+    warns: ['kubectl-create and flux share'],
+  },
+] as const)(
+  'a restart leaves an image of $managers $stored',
+  async ({ managers, stored, warns }) => {
+    const containers = { 'k:{"name":"app0"}': { 'f:image': {} } }
+    const fieldsV1 = { 'f:spec': { 'f:template': { 'f:spec': { 'f:containers': containers } } } }
+    const managedFields = managers.map((manager) => ({ manager, fieldsV1 }))
+    const old = withMetadata(deployment(signed.tagged), { managedFields })
+    expect(await write(await world.engine([policy()]), restart(old), old, LISTED)).toMatchObject({
+      spec: restart(deployment(signed[stored])).spec,
+      said: 'admitted',
+      warnings: warns.map((text) => expect.stringContaining(text)),
+    })
+  },
+)
+
 const managedBy = (manager: string) => ({ managedFields: [{ manager }] })
 const OWNER = { apiVersion: 'example.com/v1', kind: 'App', name: 'a', uid: 'a', controller: true }
 
