@@ -44,7 +44,7 @@ const TEXTS: Record<
   ],
   'foreign-tag': ({ policy }) => [
     `another webhook or an operator writes an image that policy ${policy} covers, and may write it as a tag`,
-    'configure it with the digest and replace its Pods; after the next refresh, replace one more, so that the audit sees the digest',
+    'give that webhook or operator the image with its digest, and replace the Pods; after the next refresh, replace one more, so that the audit sees the digest',
   ],
   'too-large': ({ maxItems }) => [
     maxItems === undefined
