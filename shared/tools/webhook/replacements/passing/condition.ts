@@ -6,7 +6,7 @@ import { CURRENT_NAME, MAX_LISTED_ITEMS } from '../names.ts'
 import { estimateCost } from './cost.ts'
 import type { CopiedPolicy } from './policy.ts'
 import { ACTION, OWNED_WORKLOADS } from './requests.ts'
-import { COUNTING_COST, limitItems, listFieldNames } from './size.ts'
+import { estimateCountingCost, limitItems } from './size.ts'
 import { and, bind, isOneOf, or, quote, TRUE } from './text.ts'
 
 export { NOT_PASSING }
@@ -61,22 +61,22 @@ export function fitsCost(policies: readonly CopiedPolicy[], items: number): bool
   const costs = policies.map(({ verdicts }) =>
     Math.max(0, ...verdicts.map(({ ast }) => estimateCost(ast, items))),
   )
-  return costs.reduce((sum, cost) => sum + cost, items * COUNTING_COST) <= POLICIES_COST
+  const counting = items * estimateCountingCost(policies.flatMap(({ reads }) => reads))
+  return costs.reduce((sum, cost) => sum + cost, counting) <= POLICIES_COST
 }
 
 /** What the policies may take of an expression's characters. The rest is for the tests above. */
 export const POLICIES_CHARS = CEL_MAX_EXPRESSION_CHARS - 10_000
 
 export function countChars(policies: readonly CopiedPolicy[]): number {
-  return formatPasses(policies).length
+  const reads = policies.flatMap((policy) => policy.reads)
+  return formatPasses(policies, limitItems(reads, MAX_ITEMS)).length
 }
 
 /** CEL that is true if an owned object is small enough for these policies to be evaluated. */
 export function formatFits(policies: readonly CopiedPolicy[]): string {
-  const names = policies.flatMap(({ verdicts }) =>
-    verdicts.flatMap(({ ast }) => listFieldNames(ast)),
-  )
-  return bind('whole', WHOLE, limitItems(new Set(names), findMaxItems(policies)))
+  const reads = policies.flatMap((policy) => policy.reads)
+  return limitItems(reads, findMaxItems(policies))
 }
 
 /** CEL that is true if the functions would admit an owned object under these policies. */

@@ -4,14 +4,14 @@ import { getChildren } from '../../../../cel/tree.ts'
 // A condition that passes CEL's cost limit refuses the request. So its cost is estimated for an
 // object with a given number of items, and larger objects go to the functions unevaluated.
 
-/** So many characters of an image, an annotation, an argument or a variable's value count as one item. */
+/** So many characters of a text count as one item. */
 export const ITEM_CHARS = 100
 
 /** CEL charges one unit for ten characters that a function reads. */
 const ITEM_COST = ITEM_CHARS / 10
 
-/** The fields that a container or a volume is taken to have, for a loop over their names. */
-const FIELDS = 8
+/** The items that policies may read of `request`. A controller has only three or four groups. */
+export const REQUEST_ITEMS = 10
 
 /** What is known about the size of a value. */
 interface Size {
@@ -21,6 +21,8 @@ interface Size {
   loop?: Node | undefined
   /** The size of the items of a list that is written out. */
   item?: Size | undefined
+  /** The size of the text that this list was cut from. */
+  text?: Size | undefined
 }
 
 interface Scope {
@@ -44,9 +46,7 @@ function getCost(node: Node, scope: Scope): number {
   if (node.k === 'fold') {
     const range = getSize(node.range, scope)
     const perItem = sum([node.condition, node.step], enter(node, range, scope))
-    const isOverFields = node.range.k === 'ident' && range.loop !== undefined
-    const steps = countItems(range, scope) * (isOverFields ? FIELDS : 1)
-    return sum([node.range, node.accuInit, node.result]) + steps * perItem
+    return sum([node.range, node.accuInit, node.result]) + countItems(range, scope) * perItem
   }
   if (node.k === 'call' && node.fn === '_?_:_') {
     const [test = 0, ...branches] = node.args.map((each) => getCost(each, scope))
@@ -64,13 +64,18 @@ function enter(node: Extract<Node, { k: 'fold' }>, range: Size, scope: Scope): S
 }
 
 /** The items of all containers are counted together, so only the first loop over those of one is cheap. */
-function countItems({ count, loop }: Size, { items, entered }: Scope): number {
-  return loop && entered.includes(loop) ? items : count
+function countItems({ count, loop, text }: Size, { items, entered }: Scope): number {
+  return loop && entered.includes(loop) ? items * (text ? ITEM_CHARS : 1) : count
 }
 
 const FREE = ['_&&_', '_||_', 'or', 'orValue']
 const CHEAP = /^(!_|-_|_[-*/%]_|_\[\??_\]|_\?\._|@not_strictly_false|size|type|dyn|hasValue|value)$/
-const COMPARES = /^_(==|!=|<|<=|>|>=)_$/
+export const COMPARES = /^_(==|!=|<|<=|>|>=)_$/
+
+/** A comparison with such an operand costs the same, however long the other one is. */
+export function isScalar(node: Node): boolean {
+  return node.k === 'const' || (node.k === 'call' && ['size', 'type'].includes(node.fn))
+}
 
 function getOwnCost(node: Node, scope: Scope): number {
   // The API server builds a list of constants once, before any request.
@@ -81,10 +86,14 @@ function getOwnCost(node: Node, scope: Scope): number {
   if (CHEAP.test(node.fn)) return 1
   const operands = getChildren(node)
   const [first = 1, second = 1] = operands.map((each) => getSize(each, scope).count)
-  const last = operands.at(-1)
-  const chars = last?.k === 'const' && 'string' in last.value ? last.value.string.length : undefined
+  const [firstChars, chars] = operands.map((each) =>
+    each.k === 'const' && 'string' in each.value ? each.value.string.length : undefined,
+  )
   if (COMPARES.test(node.fn))
-    return chars === undefined ? Math.min(first, second) : 1 + Math.floor(chars / 10)
+    return operands.some(isScalar)
+      ? 1 + Math.floor((chars ?? firstChars ?? 0) / 10)
+      : ITEM_COST * Math.min(first, second)
+  if (['distinct', 'sort', '@sortByAssociatedKeys'].includes(node.fn)) return 3 * first * first
   if (node.fn === '@in') return second
   if (node.fn === 'startsWith' || node.fn === 'endsWith') return ITEM_COST * first
   if (node.fn.startsWith('sets.')) return 2 * first * second
@@ -100,8 +109,11 @@ function getSize(node: Node, scope: Scope): Size {
     case 'const':
       return 'string' in node.value ? { count: (1 + node.value.string.length) / ITEM_CHARS } : SMALL
     case 'ident':
-      // A request has no long lists besides the user's groups.
-      return scope.names.get(node.name) ?? { count: node.name === 'request' ? 10 : scope.items }
+      return (
+        scope.names.get(node.name) ?? {
+          count: node.name === 'request' ? REQUEST_ITEMS : scope.items,
+        }
+      )
     case 'select':
       return node.test ? SMALL : getPart(getSize(node.operand, scope))
     case 'list':
@@ -114,8 +126,16 @@ function getSize(node: Node, scope: Scope): Size {
         ? SMALL
         : { ...getSize(node.range, scope), item: undefined }
     case 'call':
-      return getResultSize(node.fn, sizes(), scope)
+      return node.fn === 'lists.range'
+        ? getRangeSize(node.args[0], scope)
+        : getResultSize(node.fn, sizes(), scope)
   }
+}
+
+/** Nothing limits a number that is read from the object. */
+function getRangeSize(end: Node | undefined, { items }: Scope): Size {
+  if (end?.k === 'const' && 'int' in end.value) return { count: Number(end.value.int) }
+  return { count: end && isScalar(end) ? items : Number.MAX_SAFE_INTEGER }
 }
 
 function getResultSize(fn: string, operands: readonly Size[], { items }: Scope): Size {
@@ -125,14 +145,17 @@ function getResultSize(fn: string, operands: readonly Size[], { items }: Scope):
   if (fn === '_[_]' || fn === '_[?_]') return others.find(({ loop }) => loop) ?? getPart(first)
   if (fn === '_?._') return getPart(first)
   if (fn === '_?_:_') return getLargest(others)
-  if (fn === 'flatten' || fn === 'lists.range') return { count: items }
+  if (fn === 'flatten') return { count: items }
+  // Each character of a text may become an item of its own.
+  if (fn === 'split' || fn === 'findAll')
+    return { count: first.count * ITEM_CHARS, loop: first.loop, text: first }
   const largest = getLargest(operands)
   if (fn !== '_+_' || !operands.every(({ item }) => item)) return largest
   return { ...largest, count: operands.reduce((total, { count }) => total + count, 0) }
 }
 
 function getPart(size: Size): Size {
-  return size.item ?? size
+  return size.item ?? size.text ?? size
 }
 
 function getLargest(sizes: readonly Size[]): Size {

@@ -8,6 +8,7 @@ import { groupsOf } from '../../../grouped.ts'
 import { getForms, type PolicySource } from '../../sources.ts'
 import * as causes from './causes.ts'
 import { addExceptions } from './exceptions.ts'
+import { listReads, type Read } from './reads.ts'
 import { listActions, matchActions } from './requests.ts'
 import { and, FALSE, not, or } from './text.ts'
 import { testUpdate } from './updates.ts'
@@ -19,6 +20,8 @@ export interface CopiedPolicy {
   fixed: readonly string[]
   /** These evaluate the policy. At most one of them applies to a request. */
   verdicts: readonly { text: string; ast: Node }[]
+  /** The cost of the verdicts depends on the size of these parts of a request. */
+  reads: readonly Read[]
 }
 
 /** The forms of a policy that match a Pod, a ReplicaSet or a Job. */
@@ -29,9 +32,11 @@ export function listOwnedForms(source: PolicySource): CompiledPolicy[] {
 /** Copies the forms of one policy for an API server of this version. Throws `NotCopied`. */
 export function copyPolicy(forms: readonly CompiledPolicy[], minor: number): CopiedPolicy {
   const copies = forms.map(copyForm)
+  const verdicts = copies.map(({ verdict }) => ({ text: verdict, ast: compileFor(minor, verdict) }))
   return {
     fixed: copies.flatMap(({ fixed }) => fixed),
-    verdicts: copies.map(({ verdict }) => ({ text: verdict, ast: compileFor(minor, verdict) })),
+    verdicts,
+    reads: verdicts.flatMap(({ ast }) => listReads(ast)),
   }
 }
 
@@ -65,7 +70,7 @@ function copyForm(form: CompiledPolicy): { fixed: string[]; verdict: string } {
 /** Stands for a policy that only the functions can evaluate, so that they get all its requests. */
 export function leaveToFunctions(forms: readonly CompiledPolicy[]): CopiedPolicy {
   const fixed = forms.map((form) => not(matchActions(form, listActions(form))))
-  return { fixed, verdicts: [] }
+  return { fixed, verdicts: [], reads: [] }
 }
 
 /** The whole condition nests a part this much deeper, and the parser has a limit for that. */

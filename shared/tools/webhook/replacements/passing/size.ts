@@ -1,68 +1,110 @@
-import type { Node } from '../../../../cel/ast.ts'
-import { walk } from '../../../../cel/tree.ts'
-import { ITEM_CHARS } from './cost.ts'
-import { bind } from './text.ts'
+import { spellField } from '../../../../cel/compile/parse/lexer.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { ITEM_CHARS, REQUEST_ITEMS } from './cost.ts'
+import { EACH_ITEM, EACH_VALUE, type Read } from './reads.ts'
+import { and, or, quote } from './text.ts'
 
-const list = (path: string) => `${path}.orValue([])`
-const count = (path: string) => `size(${list(path)})`
-const weigh = (path: string, text: string) =>
-  `${list(path)}.map(i, 1 + size(${text}) / ${ITEM_CHARS}).sum()`
+// These functions write CEL that counts the items which policies read. It tests each type first,
+// because a policy may expect another one, and an error would refuse the request.
 
-/** How each list of a container is counted, by the name of its field. */
-const IN_CONTAINER: Readonly<Record<string, string>> = {
-  args: weigh('c.?args', 'i'),
-  command: weigh('c.?command', 'i'),
-  env: weigh('c.?env', "i.?value.orValue('')"),
-  image: `size(c.?image.orValue('')) / ${ITEM_CHARS}`,
-  add: count('c.?securityContext.?capabilities.?add'),
-  drop: count('c.?securityContext.?capabilities.?drop'),
-  ...Object.fromEntries(
-    ['envFrom', 'ports', 'volumeDevices', 'volumeMounts'].map((key) => [key, count(`c.?${key}`)]),
-  ),
+/** CEL that is true if the parts of a request that are read have at most so many items. */
+export function limitItems(reads: readonly Read[], maxItems: number): string {
+  const isOfRequest = ({ path }: Read) => path[0] === '.request'
+  const limit = (some: readonly Read[], most: number) =>
+    listPasses(some).map((pass) => `(${countInRoots(pass, [])} <= ${most})`)
+  const ofObjects = reads.filter((read) => !isOfRequest(read))
+  return and(...limit(ofObjects, maxItems), ...limit(reads.filter(isOfRequest), REQUEST_ITEMS))
 }
 
-/** A policy that lists workloads itself reads their own metadata, and not that of their template. */
-const inMetadata = (measure: (of: string) => string) =>
-  `(whole.kind == 'Pod' ? [pod] : [pod, whole]).map(o, ${measure('o.?metadata')}).sum()`
+/** What CEL charges for a step of `map` and for adding up its result, beside the step's own operations. */
+const STEP_COST = 20
 
-const IN_POD: Readonly<Record<string, string>> = {
-  annotations: inMetadata((of) => weigh(`${of}.?annotations`, 'o.metadata.annotations[i]')),
-  labels: inMetadata((of) => count(`${of}.?labels`)),
-  sysctls: count('pod.spec.?securityContext.?sysctls'),
-  ...Object.fromEntries(
-    ['hostAliases', 'imagePullSecrets', 'tolerations', 'topologySpreadConstraints', 'volumes'].map(
-      (key) => [key, count(`pod.spec.?${key}`)],
-    ),
-  ),
-}
-
-const CONTAINERS = `(pod.spec.containers + ${list('pod.spec.?initContainers')} + ${list('pod.spec.?ephemeralContainers')})`
-
-/** The highest cost of counting one item. */
-export const COUNTING_COST = 100
-
-/** The names of the fields that an expression may read. */
-export function listFieldNames(ast: Node): string[] {
-  const names = new Set<string>()
-  walk(ast, (node) => {
-    if (node.k === 'select') names.add(node.field)
-    if (node.k === 'const' && 'string' in node.value) names.add(node.value.string)
+/** Estimates the highest cost of counting one item. No operation of the count costs more than one unit. */
+export function estimateCountingCost(reads: readonly Read[]): number {
+  const costs = listPasses(reads).map((pass) => {
+    const steps: string[] = []
+    countInRoots(pass, steps)
+    const getCost = (step: string) =>
+      (step.match(/\w+|[+/]|==/g) ?? []).length + STEP_COST * step.split('.map(').length
+    return Math.max(0, ...steps.map(getCost))
   })
-  return [...names]
+  return costs.reduce((sum, cost) => sum + cost, 0)
 }
+
+const isLoop = (step: string | undefined) => step === EACH_ITEM || step === EACH_VALUE
 
 /**
- * CEL that is true if a Pod or template has at most so many items. It counts the containers, and the
- * items of the lists that have one of these names.
+ * Counting costs something too. So each pass but the last only counts the lists that the next one
+ * goes through, from the outermost inwards.
  */
-export function limitItems(fieldNames: ReadonlySet<string>, maxItems: number): string {
-  const select = (table: Readonly<Record<string, string>>) =>
-    Object.entries(table).flatMap(([name, text]) => (fieldNames.has(name) ? [text] : []))
-  const inContainer = select(IN_CONTAINER)
-  const containers =
-    inContainer.length === 0
-      ? `size(${CONTAINERS})`
-      : `${CONTAINERS}.map(c, ${['1', ...inContainer].join(' + ')}).sum()`
-  const fits = `size(pod.spec.containers) <= ${maxItems} && ${[containers, ...select(IN_POD)].join(' + ')} <= ${maxItems}`
-  return bind('pod', "whole.kind == 'Pod' ? whole : whole.spec.template", fits)
+function listPasses(reads: readonly Read[]): (readonly Read[])[] {
+  const passes: Read[][] = []
+  for (const { path } of reads) {
+    const ends = path.flatMap((step, at) => (isLoop(step) ? [at] : []))
+    for (const [depth, end] of ends.entries())
+      passes[depth] = [...(passes[depth] ?? []), { path: path.slice(0, end), use: 'items' }]
+  }
+  return reads.length === 0 ? [] : [...passes, reads]
+}
+
+/** `steps` collects the body of each loop that is written. */
+function countInRoots(reads: readonly Read[], steps: string[]): string {
+  return add(
+    groupByField(reads).map(([name, inside]) =>
+      count(inside, name === 'request' ? 'dyn(request)' : name, 0, steps),
+    ),
+  )
+}
+
+function count(reads: readonly Read[], value: string, depth: number, steps: string[]): string {
+  const isUsed = (use: Read['use']) => reads.some((r) => r.path.length === 0 && r.use === use)
+  const ifType = (types: readonly string[], term: string) =>
+    `(${or(...types.map((type) => `type(${value}) == ${type}`))} ? ${term} : 0)`
+  const isVisited = reads.some(({ path }) => isLoop(path[0]))
+  const terms: string[] = []
+  if (isUsed('compared') || isUsed('text')) {
+    const isCounted = isVisited || isUsed('items')
+    const types = isUsed('compared') && !isCounted ? ['string', 'list', 'map'] : ['string']
+    terms.push(ifType(types, `size(${value}) / ${ITEM_CHARS}`))
+  }
+  if (isVisited) terms.push(ifType(['list', 'map'], countEach(reads, value, depth, steps)))
+  else if (isUsed('items')) terms.push(ifType(['list', 'map'], `size(${value})`))
+  const fields = groupByField(reads).map(([name, inside]) => {
+    const isPlain = spellField(name) === name
+    const member = isPlain ? `${value}.${name}` : `${value}[${quote(name)}]`
+    const isThere = isPlain ? `has(${member})` : `${quote(name)} in ${value}`
+    return `(${isThere} ? ${count(inside, member, depth, steps)} : 0)`
+  })
+  if (fields.length > 0) terms.push(ifType(['map'], add(fields)))
+  return add(terms)
+}
+
+function countEach(reads: readonly Read[], value: string, depth: number, steps: string[]): string {
+  const [item, member] = [`i${depth}`, `v${depth}`]
+  const [ofItems, ofValues] = [enter(reads, EACH_ITEM), enter(reads, EACH_VALUE)]
+  const terms = ['1']
+  if (ofItems.length > 0) terms.push(count(ofItems, item, depth + 1, steps))
+  if (ofValues.length > 0) {
+    const each = `type(${value}) == map ? ${value}[${item}] : ${item}`
+    terms.push(`[${each}].map(${member}, ${count(ofValues, member, depth + 1, steps)})[0]`)
+  }
+  steps.push(add(terms))
+  return `${value}.map(${item}, ${add(terms)}).sum()`
+}
+
+/** The reads whose paths go on with this step, without it. */
+function enter(reads: readonly Read[], step: string): Read[] {
+  return reads.flatMap(({ path, use }) => (path[0] === step ? [{ path: path.slice(1), use }] : []))
+}
+
+function groupByField(reads: readonly Read[]): [name: string, inside: Read[]][] {
+  const steps = reads.flatMap(({ path: [step] }) => (step?.startsWith('.') ? [step] : []))
+  return groupsOf(steps, (step) => step).map(([step]) => [step.slice(1), enter(reads, step)])
+}
+
+/** Each `+` nests an expression deeper, and the parser has a limit for that. */
+const MAX_ADDED_TERMS = 8
+
+function add(terms: readonly string[]): string {
+  return terms.length > MAX_ADDED_TERMS ? `[${terms.join(', ')}].sum()` : terms.join(' + ')
 }

@@ -205,6 +205,7 @@ describe('the cost limit is not reached by', () => {
   const times = <T>(count: number, make: (at: number) => T) =>
     Array.from({ length: count }, (_, at) => make(at))
   const container = (members: object) => ({ containers: [{ name: 'a', image: 'a', ...members }] })
+  const text = (items: number) => 'a'.repeat(100 * items - 1)
   const PATTERN = `'^(${times(40, (at) => `forbidden-${at}`).join('|')})$'`
 
   // biome-ignore format: one row per line
@@ -212,14 +213,35 @@ describe('the cost limit is not reached by', () => {
     ['pairs of containers', 'object.spec.containers.all(a, object.spec.containers.exists_one(b, a.name == b.name))', (items) => ownedPod({ containers: times(items, (at) => ({ name: `c${at}` })) })],
     ["pairs of one container's ports", 'object.spec.containers.all(c, c.ports.all(a, c.ports.exists_one(b, a == b)))', (items) => ownedPod(container({ ports: times(items - 1, (containerPort) => ({ containerPort })) }))],
     ['one long value', `object.spec.containers.all(c, c.env.all(e, !e.value.matches(${PATTERN})))`, (items) => ownedPod(container({ env: [{ name: 'a', value: 'a'.repeat(100 * (items - 1) - 1) }] }))],
-    ['many annotations', `object.metadata.annotations.all(k, !object.metadata.annotations[k].matches(${PATTERN}))`, (items) => ownedPod(undefined, { annotations: Object.fromEntries(times(items - 1, (at) => [`k${at}`, 'a'.repeat(99)])) })],
+    ['many annotations', `object.metadata.annotations.all(k, !object.metadata.annotations[k].matches(${PATTERN}))`, (items) => ownedPod(undefined, { annotations: Object.fromEntries(times(items, (at) => [`k${at}`, 'a'.repeat(99)])) })],
     ['long images', `object.spec.containers.all(c, !c.image.matches(${PATTERN}))`, (items) => ownedPod({ containers: times(items, (at) => ({ name: `c${at}`, image: 'a'.repeat(99) })) })],
+    ["a hook's script", `object.spec.containers.all(c, c.lifecycle.postStart.exec.command.all(a, !a.matches(${PATTERN})))`, (items) => ownedPod(container({ lifecycle: { postStart: { exec: { command: [text(items - 1)] } } } }))],
+    ["a probe's headers", `object.spec.containers.all(c, c.?livenessProbe.?httpGet.?httpHeaders.orValue([]).all(h, !h.value.matches(${PATTERN})))`, (items) => ownedPod(container({ livenessProbe: { httpGet: { httpHeaders: times(items - 1, () => ({ value: text(1) })) } } }))],
+    ['a field that no Pod has yet', `!object.spec.later['a-b'].matches(${PATTERN})`, (items) => ownedPod({ later: { 'a-b': text(items + 1) } })],
+    ['a field that is chosen in a loop', `['a', 'b'].all(k, !object.spec.later[k].matches(${PATTERN}))`, (items) => ownedPod({ later: { a: text(items - 1), b: '' } })],
+    ['values that were collected', `object.spec.containers.map(c, {'dir': c.workingDir}).all(m, !m.dir.matches(${PATTERN}))`, (items) => ownedPod(container({ workingDir: text(items) }))],
+    ['arguments that were joined', `object.spec.containers.all(c, !c.args.join(' ').matches(${PATTERN}))`, (items) => ownedPod(container({ args: [text(items - 1)] }))],
+    ['the pieces of a text', "object.spec.containers.all(c, c.workingDir.split('a').all(p, !p.matches('^(root|home)$')))", (items) => ownedPod(container({ workingDir: text(items) }))],
+    ['pairs of long names', 'object.spec.containers.all(a, object.spec.containers.exists_one(b, a.name == b.name))', (items) => ownedPod({ containers: times(items, (at) => ({ name: `${at}`.padStart(63, 'c') })) })],
   ])('%s', async (_, expression, createPod) => {
     const { send, list } = await start([rule(expression)])
     const maxItems = findMaxItems(list.members.map(({ copy }) => copy))
     expect(await send(createPod(maxItems))).toBe(SKIPPED)
     expect(await send(createPod(maxItems + 1))).toBe(SENT)
     expect(createPassingTest(list)(createPod(maxItems + 1), USER, NOW)).toEqual([{ kind: 'too-large', maxItems }])
+  })
+
+  const NO_SECRETS = `.spec.containers.all(c, c.args.all(a, !a.matches(${PATTERN})))`
+  const withArgs = (args: string[]) => ownedPod(container({ args }))
+
+  // biome-ignore format: one row per line
+  test.each<[string, object[], Change, string]>([
+    ['counting very many arguments', [rule("object.spec.containers.all(c, c.args.all(a, a.startsWith('a')))")], withArgs(times(60_000, () => 'a')), SENT],
+    ['an old object that is large', [rule(`oldObject${NO_SECRETS}`, matching({ operations: ['UPDATE'] }))], [withArgs([]), withArgs([text(600)])], SENT],
+    ['a large part that no policy reads', [WEB], merge(GOOD, { spec: container({ args: [text(5000)] }) }), SKIPPED],
+    ['an exempt Pod of which a policy expects another type', [rule("object.spec.containers.image.startsWith('a')"), exception('true')], GOOD, SKIPPED],
+  ])('%s', async (_, documents, change, outcome) => {
+    expect(await (await start(documents)).send(change)).toBe(outcome)
   })
 })
 
