@@ -6,7 +6,7 @@ export interface Value {
   text: string
   /** Each may rely on those before it. */
   guards: readonly string[]
-  type?: 'string' | 'bool' | 'int' | 'list' | 'map' | 'optional' | undefined
+  type?: 'string' | 'bool' | 'int' | 'double' | 'list' | 'map' | 'optional' | undefined
   /** The variable and the fields that lead to it. */
   path?: readonly string[]
   /** The functions show an exception another value here, of which only single fields can be read. */
@@ -69,11 +69,12 @@ export function selectField(
   const member = (mark: string) =>
     name ? `${text}.${mark}${name}` : `${text}[${mark}${quote(field)}]`
   const isThere = name ? `has(${member('')})` : `${member('?')}.hasValue()`
-  if (how === 'test') return { text: isThere, guards: operand.guards, type: 'bool' }
+  const before = [...operand.guards, ...excludeList(operand)]
+  if (how === 'test') return { text: isThere, guards: before, type: 'bool' }
   const path = operand.path && [...operand.path, field]
   const isOverlaid =
     operand.isOverlaid === true && path?.length === 2 && ['spec', 'metadata'].includes(field)
-  const selected = { guards: operand.guards, ...(path && { path }), isOverlaid }
+  const selected = { guards: before, ...(path && { path }), isOverlaid }
   if (how === 'maybe' || operand.type === 'optional')
     return { ...selected, text: member('?'), type: 'optional' }
   const key = path?.join(' ') ?? ''
@@ -83,8 +84,19 @@ export function selectField(
     ...selected,
     text: member(''),
     type: ALWAYS.get(key),
-    guards: [...operand.guards, ...guards],
+    guards: [...before, ...guards],
   }
+}
+
+/** A test for a field is false for a text, a number or null, but it is an error for a list. */
+function excludeList({ text, type, path = [] }: Value): string[] {
+  const isMap = /^(request( .*)?|\w+( spec| metadata( labels| annotations)?)?)$/.test(
+    path.join(' '),
+  )
+  if (isMap || type === 'map') return []
+  return type === 'optional'
+    ? [`(!${text}.hasValue() || type(dyn(${text}.value())) != list)`]
+    : [`(type(dyn(${text})) != list)`]
 }
 
 function isNullable([root]: readonly string[], { mayDelete }: Place): boolean {

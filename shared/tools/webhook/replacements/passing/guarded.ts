@@ -3,6 +3,7 @@ import { macroShape } from '../../../../cel/macro-shape.ts'
 import { getChildren } from '../../../../cel/tree.ts'
 import type { CheckedExpression } from '../../../../cel/types.ts'
 import { type Place, readRoot, selectField, type Value } from './fields.ts'
+import { canAdd, canOrder, hasType, type Type } from './operators.ts'
 import { and, FALSE, not, or, quote, TRUE } from './text.ts'
 
 // CEL cannot catch an error, and an error in a match condition refuses the request. So an
@@ -80,6 +81,7 @@ function follow(written: Node | undefined, scope: Scope): Value {
     case 'list': {
       if (node.optional !== undefined) throw new Unguarded()
       const items = node.elements.map((each) => read(each, scope))
+      if (items.some(({ type }) => type === 'optional')) throw new Unguarded()
       return combine(`[${items.map(({ text }) => text).join(', ')}]`, 'list', items)
     }
     case 'map':
@@ -108,7 +110,9 @@ function readConstant({ value, pos }: Extract<Node, { k: 'const' }>, { source }:
   if ('string' in value) return combine(quote(value.string), 'string', [])
   if ('bool' in value) return combine(value.bool ? TRUE : FALSE, 'bool', [])
   if ('int' in value) return combine(value.int, 'int', [])
-  return { text: source.slice(...pos), guards: [] }
+  if ('double' in value) return combine(source.slice(...pos), 'double', [])
+  // No field of a request is unsigned or has bytes, so the guards leave those types out.
+  return orThrow('null' in value ? combine('null', undefined, []) : undefined)
 }
 
 /** The functions on strings that cannot fail, each with the type of its result. */
@@ -143,14 +147,15 @@ function readCall(node: Extract<Node, { k: 'call' }>, scope: Scope): Value {
     case '_<_':
     case '_<=_':
     case '_>_':
-    case '_>=_':
-      return infix('bool', typed(first, 'int'), typed(second, 'int'))
+    case '_>=_': {
+      const [left, right] = [read(first, scope), read(second, scope)]
+      return withGuard(infix('bool', left, right), canOrder(left, right))
+    }
     case '@in':
       return infix('bool', read(first, scope), typed(second, 'list', 'map'))
     case '_+_': {
       const [left, right] = [read(first, scope), read(second, scope)]
-      const type = left.type === 'string' || right.type === 'string' ? 'string' : 'list'
-      return infix(type, withType(left, type), withType(right, type))
+      return withGuard(infix(left.type ?? right.type, left, right), canAdd(left, right))
     }
     case 'size': {
       const sized = typed(first, 'string', 'list', 'map')
@@ -179,6 +184,7 @@ function readMember(fn: string, operand: Value, key: Node | undefined, scope: Sc
   if ('string' in constant)
     return orThrow(selectField(operand, constant.string, fn === '_[_]' ? 'plain' : 'maybe', scope))
   if (!('int' in constant) || fn !== '_[_]' || constant.int.startsWith('-')) throw new Unguarded()
+  if (operand.type === 'optional') throw new Unguarded()
   const { text, guards } = withType(operand, 'list')
   return {
     text: `${text}[${constant.int}]`,
@@ -199,6 +205,7 @@ function readOptional(fn: string, target: Value, fallback: Value | undefined): V
   // The functions let `orValue` pass on a value that is not optional.
   if (target.type !== 'optional') return orThrow(fallback && target)
   if (fallback === undefined) return combine(`${target.text}.${fn}()`, 'bool', [target])
+  if (fallback.type === 'optional') throw new Unguarded()
   const isSafe = or(`${target.text}.hasValue()`, and(...fallback.guards))
   return { text: `${target.text}.${fn}(${fallback.text})`, guards: [...target.guards, isSafe] }
 }
@@ -220,13 +227,13 @@ function combine(text: string, type: Value['type'], operands: readonly Value[]):
   return { text, type, guards: operands.flatMap(({ guards }) => guards) }
 }
 
-type Type = Exclude<Value['type'], 'optional' | undefined>
-
 /** Adds the guard that the value has one of these types, unless that is known. */
 function withType(value: Value, ...types: Type[]): Value {
-  if (types.some((type) => type === value.type)) return value
-  const hasType = or(...types.map((type) => `(type(dyn(${value.text})) == ${type})`))
-  return { ...value, guards: [...value.guards, hasType] }
+  return withGuard(value, hasType(value, ...types))
+}
+
+function withGuard(value: Value, guard: string): Value {
+  return { ...value, guards: [...value.guards, guard] }
 }
 
 function orThrow<T>(value: T | undefined): T {

@@ -201,6 +201,31 @@ describe('the condition', () => {
   })
 })
 
+describe("an exception's condition gives what the functions find", () => {
+  const values = { text: 'a', whole: 1, half: 0.5, yes: true, none: null, list: [1], map: { a: 1 } }
+  const [FAILING, PASSING] = [rule('object.spec.missing == 1'), rule('true')]
+  const OPERANDS = Object.values(values)
+
+  // biome-ignore format: one row per line
+  test.each([
+    'A < B', 'A >= B', "A > '2026'", 'A <= 0.75', 'A + B == A + B', 'size(A) + size(B) > 0',
+    'A + 9223372036854775807 > 0', 'A + 0.5 > 0.0', 'A in B', 'A.a == 1', 'has(A.a)',
+    'A.?a.?b.hasValue()', 'A[0] == 1', 'A.exists(i, i.a == B)', '!A', 'A.startsWith(B)',
+  ])('for each type in %s', async (written) => {
+    const condition = written.replaceAll('A', 'object.spec.a').replaceAll('B', 'object.spec.b')
+    const pods = OPERANDS.flatMap((a) =>
+      (written.includes('B') ? OPERANDS : [0]).map((b) => ownedPod({ containers: [], a, b })),
+    )
+    const outcomes = new Set<string>()
+    for (const policy of [FAILING, PASSING]) {
+      const { send } = await start([policy, exception(condition)])
+      for (const each of pods) outcomes.add(await send(each)).add(await send(workload('Job', each)))
+    }
+    expect([SKIPPED, DENIED, REFUSED]).toEqual(expect.arrayContaining([...outcomes]))
+    expect(outcomes).toContain(SKIPPED)
+  })
+})
+
 describe('the cost limit is not reached by', () => {
   const times = <T>(count: number, make: (at: number) => T) =>
     Array.from({ length: count }, (_, at) => make(at))

@@ -56,6 +56,7 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ['its length', [[rule('', { validations: [long(30_000), long(30_001)].map((expression) => ({ expression })) })]], /too long or too costly.*among several policies/, [[rule(long(30_000)), rule(long(30_001), {}, 'q')]]],
     ['its cost', [[rule(NESTED)]], /too long or too costly.*nest fewer loops/, [[rule('object.spec.containers.all(a, object.spec.containers.all(b, true))')]]],
     ['an exception', [[WEB, exception("object.metadata.name.split('-')[0] == 'a'")]], /has the exception default\/p-e.*startsWith/, [[WEB, exception("object.metadata.name.startsWith('a-')")]]],
+    ['an exception with an index on an optional list', [[WEB, exception('object.spec.?containers[0].hasValue()')]], /has the exception default\/p-e/, [[WEB, exception('size(object.spec.containers) > 0')]]],
     ["a namespaced policy's selector", [[rule('true', matching({}, { namespaceSelector: { matchLabels: { a: 'b' } } }), 'shop/p')]], /remove the namespaceSelector/, [[rule('true', {}, 'shop/p')]]],
     ['only auditing', [[rule(IS_WEB, { validationActions: ['Audit'] })]], /denies nothing.*trialUntilDeny: true/, [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { trialUntilDeny: true }]],
     ['audit mode', [[WEB], { mode: 'audit' }], /audit mode.*forceIgnore: true/, [[WEB], { mode: 'audit', webhooks: { forceIgnore: true } }]],
