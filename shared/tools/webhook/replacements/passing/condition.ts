@@ -92,13 +92,33 @@ function formatStart(hash: string): string {
   return `!(${IS_OWNED} && ${askList(hash, quote(CURRENT_NAME), verb)}) ? true : `
 }
 
+/** An Event cuts a message at about 1,000 characters, and the advice has to fit in before that. */
+const MAX_NAMES_CHARS = 400
+
+/** The API server's refusal quotes the condition, so this comment is what its reader sees first. */
+function formatComment(keys: readonly string[]): string {
+  const shown = keys.filter(
+    (_, at) => at === 0 || keys.slice(0, at + 1).join(', ').length <= MAX_NAMES_CHARS,
+  )
+  const more = shown.length < keys.length ? ` and ${keys.length - shown.length} more` : ''
+  const kind = keys.length === 1 ? 'ValidatingPolicy' : 'ValidatingPolicies'
+  return [
+    `// Countersign evaluates the ${kind} ${shown.join(', ')}${more} here.`,
+    'An error usually means that the object lacks a field that a policy reads.',
+    "To get the policy's name and message, send the object without its ownerReferences, with kubectl create --dry-run=server.",
+    'Then correct the object, or read the field with .? in the policy, and deploy and sync.\n',
+  ].join(' ')
+}
+
 /** The match condition that skips an owned object if the functions would admit it. */
 export function notPassingCondition(
   hash: string,
   policies: readonly CopiedPolicy[],
 ): WebhookCondition {
   const passes = formatPasses(policies, formatFits(policies))
-  return { name: NOT_PASSING, expression: `${formatStart(hash)}!${passes}` }
+  const keys = policies.filter(({ verdicts }) => verdicts.length > 0).map(({ key }) => key)
+  const comment = keys.length > 0 ? formatComment(keys) : ''
+  return { name: NOT_PASSING, expression: `${comment}${formatStart(hash)}!${passes}` }
 }
 
 export function findNotPassing({
@@ -111,6 +131,7 @@ export function findNotPassing({
 
 /** The hash of the list that a generated condition asks for. Undefined for any other condition. */
 export function findPassingHash({ expression }: WebhookCondition): string | undefined {
-  const hash = /\.resource\('([0-9a-f]+)'\)/.exec(expression)?.[1]
-  return hash !== undefined && expression.startsWith(formatStart(hash)) ? hash : undefined
+  const code = expression.replace(/^\/\/[^\r\n]*\n/, '')
+  const hash = /\.resource\('([0-9a-f]+)'\)/.exec(code)?.[1]
+  return hash !== undefined && code.startsWith(formatStart(hash)) ? hash : undefined
 }

@@ -2,11 +2,13 @@ import type { Node } from '../../../../cel/ast.ts'
 import { compile } from '../../../../cel/compile/compile.ts'
 import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
 import { selectsAll } from '../../../../policy/selector.ts'
-import type { CompiledPolicy } from '../../../../policy/types.ts'
+import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { getAdmissionEnvironment, getPlanner } from '../../../apiserver/expressions/compile.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { getForms, type PolicySource } from '../../sources.ts'
+import { PODS } from '../../workloads.ts'
 import * as causes from './causes.ts'
+import { evaluateForDeletion } from './deletions.ts'
 import { addExceptions } from './exceptions.ts'
 import { listReads, type Read } from './reads.ts'
 import { listActions, matchActions } from './requests.ts'
@@ -16,12 +18,15 @@ import { copyValidations } from './validations.ts'
 
 /** A policy as parts of a match condition. It admits a request for which all of them are true. */
 export interface CopiedPolicy {
+  key: string
   /** These parts cost the same for every object. */
   fixed: readonly string[]
   /** These evaluate the policy. At most one of them applies to a request. */
   verdicts: readonly { text: string; ast: Node }[]
   /** The cost of the verdicts depends on the size of these parts of a request. */
   reads: readonly Read[]
+  /** The policy may end in an error for the deletion of a Pod, which therefore goes to the functions. */
+  readsDeletedPod: boolean
 }
 
 /** The forms of a policy that match a Pod, a ReplicaSet or a Job. */
@@ -31,16 +36,22 @@ export function listOwnedForms(source: PolicySource): CompiledPolicy[] {
 
 /** Copies the forms of one policy for an API server of this version. Throws `NotCopied`. */
 export function copyPolicy(forms: readonly CompiledPolicy[], minor: number): CopiedPolicy {
-  const copies = forms.map(copyForm)
+  const copies = forms.map((form) => copyForm(form, minor))
   const verdicts = copies.map(({ verdict }) => ({ text: verdict, ast: compileFor(minor, verdict) }))
   return {
+    key: getKey(forms),
+    readsDeletedPod: copies.some(({ readsDeletedPod }) => readsDeletedPod),
     fixed: copies.flatMap(({ fixed }) => fixed),
     verdicts,
     reads: verdicts.flatMap(({ ast }) => listReads(ast)),
   }
 }
 
-function copyForm(form: CompiledPolicy): { fixed: string[]; verdict: string } {
+function getKey([form]: readonly CompiledPolicy[]): string {
+  return form ? policyKey(form) : ''
+}
+
+function copyForm(form: CompiledPolicy, minor: number) {
   const { namespace, matchConstraints, validationActions } = form
   if (!validationActions.includes('Deny')) throw causes.onlyAudits()
   if (namespace !== undefined && !selectsAll(matchConstraints.namespaceSelector))
@@ -57,9 +68,15 @@ function copyForm(form: CompiledPolicy): { fixed: string[]; verdict: string } {
   const excused = updates
     .filter(({ isEvaluated }) => isEvaluated !== FALSE)
     .map((each) => and(matchActions(form, each.actions), each.isExcused))
-  const mayDelete = actions.some(({ operation }) => operation === 'DELETE')
-  const passes = addExceptions(copyValidations(form), form, mayDelete)
+  const deletions = actions.filter(({ operation }) => operation === 'DELETE')
+  const mayDelete = deletions.length > 0
+  const validations = copyValidations(form)
+  // The functions name the policy in their message, which the API server's own refusal does not.
+  const readsObject = mayDelete && evaluateForDeletion(compileFor(minor, validations)).readsObject
+  const guarded = readsObject ? and("(request.operation != 'DELETE')", validations) : validations
+  const passes = addExceptions(guarded, form, mayDelete)
   return {
+    readsDeletedPod: readsObject && deletions.some(({ workload }) => workload === PODS),
     fixed: updates.map((each) =>
       or(not(matchActions(form, each.actions)), each.isExcused, each.isEvaluated),
     ),
@@ -70,7 +87,7 @@ function copyForm(form: CompiledPolicy): { fixed: string[]; verdict: string } {
 /** Stands for a policy that only the functions can evaluate, so that they get all its requests. */
 export function leaveToFunctions(forms: readonly CompiledPolicy[]): CopiedPolicy {
   const fixed = forms.map((form) => not(matchActions(form, listActions(form))))
-  return { fixed, verdicts: [], reads: [] }
+  return { key: getKey(forms), fixed, verdicts: [], reads: [], readsDeletedPod: false }
 }
 
 /** The whole condition nests a part this much deeper, and the parser has a limit for that. */

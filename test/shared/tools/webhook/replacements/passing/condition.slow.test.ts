@@ -9,7 +9,10 @@ import { selectHook } from '#shared/tools/apiserver/webhooks/select.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
 import { CURRENT_NAME } from '#shared/tools/webhook/replacements/names.ts'
-import { findMaxItems } from '#shared/tools/webhook/replacements/passing/condition.ts'
+import {
+  findMaxItems,
+  findPassingHash,
+} from '#shared/tools/webhook/replacements/passing/condition.ts'
 import { createPassingTest } from '#shared/tools/webhook/replacements/passing/explain.ts'
 import { listingBinding, listingRole, ownedPod } from '../requests.ts'
 import { type Settings, subjectOf } from '../setup.ts'
@@ -111,6 +114,7 @@ const REFUSED = 'refused, denied'
 const HELD = merge(BROKEN, { metadata: { finalizers: ['a', 'b'] } })
 const RELABELLED = { metadata: { labels: { other: 'a' } } }
 const JOBS = { ...PODS, apiGroups: ['batch'], resources: ['jobs'] }
+const ALWAYS = matching({ operations: ['*'] })
 const EARLIER = { expiresAt: '2026-12-28T09:29:59Z' }
 const LATER = { expiresAt: '2026-12-28T09:30:01Z' }
 
@@ -170,6 +174,13 @@ describe('the condition', () => {
 
     ['a deletion that passes', [rule('oldObject.metadata.labels.tier == "web"', matching({ operations: ['DELETE'] }))], [null, GOOD], SKIPPED],
     ['a deletion that fails', [rule('oldObject.metadata.labels.tier == "web"', matching({ operations: ['DELETE'] }))], [null, BAD], DENIED],
+    ['a deletion under a policy that reads the object', [rule(IS_WEB, ALWAYS)], [null, GOOD], DENIED],
+    ['the same through a variable', [rule('variables.a.tier == "web"', { ...ALWAYS, ...named('variables', "request.object['metadata'].labels") })], [null, GOOD], DENIED],
+    ['the same with an exception', [rule(IS_WEB, ALWAYS), exception('true')], [null, GOOD], SKIPPED],
+    ['a creation under that policy', [rule(IS_WEB, ALWAYS)], GOOD, SKIPPED],
+    ['a deletion under a policy that tests the operation first', [rule(`variables.a || ${IS_WEB}`, { ...ALWAYS, ...named('variables', "!(request.operation in ['CREATE', 'UPDATE'])") })], [null, BAD], SKIPPED],
+    ['a deletion under a policy that tests the object first', [rule(`!has(object.spec) || ${IS_WEB}`, ALWAYS)], [null, BAD], SKIPPED],
+    ['a deletion under a policy that turns to the old object', [rule("(object == null ? oldObject : object).metadata.labels.tier == 'web'", ALWAYS)], [null, GOOD], SKIPPED],
     ['a deletion beside a policy for creations', [WEB, rule('true', matching({ operations: ['DELETE'] }), 'a')], [null, BAD], SKIPPED],
     ['the deletion of a Job whose exception reads the object', [rule('true', matching({ operations: ['*'] })), exception(IN_SHOP)], [null, workload('Job', BAD)], SKIPPED],
   ])('on %s', async (_, documents, change, outcome) => {
@@ -192,6 +203,20 @@ describe('the condition', () => {
   ])("repeats only the cluster's exceptions: %j", async (exceptions, outcome) => {
     const { send } = await start([WEB, exception('true')], { cluster: { exceptions } })
     expect(await send(BAD)).toBe(outcome)
+  })
+
+  test.each([
+    [1, /^\/\/ Countersign evaluates the ValidatingPolicy policy-0 here\..* deploy and sync\.\n/],
+    [
+      60,
+      /^\/\/ Countersign .* ValidatingPolicies policy-0, policy-1, .* and \d+ more here\..* sync\.\n/,
+    ],
+  ])('starts with advice that fits into an Event, for %i policies', async (length, comment) => {
+    const { list } = await start(
+      Array.from({ length }, (_, at) => rule(IS_WEB, {}, `policy-${at}`)),
+    )
+    expect(list.condition.expression.slice(0, 800)).toMatch(comment)
+    expect(findPassingHash(list.condition)).toBe(list.hash)
   })
 
   test('is explained in the trace', async () => {
