@@ -23,8 +23,12 @@ export interface Calls {
   refusals: ReadonlyMap<CompiledPolicy, string>
 }
 
-/** Finds the policies whose webhooks are called for the creation of a Pod or Job. */
-export type CallFinder = (object: JsonObject, user: UserInfo) => Calls
+/** Finds the policies whose webhooks are called for the creation or the deletion of a Pod or Job. */
+export type CallFinder = (
+  object: JsonObject,
+  user: UserInfo,
+  operation?: 'CREATE' | 'DELETE',
+) => Calls
 
 /** Uses the model of the API server, with one webhook for each policy and no break-glass labels. */
 export async function createCallFinder(
@@ -51,10 +55,11 @@ export async function createCallFinder(
         labels: { ...namespaces.getLabelsWithoutBreakGlass(name), [NAMESPACE_NAME_LABEL]: name },
       }),
   }
-  return (object, user) => {
+  return (object, user, operation = 'CREATE') => {
     const resource = catalog.resourceOf(stringAt(object, 'apiVersion'), stringAt(object, 'kind'))
     if (resource === undefined) throw new TypeError('only Pods and Jobs are asked about')
-    const request = { ...toCreateRequest(object, resource), user }
+    const deleted = operation === 'DELETE' && { object: null, oldObject: object }
+    const request = { ...toCreateRequest(object, resource), ...deleted, operation, user }
     const refusals = new Map<CompiledPolicy, string>()
     const reached = hooks.filter(({ hook, policy }) => {
       try {

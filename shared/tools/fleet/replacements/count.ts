@@ -1,5 +1,6 @@
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { Deployment } from '../../../deployment/deployment.ts'
+import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { type CompiledPolicy, compareTexts, policyKey } from '../../../policy/types.ts'
 import { creatorsOf } from '../../../policy/workload-pod.ts'
@@ -123,8 +124,25 @@ async function forecastWorkload(workload: ReplacedWorkload, run: Run): Promise<F
       namespaces.maySelect(selectors.namespaceSelector, workload.namespace),
     )
     .map(fromObstacle)
+  blocks.push(...workload.next.flatMap((pod) => forecastDeletion(pod, run)))
   const ofPods = await Promise.all(workload.next.map((pod) => forecastPod(workload, pod, run)))
   return [{ blocks }, ...ofPods.flat(), ...workload.jobs.flatMap((job) => forecastJob(job, run))]
+}
+
+/** These controllers create a Pod only once the old one is gone. */
+const DELETING_FIRST = ['StatefulSet', 'DaemonSet']
+
+/** These controllers create a Pod while the old one is still there. */
+const NOT_WAITING = ['ReplicaSet', 'ReplicationController', 'Job']
+
+function forecastDeletion({ object, sender }: ExpectedPod, run: Run): Block[] {
+  const obstacles = run.obstacles.filter(({ reason }) => reason === 'deletion')
+  // An operator has to wait too, if it gives the new Pod the name of the old one.
+  const hasFixedName =
+    !NOT_WAITING.includes(sender) && stringAt(object, 'metadata', 'generateName') === ''
+  if (obstacles.length === 0 || !(DELETING_FIRST.includes(sender) || hasFixedName)) return []
+  const { called } = run.findCalls(object, creatorsOf(sender)[0], 'DELETE')
+  return obstacles.filter(({ policy }) => called.includes(policy)).map(fromObstacle)
 }
 
 async function forecastPod(
@@ -182,6 +200,6 @@ function withoutListed(called: readonly CompiledPolicy[], lists: readonly Skippi
 }
 
 function findObstacle(policy: CompiledPolicy, { obstacles }: Run): Block | undefined {
-  const obstacle = obstacles.find((each) => each.policy === policy)
+  const obstacle = obstacles.find((each) => each.policy === policy && each.reason !== 'deletion')
   return obstacle && fromObstacle(obstacle)
 }

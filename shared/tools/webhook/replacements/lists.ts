@@ -14,6 +14,7 @@ import { checksImages, mutates, type PolicySource } from '../sources.ts'
 import type { WebhookCondition, WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
 import type { ListTerms } from './conditions.ts'
+import { findDeletionCause } from './deletions.ts'
 import { mayWriteImages } from './filter/image-writes.ts'
 import { describeTerm, type FilterOptions, planFilter } from './filter/plan.ts'
 import { hashFormerList, hashList } from './list-hash.ts'
@@ -110,14 +111,17 @@ export async function planLists(
       })
     }
   }
-  const obstacles = policies.flatMap(({ source, failure, selectors }) => {
+  const obstacles = policies.flatMap((prepared) => {
+    const { source, failure, selectors } = prepared
     // Even behind a webhook that fails open, such a policy denies while a registry is down.
     const denies = checksImages(source) && source.base.validationActions.includes('Deny')
     const blocks = failure === 'fail' || denies
     const onPods = judged.find((each) => each.source === source)
     const found = onPods && (onPods.causes[0] ?? uncopied.get(source))
     const cause =
-      (blocks && found) || (failure === 'fail' && matchesBinding(source) && MATCHES_BINDING)
+      (blocks && found?.reason !== 'deletion' && found) ||
+      (failure === 'fail' && matchesBinding(source) && MATCHES_BINDING) ||
+      findDeletionCause(prepared, uncopied.get(source))
     return cause ? [{ ...cause, policy: source.base, selectors }] : []
   })
   return { lists, obstacles }

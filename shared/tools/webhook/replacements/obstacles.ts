@@ -8,6 +8,7 @@ export type ObstacleReason =
   | ListNeed['kind']
   | 'match-condition'
   | 'binding'
+  | 'deletion'
   | 'validating-policy'
   | 'mutating-policy'
   | 'image-review'
@@ -94,6 +95,17 @@ export const MATCHES_BINDING: Cause = {
   reason: 'binding',
   message: 'fails closed on pods/binding, so no Pod gets a node',
   fix: 'name pods and pods/ephemeralcontainers in resourceRules, without a wildcard',
+}
+
+/** `uncopied` is why the API server cannot evaluate a ValidatingPolicy. An image policy has no such cause. */
+export function describeDeletion(uncopied?: Cause): Cause {
+  const because = uncopied ? `${uncopied.message}, and ` : ''
+  const instead = uncopied ? `, or ${uncopied.fix}` : ''
+  return {
+    reason: 'deletion',
+    message: `${because}fails closed on the deletion of Pods, so a StatefulSet or a DaemonSet cannot replace its Pod`,
+    fix: `take DELETE and * out of the operations in resourceRules${instead}`,
+  }
 }
 
 export const IS_REVIEWED: Cause = {

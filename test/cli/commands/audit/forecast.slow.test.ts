@@ -145,6 +145,41 @@ describe('a ValidatingPolicy', () => {
   ])('%s', check)
 })
 
+describe('a policy that needs the functions for the deletion of a Pod', () => {
+  const resourceRules = [
+    { apiGroups: [''], apiVersions: ['v1'], operations: ['DELETE'], resources: ['pods'] },
+  ]
+  const timed = (constraints = {}) =>
+    validatingDocument({
+      matchConstraints: { resourceRules, ...constraints },
+      validations: [{ expression: 'time.now().getHours() < 25' }],
+    })
+  const images = policy({ matchConstraints: { resourceRules } }, 'deleting')
+  const db = storedWorkload('StatefulSet', 'db', [signed.pinned])
+  const operated = ownedPod('db', [signed.pinned])
+  const BLOCKED = '0 of 1, blocking-policy rule'
+
+  test.each<Row>([
+    ['stops a StatefulSet', [db], [timed()], BLOCKED],
+    ['does so as an image policy', [db], [images], '0 of 1, blocking-policy deleting'],
+    ['stops a DaemonSet', [storedWorkload('DaemonSet', 'a', [signed.pinned])], [timed()], BLOCKED],
+    ["stops an operator's Pod with a fixed name", [operated], [timed()], BLOCKED],
+    [
+      'does not stop one with a generated name',
+      [withMetadata(operated, { generateName: 'db-' })],
+      [timed()],
+      '1 of 1',
+    ],
+    ['does not stop a Deployment', [web(signed.pinned)], [timed()], '1 of 1'],
+    [
+      'does not stop a StatefulSet that it does not select',
+      [db],
+      [timed({ objectSelector: { matchLabels: { team: 'vendor' } } })],
+      '1 of 1',
+    ],
+  ])('%s', check)
+})
+
 describe('an injected sidecar', async () => {
   const app = 'other.test/app:1'
   const old = await world.push('mesh', [])

@@ -85,6 +85,13 @@ export function hasComplexException(name: string): NotCopied {
   )
 }
 
+/** Only the deletions of such a policy go to the functions. */
+export const READS_DELETED_OBJECT: Cause = {
+  reason: 'deletion',
+  message: 'reads a field of object, which a deletion does not have',
+  fix: "start its validations with request.operation == 'DELETE' ||",
+}
+
 export function selectsNamespaceLabels(): NotCopied {
   return new NotCopied(
     'is namespaced and has a namespaceSelector, which only the functions evaluate',

@@ -8,7 +8,7 @@ import type { WebhookCondition, WebhookOptions } from '../../types.ts'
 import { hashList } from '../list-hash.ts'
 import type { VerifiedList } from '../lists.ts'
 import type { Cause } from '../obstacles.ts'
-import { isInAuditMode, isTooLarge, NotCopied } from './causes.ts'
+import { isInAuditMode, isTooLarge, NotCopied, READS_DELETED_OBJECT } from './causes.ts'
 import { countChars, fitsCost, notPassingCondition, POLICIES_CHARS } from './condition.ts'
 import { describeExceptions } from './exceptions.ts'
 import { type CopiedPolicy, copyPolicy, leaveToFunctions, listOwnedForms } from './policy.ts'
@@ -56,7 +56,10 @@ export async function planPassing(
   for (const { identity, sources, selectors } of await groupIntoEntries(validating)) {
     if (identity.failure !== 'fail') continue
     const all = sources.flatMap((source) => toMember(source, minor, replacements) ?? [])
-    for (const { source, cause } of all) if (cause) plan.causes.set(source, cause)
+    for (const { source, cause, copy } of all) {
+      if (cause) plan.causes.set(source, cause)
+      else if (copy.readsDeletedPod) plan.causes.set(source, READS_DELETED_OBJECT)
+    }
     for (const members of divide(all)) {
       if (members.every(({ plain }) => plain === undefined)) continue
       const forms = members.flatMap((member) => member.forms)

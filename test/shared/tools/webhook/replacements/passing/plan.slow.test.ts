@@ -36,6 +36,7 @@ async function listWebhooks(documents: object[], settings?: Settings): Promise<s
 const long = (chars: number) => `object.metadata.name != '${'a'.repeat(chars)}'`
 const NESTED = `${[...'abcd'].map((name) => `object.spec.containers.all(${name}, `).join('')}true))))`
 const TIMED = 'time.now().getHours() < 18'
+const [ALWAYS, DELETING] = [matching({ operations: ['*'] }), matching({ operations: ['DELETE'] })]
 const TEMPLATES = matching({ apiGroups: ['apps'], resources: ['deployments'] })
 
 describe('a policy that does not qualify is named, and the advice removes the obstacle:', () => {
@@ -60,6 +61,10 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ["a namespaced policy's selector", [[rule('true', matching({}, { namespaceSelector: { matchLabels: { a: 'b' } } }), 'shop/p')]], /remove the namespaceSelector/, [[rule('true', {}, 'shop/p')]]],
     ['only auditing', [[rule(IS_WEB, { validationActions: ['Audit'] })]], /denies nothing.*trialUntilDeny: true/, [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { trialUntilDeny: true }]],
     ['audit mode', [[WEB], { mode: 'audit' }], /audit mode.*forceIgnore: true/, [[WEB], { mode: 'audit', webhooks: { forceIgnore: true } }]],
+    ['an image policy for deletions', [[imagePolicy(ALWAYS)]], /^fails closed on the deletion of Pods.*: take DELETE and \* out of the operations/, [[imagePolicy(matching({}))]]],
+    ['the same until a match condition leaves them out', [[imagePolicy(ALWAYS)]], /deletion of Pods/, [[imagePolicy({ ...ALWAYS, ...named('matchConditions', "request.operation != 'DELETE'") })]]],
+    ['the time of a deletion', [[rule(TIMED, DELETING)]], /reads the time .*deletion of Pods.*, or move that check/, [[rule(TIMED, { ...DELETING, ...AUDITED }), rule('true', DELETING, 'q')]]],
+    ['the object of a deletion', [[rule(IS_WEB, ALWAYS)]], /reads a field of object.*deletion of Pods.*request.operation == 'DELETE' \|\|$/, [[rule(`request.operation == 'DELETE' || ${IS_WEB}`, ALWAYS)]]],
     ['mutating Pods', [[tracing('m')]], /MutatingPolicy .*templates of Deployments/, [[{ ...tracing('m'), spec: { ...tracing('m').spec, ...TEMPLATES } }]]],
   ])('%s', async (_, before, text, after) => {
     const said = (await plan(...before)).obstacles.map(({ message, fix }) => `${message}: ${fix}`)
