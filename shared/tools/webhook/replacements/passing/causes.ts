@@ -89,7 +89,7 @@ export function hasComplexException(name: string): NotCopied {
 export const READS_DELETED_OBJECT: Cause = {
   reason: 'deletion',
   message: 'reads a field of object, which a deletion does not have',
-  fix: "start its validations with request.operation == 'DELETE' ||",
+  fix: "start its validations and match conditions with request.operation == 'DELETE' ||",
 }
 
 export function selectsNamespaceLabels(): NotCopied {
