@@ -74,7 +74,7 @@ export type BlockReason =
   | 'not-granted'
   | 'no-list'
 
-export type RiskReason = 'exception-ends' | 'injected-image'
+export type RiskReason = 'exception-ends' | 'injected-image' | 'stored-mutation'
 
 export interface WorkloadGroup<Reason = string> {
   reason: Reason

@@ -2,7 +2,7 @@ import type { UserInfo } from '../../../admission/types.ts'
 import { stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
-import { type CompiledPolicy, isImagePolicy } from '../../../policy/types.ts'
+import { type CompiledPolicy, isImagePolicy, isMutatingKind } from '../../../policy/types.ts'
 import { loadCatalog, TYPES_MINOR } from '../../apiserver/kinds/load.ts'
 import { bareNamespace, createClusterState } from '../../apiserver/server/cluster.ts'
 import { pastContext, toCreateRequest } from '../../apiserver/server/stored.ts'
@@ -21,6 +21,11 @@ export interface Calls {
    * list does not help there.
    */
   refusals: ReadonlyMap<CompiledPolicy, string>
+  /**
+   * The MutatingPolicies that fail open and may have changed a stored object. Their match conditions
+   * and object selectors are set aside, because they often test for what the policy then adds.
+   */
+  skippedMutations: CompiledPolicy[]
 }
 
 /** Finds the policies whose webhooks are called for the creation or the deletion of a Pod or Job. */
@@ -40,11 +45,13 @@ export async function createCallFinder(
   const mayStop = ({ source: { base }, webhook }: NeededWebhook) =>
     webhook.failurePolicy === 'Fail' ||
     (isImagePolicy(base) && base.validationActions.includes('Deny') && !isAuditOnly)
-  const hooks = (await listNeededWebhooks(policies, options)).filter(mayStop).flatMap((needed) => {
-    const configuration = JSON.parse(JSON.stringify({ webhooks: [needed.webhook] }))
-    const own = readHooks([{ object: configuration }], needed.phase, TYPES_MINOR)
-    return own.map((hook) => ({ hook, policy: needed.source.base }))
-  })
+  const needed = await listNeededWebhooks(policies, options)
+  const hooks = needed.filter(mayStop).flatMap(toHooks)
+  const mutating = needed
+    .filter((each) => isMutatingKind(each.source.base.kind) && !mayStop(each))
+    .flatMap(({ webhook: { matchConditions: _, ...webhook }, ...each }) =>
+      toHooks({ ...each, webhook: { ...webhook, objectSelector: {} } }),
+    )
   const catalog = await loadCatalog({ minor: TYPES_MINOR, definitions: [] })
   const cluster = createClusterState([], { minor: TYPES_MINOR, catalog, isComplete: false })
   const context = {
@@ -70,6 +77,17 @@ export async function createCallFinder(
         return true
       }
     })
-    return { called: [...new Set(reached.map(({ policy }) => policy))], refusals }
+    const skipped = mutating.filter(({ hook }) => selectHook(hook, request, context) !== undefined)
+    return { called: listPolicies(reached), refusals, skippedMutations: listPolicies(skipped) }
   }
+}
+
+function toHooks({ webhook, phase, source }: NeededWebhook) {
+  const configuration = JSON.parse(JSON.stringify({ webhooks: [webhook] }))
+  const hooks = readHooks([{ object: configuration }], phase, TYPES_MINOR)
+  return hooks.map((hook) => ({ hook, policy: source.base }))
+}
+
+function listPolicies(hooks: readonly { policy: CompiledPolicy }[]): CompiledPolicy[] {
+  return [...new Set(hooks.map(({ policy }) => policy))]
 }

@@ -19,7 +19,7 @@ import type { Forecast } from './forecast.ts'
 import { createImageForecast, type ImageForecast } from './image-forecast.ts'
 import { createListLookup } from './lookup.ts'
 import { createPassingForecast, type PassingForecast } from './passing-forecast.ts'
-import { type Block, fromObstacle, type Reason, toBlock } from './reasons.ts'
+import { type Block, fromObstacle, type Reason, toBlock, toRisk } from './reasons.ts'
 import { getValidity } from './role.ts'
 import { listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
 
@@ -152,7 +152,7 @@ async function forecastPod(
 ): Promise<Forecast[]> {
   const { cluster } = run
   const [user] = creatorsOf(pod.sender)
-  const { called, refusals } = run.findCalls(pod.object, user)
+  const { called, refusals, skippedMutations } = run.findCalls(pod.object, user)
   const [images, passing] = [selectCalled(run.images, called), selectCalled(run.passing, called)]
   const unlisted = withoutListed(called, [...images, ...passing])
   const known = unlisted.flatMap((policy) => findObstacle(policy, run) ?? [])
@@ -168,8 +168,12 @@ async function forecastPod(
     )
   // The list's condition shares the error of a match condition, so it has nothing to add.
   if (refused.length > 0) return [{ blocks: [...blocks, ...refused] }]
+  // Without a template, nothing shows the Pod as its operator sends it.
+  const mayLackMutation =
+    workload.running.includes(pod.object) && passing.length > 0 && skippedMutations.length > 0
+  const mutations = skippedMutations.map(policyKey).join(', ')
   return [
-    { blocks },
+    { blocks, risks: mayLackMutation ? [toRisk('stored-mutation', cluster.name, mutations)] : [] },
     ...(await Promise.all(images.map(({ forecast }) => forecast(workload, pod)))),
     ...passing.map(({ forecast }) => forecast(pod, user)),
   ]

@@ -103,6 +103,10 @@ const RISKS: Record<RiskReason, Texts> = {
     "an exception that it depends on ends before the list's hours are over",
     `make it pass without the exception, or extend expiresAt, ${DEPLOY_AND_SYNC}`,
   ],
+  'stored-mutation': () => [
+    'its running Pod may pass the ValidatingPolicies only because of a MutatingPolicy, which does not run during an outage',
+    'have the operator itself write what the ValidatingPolicies need of that change',
+  ],
   'injected-image': ({ cluster }) => [
     'its entry names an injected image, and no longer fits once the injector is upgraded',
     `after each upgrade, replace one Pod in the namespace, and run \`countersign sync --refresh-only --cluster ${cluster}\``,

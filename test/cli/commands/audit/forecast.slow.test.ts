@@ -28,6 +28,7 @@ const when = (expression: string) => ({ matchConditions: [{ name: 'a', expressio
 const VENDOR = { images: [`${host}/unsigned*`] }
 const BY_LABEL = when("object.metadata.?labels.?team.orValue('') == 'vendor'")
 const LABELLED = { labels: { team: 'vendor' } }
+const LACKS_TEAM = '!object.metadata.?labels.?team.hasValue()'
 const IGNORE = { failurePolicy: 'Ignore' }
 
 describe('an exempt image', () => {
@@ -135,6 +136,24 @@ describe('a ValidatingPolicy', () => {
       [web(signed.pinned)],
       [rule, labelling('team', 'team', "'shop'", IGNORE)],
       '0 of 1, skipped-mutation rule',
+    ],
+    [
+      "warns of an operator's Pod that such a mutation may have repaired",
+      [ownedPod('db', [signed.pinned], LABELLED)],
+      [rule, labelling('team', 'team', "'shop'", { ...IGNORE, ...when(LACKS_TEAM) })],
+      '1 of 1, risk stored-mutation',
+    ],
+    [
+      "does not warn of it for another namespace's mutation",
+      [ownedPod('db', [signed.pinned], LABELLED)],
+      [rule, labelling('tools/team', 'team', "'shop'", IGNORE)],
+      '1 of 1',
+    ],
+    [
+      'does not warn of a template that has the label',
+      [web(signed.pinned, LABELLED)],
+      [rule, labelling('team', 'team', "'shop'", IGNORE)],
+      '1 of 1',
     ],
     [
       'passes what another webhook repairs',
