@@ -47,13 +47,38 @@ function listPasses(reads: readonly Read[]): (readonly Read[])[] {
   return reads.length === 0 ? [] : [...passes, reads]
 }
 
-/** `steps` collects the body of each loop that is written. */
+/** No Pod, ReplicaSet or Job has a list under these names, so a field of them can be tested for. */
+const MAPS = ['.spec', '.template', '.metadata']
+
+/**
+ * Parts that are read alike, such as the containers of a Pod and of a template, share their text.
+ * `steps` collects the body of each loop over a request's items.
+ */
 function countInRoots(reads: readonly Read[], steps: string[]): string {
+  const split = reads.map(({ path, use }) => {
+    const last = path.findIndex((step, at) => at > 0 && !MAPS.includes(step))
+    const end = last < 0 ? path.length : last + (isLoop(path[last]) ? 0 : 1)
+    return { part: select(path.slice(0, end)), inside: { path: path.slice(end), use } }
+  })
+  const parts = groupsOf(split, ({ part }) => part).map((same) => {
+    const inside = same.map((each) => each.inside)
+    return { part: same[0].part, text: count(inside, 'part', 0, steps) }
+  })
   return add(
-    groupByField(reads).map(([name, inside]) =>
-      count(inside, name === 'request' ? 'dyn(request)' : name, 0, steps),
+    groupsOf(parts, ({ text }) => text).map(
+      (same) => `[${same.map(({ part }) => part).join(', ')}].map(part, ${same[0].text}).sum()`,
     ),
   )
+}
+
+/** CEL for the value at this path of fields, which is 0 if one of them is missing. */
+function select(path: readonly string[]): string {
+  const [root, ...fields] = path.map((step) => step.slice(1))
+  const start = root === 'request' ? 'dyn(request)' : `${root}`
+  const members = fields.map((name) =>
+    spellField(name) === name ? `.?${name}` : `[?${quote(name)}]`,
+  )
+  return fields.length === 0 ? start : `${start}${members.join('')}.orValue(0)`
 }
 
 function count(reads: readonly Read[], value: string, depth: number, steps: string[]): string {
