@@ -106,7 +106,8 @@ export function describePassing(): void {
       const library = listLibrarySamples(['restricted', 'good-practices'])
       const migrated = await migrate(path.join(import.meta.dirname, '../cluster-policies.yaml'))
       const alone = await planAll('our policies', [...OWN_SAMPLES, ...library, migrated])
-      expect(alone.left).toEqual([])
+      // This policy reads the object of a deletion, so only its deletions go to the functions.
+      expect(alone.left).toEqual(['deleted'])
       const together = await planAll('the same in shared webhooks', [
         OWN_SAMPLES.flat(),
         library.flat(),

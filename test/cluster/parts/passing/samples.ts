@@ -44,6 +44,7 @@ export const OWN_SAMPLES: readonly Sample[] = [
   [rule("request.object.spec.containers.all(c, c.name != 'b') // a comment", {}, 'requested')],
   [rule("oldObject.metadata.labels.team != 'shop'", matching({ operations: ['DELETE'] }), 'deleting')],
   [rule(`request.operation == 'DELETE' || ${IS_WEB}`, matching(ALL), 'always')],
+  [rule(`request.userInfo.groups.exists(g, g.startsWith('team-')) || object == null || object.metadata.?labels.orValue({}).all(k, !object.metadata.labels[k].matches('^sh'))`, matching(ALL), 'measured')],
   [rule(IS_WEB, matching({ operations: ['UPDATE'] }), 'updating')],
   [rule('object.spec.backoffLimit < 3', { matchConstraints: { resourceRules: [JOBS] } }, 'jobs')],
   [rule(IS_WEB, matching({ apiGroups: ['*'], resources: ['*'] }, { excludeResourceRules: [JOBS] }), 'excluding')],
