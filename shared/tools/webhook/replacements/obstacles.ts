@@ -104,7 +104,7 @@ export function describeDeletion(uncopied?: Cause): Cause {
   return {
     reason: 'deletion',
     message: `${because}fails closed on the deletion of Pods, so a StatefulSet or a DaemonSet cannot replace its Pod`,
-    fix: `take DELETE and * out of the operations in resourceRules${instead}`,
+    fix: `take DELETE out of the operations in resourceRules, where * then becomes CREATE and UPDATE${instead}`,
   }
 }
 

@@ -174,14 +174,14 @@ describe('a policy that needs the functions for the deletion of a Pod', () => {
       validations: [{ expression: 'time.now().getHours() < 25' }],
     })
   const images = policy({ matchConstraints: { resourceRules } }, 'deleting')
-  const db = storedWorkload('StatefulSet', 'db', [signed.pinned])
+  const db = { ...web(signed.pinned), kind: 'StatefulSet' }
   const operated = ownedPod('db', [signed.pinned])
   const BLOCKED = '0 of 1, blocking-policy rule'
 
   test.each<Row>([
     ['stops a StatefulSet', [db], [timed()], BLOCKED],
     ['does so as an image policy', [db], [images], '0 of 1, blocking-policy deleting'],
-    ['stops a DaemonSet', [storedWorkload('DaemonSet', 'a', [signed.pinned])], [timed()], BLOCKED],
+    ['stops a DaemonSet', [{ ...db, kind: 'DaemonSet' }], [timed()], BLOCKED],
     ["stops an operator's Pod with a fixed name", [operated], [timed()], BLOCKED],
     [
       'does not stop one with a generated name',

@@ -61,7 +61,7 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ["a namespaced policy's selector", [[rule('true', matching({}, { namespaceSelector: { matchLabels: { a: 'b' } } }), 'shop/p')]], /remove the namespaceSelector/, [[rule('true', {}, 'shop/p')]]],
     ['only auditing', [[rule(IS_WEB, { validationActions: ['Audit'] })]], /denies nothing.*trialUntilDeny: true/, [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { trialUntilDeny: true }]],
     ['audit mode', [[WEB], { mode: 'audit' }], /audit mode.*forceIgnore: true/, [[WEB], { mode: 'audit', webhooks: { forceIgnore: true } }]],
-    ['an image policy for deletions', [[imagePolicy(ALWAYS)]], /^fails closed on the deletion of Pods.*: take DELETE and \* out of the operations/, [[imagePolicy(matching({}))]]],
+    ['an image policy for deletions', [[imagePolicy(ALWAYS)]], /^fails closed on the deletion of Pods.*: take DELETE out of the operations/, [[imagePolicy(matching({}))]]],
     ['the same until a match condition leaves them out', [[imagePolicy(ALWAYS)]], /deletion of Pods/, [[imagePolicy({ ...ALWAYS, ...named('matchConditions', "request.operation != 'DELETE'") })]]],
     ['the time of a deletion', [[rule(TIMED, DELETING)]], /reads the time .*deletion of Pods.*, or move that check/, [[rule(TIMED, { ...DELETING, ...AUDITED }), rule('true', DELETING, 'q')]]],
     ['the object of a deletion', [[rule(IS_WEB, ALWAYS)]], /reads a field of object.*deletion of Pods.*request.operation == 'DELETE' \|\|$/, [[rule(`request.operation == 'DELETE' || ${IS_WEB}`, ALWAYS)]]],
