@@ -249,7 +249,7 @@ describe('a policy stands in the way', () => {
     [
       'that validates Pods by their namespace',
       [other(validating("namespaceObject.metadata.name != 'a'"))],
-      {},
+      { cluster: { api: { server: 'https://127.0.0.1', tokenEnv: 'A' } } },
       'p, v: validating-policy',
     ],
     ['that validates Pods and fails open', [other({ failurePolicy: 'Ignore' })], {}, 'p'],
