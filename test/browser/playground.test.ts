@@ -12,6 +12,7 @@ import { renderOutcome } from '#cli/pages/playground/outcome.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 import { PLAYGROUND_RUN_MS } from '#cli/pages/playground/ui/runner.ts'
 import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { blankPage, countersign, MARKUP, tabTo, visit } from './browser.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 
@@ -107,7 +108,7 @@ test.each(SCREENS)('it is legible in $colorScheme at $viewport.width pixels', as
   expect(await legibilityOf(page)).toEqual(legible)
 })
 
-describe('a link', () => {
+describe('a link', FULL_ONLY, () => {
   test('holds every field, and gives them back in another browser', async () => {
     const state: Required<PlaygroundState> = {
       object: `${POD}# ü 😀`,
@@ -176,7 +177,7 @@ test('edits stay out of the URL, and survive a reload and a look at an example',
   await page.getByRole('heading', { name: 'Refused', exact: true }).waitFor()
 })
 
-describe('expensive input', () => {
+describe('expensive input', FULL_ONLY, () => {
   const loop = 'lists.range(300).all(a, lists.range(300).all(b, a + b >= 0))'
   const policies = Array.from({ length: 200 }, (_, index) => policy(loop, `check-${index}`))
   const pods = Array.from({ length: 200 }, (_, index) => POD.replace('web', `web-${index}`))

@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { MATCHING_ROWS } from '#test/cli/commands/migrate/matching-rows.ts'

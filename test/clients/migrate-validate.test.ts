@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { listSeeds } from '#test/runner/random.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { type Cases, type Comparison, compare, compareInKyverno } from './validate-rules/compare.ts'
 import { AS_ADMIN, AS_ROBOT, CREATIONS } from './validate-rules/creation-rows.ts'
 import { drawCustomCases, drawPodCases } from './validate-rules/generated.ts'
@@ -46,26 +47,29 @@ describe.skipIf(isMissing('kyverno'))('migrated validate rules and Kyverno', () 
     expect.soft(found.filter(Boolean).length, found.filter(Boolean).join('\n\n')).toBe(0)
 
   describe.each(listSeeds(1))('with seed %i', (seed) => {
-    test.each(FAMILIES)('both judge %s alike', async (_, draw) => {
-      const cases = draw(seed)
-      const { outcomes, translation } = await compare(workspace, cases)
-      expectNone(translation.errors)
-      expectNone(outcomes.map(({ difference }) => difference))
+    testVariants(FAMILIES, ([name]) => name.includes('Pods'))(
+      'both judge %s alike',
+      async (_, draw) => {
+        const cases = draw(seed)
+        const { outcomes, translation } = await compare(workspace, cases)
+        expectNone(translation.errors)
+        expectNone(outcomes.map(({ difference }) => difference))
 
-      const translated = outcomes.filter(({ reason }) => reason === undefined)
-      const reasons = new Set(outcomes.map(({ reason }) => reason))
-      const count = cases.policies.flatMap(({ spec }) => spec.rules).length
-      expect(outcomes).toHaveLength(count)
-      expect(reasons).not.toContain('no reason')
-      expect
-        .soft(translated.length / count, [...reasons].join('\n'))
-        .toBeGreaterThanOrEqual(MIN_TRANSLATED)
-      const withBoth = translated.filter(({ verdicts }) => new Set(verdicts).size > 1)
-      expect(withBoth.length / translated.length).toBeGreaterThanOrEqual(MIN_WITH_BOTH_VERDICTS)
+        const translated = outcomes.filter(({ reason }) => reason === undefined)
+        const reasons = new Set(outcomes.map(({ reason }) => reason))
+        const count = cases.policies.flatMap(({ spec }) => spec.rules).length
+        expect(outcomes).toHaveLength(count)
+        expect(reasons).not.toContain('no reason')
+        expect
+          .soft(translated.length / count, [...reasons].join('\n'))
+          .toBeGreaterThanOrEqual(MIN_TRANSLATED)
+        const withBoth = translated.filter(({ verdicts }) => new Set(verdicts).size > 1)
+        expect(withBoth.length / translated.length).toBeGreaterThanOrEqual(MIN_WITH_BOTH_VERDICTS)
 
-      const sample = { outcomes: withBoth, translation }
-      expectNone(await compareInKyverno(workspace, cases, sample, cases.requests.slice(2, 3)))
-    })
+        const sample = { outcomes: withBoth, translation }
+        expectNone(await compareInKyverno(workspace, cases, sample, cases.requests.slice(2, 3)))
+      },
+    )
   })
 
   describe.each(Object.entries(TABLES))('on %s', (_, table) => {

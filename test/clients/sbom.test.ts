@@ -1,9 +1,9 @@
+// @module-tag full
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { startLambda } from '#test/contract/runtimes/lambda.ts'
 import { startWorker } from '#test/contract/runtimes/workerd.ts'
-import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import {
   COSIGN_2,
   COSIGN_3_CONFIGURED,
@@ -84,7 +84,7 @@ describe.skipIf(LACKS_SIGNERS)('a large SBOM', () => {
     return reference
   }
 
-  testVariants(REGISTRIES)(
+  test.each(REGISTRIES)(
     'on %s is not fetched for the signature or a scan, whatever its annotation',
     async (registry) => {
       const { reference } = await signers.push(registry, 'scanned')
@@ -98,7 +98,7 @@ describe.skipIf(LACKS_SIGNERS)('a large SBOM', () => {
     },
   )
 
-  describeVariants([
+  describe.each([
     { writer: COSIGN_2, registry: 'docker-registry' },
     { writer: COSIGN_3_CONFIGURED, registry: 'olareg' },
   ] as const)('by $writer.name on $registry', ({ writer, registry }) => {

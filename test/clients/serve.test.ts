@@ -1,3 +1,4 @@
+// @module-tag full
 import { once } from 'node:events'
 import { readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -16,8 +17,6 @@ import { blocksOf, readPage } from '#test/docs/pages.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
 import { call, mountSecret, total } from '#test/fakes/served.ts'
 import { forbids, SEAL, TOKEN } from '#test/functions/policy-bundle/setup.ts'
-import { FULL_ONLY } from '#test/runner/full.ts'
-import { testVariants } from '#test/runner/variants.ts'
 
 const hosts = ['127.0.0.1']
 const [TLS, NEXT] = [await createDevCertificates({ hosts }), await createDevCertificates({ hosts })]
@@ -103,50 +102,42 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     expect([total(metrics, 'reviews_total'), total(metrics, 'worker_exits_total')]).toEqual([5, 4])
   })
 
-  test(
-    'a worker is replaced even if the config that was found at the start is gone',
-    FULL_ONLY,
-    async () => {
-      const line = [...BUILT, 'serve', ...FILES.slice(1), '--shutdown-delay=0', '--workers=2']
-      const server = await startServe(workspace, line)
-      rmSync(path.join(folder, 'countersign.yaml'))
-      process.kill(workersOf(server.child.pid)[0]!, 'SIGKILL')
-      await expect.poll(() => server.logged('worker'), SOON).not.toEqual([])
-      await expect.poll(async () => total(await server.metrics(), 'workers '), SOON).toBe(2)
-      server.child.kill('SIGTERM')
-      expect(await server.ended).toMatchObject({ code: 0, stderr: '' })
-    },
-  )
+  test('a worker is replaced even if the config that was found at the start is gone', async () => {
+    const line = [...BUILT, 'serve', ...FILES.slice(1), '--shutdown-delay=0', '--workers=2']
+    const server = await startServe(workspace, line)
+    rmSync(path.join(folder, 'countersign.yaml'))
+    process.kill(workersOf(server.child.pid)[0]!, 'SIGKILL')
+    await expect.poll(() => server.logged('worker'), SOON).not.toEqual([])
+    await expect.poll(async () => total(await server.metrics(), 'workers '), SOON).toBe(2)
+    server.child.kill('SIGTERM')
+    expect(await server.ended).toMatchObject({ code: 0, stderr: '' })
+  })
 
-  test(
-    'idle workers get a bundle that is published after their start, and become ready',
-    FULL_ONLY,
-    async () => {
-      let published: Buffer | undefined
-      const store = createServer((_, response) =>
-        response.writeHead(published ? 200 : 404).end(published),
-      )
-      const url = `http://127.0.0.1:${await listenLocally(store)}/b.json`
-      onTestFinished(() => closeServer(store))
-      const bundle = { url, onUnavailable: 'deny', refreshSeconds: 10 }
-      await writeProject(folder, { bundle, members: { clusters } })
-      const server = await start('--workers=2')
-      const ready = async () => (await call(`${server.origin}/readyz`, { ca: TLS.ca })).status
-      expect(await ready()).toBe(503)
-      await writeProject(folder, { bundle, members: { clusters }, policies: [forbids('old')] })
-      await workspace.run('env', [
-        ...BUILT,
-        'bundle',
-        '--key=policies.key',
-        '--out=b.json',
-        '--sequence=7',
-      ])
-      published = readFileSync(path.join(folder, 'b.json'))
-      await expect.poll(server.metrics, SOON).toContain('policy_bundle_sequence 7\n')
-      expect([await ready(), await ready()]).toEqual([200, 200])
-      expect((await ask(server.origin, 'web:old')).text).toContain('no old')
-    },
-  )
+  test('idle workers get a bundle that is published after their start, and become ready', async () => {
+    let published: Buffer | undefined
+    const store = createServer((_, response) =>
+      response.writeHead(published ? 200 : 404).end(published),
+    )
+    const url = `http://127.0.0.1:${await listenLocally(store)}/b.json`
+    onTestFinished(() => closeServer(store))
+    const bundle = { url, onUnavailable: 'deny', refreshSeconds: 10 }
+    await writeProject(folder, { bundle, members: { clusters } })
+    const server = await start('--workers=2')
+    const ready = async () => (await call(`${server.origin}/readyz`, { ca: TLS.ca })).status
+    expect(await ready()).toBe(503)
+    await writeProject(folder, { bundle, members: { clusters }, policies: [forbids('old')] })
+    await workspace.run('env', [
+      ...BUILT,
+      'bundle',
+      '--key=policies.key',
+      '--out=b.json',
+      '--sequence=7',
+    ])
+    published = readFileSync(path.join(folder, 'b.json'))
+    await expect.poll(server.metrics, SOON).toContain('policy_bundle_sequence 7\n')
+    expect([await ready(), await ready()]).toEqual([200, 200])
+    expect((await ask(server.origin, 'web:old')).text).toContain('no old')
+  })
 
   /** A server of two workers, whose files forbid `latest` and whose store first serves bundle 7. */
   async function startWithStore() {
@@ -183,7 +174,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     return { server, store, files, expectAllDeny }
   }
 
-  testVariants([
+  test.each([
     { name: 'is down', serves: undefined },
     { name: 'serves an older one', serves: 6 as const },
   ])('new workers go on with the last bundle while the store $name', async ({ serves }) => {
@@ -195,7 +186,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     await expectAllDeny('v7')
   })
 
-  test('a bundle that only one worker could fetch counts for all at once', FULL_ONLY, async () => {
+  test('a bundle that only one worker could fetch counts for all at once', async () => {
     const { server, store, files, expectAllDeny } = await startWithStore()
     Object.assign(store, { file: files[8], isServedOnce: true })
     await expect
@@ -204,7 +195,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     await expectAllDeny('v8')
   })
 
-  testVariants([
+  test.each([
     { name: 'one worker dies', dying: 1 },
     { name: 'every worker dies', dying: 2 },
   ])('no connection is left hanging when $name', async ({ dying }) => {
@@ -273,7 +264,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     expect(server.logged('worker')).toEqual([])
   })
 
-  test('a frozen worker holds up neither a scrape nor the end', FULL_ONLY, async () => {
+  test('a frozen worker holds up neither a scrape nor the end', async () => {
     const server = await start('--workers=2', '--shutdown-timeout=1')
     await server.metrics()
     process.kill(workersOf(server.child.pid)[0]!, 'SIGSTOP')
@@ -310,32 +301,28 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     },
   )
 
-  test(
-    'twelve large Pods that wait for a registry are all answered within a heap of 512 MB',
-    FULL_ONLY,
-    async () => {
-      const registry = createServer(() => undefined)
-      const host = `127.0.0.1:${await listenLocally(registry)}`
-      onTestFinished(() => closeServer(registry))
-      const validationConfigurations = { mutateDigest: true, required: false }
-      const policies = [forbids('latest', { validationConfigurations })]
-      const members = { clusters, registries: { allow: [host], plainHttp: [host] } }
-      await writeProject(folder, { bundle: null, members, policies })
-      const heap = 'NODE_OPTIONS=--max-old-space-size=512'
-      const server = await startServe(workspace, [heap, ...BUILT, 'serve', ...FILES])
-      const tolerations = Array(960_000).fill({})
-      const spec = { containers: [{ name: 'web', image: `${host}/web:1` }], tolerations }
-      const body = review({ object: { ...pod(), spec } })
-      const url = `${server.origin}/v1/prod/${TOKEN}/ivpol/mutate`
-      const answers = await Promise.all(
-        Array.from({ length: 12 }, () => call(url, { ca: TLS.ca }, body)),
-      )
-      expect(answers.map(({ status }) => status)).toEqual(Array(12).fill(200))
-      expect(answers.some(({ text }) => text.includes('TOO_MANY_REVIEWS'))).toBe(true)
-      const next = await ask(server.origin, `${host}/web@sha256:${'0'.repeat(64)}`)
-      expect(next.text).toContain('"allowed":true')
-    },
-  )
+  test('twelve large Pods that wait for a registry are all answered within a heap of 512 MB', async () => {
+    const registry = createServer(() => undefined)
+    const host = `127.0.0.1:${await listenLocally(registry)}`
+    onTestFinished(() => closeServer(registry))
+    const validationConfigurations = { mutateDigest: true, required: false }
+    const policies = [forbids('latest', { validationConfigurations })]
+    const members = { clusters, registries: { allow: [host], plainHttp: [host] } }
+    await writeProject(folder, { bundle: null, members, policies })
+    const heap = 'NODE_OPTIONS=--max-old-space-size=512'
+    const server = await startServe(workspace, [heap, ...BUILT, 'serve', ...FILES])
+    const tolerations = Array(960_000).fill({})
+    const spec = { containers: [{ name: 'web', image: `${host}/web:1` }], tolerations }
+    const body = review({ object: { ...pod(), spec } })
+    const url = `${server.origin}/v1/prod/${TOKEN}/ivpol/mutate`
+    const answers = await Promise.all(
+      Array.from({ length: 12 }, () => call(url, { ca: TLS.ca }, body)),
+    )
+    expect(answers.map(({ status }) => status)).toEqual(Array(12).fill(200))
+    expect(answers.some(({ text }) => text.includes('TOO_MANY_REVIEWS'))).toBe(true)
+    const next = await ask(server.origin, `${host}/web@sha256:${'0'.repeat(64)}`)
+    expect(next.text).toContain('"allowed":true')
+  })
 
   test('workers that cannot listen end the start with one message', async () => {
     const { port } = new URL((await start()).origin)

@@ -14,6 +14,7 @@ import { pasteAttestor, type SigningRun } from '#test/fakes/signers.ts'
 import { signingConfigOf, startSigningServices, TIMESTAMP } from '#test/fakes/signing-services.ts'
 import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
 import { policyText } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { ATTESTED } from './parts/judges.ts'
@@ -125,7 +126,7 @@ describeSigning(
       })
     })
 
-    test('a login in the browser signs', async () => {
+    test('a login in the browser signs', FULL_ONLY, async () => {
       const browser = workspace.write('browser', '#!/bin/sh\nexec curl --silent --location "$1"\n')
       chmodSync(browser, 0o755)
       const signer = '--signing-config services.json --browser'

@@ -430,7 +430,7 @@ describeCluster('audit', () => {
       await start(ns, 1, '')
     }
 
-    test('from Audit to Deny', async () => {
+    test('from Audit to Deny', FULL_ONLY, async () => {
       const run = open('deny.md')
       const image = await stage.registry.push('legacy')
       stage.workspace.write('image-signing.key', read(stage.workspace, 'team.key'))

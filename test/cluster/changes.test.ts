@@ -1,8 +1,7 @@
+// @module-tag full
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { tracing } from '#test/fakes/pod-mutations.ts'
-import { FULL_ONLY } from '#test/runner/full.ts'
-import { testVariants } from '#test/runner/variants.ts'
 import {
   buildRelease,
   commitGood,
@@ -137,7 +136,7 @@ describeCluster('changes to a running installation', () => {
     expect(stage.functions.calls.at(-1)?.status).toBe(404)
   })
 
-  test('the first sync ends a trial whose webhooks were applied by hand', FULL_ONLY, async () => {
+  test('the first sync ends a trial whose webhooks were applied by hand', async () => {
     const setUp = (action: string) => ({
       policies: [stage.policy('signed', { validationActions: [action] })],
       staleWebhooks: 'evaluate' as const,
@@ -176,7 +175,7 @@ describeCluster('changes to a running installation', () => {
     await expect.poll(() => ns.audited()).toContain('image-policy-stale-webhook')
   })
 
-  testVariants([
+  test.each([
     ['deny', {}, 1],
     ['evaluate', { staleWebhooks: 'evaluate' }, 0],
   ] as const)(
@@ -190,7 +189,7 @@ describeCluster('changes to a running installation', () => {
 
   test.for(['a9155503', '445d737d'])(
     'the runbook goes back to the release %s without a wrong verdict',
-    { ...FULL_ONLY, timeout: 900_000 },
+    { timeout: 900_000 },
     async (commit) => {
       const release = await buildRelease(stage.workspace, commit)
       await installAfterGoodCommit({ staleWebhooks: 'evaluate' })
@@ -201,126 +200,102 @@ describeCluster('changes to a running installation', () => {
     },
   )
 
-  test(
-    'under deny, a policy is renamed under load, by adding one and removing one, without a wrong verdict',
-    FULL_ONLY,
-    async () => {
-      await stage.install(named('old'))
-      stage.project.write(named('old', 'new'))
-      await underLoad(deploy)
-      stage.project.write(named('new'))
-      await underLoad(apply, async () => expect(await check()).toBe('ok'), deploy)
-      expect(outcomesOf(await ns.create(pod(images.signed.tag)))).toEqual({ new: 'pass' })
-    },
-  )
+  test('under deny, a policy is renamed under load, by adding one and removing one, without a wrong verdict', async () => {
+    await stage.install(named('old'))
+    stage.project.write(named('old', 'new'))
+    await underLoad(deploy)
+    stage.project.write(named('new'))
+    await underLoad(apply, async () => expect(await check()).toBe('ok'), deploy)
+    expect(outcomesOf(await ns.create(pod(images.signed.tag)))).toEqual({ new: 'pass' })
+  })
 
-  test(
-    'under deny, a removal that is deployed first, against the doctor, denies all until it is applied',
-    FULL_ONLY,
-    async () => {
-      await stage.install(named('signed', 'old'))
-      stage.project.write(named('signed'))
-      expect(await check()).toBeOneOf(['warn', 'FAIL'])
-      await stage.project.deploy()
-      expect(await ns.refusal('create -f -', pod(images.signed.tag))).toMatch(
-        /names "old".*countersign webhooks/,
-      )
-      await apply()
-      await ns.create(pod(images.signed.tag))
-    },
-  )
+  test('under deny, a removal that is deployed first, against the doctor, denies all until it is applied', async () => {
+    await stage.install(named('signed', 'old'))
+    stage.project.write(named('signed'))
+    expect(await check()).toBeOneOf(['warn', 'FAIL'])
+    await stage.project.deploy()
+    expect(await ns.refusal('create -f -', pod(images.signed.tag))).toMatch(
+      /names "old".*countersign webhooks/,
+    )
+    await apply()
+    await ns.create(pod(images.signed.tag))
+  })
 
-  test(
-    'policies are removed under load without a wrong verdict, and their companions go with them',
-    FULL_ONLY,
-    async () => {
-      await installWithCompanions()
-      stage.project.write(named('signed'))
-      await underLoad(apply, async () => expect(await check()).toBe('ok'), deploy)
-      expect(await companions()).toBe('')
-    },
-  )
+  test('policies are removed under load without a wrong verdict, and their companions go with them', async () => {
+    await installWithCompanions()
+    stage.project.write(named('signed'))
+    await underLoad(apply, async () => expect(await check()).toBe('ok'), deploy)
+    expect(await companions()).toBe('')
+  })
 
-  test(
-    'the doctor tells of a widened selector until it is applied, while Pods pass unchecked',
-    FULL_ONLY,
-    async () => {
-      const selecting = (...values: string[]) => {
-        const namespaceSelector = { matchExpressions: [{ key: 'env', operator: 'In', values }] }
-        const matchConstraints = { ...matching(['pods']), namespaceSelector }
-        return { policies: [stage.policy('signed', { matchConstraints })] }
-      }
-      await ns.kubectl(`label namespace ${ns.name} env=lab`)
-      await stage.install(selecting('prod'))
-      stage.project.write(selecting('prod', 'lab'))
-      await deploy()
-      await ns.kubectl('create --dry-run=server -f -', pod(images.unsigned.tag))
-      expect(await coverage()).toMatch(
-        /^FAIL .*"signed".* namespaceSelector requires env in \(prod\)$/,
-      )
-      await apply()
-      expect(await coverage()).toMatch(/^ok [^\n]*$/)
-      expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(UNSIGNED)
-    },
-  )
+  test('the doctor tells of a widened selector until it is applied, while Pods pass unchecked', async () => {
+    const selecting = (...values: string[]) => {
+      const namespaceSelector = { matchExpressions: [{ key: 'env', operator: 'In', values }] }
+      const matchConstraints = { ...matching(['pods']), namespaceSelector }
+      return { policies: [stage.policy('signed', { matchConstraints })] }
+    }
+    await ns.kubectl(`label namespace ${ns.name} env=lab`)
+    await stage.install(selecting('prod'))
+    stage.project.write(selecting('prod', 'lab'))
+    await deploy()
+    await ns.kubectl('create --dry-run=server -f -', pod(images.unsigned.tag))
+    expect(await coverage()).toMatch(
+      /^FAIL .*"signed".* namespaceSelector requires env in \(prod\)$/,
+    )
+    await apply()
+    expect(await coverage()).toMatch(/^ok [^\n]*$/)
+    expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(UNSIGNED)
+  })
 
-  test(
-    'what was narrowed by hand outlasts an apply, and goes with the replace that the doctor names',
-    FULL_ONLY,
-    async () => {
-      await stage.install(named('signed'))
-      const { stdout: name } = await stage.plane.kubectl(
-        'get validatingwebhookconfigurations -l countersign.dev/cluster=prod-eu -o name',
-      )
-      const patch = [
-        { op: 'add', path: '/webhooks/0/objectSelector/matchLabels', value: { app: 'one' } },
-      ]
-      succeeded(
-        await stage.plane.kubectl(`patch ${name.trim()} --type=json -p ${JSON.stringify(patch)}`),
-      )
-      await apply()
-      expect((await follow('Check the applied webhooks')).stdout).toMatch(
-        /^FAIL +coverage .* objectSelector requires app in \(one\)\n.*`kubectl replace -f -`/m,
-      )
-      succeeded(await stage.plane.kubectl('replace -f -', await stage.project.webhooks()))
-      expect(await coverage()).toMatch(/^ok [^\n]*$/)
-    },
-  )
+  test('what was narrowed by hand outlasts an apply, and goes with the replace that the doctor names', async () => {
+    await stage.install(named('signed'))
+    const { stdout: name } = await stage.plane.kubectl(
+      'get validatingwebhookconfigurations -l countersign.dev/cluster=prod-eu -o name',
+    )
+    const patch = [
+      { op: 'add', path: '/webhooks/0/objectSelector/matchLabels', value: { app: 'one' } },
+    ]
+    succeeded(
+      await stage.plane.kubectl(`patch ${name.trim()} --type=json -p ${JSON.stringify(patch)}`),
+    )
+    await apply()
+    expect((await follow('Check the applied webhooks')).stdout).toMatch(
+      /^FAIL +coverage .* objectSelector requires app in \(one\)\n.*`kubectl replace -f -`/m,
+    )
+    succeeded(await stage.plane.kubectl('replace -f -', await stage.project.webhooks()))
+    expect(await coverage()).toMatch(/^ok [^\n]*$/)
+  })
 
-  test(
-    'the doctor finds nothing missing in webhooks that the API server has defaulted',
-    FULL_ONLY,
-    async () => {
-      const constrained = (more: object) => ({
-        matchConstraints: { ...matching(['pods']), ...more },
-      })
-      const policies = [
-        stage.policy('signed'),
-        stage.policy('open', { failurePolicy: 'Ignore', ...ownWebhooks('open') }),
-        stage.policy('exact', constrained({ matchPolicy: 'Exact' })),
-        stage.policy('gold', constrained({ objectSelector: { matchLabels: { b: 'x', a: '1' } } })),
-        stage.policy('prod', constrained({ namespaceSelector: { matchLabels: { env: 'prod' } } })),
-        stage.policy('once', {
-          matchConstraints: matching(['replicationcontrollers'], ['CREATE']),
-        }),
-        stage.policy('shop/any', { matchConstraints: matching(['*'], ['*']) }),
-        stage.policy('slow', { webhookConfiguration: { timeoutSeconds: 10 } }),
-      ]
-      const webhooks = { caFile: 'ca.pem', excludeBootstrap: true }
-      await stage.install({ policies, cluster: { webhooks }, flags: '--companion' })
-      expect(await coverage()).toMatch(/^ok [^\n]*$/)
+  test('the doctor finds nothing missing in webhooks that the API server has defaulted', async () => {
+    const constrained = (more: object) => ({
+      matchConstraints: { ...matching(['pods']), ...more },
+    })
+    const policies = [
+      stage.policy('signed'),
+      stage.policy('open', { failurePolicy: 'Ignore', ...ownWebhooks('open') }),
+      stage.policy('exact', constrained({ matchPolicy: 'Exact' })),
+      stage.policy('gold', constrained({ objectSelector: { matchLabels: { b: 'x', a: '1' } } })),
+      stage.policy('prod', constrained({ namespaceSelector: { matchLabels: { env: 'prod' } } })),
+      stage.policy('once', {
+        matchConstraints: matching(['replicationcontrollers'], ['CREATE']),
+      }),
+      stage.policy('shop/any', { matchConstraints: matching(['*'], ['*']) }),
+      stage.policy('slow', { webhookConfiguration: { timeoutSeconds: 10 } }),
+    ]
+    const webhooks = { caFile: 'ca.pem', excludeBootstrap: true }
+    await stage.install({ policies, cluster: { webhooks }, flags: '--companion' })
+    expect(await coverage()).toMatch(/^ok [^\n]*$/)
 
-      // Tools that render manifests drop what is a default, and the API server puts it back.
-      const defaults =
-        /^ +(failurePolicy: Fail|matchPolicy: Equivalent|objectSelector: \{\}|scope: .\*.|timeoutSeconds: 10)\n/gm
-      const printed = await stage.project.webhooks()
-      expect(new Set(printed.match(defaults)?.map((line) => line.trim())).size).toBe(5)
-      succeeded(await stage.plane.kubectl('replace -f -', printed.replace(defaults, '')))
-      expect(await coverage()).toMatch(/^ok [^\n]*$/)
-    },
-  )
+    // Tools that render manifests drop what is a default, and the API server puts it back.
+    const defaults =
+      /^ +(failurePolicy: Fail|matchPolicy: Equivalent|objectSelector: \{\}|scope: .\*.|timeoutSeconds: 10)\n/gm
+    const printed = await stage.project.webhooks()
+    expect(new Set(printed.match(defaults)?.map((line) => line.trim())).size).toBe(5)
+    succeeded(await stage.plane.kubectl('replace -f -', printed.replace(defaults, '')))
+    expect(await coverage()).toMatch(/^ok [^\n]*$/)
+  })
 
-  test('companions are deleted by their labels, and the webhooks stay', FULL_ONLY, async () => {
+  test('companions are deleted by their labels, and the webhooks stay', async () => {
     await installWithCompanions()
     succeeded(await follow('Apply with kubectl', 1))
     expect(await companions()).toBe('')

@@ -289,7 +289,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       expect([posted.status, await posted.text()]).toEqual([404, ''])
     })
 
-    describe('npm run deploy, while Pods flow', () => {
+    describe('npm run deploy, while Pods flow', FULL_ONLY, () => {
       const write = (name: string, text: string) => stage.workspace.write(`project/${name}`, text)
       const whileFlowing = (step: () => Promise<unknown>) =>
         whileAsking([step], async () => {
@@ -379,7 +379,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         expect(stdout, 'a plain apply would change nothing').toContain('No changes.')
       })
 
-      test('a held build moves no alias back past another deployment', FULL_ONLY, async () => {
+      test('a held build moves no alias back past another deployment', async () => {
         const move = (FunctionVersion: string) =>
           account.send('lambda', '/2015-03-31/functions/countersign-prod-mutate/aliases/live', {
             method: 'PUT',
@@ -395,27 +395,23 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         await move('1')
       })
 
-      test(
-        'moves the aliases without the mistakes, and then drops the old rights',
-        FULL_ONLY,
-        async () => {
-          write('countersign.yaml', stringify({ ...config, policyBundle: undefined }))
-          write('main.tf', MAIN)
-          rmSync(`${project.folder}/signed/mistakes.yaml`)
-          expect(await readRole()).toContain('s3:GetObject')
-          await whileFlowing(async () => {
-            const { stdout } = succeeded(await deploy())
-            expect(stdout).toMatch(/2 keys, 1 stored secret, 2 registries, and \d running Pods/)
-            expect(stdout).toContain(
-              `Serving now: the new version (countersign-prod-mutate:${await readAlias('mutate')},`,
-            )
-          })
-          expect(await readAlias('validate')).not.toBe('1')
-          expect(await readRole()).not.toMatch(/Serving|s3:GetObject/)
-        },
-      )
+      test('moves the aliases without the mistakes, and then drops the old rights', async () => {
+        write('countersign.yaml', stringify({ ...config, policyBundle: undefined }))
+        write('main.tf', MAIN)
+        rmSync(`${project.folder}/signed/mistakes.yaml`)
+        expect(await readRole()).toContain('s3:GetObject')
+        await whileFlowing(async () => {
+          const { stdout } = succeeded(await deploy())
+          expect(stdout).toMatch(/2 keys, 1 stored secret, 2 registries, and \d running Pods/)
+          expect(stdout).toContain(
+            `Serving now: the new version (countersign-prod-mutate:${await readAlias('mutate')},`,
+          )
+        })
+        expect(await readAlias('validate')).not.toBe('1')
+        expect(await readRole()).not.toMatch(/Serving|s3:GetObject/)
+      })
 
-      test('the runbook goes back from a policy that denies too much', FULL_ONLY, async () => {
+      test('the runbook goes back from a policy that denies too much', async () => {
         const { shell } = stage.project
         const tryPod = () => tryCreating('Pod', inEcr(released().tag))
         succeeded(await shell(`cd project; ${commitGood('signed')}`))

@@ -1,3 +1,4 @@
+// @module-tag full
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { loadDeployment } from '#cli/common/deployment.ts'
@@ -11,8 +12,6 @@ import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { FULL_ONLY } from '#test/runner/full.ts'
-import { testVariants } from '#test/runner/variants.ts'
 import { pod } from './parts/objects.ts'
 import { type Outside, startOutside } from './parts/outside.ts'
 import { type Played, startPlatform } from './parts/platform.ts'
@@ -172,18 +171,15 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     await expect.poll(() => recognizeCluster(client)).not.toHaveProperty('platform')
   })
 
-  testVariants<[keyof typeof PLAYED, string[]]>(
-    [
-      ['eks', []],
-      ['gke', ['gke-managed-cim', 'gmp-system']],
-      ['gke-autopilot', ['gke-gmp-system', 'gke-managed-cim']],
-      ['aks', ['calico-system']],
-      ['aks-automatic', ['calico-system']],
-      ['openshift', ['openshift-dns']],
-      ['rancher', ['cattle-system']],
-    ],
-    ([platform]) => platform === 'gke-autopilot',
-  )('%s is recognised, and only %j are left out', async (platform, own) => {
+  test.each<[keyof typeof PLAYED, string[]]>([
+    ['eks', []],
+    ['gke', ['gke-managed-cim', 'gmp-system']],
+    ['gke-autopilot', ['gke-gmp-system', 'gke-managed-cim']],
+    ['aks', ['calico-system']],
+    ['aks-automatic', ['calico-system']],
+    ['openshift', ['openshift-dns']],
+    ['rancher', ['cattle-system']],
+  ])('%s is recognised, and only %j are left out', async (platform, own) => {
     const { forbids }: Played = PLAYED[platform]
     const forbidden = forbids?.namespaces ?? []
     await cluster.play(PLAYED[platform])
@@ -208,35 +204,31 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     expect(written.filter((name) => forbidden.includes(name))).toEqual([])
   })
 
-  test(
-    'a config without the key keeps its coverage, is told so, and hears what the key takes away',
-    FULL_ONLY,
-    async () => {
-      await cluster.play(PLAYED.openshift)
-      await expect.poll(() => recognizeCluster(client)).toHaveProperty('platform')
-      write()
-      const advice =
-        "the cluster runs on OpenShift, but its config names no platform: set the cluster's platform to openshift, which takes the platform's own namespaces out of the webhooks"
-      expect(await sync()).toMatchObject({ status: 'synced', warnings: [advice] })
-      expect(await listUnchecked()).toEqual([])
-      expect(await readStatus()).toMatchObject({
-        status: 'protected',
-        problems: expect.arrayContaining([
-          expect.objectContaining({ level: 'note', type: 'platform' }),
-        ]),
-      })
+  test('a config without the key keeps its coverage, is told so, and hears what the key takes away', async () => {
+    await cluster.play(PLAYED.openshift)
+    await expect.poll(() => recognizeCluster(client)).toHaveProperty('platform')
+    write()
+    const advice =
+      "the cluster runs on OpenShift, but its config names no platform: set the cluster's platform to openshift, which takes the platform's own namespaces out of the webhooks"
+    expect(await sync()).toMatchObject({ status: 'synced', warnings: [advice] })
+    expect(await listUnchecked()).toEqual([])
+    expect(await readStatus()).toMatchObject({
+      status: 'protected',
+      problems: expect.arrayContaining([
+        expect.objectContaining({ level: 'note', type: 'platform' }),
+      ]),
+    })
 
-      write({ platform: 'openshift' })
-      const warning = 'the change stops covering these namespaces: openshift-dns'
-      expect((await run('sync --dry-run')).stdout).toMatch(
-        new RegExp(`${warning}\\n.*^\\+ +- key: openshift.io/run-level`, 'ms'),
-      )
-      expect(await sync()).toMatchObject({ status: 'synced', warnings: [warning] })
-      write()
-      expect(await sync()).toMatchObject({ status: 'synced', warnings: [advice] })
-      await expect.poll(listUnchecked).toEqual([])
-    },
-  )
+    write({ platform: 'openshift' })
+    const warning = 'the change stops covering these namespaces: openshift-dns'
+    expect((await run('sync --dry-run')).stdout).toMatch(
+      new RegExp(`${warning}\\n.*^\\+ +- key: openshift.io/run-level`, 'ms'),
+    )
+    expect(await sync()).toMatchObject({ status: 'synced', warnings: [warning] })
+    write()
+    expect(await sync()).toMatchObject({ status: 'synced', warnings: [advice] })
+    await expect.poll(listUnchecked).toEqual([])
+  })
 
   test('without the key, what AKS adds is no drift, and its Pods are not covered', async () => {
     await cluster.play(AKS)
@@ -247,39 +239,31 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     expect((await audit()).leftOut).toEqual(['calico-system'])
   })
 
-  test(
-    'a term of the same form that names a team is drift, and its Pods are still judged',
-    FULL_ONLY,
-    async () => {
-      const terms = [notIn(NAME, ...AUTOPILOT_OWN, 'shop')]
-      await cluster.play({ ...PLAYED.gke, adds: { kinds: /Configuration$/, terms } })
-      write({ platform: 'gke' })
-      await sync()
-      expect(await sync({ mode: 'check' })).toMatchObject({ status: 'drift' })
-      expect((await audit()).leftOut).toEqual(['gke-managed-cim', 'gmp-system'])
-    },
-  )
+  test('a term of the same form that names a team is drift, and its Pods are still judged', async () => {
+    const terms = [notIn(NAME, ...AUTOPILOT_OWN, 'shop')]
+    await cluster.play({ ...PLAYED.gke, adds: { kinds: /Configuration$/, terms } })
+    write({ platform: 'gke' })
+    await sync()
+    expect(await sync({ mode: 'check' })).toMatchObject({ status: 'drift' })
+    expect((await audit()).leftOut).toEqual(['gke-managed-cim', 'gmp-system'])
+  })
 
-  test(
-    "status names a team's namespace that has taken the platform's label",
-    FULL_ONLY,
-    async () => {
-      await cluster.play({ systemLabels: { [MANAGED_BY]: 'aks' } })
-      write({ platform: 'aks' })
-      await sync()
-      const label = (value: string | null) =>
-        cluster.api('PATCH', '/api/v1/namespaces/shop', {
-          metadata: { labels: { [MANAGED_BY]: value } },
-        })
-      await label('aks')
-      const { problems } = await readStatus().finally(() => label(null))
-      expect(problems.filter(({ type }) => type === 'platform-excludes')).toMatchObject([
-        { message: expect.stringMatching(/are not known as its own: shop$/) },
-      ])
-    },
-  )
+  test("status names a team's namespace that has taken the platform's label", async () => {
+    await cluster.play({ systemLabels: { [MANAGED_BY]: 'aks' } })
+    write({ platform: 'aks' })
+    await sync()
+    const label = (value: string | null) =>
+      cluster.api('PATCH', '/api/v1/namespaces/shop', {
+        metadata: { labels: { [MANAGED_BY]: value } },
+      })
+    await label('aks')
+    const { problems } = await readStatus().finally(() => label(null))
+    expect(problems.filter(({ type }) => type === 'platform-excludes')).toMatchObject([
+      { message: expect.stringMatching(/are not known as its own: shop$/) },
+    ])
+  })
 
-  test('status names what Autopilot keeps out of mutate alone', FULL_ONLY, async () => {
+  test('status names what Autopilot keeps out of mutate alone', async () => {
     await cluster.play(PLAYED['gke-autopilot'])
     write({ platform: 'gke' })
     await sync()
@@ -302,22 +286,18 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     expect((await sync()).error).toContain('rejected (403)')
   })
 
-  test(
-    'AKS Automatic before 1.36 gets no mutating configuration, and the advice works',
-    FULL_ONLY,
-    async () => {
-      await cluster.play({
-        ...PLAYED['aks-automatic'],
-        rejects: (kind) => kind.startsWith('Mutating'),
-      })
-      write({ platform: 'aks-automatic' })
-      expect((await sync()).error).toContain('set validationConfigurations.mutateDigest: false')
-      expect(cluster.writes).toEqual([])
-      const validationConfigurations = { mutateDigest: false }
-      write({ platform: 'aks-automatic' }, [outside.policy('signed', { validationConfigurations })])
-      expect(await sync()).toMatchObject({ status: 'synced', tested: true })
-    },
-  )
+  test('AKS Automatic before 1.36 gets no mutating configuration, and the advice works', async () => {
+    await cluster.play({
+      ...PLAYED['aks-automatic'],
+      rejects: (kind) => kind.startsWith('Mutating'),
+    })
+    write({ platform: 'aks-automatic' })
+    expect((await sync()).error).toContain('set validationConfigurations.mutateDigest: false')
+    expect(cluster.writes).toEqual([])
+    const validationConfigurations = { mutateDigest: false }
+    write({ platform: 'aks-automatic' }, [outside.policy('signed', { validationConfigurations })])
+    expect(await sync()).toMatchObject({ status: 'synced', tested: true })
+  })
 
   test.each([
     ['https://prod-abc.hcp.westeurope.azmk8s.io', 'aks'],

@@ -10,6 +10,7 @@ import {
   WRITE_REPORTS_RULES,
 } from '#shared/tools/fleet/reports/rights.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { pod, workload } from './parts/objects.ts'
 import { UNSIGNED } from './parts/policies.ts'
 import { createLogin, installReportCrd } from './parts/reports.ts'
@@ -206,7 +207,7 @@ describeCluster('reports and Events', () => {
       expect(code).not.toBe(2)
     })
 
-    test("a Pod's own report is collected with the Pod", async () => {
+    test("a Pod's own report is collected with the Pod", FULL_ONLY, async () => {
       await ns.create(pod(images.unsigned.tag))
       const afterNextReview = async () => {
         // Lambda is frozen by the time that the Pod is stored.

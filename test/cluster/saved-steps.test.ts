@@ -1,7 +1,7 @@
+// @module-tag full
 import { readdirSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { FULL_ONLY } from '#test/runner/full.ts'
 import { pod } from './parts/objects.ts'
 import { isMissing, MISSING } from './parts/programs.ts'
 import { openServer, openTerraform } from './parts/saved-steps/targets.ts'
@@ -169,10 +169,10 @@ describe.skipIf(LACKS_PROGRAMS)('the steps that init saves', () => {
       user = await startProject(world, openServer)
     })
     describe('at first', testFirstSteps)
-    describe('later', FULL_ONLY, testLaterSteps)
+    describe('later', testLaterSteps)
   })
 
-  describe('for terraform', FULL_ONLY, () => {
+  describe('for terraform', () => {
     beforeAll(async () => {
       user = await startProject(world, openTerraform)
     })

@@ -1,8 +1,8 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fixFiles } from '#shared/tools/scan/fix/files.ts'
-import { FULL_ONLY } from '#test/runner/full.ts'
 import { app, pod, quota } from '#test/shared/tools/apiserver/input/quota-rows.ts'
 import { fleetManifests, fleetPolicies } from '#test/shared/tools/scan/fleet.ts'
 import { SERVER_MADE } from '#test/shared/tools/scan/judge/rows.ts'
@@ -194,7 +194,7 @@ describe.skipIf(MISSING.length > 0)('a scan and the API server', () => {
     )
   })
 
-  test('agree to the byte on what client-side apply can write', FULL_ONLY, async () => {
+  test('agree to the byte on what client-side apply can write', async () => {
     const namespace = await createNamespace()
     const apply = (length: number) =>
       scanAndApply(namespace, [

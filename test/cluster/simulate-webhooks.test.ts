@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { HookCall } from '#shared/tools/apiserver/webhook-client.ts'
 import { Random } from '#test/generator/random.ts'

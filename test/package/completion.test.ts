@@ -1,3 +1,4 @@
+// @module-tag full
 import { symlinkSync } from 'node:fs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { succeeded } from '#test/cluster/parts/workspace.ts'

@@ -37,6 +37,7 @@ describe('the packed file', () => {
   })
 
   test('makes a project for every target that builds with its own copy', {
+    ...FULL_ONLY,
     timeout: INSTALL_MS,
   }, () => {
     expectEveryTargetBuilds(home, prefix.path('bin/countersign'), `file:${kept}`, {
@@ -67,7 +68,7 @@ describe('the packed file', () => {
     expect(existsSync(dependency('countersign/docs/new.md'))).toBe(true)
   })
 
-  test('has what the demo and the playground need', () => {
+  test('has what the demo and the playground need', FULL_ONLY, () => {
     const project = folder('project')
     project.output(prefix.path('bin/countersign'), 'demo')
     project.output(prefix.path('bin/countersign'), 'playground')

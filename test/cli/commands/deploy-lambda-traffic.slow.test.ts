@@ -3,6 +3,7 @@ import { hostname } from 'node:os'
 import { describe, expect, test } from 'vitest'
 import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { type Files, openDeployed, useRegistry } from './deploy-lambda-setup.ts'
 
 useRegistry()
@@ -93,7 +94,7 @@ describe('the move of the aliases', () => {
   })
 })
 
-describe.each(['terraform', 'aws'] as const)('what serves was checked, on %s', (target) => {
+describeVariants(['terraform', 'aws'] as const)('what serves was checked, on %s', (target) => {
   const APPLY = target === 'aws' ? 'osls deploy' : 'tofu apply'
 
   test.each<[string, Files, object | undefined]>([

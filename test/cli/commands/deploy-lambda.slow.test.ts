@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { type Files, openAccount, openDeployed, useRegistry } from './deploy-lambda-setup.ts'
 
 useRegistry()
@@ -8,7 +9,7 @@ const says = (text: string | RegExp) => expect.stringMatching(text)
 const WARN = { deployCheck: 'warn' }
 const PLACEHOLDER = { endpoint: 'https://admission.example.com' }
 
-describe.each(['terraform', 'aws'] as const)('deploy --target %s', (target) => {
+describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) => {
   test.each<[string, Files, string[], object]>([
     ['moves the aliases after the check', {}, [], { code: 0, serving: 'new new' }],
     [

@@ -1,10 +1,11 @@
 // Changes a project at random, and holds `deploy` to its promise: after exit 0, every cluster that could
 // call still can, and every workload that could get a Pod still can. Otherwise no traffic has moved.
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { FAULTS } from '#test/fakes/lambda/service.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { Random } from '#test/generator/random.ts'
 import { listSeeds } from '#test/runner/random.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   type Files,
   type Fleet,
@@ -153,7 +154,7 @@ const CASES = listSeeds(Object.keys(CHANGES).length * 3).map((seed) => {
   return { seed, change: changes[seed % changes.length]!, fault }
 })
 
-test.each(CASES)(
+testVariants(CASES, (_, at) => at < Object.keys(CHANGES).length)(
   'a deployment $change while $fault (seed $seed)',
   async ({ seed, change, fault }) => {
     const random = new Random(seed)
