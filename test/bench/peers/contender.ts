@@ -16,6 +16,8 @@ export interface Webhooks {
   namespace: string
   /** Its mutating and its validating webhook configuration. */
   configurations: { kind: string }[]
+  /** What its policies demand of each container. */
+  securityContext?: object
 }
 
 /** A running webhook server. */

@@ -12,11 +12,12 @@ import { CLI, type NodeProgram } from './programs.ts'
 export async function startCountersign(ground: Ground, node: NodeProgram): Promise<Contender> {
   const { workspace, images, tls } = ground
   const port = await freePort()
+  const attestors = trusting({ data: readFileSync(images.keyFile, 'utf8') })
   const { config, namespace, configurations } = await writeProject(ground, {
     node: node.file,
     cli: CLI,
     port,
-    spec: { attestors: trusting({ data: readFileSync(images.keyFile, 'utf8') }) },
+    policies: [signedPolicy('signed', { attestors })],
     settings: { outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] } } },
   })
   const pem = (name: 'cert' | 'key') => workspace.write(`${namespace}/${name}.pem`, tls[name])
@@ -34,21 +35,22 @@ interface Project {
   cli: string
   /** Where the webhooks call. */
   port: number
-  /** Members of the policy's spec, and of the config. */
-  spec: object
+  policies: readonly object[]
+  /** Further members of the config. */
   settings: object
   /** Further clusters of the config, which get no webhooks here. */
   clusters?: readonly object[]
 }
 
-/** Writes a config with one policy, and generates its webhooks for a namespace of their own. */
+/** Writes a config with its policies, and generates their webhooks for a namespace of their own. */
 export async function writeProject(
   { workspace, images, tls }: Ground,
-  { node, cli, port, spec, settings, clusters = [] }: Project,
+  { node, cli, port, policies, settings, clusters = [] }: Project,
 ) {
   const namespace = `countersign-${port}`
   const token = newToken()
-  workspace.write(`${namespace}/policies/signed.yaml`, stringify(signedPolicy('signed', spec)))
+  const documents = policies.map((each) => stringify(each))
+  workspace.write(`${namespace}/policies/all.yaml`, documents.join('---\n'))
   const config = workspace.write(`${namespace}/countersign.yaml`, {
     policies: 'policies',
     endpoint: `https://127.0.0.1:${port}`,

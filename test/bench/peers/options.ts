@@ -9,6 +9,8 @@ export interface PeerOptions {
   hasLambda: boolean
   /** Another built checkout, whose Lambda functions are measured too. */
   beside: string | undefined
+  /** A checkout of Kyverno's policy library. With it, only a Pod under its profile `restricted` is measured. */
+  library: string | undefined
   /** Paths of Node binaries, or `24` for a Node 24 from npm. */
   nodes: readonly string[]
   /** The share of the admissions and rounds of a full run. */
@@ -18,10 +20,12 @@ export interface PeerOptions {
 const NAMES = [...CASES.map(({ name }) => name), 'cel', 'audit', 'scan', 'lambda']
 
 export const USAGE = `Usage: npm run bench -- --peers [--short] [--case NAME]… [--node PATH|24]… [--beside CHECKOUT]
+       npm run bench -- --peers [--short] --cluster-policies DIR [--beside CHECKOUT]
   --short   a fifth of the admissions, and too few to warm a JIT: for a first look
   --case    ${NAMES.join(', ')}; warm is all six (default: all)
   --node    the Node that runs countersign serve (default: this one and 24)
-  --beside  another built checkout to measure in the case lambda`
+  --beside  another built checkout to measure in the case lambda, or with --cluster-policies
+  --cluster-policies  a checkout of Kyverno's policy library: measures only a Pod under its profile restricted`
 
 /** Throws what is wrong with the arguments. */
 export function peerOptions(args: string[]): PeerOptions {
@@ -31,6 +35,7 @@ export function peerOptions(args: string[]): PeerOptions {
       peers: { type: 'boolean' },
       short: { type: 'boolean' },
       beside: { type: 'string' },
+      'cluster-policies': { type: 'string' },
       case: { type: 'string', multiple: true, default: NAMES },
       node: { type: 'string', multiple: true, default: [process.execPath, '24'] },
     },
@@ -48,6 +53,7 @@ export function peerOptions(args: string[]): PeerOptions {
     hasScan: values.case.includes('scan'),
     hasLambda,
     beside: values.beside,
+    library: values['cluster-policies'],
     nodes: values.node,
     scale: values.short ? 0.2 : 1,
   }

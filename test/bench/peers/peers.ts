@@ -9,6 +9,7 @@ import type { Attempt, Contender, Ground } from './contender.ts'
 import { startCountersign } from './countersign.ts'
 import { startImages } from './images.ts'
 import { compareLambda } from './lambda/compare.ts'
+import { compareRestricted } from './lambda/restricted.ts'
 import { runCase, warmUp } from './load.ts'
 import { type PeerOptions, peerOptions, USAGE } from './options.ts'
 import { startBareNode, startCosignWebhook, startFloor, startRatify } from './others.ts'
@@ -39,7 +40,9 @@ export async function benchPeers(args: string[]): Promise<number> {
       return undefined
     }
   }
-  const { hasCel, hasAudit, hasScan, hasLambda, cases, scale } = options
+  const { hasCel, hasAudit, hasScan, hasLambda, cases, scale, library } = options
+  if (library !== undefined)
+    return (await attempt('restricted', () => compareRestricted(options, library))) ? 0 : 1
   const met = [
     // First, while this process has no garbage of the load to collect.
     !hasCel || (await attempt('cel-go', () => compareCel(ownProgram('cel-go'), scale))),

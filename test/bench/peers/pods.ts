@@ -10,10 +10,10 @@ const OWNER = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'app', uid: '1'
 /** Creates a ReplicaSet's Pod of these images as a dry run, and returns it as JSON. Throws a denial. */
 export function createPod(
   api: Api,
-  { namespace }: Webhooks,
+  { namespace, securityContext }: Webhooks,
   images: readonly TaggedImage[],
 ): Promise<string> {
-  const containers = images.map(({ tag }, i) => ({ name: `c${i}`, image: tag }))
+  const containers = images.map(({ tag }, i) => ({ name: `c${i}`, image: tag, securityContext }))
   const pod = { metadata: { generateName: 'app-', ownerReferences: [OWNER] }, spec: { containers } }
   return api('POST', `/api/v1/namespaces/${namespace}/pods?dryRun=All`, pod)
 }
@@ -66,6 +66,6 @@ export async function prove(
   checkPinned(contender, [signed], await createPod(api, contender, [signed]))
   if (contender.role === 'floor') return
   const answer = await createPod(api, contender, [signed, unsigned]).then(() => 'admitted', String)
-  if (!answer.includes('is not signed by the team'))
+  if (!answer.includes('not signed by the team'))
     throw new Error(`${contender.name} did not deny an unsigned image: ${answer}`)
 }

@@ -19,6 +19,13 @@ export const CLI = path.resolve(
   process.env.COUNTERSIGN_CLI ?? path.join(ROOT, 'dist/cli/countersign.mjs'),
 )
 
+/** The command line of another checkout. Throws if that is not built. */
+export function findOtherCli(checkout: string): string {
+  const cli = path.resolve(checkout, 'dist/cli/countersign.mjs')
+  if (!existsSync(cli)) throw new Error(`${cli} is missing: run npm run setup in that checkout`)
+  return cli
+}
+
 export const BARE_NODE = path.join(ROOT, 'test/bench/peers/bare-node.mjs')
 
 /** Builds one of the programs in `go/`, which is quick once Go has it in its cache. Throws if it cannot. */

@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs'
-import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
@@ -14,11 +12,12 @@ import { send, times } from '../load.ts'
 import type { PeerOptions } from '../options.ts'
 import { startRatify } from '../others.ts'
 import { install, prove } from '../pods.ts'
-import { CLI, nodeProgram } from '../programs.ts'
+import { CLI, findOtherCli, nodeProgram } from '../programs.ts'
 import { ARRIVALS, type Arrival, batchesOf, DRAIN } from './arrivals.ts'
 import { type Entrant, startFunctions } from './functions.ts'
 import { createListedCluster, syncList } from './list.ts'
 import { compareListed } from './listed.ts'
+import { NAMES } from './listed-report.ts'
 import { measureArrival } from './measure.ts'
 import { FORMS, printTurns, TARIFF, type Turn } from './report.ts'
 import { DELAYS_MS, type Services, startServices } from './services.ts'
@@ -60,11 +59,8 @@ export async function compareLambda(
     throw new Error(`not in KUBEBUILDER_ASSETS or on the PATH: ${missing.join(', ')}`)
   const listed = await createListedCluster()
   const builds = [{ name: 'Countersign', cli: CLI, clusters: [listed.entry] }]
-  if (beside !== undefined) {
-    const cli = path.resolve(beside, 'dist/cli/countersign.mjs')
-    if (!existsSync(cli)) throw new Error(`${cli} is missing: run npm run setup in that checkout`)
-    builds.push({ name: 'The other checkout', cli, clusters: [] })
-  }
+  if (beside !== undefined)
+    builds.push({ name: NAMES.other, cli: findOtherCli(beside), clusters: [] })
   // The official build. That of conda-forge compiles Node's own modules at every start.
   const { file: node, version } = await nodeProgram('24')
   const client = await awsClient(node)
@@ -81,7 +77,7 @@ export async function compareLambda(
     const { api } = await startApiServer(workspace, tls, [])
     const known = (await images.signed(DRAIN.replicas.length)).map(pinned)
     // First, because sync refuses an API server that has the webhooks of another cluster.
-    await syncList({ api, workspace, listed }, entrants[0]!.lambda!.config, known)
+    await syncList({ api, workspace, listed, cli: CLI }, entrants[0]!.lambda!.config, known)
     const [signed] = await images.signed(1)
     for (const entrant of entrants) {
       await install(api, entrant, signed!)

@@ -3,7 +3,7 @@ import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { KmsEmulator } from '#cli/emulators/kms/server.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
-import { trusting } from '#test/cluster/parts/policies.ts'
+import { signedPolicy, trusting } from '#test/cluster/parts/policies.ts'
 import { AWS_ENV, succeeded } from '#test/cluster/parts/workspace.ts'
 import { answer } from '#test/contract/runtimes/lambda.ts'
 import type { Ground, Webhooks } from '../contender.ts'
@@ -24,13 +24,18 @@ interface Build {
   client: string
   /** Further clusters that the functions answer. */
   clusters: readonly object[]
+  /** By default there is one, which requires a signature. */
+  policies?: readonly object[]
 }
+
+export const nameKmsKey = (kms: KmsEmulator, alias: string) =>
+  `awskms://${new URL(kms.url).host}/alias/${alias}`
 
 /** The mutate and the validate function of one checkout behind a Function URL, with both keys in KMS. */
 export async function startFunctions(
   ground: Ground,
   kms: KmsEmulator,
-  { name, cli, node, client, clusters }: Build,
+  { name, cli, node, client, clusters, policies }: Build,
 ): Promise<Entrant> {
   const { workspace, tls } = ground
   const server = createServer({ key: tls.key, cert: tls.cert })
@@ -38,14 +43,19 @@ export async function startFunctions(
   const port = await listenLocally(server)
   // An API server does not send a review again whose idle connection was closed at that moment.
   server.keepAliveTimeout = 0
-  const key = (alias: string) => ({ kms: `awskms://${new URL(kms.url).host}/alias/${alias}` })
+  const key = (alias: string) => ({ kms: nameKmsKey(kms, alias) })
+  // Instances that start together share this machine's cores, and a timeout would end the run.
+  const webhookConfiguration = { timeoutSeconds: 25 }
+  const signed = signedPolicy('signed', {
+    attestors: trusting(key('release')),
+    webhookConfiguration,
+  })
   const { config, ...webhooks } = await writeProject(ground, {
     node,
     cli,
     port,
     clusters,
-    // Instances that start together share this machine's cores, and a timeout would end the run.
-    spec: { attestors: trusting(key('release')), webhookConfiguration: { timeoutSeconds: 25 } },
+    policies: policies ?? [signed],
     settings: { outcomes: { key: key('seal') }, kms: { region: kms.region, endpoints: [kms.url] } },
   })
   const out = path.join(path.dirname(config), 'dist')

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { batchesOf } from './arrivals.ts'
-import { judgeListed, judgeUnlisted, NAMES } from './listed-report.ts'
+import { judgeListed, judgeRestricted, judgeUnlisted, NAMES } from './listed-report.ts'
 import { figuresOf, type Measured, type Turn } from './report.ts'
 
 test.each([
@@ -57,6 +57,14 @@ test.each([
   ['miss all if they were not measured', others, [false, false, false]],
 ])('listed Pods %s', (_, turns, met) => {
   expect(judgeListed(turns).map(({ isMet }) => isMet)).toEqual(met)
+})
+
+test.each([
+  ['may be slower than without webhooks', [measured(NAMES.on, 30), ...others], true],
+  ['may invoke nothing', [measured(NAMES.on, 15, { invocations: 1 }), ...others], false],
+  ['has to be measured', others, false],
+])('a Pod under the profile restricted %s', (_, turns, isMet) => {
+  expect(judgeRestricted(turns)).toMatchObject([{ isMet }])
 })
 
 test.each([

@@ -15,7 +15,6 @@ import { onlyNamespace } from '../contender.ts'
 import type { TaggedImage } from '../images.ts'
 import { times } from '../load.ts'
 import { createNamespace } from '../pods.ts'
-import { CLI } from '../programs.ts'
 
 /** The name of the cluster with `replacements`, and of the only namespace that its webhooks cover. */
 export const LISTED = 'listed'
@@ -25,6 +24,14 @@ const ROLE = `${RBAC}/clusterroles/${VERIFIED_ROLE}`
 const IN_FORCE_MS = 20_000
 
 export type ListedCluster = Awaited<ReturnType<typeof createListedCluster>>
+
+interface Target {
+  api: Api
+  workspace: Workspace
+  listed: ListedCluster
+  /** The command that syncs. */
+  cli: string
+}
 
 interface Rule {
   resources: string[]
@@ -40,6 +47,8 @@ export async function createListedCluster() {
     tokens: [await hashToken(token)],
     kubernetes: '1.34',
     replacements: { validHours: 24 },
+    // Instances that start together share this machine's cores.
+    timeouts: { mutateSeconds: 25, validateSeconds: 25 },
     webhooks: { namespaceSelector: onlyNamespace(LISTED), caFile: 'ca.pem' },
   }
   return { entry, token }
@@ -47,7 +56,7 @@ export async function createListedCluster() {
 
 /** Stores a ReplicaSet for each image, and has `sync` write the webhooks and the list. */
 export async function syncList(
-  { api, workspace, listed }: { api: Api; workspace: Workspace; listed: ListedCluster },
+  { api, workspace, listed, cli }: Target,
   config: string,
   images: readonly TaggedImage[],
 ): Promise<void> {
@@ -63,10 +72,11 @@ export async function syncList(
   const { role, binding } = createList(LISTED)
   await api('POST', `${RBAC}/clusterroles`, role)
   await api('POST', `${RBAC}/clusterrolebindings`, binding)
-  const sync = [CLI, 'sync', `--config=${config}`, `--cluster=${LISTED}`, '--token-file=-']
+  const sync = [cli, 'sync', `--config=${config}`, `--cluster=${LISTED}`, '--token-file=-']
   const { stdout } = succeeded(await workspace.run(process.execPath, sync, { input: listed.token }))
   const { rules } = await readRole(api)
-  const count = (rules ?? []).flatMap((rule) => rule.resourceNames).length
+  const names = (rules ?? []).flatMap((rule) => rule.resourceNames).join()
+  const count = images.filter(({ digest }) => names.includes(digest)).length
   if (count !== images.length)
     throw new Error(`sync listed ${count} of ${images.length} workloads:\n${stdout}`)
 }

@@ -5,6 +5,7 @@ export const NAMES = {
   on: 'With replacements',
   off: 'Without replacements',
   bare: 'No webhooks',
+  other: 'The other checkout',
 }
 
 /** The most that a median may be, as a multiple of the other side's. */
@@ -36,6 +37,16 @@ export function judgeUnlisted(turns: readonly Measured[]): Verdict[] {
     },
     judgeRatio('that without replacements', on.median / off.median, TARGETS.unlistedToOff),
   ]
+}
+
+/** The target of a Pod under many ValidatingPolicies. Its text also has the ratios of the medians, which have no target. */
+export function judgeRestricted(turns: readonly Measured[]): Verdict[] {
+  const { median, invocations, registry } = figuresOfName(turns, NAMES.on)
+  const ratios = [...new Set(turns.map(({ name }) => name))]
+    .filter((name) => name !== NAMES.on)
+    .map((name) => `×${(median / figuresOfName(turns, name).median).toFixed(2)} of "${name}"`)
+  const text = `no invocation and no registry request, at a median of ${ratios.join(' and ')}`
+  return [{ text, isMet: median > 0 && invocations + registry === 0 }]
 }
 
 function judgeRatio(other: string, ratio: number, most: number): Verdict {

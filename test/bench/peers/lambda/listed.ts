@@ -23,7 +23,7 @@ interface Field extends Services {
 }
 
 /** An entrant, and the API server that gets its Pods. */
-type Side = Entrant & { api: Api }
+export type Side = Entrant & { api: Api }
 
 const LONG_LIST = 5000
 const ROUNDS = 10
@@ -72,15 +72,18 @@ export async function compareListed(field: Field, known: readonly TaggedImage[])
   }
 }
 
-async function startWithoutWebhooks(workspace: Workspace, tls: DevCertificates): Promise<Side> {
+export async function startWithoutWebhooks(
+  workspace: Workspace,
+  tls: DevCertificates,
+): Promise<Side> {
   const { api } = await startApiServer(workspace, tls, [])
   await createNamespace(api, LISTED)
   return { name: NAMES.bare, role: 'floor', namespace: LISTED, configurations: [], api }
 }
 
 /** Gives each side the same Pods, in turns whose order rotates. */
-async function takeTurns(
-  field: Field,
+export async function takeTurns(
+  field: Services & { scale: number },
   sides: readonly Side[],
   arrival: Arrival,
   images: readonly TaggedImage[],
