@@ -5,6 +5,7 @@ import { testChanges } from './parts/replacements/changes.ts'
 import { testConditions } from './parts/replacements/conditions.ts'
 import { noticeOtherGrant } from './parts/replacements/grant.ts'
 import { follow } from './parts/replacements/guide.ts'
+import { testKeyless } from './parts/replacements/keyless.ts'
 import { bare, INJECT, owned } from './parts/replacements/objects.ts'
 import { testOutages } from './parts/replacements/outages.ts'
 import { DOWN, openShop, shop } from './parts/replacements/shop.ts'
@@ -95,7 +96,10 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     expect(await shop.findNeeded(pod)).toEqual([])
   })
 
-  describe('a refresh', testChanges)
+  describe('a refresh', () => {
+    testChanges()
+    testKeyless()
+  })
 
   test('turning it off, with requests flowing, denies no good Pod and restarts nothing', async () => {
     await shop.ns.atRest()

@@ -3,19 +3,20 @@ import path from 'node:path'
 import { expect, vi } from 'vitest'
 import { parse } from 'yaml'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
-import { localSigner } from '#cli/emulators/publish/evidence.ts'
+import { localSigner, type Signer } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { countersign } from '#test/cli/harness.ts'
 import type { KubeObject } from '../objects.ts'
 import { CLI } from '../programs.ts'
 import type { Setup } from '../project.ts'
+import { RBAC, waitForRbac } from '../rbac.ts'
 import type { Image } from '../registry.ts'
 import { stage } from '../suite.ts'
 import { type Running, succeeded } from '../workspace.ts'
 import { container, INJECT, NAMESPACE } from './objects.ts'
 
-export const RBAC = '/apis/rbac.authorization.k8s.io/v1'
+export { RBAC }
 export const ROLE = `${RBAC}/clusterroles/countersign-verified`
 
 /** The namespace that the libraries leave out. */
@@ -57,12 +58,11 @@ async function createShop() {
     usage: 'SIGN_VERIFY',
   })
   if (key.material.kind !== 'pair') throw new Error('the key cannot sign')
-  const signer = localSigner(key.material.privateKey)
+  const byKey: Signer = localSigner(key.material.privateKey)
   const kmsKey = stage.kmsKey('release').replace(/release$/, 'shop')
   const starter = parse(renderPolicy({ kmsKey, images: [`${registry.host}/*`], action: 'Deny' }))
   const url = `http://${registry.host}`
   const signatures = new Map<string, string>()
-  let markers = 0
 
   await kubectl('config rename-context test prod-eu')
   const ns = await stage.namespace(NAMESPACE)
@@ -109,22 +109,7 @@ async function createShop() {
     return workspace.start(process.execPath, line, { env: { KUBECONFIG: 'refresh.kubeconfig' } })
   }
 
-  /** The API server's authorizer learns of roles in the order of their writing, and likewise of bindings. */
-  async function awaitRbac(): Promise<void> {
-    const name = `marker-${markers++}`
-    const rules = [{ apiGroups: ['example.com'], resources: [name], verbs: ['get'] }]
-    await plane.api('POST', `${RBAC}/clusterroles`, { metadata: { name }, rules })
-    await plane.api('POST', `${RBAC}/clusterrolebindings`, {
-      metadata: { name },
-      roleRef: { kind: 'ClusterRole', name },
-      subjects: [{ kind: 'User', name }],
-    })
-    const resourceAttributes = { group: 'example.com', resource: name, verb: 'get' }
-    const review = { spec: { user: name, resourceAttributes } }
-    const ask = () =>
-      plane.api('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', review)
-    await vi.waitUntil(async () => JSON.parse(await ask()).status.allowed, WAIT)
-  }
+  const awaitRbac = () => waitForRbac(plane.api)
 
   function write({ cluster, ...setup }: Partial<Setup> = {}): void {
     project.write({
@@ -157,8 +142,8 @@ async function createShop() {
     awaitRbac,
     write,
 
-    /** A new image. With `isSigned`, it has a signature by the key in KMS. */
-    async push(name: string, { isSigned = true } = {}): Promise<Image> {
+    /** A new image. With `isSigned`, it has a signature by `signer`, which by default is the key in KMS. */
+    async push(name: string, { isSigned = true, signer = byKey } = {}): Promise<Image> {
       const target = { url, repository: `shop/${name}` }
       const descriptor = await pushImage(target, { text: name, tag: '1' })
       const reference = `${registry.host}/${target.repository}`
