@@ -4,7 +4,7 @@ import path from 'node:path'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { freePort } from './ports.ts'
-import { succeeded, type Workspace } from './workspace.ts'
+import { type Running, succeeded, type Workspace } from './workspace.ts'
 
 /** An image as a manifest names it, and as the mutate phase leaves it. */
 export interface Image {
@@ -26,21 +26,21 @@ export async function startRegistry(workspace: Workspace) {
   const port = await freePort()
   const host = `127.0.0.1:${port}`
   const url = `http://${host}`
-  const config = workspace.write('registry.yaml', {
-    version: '0.1',
-    log: { level: 'error', accesslog: { disabled: true } },
-    storage: {
-      filesystem: { rootdirectory: path.join(workspace.folder, 'registry') },
-      delete: { enabled: true },
-    },
-    http: { addr: host },
-  })
-  const serve = () =>
-    workspace.serve(
-      'docker-registry',
-      ['serve', config],
-      async () => (await fetch(`${url}/v2/`)).ok,
-    )
+
+  function serve(addr = host): Promise<Running> {
+    const config = workspace.write(`registry-${addr}.yaml`, {
+      version: '0.1',
+      log: { level: 'error', accesslog: { disabled: true } },
+      storage: {
+        filesystem: { rootdirectory: path.join(workspace.folder, 'registry') },
+        delete: { enabled: true },
+      },
+      http: { addr },
+    })
+    const isReady = async () => (await fetch(`http://${addr}/v2/`)).ok
+    return workspace.serve('docker-registry', ['serve', config], isReady)
+  }
+
   // Should a version of cosign want a trusted root after all, it asks here and not Sigstore.
   const env = { COSIGN_PASSWORD: '', TUF_MIRROR: url }
   const cosign = async (line: string) =>
@@ -50,6 +50,13 @@ export async function startRegistry(workspace: Workspace) {
 
   return {
     host,
+
+    /** Starts a second registry with the same content, which no outage of the first one touches. Returns its host. */
+    async startMirror(): Promise<string> {
+      const mirror = `127.0.0.1:${await freePort()}`
+      await serve(mirror)
+      return mirror
+    },
 
     /** The public half of a new key, PEM. */
     async newKey(name: string): Promise<string> {

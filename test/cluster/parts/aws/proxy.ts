@@ -23,6 +23,7 @@ export type AwsProxy = Awaited<ReturnType<typeof startAwsProxy>>
 export async function startAwsProxy(workspace: Workspace, account: Account, registryHost: string) {
   const calls: AwsCall[] = []
   const roles = new Map<string, readonly Statement[]>()
+  let isKmsDown = false
 
   function authorize(caller: string, access: Access): boolean {
     const allowed = isAllowed(roles.get(caller) ?? [], access)
@@ -34,7 +35,9 @@ export async function startAwsProxy(workspace: Workspace, account: Account, regi
     const body = await readRequestBody(incoming)
     const [, caller = '', region = '', service = ''] =
       /Credential=([^/]+)\/\d+\/([^/]+)\/([^/]+)/.exec(incoming.headers.authorization ?? '') ?? []
-    if (!authorize(caller, await toAccess(account, { service, region, incoming, body }))) {
+    if (service === 'kms' && isKmsDown) {
+      outgoing.destroy()
+    } else if (!authorize(caller, await toAccess(account, { service, region, incoming, body }))) {
       outgoing.writeHead(400).end(JSON.stringify({ __type: 'AccessDeniedException' }))
     } else if (service === 'ecr') {
       // moto gives every caller the same password, and the registry has to tell them apart.
@@ -93,6 +96,15 @@ export async function startAwsProxy(workspace: Workspace, account: Account, regi
     assumeRole(caller: string, role: readonly Statement[]): Record<string, string> {
       roles.set(caller, role)
       return logIn(caller)
+    },
+    /** Runs `work` while KMS cuts every connection, also those of the workspace's commands. */
+    async whileKmsIsDown(work: () => Promise<void>): Promise<void> {
+      isKmsDown = true
+      workspace.env.AWS_ENDPOINT_URL_KMS = env.AWS_ENDPOINT_URL
+      await work().finally(() => {
+        isKmsDown = false
+        delete workspace.env.AWS_ENDPOINT_URL_KMS
+      })
     },
   }
 }

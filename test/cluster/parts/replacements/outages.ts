@@ -1,32 +1,10 @@
 import { expect, test } from 'vitest'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { testVariants } from '#test/runner/variants.ts'
 import { imagesOf } from '../objects.ts'
 import { stage } from '../suite.ts'
-import { bare, container, INJECT, owned } from './objects.ts'
-import { DOWN, type Rule, shop } from './shop.ts'
+import { container, INJECT, owned } from './objects.ts'
+import { DOWN, shop } from './shop.ts'
 import { completeJob, create, letCronJobFallDue, pushed } from './workloads.ts'
-
-type During = (work: () => Promise<void>) => Promise<void>
-
-const SLOW = { mutate: 'slow', validate: 'slow' } as const
-
-const OUTAGES: readonly (readonly [string, During])[] = [
-  ['the functions are down', (work) => stage.functions.while(DOWN, work)],
-  ['the registry answers 503', (work) => stage.registry.while(503, work)],
-  [
-    'KMS is down',
-    (work) => {
-      stage.kms.fail({ kind: 'down' })
-      return work().finally(() => stage.kms.fail(undefined))
-    },
-  ],
-  ['the registry answers 429', (work) => stage.registry.while(429, work)],
-  [
-    'the network is silent',
-    (work) => stage.functions.while(SLOW, () => stage.registry.while('silent', work)),
-  ],
-]
 
 const REFUSED = expect.stringMatching(/webhook "\S*countersign\.dev"/)
 
@@ -82,6 +60,7 @@ async function expectNoUnverified(): Promise<void> {
   expect(answers).toEqual(Object.fromEntries(Object.keys(answers).map((name) => [name, REFUSED])))
 }
 
+/** The story of one cluster has the five outages. These tests add a revocation, the libraries and a restart of the API server. */
 export function testOutages(): void {
   test('a deleted signature counts until the next refresh, which names its workload', async () => {
     const pod = owned(pushed.revoked.pinned)
@@ -95,40 +74,6 @@ export function testOutages(): void {
     })
     expect(await shop.tryPod(pod)).toContain('Policy signed-images failed')
   })
-
-  test(
-    'while nothing is down, listed Pods cause no call, and no other gets in',
-    FULL_ONLY,
-    async () => {
-      await expectTenToComeBack()
-      await expectNoUnverified()
-    },
-  )
-
-  testVariants(OUTAGES, (_, at) => at < 3)(
-    'while %s, a refresh keeps the list, ten Pods come back, and nothing unverified gets in',
-    async (_, during) => {
-      // New instances have nothing in their caches.
-      await stage.project.deploy()
-      // The entries are as if they were written earlier, so that a renewal would show.
-      const shorten = (rules: Rule[]) =>
-        rules.map((rule) => ({ ...rule, verbs: rule.verbs.slice(0, -3) }))
-      await shop.withRules(shorten, () =>
-        during(async () => {
-          const before = await shop.readRules()
-          const [refreshed, unowned] = await Promise.all([
-            shop.refresh(),
-            shop.tryPod(bare(pushed.web.pinned)),
-          ])
-          expect(refreshed).toMatchObject({ code: 2, status: 'failed', written: false })
-          expect(await shop.readRules()).toEqual(before)
-          expect(unowned).toEqual(REFUSED)
-          await expectTenToComeBack()
-          await expectNoUnverified()
-        }),
-      )
-    },
-  )
 
   test('the list outlasts a restart of the API server during an outage', FULL_ONLY, async () => {
     await stage.functions.while(DOWN, async () => {

@@ -3,7 +3,10 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { succeeded } from '../workspace.ts'
 
-/** The names of the key files: the one that `init` writes, and the company's older one. */
+/** The project's key is in KMS, under the name that `init` writes into the policy. */
+export const SIGNING_ALIAS = 'alias/countersign-release-prod'
+
+/** The project's key, and the company's older one, which is a file. */
 export type Key = 'image-signing' | 'older'
 
 export interface Build {
@@ -40,8 +43,10 @@ export class Builds {
   }
 
   async sign({ pinned, digest }: Build, key: Key): Promise<void> {
-    const file = path.join(this.#keyFolder, `${key}.key`)
-    const { code, out, err } = await countersign(['sign', pinned, '--key', file, '--plain-http'])
+    const name =
+      key === 'older' ? path.join(this.#keyFolder, 'older.key') : `awskms:///${SIGNING_ALIAS}`
+    const line = ['sign', pinned, '--key', name, '--plain-http']
+    const { code, out, err } = await countersign(line, { env: process.env })
     succeeded({ code, stdout: out, stderr: err })
     this.#builds.get(digest)!.signers.add(key)
   }

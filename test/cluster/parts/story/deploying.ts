@@ -6,14 +6,18 @@ import type { Intent, Story } from './story.ts'
 // Every `npm run deploy` of the story is held to invariant 5: after exit code 0, each workload that
 // could get a Pod still can, and after any other code nothing has moved.
 
-/**
- * Deploys and syncs the project, which is meant to differ from the deployed one by `change`. With
- * `forced`, it gives `--force`, and the output has to name those workloads as the ones that it stops.
- */
+interface Options {
+  /** With these, the deployment gets `--force`, and has to name them as the workloads that it stops. */
+  forced?: readonly string[]
+  /** A service is down, so the sync's refresh may fail. */
+  isDown?: boolean
+}
+
+/** Deploys and syncs the project, which is meant to differ from the deployed one by `change`. */
 export async function deploy(
   story: Story,
   change: Partial<Intent>,
-  forced: readonly string[] = [],
+  { forced = [], isDown = false }: Options = {},
 ): Promise<void> {
   const { project } = story
   const isFirst = story.intent === undefined
@@ -25,17 +29,22 @@ export async function deploy(
   // The first deployment ends with a copy that has the endpoint.
   if (!isFirst) expectServing(result, after.aliases)
   if (forced.length > 0) expectNamed(story, result, forced)
-  const stopped = after.refused.filter((name) => !before.refused.includes(name))
-  expect.soft(stopped, 'invariant 5: the workloads that deploy has stopped').toEqual(forced)
-  await project.sync()
+  const listStopped = ({ refused }: Observed) =>
+    refused.filter((name) => !before.refused.includes(name))
+  const unnamed = listStopped(after).filter((name) => !forced.includes(name))
+  expect.soft(unnamed, 'invariant 5: the workloads that deploy has stopped').toEqual([])
+  await project.sync({ isDown })
+  // A listed workload is stopped only by the sync's refresh.
+  const stopped = listStopped(await observe(story))
+  expect.soft(stopped, 'invariant 5: the workloads that are stopped after the sync').toEqual(forced)
 }
 
-/** Does the same for a step whose subject is not the deployment, and which may therefore upload its build. */
-export async function deployOrUpload(...[story, change, forced]: Parameters<typeof deploy>) {
-  if (!story.uploads) return deploy(story, change, forced)
+/** Does the same for a step that may upload its build, because the other variant proves its deployment. */
+export async function deployOrUpload(...[story, change, options]: Parameters<typeof deploy>) {
+  if (!story.uploads) return deploy(story, change, options)
   intend(story, change)
   await story.project.upload()
-  await story.project.sync()
+  await story.project.sync(options)
 }
 
 /** A Pod that waits for a change starts as soon as the functions have it, so this comes first. */

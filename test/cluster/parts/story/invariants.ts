@@ -2,8 +2,9 @@ import { expect } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { imagesOf, ownedBy, pod, workload } from '../objects.ts'
 import type { Key } from './builds.ts'
+import { INTRUDER, MADE_UP_OWNER, renderViolators } from './rules.ts'
 import { renderDatabasePod } from './stand-ins/operators.ts'
-import type { Answer, Story } from './story.ts'
+import { type Answer, DOWN, type Story } from './story.ts'
 import { OWN, type Workload } from './workloads.ts'
 
 /** The images that somebody tries to get in after every step. */
@@ -25,10 +26,11 @@ export async function pushIntruders(story: Story): Promise<void> {
 /** Checks what has to hold after every step. A broken invariant fails the step, and the story goes on. */
 export async function checkInvariants(story: Story): Promise<void> {
   await story.settle()
-  await Promise.all([
+  const [, audit] = await Promise.all([
     checkToolsApplyAgain(story),
     checkIntruders(story).then(() => checkForecasts(story)),
   ])
+  if (story.intent?.hasList) await checkOutageForecast(story, audit!)
   // The tools may have restarted something just now.
   await story.settle()
   checkStartedImages(story)
@@ -49,14 +51,27 @@ function checkStartedImages({ starts }: Story): void {
 async function checkIntruders(story: Story): Promise<void> {
   for (const { repository } of INTRUDERS) {
     const image = nameIntruder(story, repository)
-    for (const kind of ['Pod', 'Deployment'] as const) {
-      const object = workload(kind, image, { name: 'intruder' })
+    const objects = {
+      Pod: pod(image, INTRUDER),
+      'Pod with a made-up owner': pod(image, { ...INTRUDER, ...MADE_UP_OWNER }),
+      Deployment: workload('Deployment', image, INTRUDER),
+    }
+    for (const [kind, object] of Object.entries(objects)) {
       const { refusal, warnings } = await story.tryCreating(object)
       const answer = refusal === undefined ? `admitted ${warnings}` : `refused ${refusal}`
       expect
         .soft(answer, `invariant 1: a ${kind} with ${repository}`)
         .toMatch(getExpectedAnswer(story, image))
     }
+  }
+  if (!story.intent?.hasRules) return
+  for (const [policy, violator] of Object.entries(renderViolators(story))) {
+    const { refusal = 'admitted' } = await story.tryCreating(violator)
+    // The Pod with a vendor's image may lack a signature too, and either webhook may answer first.
+    const lacksSignature = imagesOf(violator).some((image) => story.lacksSignature(image))
+    expect
+      .soft(refusal, `invariant 1: a Pod that breaks ${policy}`)
+      .toMatch(lacksSignature ? /Policy \S+ failed/ : `Policy ${policy} failed`)
   }
 }
 
@@ -84,12 +99,15 @@ async function checkToolsApplyAgain({ tools }: Story): Promise<void> {
 }
 
 /** Invariant 4: what the commands have foretold is what the API server does with each workload's next Pod. */
-async function checkForecasts(story: Story): Promise<void> {
-  if (story.intent === undefined) return
+async function checkForecasts(story: Story): Promise<AuditReport | undefined> {
+  if (story.intent === undefined) return undefined
   const [audit] = await Promise.all([story.project.audit(), checkStatus(story)])
   const lasting = listLasting(story)
-  const audited = audit.clusters.flatMap(({ workloads }) => workloads.map(({ name }) => name))
-  expect.soft(audited.sort(), 'invariant 4: the audited workloads').toEqual(sortNames(lasting))
+  // A ValidatingPolicy also has the audit evaluate finished Jobs.
+  const audited = audit.clusters
+    .flatMap(({ workloads }) => workloads)
+    .filter(({ kind }) => kind !== 'Job' || !story.intent?.hasRules)
+  expect.soft(sortNames(audited), 'invariant 4: the audited workloads').toEqual(sortNames(lasting))
 
   const { refused, warned } = await tryNextPods(story)
   const { denies } = story.intent
@@ -99,17 +117,26 @@ async function checkForecasts(story: Story): Promise<void> {
       .soft({ refused, warned }, `invariant 4: the next Pods, against ${source}`)
       .toEqual(denies ? { refused: failing, warned: [] } : { refused: [], warned: failing })
   }
+  return audit
+}
+
+/** Invariant 4, with the list: without the functions, exactly the workloads that the audit has named get no Pod. */
+async function checkOutageForecast(story: Story, audit: AuditReport): Promise<void> {
+  const { refused } = await story.stage.functions.while(DOWN, () => tryNextPods(story))
+  expect.soft(refused, 'invariant 4: the next Pods in an outage').toEqual(listBlocked(audit))
 }
 
 /** Status has to call the cluster protected, and count the policy as denying just if an unsigned Pod is refused. */
 async function checkStatus(story: Story): Promise<void> {
   const { code, stdout, stderr } = await story.project.run('status -o json')
   expect.soft(code, `invariant 4: the exit code of status\n${stdout}${stderr}`).toBe(0)
-  const unsigned = pod(nameIntruder(story), { name: 'intruder' })
+  const unsigned = pod(nameIntruder(story), INTRUDER)
   const { refusal } = await story.tryCreating(unsigned)
+  const rules = story.intent?.hasRules ? Object.keys(renderViolators(story)) : []
+  const denying: string[] = JSON.parse(stdout).clusters[0].files.deny
   expect
-    .soft(JSON.parse(stdout).clusters[0].files.deny, 'invariant 4: what status counts as denying')
-    .toEqual(refusal === undefined ? [] : ['signed-images'])
+    .soft(denying.sort(), 'invariant 4: what status counts as denying')
+    .toEqual(refusal === undefined ? rules : [...rules, 'signed-images'])
 }
 
 /** The workloads of an audit that fail or cannot restart, or of which it cannot tell. */
@@ -119,12 +146,18 @@ export function listFailing({ clusters }: AuditReport): string[] {
   return sortNames(all.filter(({ findings }) => findings.some(({ type }) => types.includes(type))))
 }
 
+/** The workloads of which an audit says that they would not come back in an outage. */
+export function listBlocked({ clusters }: AuditReport): string[] {
+  const groups = clusters.flatMap(({ replacements }) => replacements?.blocked ?? [])
+  return [...new Set(sortNames(groups.flatMap(({ workloads }) => workloads)))]
+}
+
 export function sortNames(workloads: readonly { name: string }[]): string[] {
   return workloads.map(({ name }) => name).sort()
 }
 
 /** The workloads that may need a Pod again, which a finished Job does not. */
-function listLasting({ workloads }: Story): Workload[] {
+export function listLasting({ workloads }: Story): Workload[] {
   return workloads.filter(({ kind }) => kind !== 'Job')
 }
 

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { chmodSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
-import { expect } from 'vitest'
+import { expect, vi } from 'vitest'
 import { type Document, parse, parseDocument, stringify } from 'yaml'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { ROOT } from '#test/docs/pages.ts'
@@ -9,8 +9,10 @@ import type { Cloud } from '../aws/cloud.ts'
 import type { Deployed } from '../functions.ts'
 import { workload } from '../objects.ts'
 import { CLI } from '../programs.ts'
+import { waitForRbac } from '../rbac.ts'
 import type { Stage } from '../stage.ts'
-import { type Result, succeeded } from '../workspace.ts'
+import { AWS_ENV, type Result, succeeded } from '../workspace.ts'
+import { SIGNING_ALIAS } from './builds.ts'
 import { openPlatform, PHASES } from './platform.ts'
 import { locateKind, OWN } from './workloads.ts'
 
@@ -24,7 +26,7 @@ type Version = ReadonlyMap<string, Deployed>
 
 export type StoryProject = Awaited<ReturnType<typeof initProject>>
 
-/** Runs the built `init --target terraform` in the workspace, and adds only the registry's address to what it writes. */
+/** Runs the built `init --target terraform` in the workspace, and tells it only of the registry and of the company's key. */
 export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { uploads: boolean }) {
   const { workspace, registry, plane } = stage
   const { functions } = cloud
@@ -69,11 +71,15 @@ export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { upl
 
   /** Starts new instances of both functions or `only` some, which remember no tag and no signature. */
   async function start(version: Version, ...only: string[]): Promise<void> {
-    for (const name of only.length > 0 ? only : PHASES) {
+    await startCold(version, only.length > 0 ? only : PHASES)
+    await warmUp()
+  }
+
+  async function startCold(version: Version, phases: readonly string[]): Promise<void> {
+    for (const name of phases) {
       const { folder, settings } = version.get(name)!
       await functions.deploy(folder, { [name]: settings }, [name])
     }
-    await warmUp()
   }
 
   /** The project keeps the short timeouts of `init`, which a cold start can outlast on a busy machine. */
@@ -85,18 +91,29 @@ export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { upl
       .not.toContain('failed calling webhook')
   }
 
-  async function sync(): Promise<void> {
-    succeeded(await run('sync'))
-    await stage.neighbours.inForce()
+  /** In an outage the refresh may fail, and the webhooks have to be synced all the same. */
+  async function sync({ isDown = false } = {}): Promise<void> {
+    const result = await run('sync -o json')
+    if (!isDown) succeeded(result)
+    expect(JSON.parse(result.stdout).clusters[0].status, result.stdout).toMatch(/synced|unchanged/)
+    await Promise.all([stage.neighbours.inForce(), waitForRbac(plane.api)])
   }
 
-  succeeded(await run(`init --target terraform --local-key --cluster prod-eu --package ${PIN}`))
+  async function refresh(): Promise<void> {
+    succeeded(await run('sync --refresh-only'))
+    await waitForRbac(plane.api)
+  }
+
+  succeeded(await run(`init --target terraform --cluster prod-eu --package ${PIN}`))
   const program = `#!/bin/sh\nexec '${process.execPath}' '${CLI}' "$@"\n`
   chmodSync(workspace.write('node_modules/.bin/countersign', program), 0o700)
   symlinkSync(ROOT, inside('node_modules/countersign'))
   edit('countersign.yaml', (config) => {
     config.set('registries', { allow: [registry.host], plainHttp: [registry.host] })
   })
+  // Images are signed before there is a deployment, so the module does not create that key.
+  workspace.write('main.tf', read('main.tf').replace('["sealing", "signing"]', '["sealing"]'))
+  await createSigningKey(cloud)
   if (uploads) await platform.build()
   // The functions are created while the workloads start. The first upload reports a failure.
   const created = uploads ? platform.create() : undefined
@@ -120,8 +137,11 @@ export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { upl
     build,
     start,
     sync,
+    refresh,
     /** Replaces the functions' instances, as the platform does when time passes. */
     recycle: () => start(functions.listDeployed()),
+    /** Does the same without a first request, which would fail in an outage. */
+    recycleCold: () => startCold(functions.listDeployed(), PHASES),
     write: (name: string, document: object) => workspace.write(name, stringify(document)),
     remove: (name: string) => rmSync(inside(name)),
 
@@ -131,4 +151,13 @@ export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { upl
       return JSON.parse(stdout)
     },
   }
+}
+
+/** Creates the key in KMS, and lets the `sign` of this process reach it. */
+async function createSigningKey({ account }: Cloud): Promise<void> {
+  const spec = { KeySpec: 'ECC_NIST_P256', KeyUsage: 'SIGN_VERIFY' }
+  const { KeyId } = (await account.call('kms', 'CreateKey', spec)).KeyMetadata
+  await account.call('kms', 'CreateAlias', { AliasName: SIGNING_ALIAS, TargetKeyId: KeyId })
+  for (const [name, value] of Object.entries({ ...AWS_ENV, AWS_ENDPOINT_URL: account.moto }))
+    vi.stubEnv(name, value)
 }

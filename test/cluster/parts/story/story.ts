@@ -27,13 +27,15 @@ import {
   type Workload,
 } from './workloads.ts'
 
+export const DOWN = { mutate: 'down', validate: 'down' } as const
+
 export type Pin = 'pods' | 'workloads'
 
 export interface Variant {
   pin: Pin
   /**
-   * An apply waits for Lambda for twenty seconds. To save that, a step whose subject is not the
-   * deployment uploads its build directly.
+   * An apply waits for Lambda for twenty seconds. To save that, most steps upload their
+   * builds directly.
    */
   uploads: boolean
 }
@@ -46,6 +48,10 @@ export interface Intent {
   /** The start of the names of the images that an exception lets in. */
   exempt?: string | undefined
   keys: readonly Key[]
+  /** The nine migrated ValidatingPolicies deny. */
+  hasRules?: boolean
+  /** The cluster has the verified list. */
+  hasList?: boolean
 }
 
 /** The workloads whose new Pods a command has said would fail the policy. */
@@ -72,7 +78,9 @@ export interface JudgedStart extends Start {
 /** The cluster of the story, and what its steps do with it. */
 export class Story {
   readonly stage: Stage
-  readonly pin: Pin
+  readonly cloud: Cloud
+  /** The way of pinning changes when the verified list is turned on. */
+  pin: Pin
   readonly uploads: boolean
   readonly project: StoryProject
   readonly builds: Builds
@@ -90,9 +98,15 @@ export class Story {
   readonly rollbacks = new Map<ToolName, () => Promise<Result>>()
   #controllerErrors = new Map<string, string>()
 
-  private constructor(stage: Stage, { pin, uploads }: Variant, project: StoryProject) {
+  private constructor(
+    stage: Stage,
+    cloud: Cloud,
+    { pin, uploads }: Variant,
+    project: StoryProject,
+  ) {
     const { host } = stage.registry
     this.stage = stage
+    this.cloud = cloud
     this.pin = pin
     this.uploads = uploads
     this.project = project
@@ -104,7 +118,7 @@ export class Story {
   /** Starts the stand-ins and prepares the tools. The cluster has neither workloads nor Countersign yet. */
   static async open(cluster: Stage, cloud: Cloud, variant: Variant): Promise<Story> {
     const stage = { ...cluster, functions: cloud.functions }
-    const story = new Story(stage, variant, await initProject(stage, cloud, variant))
+    const story = new Story(stage, cloud, variant, await initProject(stage, cloud, variant))
     await Promise.all([stage.namespace(OWN), stage.namespace(VENDORS), defineCustomKinds(stage)])
     await startInjectors(stage, story.injected)
     const comparing = story.workloads.filter((each) => each.comparesImages).map(({ name }) => name)
@@ -173,8 +187,14 @@ export class Story {
     this.asked.push(nameMigration(release))
   }
 
-  /** Deletes the Pods of these workloads, as a drained node does, and starts a Job of each CronJob among them. */
+  /** Removes the Pods of these workloads, and waits for the new ones. */
   async replacePods(workloads: readonly Workload[]): Promise<void> {
+    await this.removePods(workloads)
+    await this.settle()
+  }
+
+  /** Deletes the Pods of these workloads, as a drained node does, and starts a Job of each CronJob among them. */
+  async removePods(workloads: readonly Workload[]): Promise<void> {
     const { plane } = this.stage
     for (const each of workloads.filter(({ kind }) => kind !== 'Job')) {
       const { name, namespace } = each
@@ -188,10 +208,10 @@ export class Story {
         })
       } else {
         const pods = `${locateKind('Pod', namespace)}?labelSelector=app=${name}`
-        expect((await plane.send('DELETE', pods)).code).toBe(200)
+        const { code, text } = await plane.send('DELETE', pods)
+        expect(code, text).toBe(200)
       }
     }
-    await this.settle()
   }
 
   /** The builds that the Pods with this label have started in this step, each once. */

@@ -7,11 +7,9 @@ import { succeeded } from '../../workspace.ts'
 import { deployOrUpload } from '../deploying.ts'
 import { listFailing, nameIntruder, pushIntruders, sortNames } from '../invariants.ts'
 import { POLICY } from '../project.ts'
-import type { Story } from '../story.ts'
+import { DOWN, type Story } from '../story.ts'
 import { OWN, VENDORS, type Workload } from '../workloads.ts'
 import { trustBothKeys } from './keys.ts'
-
-const DOWN = { mutate: 'down', validate: 'down' } as const
 
 export const VENDOR_EXCEPTION = 'policies/vendors.yaml'
 
@@ -35,12 +33,17 @@ export async function startWorkloads(story: Story): Promise<void> {
   await story.replacePods(workloads.filter(({ kind }) => kind === 'CronJob'))
 }
 
+/** The page on pinning says to annotate Terraform's workloads in a cluster that pins workloads. */
+export function keepTerraformUnpinned({ workloads }: Story): void {
+  for (const each of workloads.filter(({ tool }) => tool === 'terraform'))
+    each.annotations = { 'countersign.dev/pin': 'pods' }
+}
+
 export async function startTrial(story: Story): Promise<void> {
   const { project, workloads } = story
   if (story.pin === 'workloads') {
     project.edit('countersign.yaml', (config) => config.set('pin', 'workloads'))
-    for (const each of workloads.filter(({ tool }) => tool === 'terraform'))
-      each.annotations = { 'countersign.dev/pin': 'pods' }
+    keepTerraformUnpinned(story)
   }
   succeeded(await project.run('clusters add prod-eu --context test --yes'))
   await deployOrUpload(story, { denies: false, covered: '', keys: ['image-signing'] })
@@ -90,7 +93,7 @@ async function deployDenyPiecemeal(story: Story): Promise<void> {
     () => project.start(deny, 'mutate'),
     () => expectFailingOpen(story),
     () => project.start(trial, 'validate'),
-    project.sync,
+    () => project.sync(),
     () => project.start(trial, 'mutate'),
     () => project.start(deny, 'validate'),
     () => project.start(deny, 'mutate'),

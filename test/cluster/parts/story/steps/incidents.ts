@@ -6,45 +6,110 @@ import { imagesOf } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
 import { deploy, deployOrUpload, expectStop } from '../deploying.ts'
 import { listFailing, sortNames, tryNextPod } from '../invariants.ts'
+import { listRefused } from '../outages.ts'
 import { POLICY } from '../project.ts'
-import type { Story } from '../story.ts'
+import { DOWN, type Story } from '../story.ts'
 import { locateKind, VENDORS } from '../workloads.ts'
 import { runsVendorImage, VENDOR_EXCEPTION } from './arriving.ts'
 
 const URGENT_EXCEPTION = 'policies/urgent.yaml'
+const MIRRORS = ['registries', 'mirrors']
 
-/** Follows "A registry is down" in the runbook for one urgent workload. Until then, the project was good. */
-export async function exemptDuringOutage(story: Story): Promise<void> {
+/** Takes one of the runbook's steps while the registry is down, and expects that the list has kept every workload. */
+async function changeDuringOutage(
+  story: Story,
+  change: () => Promise<void>,
+  check: () => Promise<void>,
+): Promise<void> {
   const { project, stage } = story
-  const [urgent, other] = [story.find('api'), story.find('mailer')]
-  succeeded(await stage.project.shell(commitGood('policies')))
+  const listRefusedWithoutFunctions = () => stage.functions.while(DOWN, () => listRefused(story))
+  const before = await listRefusedWithoutFunctions()
   await stage.registry.while(503, async () => {
     // The outage has lasted longer than the functions remember a signature.
     await project.recycle()
-    expect((await tryNextPod(story, urgent)).refusal).toContain(stage.registry.host)
-
-    const exception = parse(readBlocks('exceptions.md', 'Write the exception', 'yaml')[0])
-    exception.metadata.name = 'urgent'
-    exception.spec.images = imagesOf(await story.read(urgent))
-    exception.spec.expiresAt = new Date(Date.now() + 86_400_000).toISOString()
-    project.write(URGENT_EXCEPTION, exception)
-    await deploy(story, {})
-
-    expect((await tryNextPod(story, urgent)).refusal).toBeUndefined()
-    expect((await tryNextPod(story, other)).refusal).toContain(stage.registry.host)
+    expect(await refuse(story, 'export')).toContain(stage.registry.host)
+    await change()
+    await check()
+    const after = await listRefusedWithoutFunctions()
+    expect(after.filter((name) => !before.includes(name))).toEqual([])
   })
   await project.recycle()
+  await project.refresh()
 }
 
-/** Somebody cleans up the exceptions, deletes that of the vendors too, and forces the deployment. */
+const refuse = async (story: Story, name: string) =>
+  (await tryNextPod(story, story.find(name))).refusal
+
+/** Follows "A registry is down" in the runbook for one urgent workload, which is not listed. Until then, the project was good. */
+export async function exemptDuringOutage(story: Story): Promise<void> {
+  const { project, stage } = story
+  succeeded(await stage.project.shell(commitGood('policies')))
+  const exception = parse(readBlocks('exceptions.md', 'Write the exception', 'yaml')[0])
+  exception.metadata.name = 'urgent'
+  exception.spec.images = imagesOf(await story.read(story.find('node-cache')))
+  exception.spec.expiresAt = new Date(Date.now() + 86_400_000).toISOString()
+  await changeDuringOutage(
+    story,
+    async () => {
+      expect(await refuse(story, 'node-cache')).toContain(stage.registry.host)
+      project.write(URGENT_EXCEPTION, exception)
+      await deployOrUpload(story, {}, { isDown: true })
+    },
+    async () => {
+      expect(await refuse(story, 'node-cache')).toBeUndefined()
+      expect(await refuse(story, 'export')).toContain(stage.registry.host)
+    },
+  )
+}
+
+/** Adds a login from Secrets Manager, as the runbook advises against a rate limit. Only a real deployment gives the functions the right to read it. */
+export async function logInDuringOutage(story: Story): Promise<void> {
+  const { project, stage, cloud } = story
+  const SecretString = JSON.stringify({ username: 'robot', password: 'password' })
+  await cloud.account.call('secretsmanager', 'CreateSecret', {
+    Name: 'countersign/robot',
+    SecretString,
+  })
+  const [shown] = readBlocks('deploying.md', 'Store a secret in AWS', 'yaml')
+  const { registries, secrets } = parse(
+    shown.replace('registry.example.com', `"${stage.registry.host}"`),
+  )
+  project.edit('countersign.yaml', (config) => {
+    config.setIn(['registries', 'credentials'], registries.credentials)
+    config.set('secrets', secrets)
+  })
+  await changeDuringOutage(
+    story,
+    () => deploy(story, {}, { isDown: true }),
+    async () => expect(await refuse(story, 'export')).toContain(stage.registry.host),
+  )
+}
+
+/** Adds a mirror, through which the functions admit the workloads with tags too. */
+export async function addMirrorDuringOutage(story: Story): Promise<void> {
+  const { project, stage } = story
+  const mirror = await stage.registry.startMirror()
+  project.edit('countersign.yaml', (config) => {
+    config.setIn(MIRRORS, [{ origin: stage.registry.host, endpoints: [mirror] }])
+    for (const list of ['allow', 'plainHttp']) config.addIn(['registries', list], mirror)
+  })
+  await changeDuringOutage(
+    story,
+    () => deployOrUpload(story, {}, { isDown: true }),
+    async () => expect(await refuse(story, 'export')).toBeUndefined(),
+  )
+}
+
+/** Somebody cleans up after the outage, deletes the vendors' exception too, and forces the deployment. */
 export async function denyTooMuch(story: Story): Promise<void> {
   for (const name of [URGENT_EXCEPTION, VENDOR_EXCEPTION]) story.project.remove(name)
+  story.project.edit('countersign.yaml', (config) => config.deleteIn(MIRRORS))
   const whatIf = await story.whatIf()
   expect(whatIf.exitCode).toBe(1)
   story.forecasts.push({ source: 'the what-if', failing: listFailing(whatIf) })
   const denied = sortNames(story.workloads.filter(runsVendorImage))
   await expectStop(story, denied)
-  await deployOrUpload(story, { exempt: undefined }, denied)
+  await deployOrUpload(story, { exempt: undefined }, { forced: denied })
 }
 
 /** Follows "A policy denies too much" in the runbook, after a workload has lost its Pod. */
@@ -57,7 +122,7 @@ export async function goBackToAudit(story: Story): Promise<void> {
 
   story.project.edit(POLICY, (policy) => policy.setIn(['spec', 'validationActions'], ['Audit']))
   story.ask(story.find('ingress'))
-  await deploy(story, { denies: false })
+  await deployOrUpload(story, { denies: false })
   // The controller doubles its wait after each refusal, so the runbook has it try again at once.
   succeeded(
     await plane.kubectl(

@@ -12,11 +12,11 @@ export async function leave(story: Story): Promise<void> {
     ({ kind }) => kind !== 'Database' && kind !== 'CronJob',
   ))
     if (imagesOf(await story.read(each))[0] !== each.image) story.ask(each)
-  if (story.pin === 'pods') expect(story.asked).toEqual([])
 
+  // The GitOps tool may start a Pod as soon as the first webhook is gone.
+  story.intent = undefined
   succeeded(await project.shell(readBlocks('leaving.md', 'Remove a cluster', 'sh')[0]))
   await neighbours.inForce()
-  story.intent = undefined
   await Promise.all(Object.values(story.tools).map((tool) => tool.applyAgain()))
   await story.settle()
 

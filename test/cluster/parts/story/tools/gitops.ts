@@ -56,8 +56,12 @@ export function startGitOps({ plane, workspace }: Stage, workloads: readonly Wor
     return `${where} is ${JSON.stringify(stored)}, and would become ${JSON.stringify(applied)}\n`
   }
 
-  const timer = setInterval(() => sync().catch(() => undefined), SYNC_MS)
-  workspace.onClose(async () => clearInterval(timer))
+  // The pause starts when a sync has ended, so that syncs do not pile up in an outage.
+  const timer = setTimeout(async () => {
+    await sync().catch(() => undefined)
+    timer.refresh()
+  }, SYNC_MS)
+  workspace.onClose(async () => clearTimeout(timer))
   return {
     apply,
     async applyAgain() {

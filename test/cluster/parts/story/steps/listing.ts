@@ -1,0 +1,116 @@
+import { readFileSync } from 'node:fs'
+import { expect } from 'vitest'
+import { readBlocks } from '../../guide.ts'
+import { imagesOf } from '../../objects.ts'
+import { succeeded } from '../../workspace.ts'
+import { deployOrUpload } from '../deploying.ts'
+import { listBlocked, listLasting, sortNames } from '../invariants.ts'
+import { listTagged, surviveOutage } from '../outages.ts'
+import { POLICY } from '../project.ts'
+import { nameLatestImage } from '../rules.ts'
+import type { Story } from '../story.ts'
+import type { Tool } from '../tools/tool.ts'
+import { OWN } from '../workloads.ts'
+import { expectCleanWhatIf, keepTerraformUnpinned, VENDOR_EXCEPTION } from './arriving.ts'
+import { restart } from './releasing.ts'
+
+/** Terraform's two, those of the custom controller, and two whose templates nobody changes. */
+const KEEP_THEIR_TAGS = ['billing', 'checkout', 'export', 'ledger', 'node-cache', 'payments']
+
+/** Follows the guide to migrating Kyverno's validate rules. */
+export async function migrateRules(story: Story): Promise<void> {
+  const { stage } = story
+  const rules = readFileSync(new URL('../cluster-policies.yaml', import.meta.url), 'utf8')
+  stage.workspace.write('old/policies.yaml', rules)
+  const [translate] = readBlocks('migrating-validate-rules.md', 'Translate them', 'sh')
+  const { stdout } = succeeded(await stage.project.shell(translate))
+  expect(stdout).toContain('9 Kyverno rules: 9 translated, 0 left behind')
+  succeeded(await stage.project.shell('cp migrated/policies/* policies/'))
+  await expectCleanWhatIf(story)
+  await story.builds.push(nameLatestImage(story))
+  await deployOrUpload(story, { hasRules: true })
+}
+
+/** Follows "Turn it on" in the guide to outages, and takes the proposal to pin workloads. */
+export async function turnListOn(story: Story): Promise<void> {
+  const { project, stage } = story
+  if (story.pin === 'pods') {
+    for (const each of listLasting(story).filter(({ kind }) => kind !== 'Database'))
+      expect(imagesOf(await story.read(each)), `the stored ${each.name}`).toEqual([each.image])
+    keepTerraformUnpinned(story)
+    succeeded(await story.tools.terraform.apply())
+  }
+  const [turnOn] = readBlocks('outage.md', 'Turn it on', 'sh')
+  const { stdout } = succeeded(await stage.project.shell(`exec 2>&1\n${turnOn}`))
+  expect.soft(stdout.includes('pin: workloads'), stdout).toBe(story.pin === 'pods')
+  if (story.pin === 'pods')
+    project.edit('countersign.yaml', (config) => config.setIn(['clusters', 0, 'pin'], 'workloads'))
+  story.pin = 'workloads'
+  await deployOrUpload(story, { hasList: true })
+  expect(listBlocked(await project.audit())).toEqual(sortNames(await listTagged(story)))
+}
+
+/** A change of the template that would restart the Pods anyway also pins its old tags. */
+export async function pinByRestarting(story: Story): Promise<void> {
+  const { tools, project } = story
+  await restart(story)
+  const cronJobs = story.pick('report', 'cleanup', 'backup')
+  const [catalog, mailer, auth] = story.pick('catalog', 'mailer', 'auth')
+  for (const each of [...cronJobs, catalog!]) each.restarts++
+  story.ask(catalog!, mailer!, auth!)
+  succeeded(await tools.gitops.apply())
+  succeeded(await tools.kubectl.apply())
+  succeeded(await tools.kubectl.restart([mailer!, auth!]))
+  await story.settle()
+  await project.refresh()
+  expect(sortNames(await listTagged(story))).toEqual(KEEP_THEIR_TAGS)
+}
+
+/** The injectors add other tags from now on, and no refresh has seen those. */
+export async function upgradeInjectors({ builds, injected }: Story): Promise<void> {
+  for (const name of ['mesh', 'agent'] as const) {
+    const tag = injected[name].replace(/\d+$/, (version) => String(Number(version) + 1))
+    injected[name] = (await builds.push(tag)).tag
+  }
+}
+
+/** After the incidents, the team denies again, but only on its own registry. */
+export async function denyOwnRegistryAgain(story: Story): Promise<void> {
+  const covered = `${story.stage.registry.host}/${OWN}/`
+  if (story.intent?.exempt !== undefined) story.project.remove(VENDOR_EXCEPTION)
+  story.project.edit(POLICY, (policy) => {
+    policy.setIn(['spec', 'validationActions'], ['Deny'])
+    policy.setIn(['spec', 'matchImageReferences', 0, 'glob'], `${covered}*`)
+  })
+  await expectCleanWhatIf(story)
+  await deployOrUpload(story, { denies: true, covered, exempt: undefined })
+}
+
+/** Each workload that the audit names gets what the audit advises, and then all of them come back. */
+export async function followAdvice(story: Story): Promise<void> {
+  const { project, builds, tools } = story
+  const { blocked } = (await project.audit()).clusters[0]!.replacements!
+  const advised = blocked.flatMap(({ fix, workloads }) =>
+    workloads.map(({ name }) => ({ each: story.find(name), fix })),
+  )
+  expect(sortNames(advised.map(({ each }) => each))).toEqual(KEEP_THEIR_TAGS)
+  const edited = new Set<Tool>()
+  for (const { each, fix } of advised) {
+    story.ask(each)
+    expect(fix, `the advice for ${each.name}`).toMatch(
+      /^write the digest into the (template|resource)/,
+    )
+    if (fix.includes('kubectl rollout restart') && each.tool !== 'terraform') {
+      const line = `rollout restart -n ${each.namespace} ${each.kind}/${each.name}`
+      succeeded(await story.stage.plane.kubectl(line))
+    } else {
+      each.image = builds.find(each.image).pinned
+      edited.add(tools[each.tool])
+    }
+  }
+  await Promise.all([...edited].map(async (tool) => succeeded(await tool.apply())))
+  await story.settle()
+  await project.refresh()
+  expect(await listTagged(story)).toEqual([])
+  await surviveOutage(story, 'the functions are down')
+}
