@@ -1,13 +1,13 @@
-import type { UserInfo } from '../../../admission/types.ts'
-import type { ClusterConfig } from '../../../deployment/config.ts'
-import type { JsonObject } from '../../../json.ts'
-import { loadRuntime, preparePolicy } from '../../../policy/prepare.ts'
-import { createView } from '../../../policy/request-view.ts'
-import type { CompiledException, CompiledPolicy } from '../../../policy/types.ts'
-import { JOBS, PODS, readObject } from '../audit/objects/stored.ts'
+import type { UserInfo } from '../../../../admission/types.ts'
+import type { ClusterConfig } from '../../../../deployment/config.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
+import { createView } from '../../../../policy/request-view.ts'
+import type { CompiledException, CompiledPolicy } from '../../../../policy/types.ts'
+import { JOBS, PODS, readObject } from '../../audit/objects/stored.ts'
+import { formatEnd } from '../role.ts'
 import type { ListLookup, Presence } from './lookup.ts'
 import { type Block, type Risk, toBlock, toRisk } from './reasons.ts'
-import { formatEnd } from './role.ts'
 
 // These are the parts that the forecasts for image policies and for ValidatingPolicies share.
 

@@ -1,13 +1,13 @@
-import type { UserInfo } from '../../../admission/types.ts'
-import type { KubeClient } from '../../../cluster/kube-client.ts'
-import { toAdmissionError } from '../../../errors.ts'
-import type { JsonObject } from '../../../json.ts'
-import type { VerifiedList } from '../../webhook/replacements/lists.ts'
-import type { Listing } from '../audit/listing.ts'
+import type { UserInfo } from '../../../../admission/types.ts'
+import type { KubeClient } from '../../../../cluster/kube-client.ts'
+import { toAdmissionError } from '../../../../errors.ts'
+import type { JsonObject } from '../../../../json.ts'
+import type { VerifiedList } from '../../../webhook/replacements/lists.ts'
+import type { Listing } from '../../audit/listing.ts'
+import { reviewGrant } from '../grant.ts'
+import { standsFor } from '../hashes.ts'
+import { type Entry, getEntryKey, isListBound, type ListClock, readList } from '../role.ts'
 import { readAppliedConditions } from './applied-conditions.ts'
-import { reviewGrant } from './grant.ts'
-import { standsFor } from './hashes.ts'
-import { type Entry, getEntryKey, isListBound, type ListClock, readList } from './role.ts'
 
 /** A creation that the webhook of the files would skip if the list had the entry `name`. */
 export interface Wanted {

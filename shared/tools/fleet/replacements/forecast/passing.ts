@@ -1,19 +1,22 @@
-import type { UserInfo } from '../../../admission/types.ts'
-import { objectAt } from '../../../json/fields.ts'
-import type { JsonObject } from '../../../json.ts'
-import { policyKey } from '../../../policy/types.ts'
-import { CURRENT_NAME } from '../../webhook/replacements/names.ts'
-import { createPassingTest, type NotPassing } from '../../webhook/replacements/passing/explain.ts'
-import type { PassingList } from '../../webhook/replacements/passing/plan.ts'
-import type { ExpectedPod } from './expected-pod.ts'
+import type { UserInfo } from '../../../../admission/types.ts'
+import { objectAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { policyKey } from '../../../../policy/types.ts'
+import { CURRENT_NAME } from '../../../webhook/replacements/names.ts'
+import {
+  createPassingTest,
+  type NotPassing,
+} from '../../../webhook/replacements/passing/explain.ts'
+import type { PassingList } from '../../../webhook/replacements/passing/plan.ts'
+import type { ExpectedPod } from '../expected-pod.ts'
+import { type Block, fromObstacle, toBlock } from './reasons.ts'
 import {
   createExceptionFinder,
   describeEnding,
   explainPresence,
   type Forecast,
   type ForecastRun,
-} from './forecast.ts'
-import { type Block, fromObstacle, toBlock } from './reasons.ts'
+} from './shared.ts'
 
 /** A Pod or a Job that a controller may create. */
 type Expected = Pick<ExpectedPod, 'object' | 'sample' | 'mutated'>

@@ -1,16 +1,21 @@
-import { withoutDigest } from '../../../image/pin.ts'
-import { objectAt } from '../../../json/fields.ts'
-import type { JsonObject } from '../../../json.ts'
-import { policyKey } from '../../../policy/types.ts'
-import { creatorsOf } from '../../../policy/workload-pod.ts'
-import { listNames, toListedName } from '../../webhook/replacements/filter/apply.ts'
-import { explainKept } from '../../webhook/replacements/filter/explain.ts'
-import { seesEveryImage } from '../../webhook/replacements/filter/plan.ts'
-import type { ImageList } from '../../webhook/replacements/lists.ts'
-import { formatEntryName, listEntryImages } from '../../webhook/replacements/names.ts'
-import type { ListingPorts } from '../audit/listing.ts'
-import { readEntryPod } from './entry-pod.ts'
-import type { ExpectedPod } from './expected-pod.ts'
+import { withoutDigest } from '../../../../image/pin.ts'
+import { objectAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { policyKey } from '../../../../policy/types.ts'
+import { creatorsOf } from '../../../../policy/workload-pod.ts'
+import { listNames, toListedName } from '../../../webhook/replacements/filter/apply.ts'
+import { explainKept } from '../../../webhook/replacements/filter/explain.ts'
+import { seesEveryImage } from '../../../webhook/replacements/filter/plan.ts'
+import type { ImageList } from '../../../webhook/replacements/lists.ts'
+import { formatEntryName, listEntryImages } from '../../../webhook/replacements/names.ts'
+import type { ListingPorts } from '../../audit/listing.ts'
+import { readEntryPod } from '../entry-pod.ts'
+import type { ExpectedPod } from '../expected-pod.ts'
+import { getImage, listImageItems, listImages, mapImages } from '../pod-images.ts'
+import type { EntryVerdict } from '../verdicts.ts'
+import { createNameVerifier, type NameVerifier } from '../verify-entry.ts'
+import type { ReplacedWorkload } from '../workloads.ts'
+import { adviseOnTag, type Block, type Risk, toBlock, toRisk } from './reasons.ts'
 import {
   createExceptionFinder,
   describeEnding,
@@ -18,12 +23,7 @@ import {
   explainPresence,
   type Forecast,
   type ForecastRun,
-} from './forecast.ts'
-import { getImage, listImageItems, listImages, mapImages } from './pod-images.ts'
-import { adviseOnTag, type Block, type Risk, toBlock, toRisk } from './reasons.ts'
-import type { EntryVerdict } from './verdicts.ts'
-import { createNameVerifier, type NameVerifier } from './verify-entry.ts'
-import type { ReplacedWorkload } from './workloads.ts'
+} from './shared.ts'
 
 /** Tells whether one image webhook skips a workload's next Pod, and what to change if it does not. */
 export type ImageForecast = (workload: ReplacedWorkload, pod: ExpectedPod) => Promise<Forecast>

@@ -1,10 +1,10 @@
-import { PIN_ANNOTATION } from '../../../policy/pin-scope.ts'
-import { policyKey } from '../../../policy/types.ts'
-import { MAX_LISTED_ITEMS } from '../../webhook/replacements/names.ts'
-import type { Obstacle } from '../../webhook/replacements/obstacles.ts'
-import type { BlockReason, RiskReason, WorkloadGroup } from '../audit/report.ts'
-import { formatSetupCommand } from '../rbac/replacements.ts'
-import type { ReplacedWorkload } from './workloads.ts'
+import { PIN_ANNOTATION } from '../../../../policy/pin-scope.ts'
+import { policyKey } from '../../../../policy/types.ts'
+import { MAX_LISTED_ITEMS } from '../../../webhook/replacements/names.ts'
+import type { Obstacle } from '../../../webhook/replacements/obstacles.ts'
+import type { BlockReason, RiskReason, WorkloadGroup } from '../../audit/report.ts'
+import { formatSetupCommand } from '../../rbac/replacements.ts'
+import type { ReplacedWorkload } from '../workloads.ts'
 
 export type Reason<Name> = Omit<WorkloadGroup<Name>, 'workloads'> & { detail?: string | undefined }
 
