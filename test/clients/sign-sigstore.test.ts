@@ -1,3 +1,4 @@
+// @module-tag full
 import { chmodSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'

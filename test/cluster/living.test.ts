@@ -1,3 +1,4 @@
+// @module-tag full
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { describeVariants } from '#test/runner/variants.ts'
 import {
