@@ -1,4 +1,3 @@
-// @module-tag full
 import { chmodSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'

@@ -1,4 +1,3 @@
-// @module-tag full
 import pLimit from 'p-limit'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { findLibrary } from '#cli/common/library/libraries.ts'

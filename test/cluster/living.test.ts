@@ -1,4 +1,3 @@
-// @module-tag full
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { describeVariants } from '#test/runner/variants.ts'
 import {

@@ -1,4 +1,3 @@
-// @module-tag full
 import { readlinkSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { AuditedWorkload, AuditReport } from '#shared/tools/fleet/audit/report.ts'
