@@ -1,4 +1,3 @@
-// @module-tag full
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import pLimit from 'p-limit'

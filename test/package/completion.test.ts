@@ -1,4 +1,3 @@
-// @module-tag full
 import { symlinkSync } from 'node:fs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
