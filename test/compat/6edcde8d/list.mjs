@@ -4,14 +4,7 @@ import path from 'node:path'
 import { check, compareRecorded, expectCode, shorten } from '../harness/checks.mjs'
 import { scrapeMetrics, takePort } from '../harness/http.mjs'
 import { findChanged, findGone } from '../harness/shape.mjs'
-import {
-  countersign,
-  program,
-  start,
-  waitForEvent,
-  words,
-  work,
-} from '../harness/workspace.mjs'
+import { countersign, program, start, waitForEvent, words, work } from '../harness/workspace.mjs'
 import {
   afterHours,
   CONFIG,

@@ -119,7 +119,8 @@ describe('a plain sync only warns, where --refresh-only fails', () => {
       replacements: { errors: said },
     })
     const { replacements } = await cluster.sync(files, options)
-    expect(replacements).toMatchObject({ warnings: said, errors: [] })
+    const effect = files?.name ? [expect.stringContaining('let no Pod come back')] : []
+    expect(replacements).toMatchObject({ warnings: [...said, ...effect], errors: [] })
   })
 })
 
