@@ -25,8 +25,6 @@ export const LIST_RULES = {
   sync: [
     allowOn('clusterroles', VERIFIED_ROLE, ['get', 'delete']),
     allowOn('clusterrolebindings', VERIFIED_BINDING, ['get', 'delete']),
-    // Status asks the authorizer about one entry, as the webhooks' conditions do.
-    { apiGroups: ['authorization.k8s.io'], resources: ['subjectaccessreviews'], verbs: ['create'] },
   ],
 }
 

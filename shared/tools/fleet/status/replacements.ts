@@ -132,7 +132,7 @@ export async function examineVerifiedList(
   }
 }
 
-/** A review that cannot be made is only a note, because the roles of earlier releases lack that right. */
+/** A review that cannot be made is only a note, because no role of `countersign rbac` has that right. */
 function describeGrant(grant: Grant, { name }: ClusterConfig): Problem | undefined {
   if (grant.status === 'granted') return undefined
   if (grant.status === 'unknown') {
@@ -141,7 +141,7 @@ function describeGrant(grant: Grant, { name }: ClusterConfig): Problem | undefin
       ? note(
           'replacements-unread',
           `${message} this login may not create a SubjectAccessReview`,
-          `apply its roles again: those of \`countersign rbac --cluster ${name} --for sync\` have that right`,
+          `run \`countersign status --cluster ${name}\` as an administrator after each upgrade of Kubernetes, or allow this login to create subjectaccessreviews`,
         )
       : note('replacements-unread', `${message} the SubjectAccessReview failed: ${grant.message}`)
   }
