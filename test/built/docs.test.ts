@@ -43,6 +43,8 @@ const RUN_ELSEWHERE = [
   'Give the controller a login',
   'List those images',
   'List what would be denied',
+  'Pin a Deployment without a rollout',
+  'Pin old tags with the next rollout',
   'Preview the changes',
   'Refresh on a schedule',
   'Rehearse an outage',

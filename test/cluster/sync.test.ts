@@ -542,6 +542,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
         const PODS = '/api/v1/namespaces/default/pods'
         await api('POST', PODS, STORED)
         const signed = policy('signed', {
+          matchImageReferences: [{ glob: '*' }],
           validationConfigurations: { mutateDigest: phase === 'mutate' },
           matchConditions: [{ name: 'named', expression: "object.metadata.name != '' // never" }],
         })
