@@ -53,7 +53,8 @@ export async function turnListOn(story: Story): Promise<void> {
 /** A change of the template that would restart the Pods anyway also pins its old tags. */
 export async function pinByRestarting(story: Story): Promise<void> {
   const { tools, project } = story
-  await restart(story)
+  // Where the catalog was pinned before its tag moved, each apply says so.
+  await restart(story, /^Warning: tag \S+\/catalog:1 has moved.*\n/)
   const cronJobs = story.pick('report', 'cleanup', 'backup')
   const [catalog, mailer, auth] = story.pick('catalog', 'mailer', 'auth')
   for (const each of [...cronJobs, catalog!]) each.restarts++

@@ -123,12 +123,14 @@ export async function release(story: Story): Promise<void> {
   }
 }
 
-export async function restart(story: Story): Promise<void> {
+/** `allowed` matches a warning that an earlier step has given cause for. */
+export async function restart(story: Story, allowed = /^$/): Promise<void> {
   const restarted: Workload[] = []
   await withEachTool(story, async (tool, all) => {
     const workloads = all.filter(({ kind }) => kind !== 'Job' && kind !== 'CronJob')
     restarted.push(...workloads)
-    expectQuiet(tool, await story.tools[tool].restart(workloads))
+    const result = await story.tools[tool].restart(workloads)
+    expectQuiet(tool, { ...result, stderr: result.stderr.replace(allowed, '') })
   })
   for (const each of restarted.filter(isHelm)) story.askForMigration(each)
   await rollOut(story, restarted)
