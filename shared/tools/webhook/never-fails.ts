@@ -48,7 +48,7 @@ export function neverFails(node: Node): boolean {
 }
 
 /** The dotted path of a field selection, such as `request.userInfo.username`, or undefined. */
-function getPath(node: Node): string | undefined {
+export function getPath(node: Node): string | undefined {
   if (node.k === 'ident') return node.name
   if (node.k !== 'select' || node.test) return undefined
   const path = getPath(node.operand)

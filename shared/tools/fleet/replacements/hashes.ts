@@ -19,6 +19,10 @@ export type Lists = Pick<ReplacementLists, 'lists' | 'passing'>
  */
 const MAX_OLDER_HASHES = 3
 
+export function listHashes({ lists, passing }: Lists): string[] {
+  return [...lists, ...passing].map(({ hash }) => hash)
+}
+
 /** True if a webhook that asks for this hash lets in no more than one of the files' would. */
 export function isUsable(hash: string, { lists, passing }: Lists): boolean {
   return [...lists, ...passing].some((list) => standsFor(hash, list))

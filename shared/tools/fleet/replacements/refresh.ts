@@ -3,7 +3,7 @@ import { counted } from '../../../numbers.ts'
 import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
 import { CURRENT_NAME, VERIFIED_BINDING } from '../../webhook/replacements/names.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
-import { addOlderLists, carryOver, type Lists } from './hashes.ts'
+import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
 import { isUnverified, type ListResult, listChanges } from './result.ts'
 import {
   type Entry,
@@ -170,10 +170,6 @@ async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<
   const served = new Set(updated.entries.map(({ hash }) => hash))
   const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
   return { ...updated, neededUntil, lacksOwnHash, stored, results, functions, isRun }
-}
-
-function listHashes({ lists, passing }: Lists): string[] {
-  return [...lists, ...passing].map(({ hash }) => hash)
 }
 
 /** The API server evaluates ValidatingPolicies itself, so their entries need only the confirmation. */

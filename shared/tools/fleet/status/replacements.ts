@@ -18,7 +18,7 @@ import type { Subject } from '../inspect/wanted.ts'
 import { formatSetupCommand } from '../rbac/replacements.ts'
 import { asksFor, listVerifiedListConditions } from '../replacements/conditions.ts'
 import { type Grant, reviewGrant } from '../replacements/grant.ts'
-import { isUsable, type Lists } from '../replacements/hashes.ts'
+import { isUsable, type Lists, listHashes } from '../replacements/hashes.ts'
 import { getAlarmSeconds } from '../replacements/remaining.ts'
 import {
   findFirstEnd,
@@ -105,7 +105,7 @@ export async function examineVerifiedList(
     const problem = fail('replacements-missing', message, `${setUp}, and then \`${commands.sync}\``)
     return { list: { state: 'missing' }, problems: [problem] }
   }
-  const hashes = [...files.lists, ...files.passing].map(({ hash }) => hash)
+  const hashes = listHashes(files)
   const { list, problems } = examineEntries(found, files, config, reader)
   if (isBound === undefined) {
     const problem = describeUnread(`ClusterRoleBinding ${VERIFIED_BINDING}`, cluster)

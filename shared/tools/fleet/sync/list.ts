@@ -7,7 +7,7 @@ import type { Deployed } from '../inspect/functions/compare.ts'
 import { chooseToken } from '../inspect/wanted.ts'
 import { asksFor, listVerifiedListConditions } from '../replacements/conditions.ts'
 import { confirmAnswer } from '../replacements/confirm.ts'
-import { isUsable } from '../replacements/hashes.ts'
+import { isUsable, listHashes } from '../replacements/hashes.ts'
 import { type RefreshOptions, refreshList } from '../replacements/refresh.ts'
 import type { ListResult } from '../replacements/result.ts'
 import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../replacements/role.ts'
@@ -64,8 +64,8 @@ export async function prepareList(
     { reports: [...reports], problems: [] },
     { ...run, ...refresher },
   )
-  const { lists, passing } = await findReplacementLists(run)
-  const isNew = [...lists, ...passing].some(({ hash }) => !asksFor(applied.own, hash))
+  const hashes = listHashes(await findReplacementLists(run))
+  const isNew = hashes.some((hash) => !asksFor(applied.own, hash))
   return isNew && refusal === undefined ? refresh(run, 'apply', applied) : {}
 }
 
@@ -76,7 +76,7 @@ export async function dropOlderHashes(
 ): Promise<Findings> {
   if (run.refresher === undefined || prepared?.functions !== 'current') return {}
   const files = await findReplacementLists(run)
-  const own = [...files.lists, ...files.passing].map(({ hash }) => hash)
+  const own = listHashes(files)
   const store = new ListStore({ ...run, ...run.refresher })
   // Such entries admit nothing that the new ones do not, so a failure leaves them to the next sync.
   const left = await store

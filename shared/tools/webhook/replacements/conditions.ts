@@ -86,6 +86,13 @@ export function askList(hash: string, name: string, verb: string): string {
   return `[${answer}].all(answer, answer.allowed() && answer.reason().startsWith('${GRANT_REASON}'))`
 }
 
+const ASKED_HASH = /\.resource\('([0-9a-f]+)'\)/
+
+/** The hash in the text that `askList` has written. */
+export function findAskedHash(expression: string): string | undefined {
+  return ASKED_HASH.exec(expression)?.[1]
+}
+
 function isListed({ hash, filter }: ListTerms, phase: WebhookPhase): string {
   const isMutate = phase === 'mutate'
   // This is the same name as that of `formatEntryName`.
@@ -124,8 +131,7 @@ export function findNotListed({
 
 /** True for two conditions that differ at most in the entry that they ask for. */
 export function differOnlyInHash(one: WebhookCondition, other: WebhookCondition): boolean {
-  const strip = ({ expression }: WebhookCondition) =>
-    expression.replace(/\.resource\('[0-9a-f]+'\)/, '')
+  const strip = ({ expression }: WebhookCondition) => expression.replace(ASKED_HASH, '')
   return one.name === NOT_LISTED && strip(one) === strip(other)
 }
 

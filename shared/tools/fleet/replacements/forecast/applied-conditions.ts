@@ -8,6 +8,7 @@ import { pastContext, toCreateRequest } from '../../../apiserver/server/stored.t
 import { StatusError } from '../../../apiserver/status.ts'
 import { readHooks } from '../../../apiserver/webhooks/hook.ts'
 import { selectHook } from '../../../apiserver/webhooks/select.ts'
+import { findAskedHash } from '../../../webhook/replacements/conditions.ts'
 import { createList } from '../../rbac/replacements.ts'
 import { type Entry, formatRules } from '../role.ts'
 
@@ -50,7 +51,7 @@ export async function readAppliedConditions(
   )
   const context = { ...pastContext(cluster, now), isTraced: false }
   return [...new Set(expressions)].flatMap((expression) => {
-    const hash = /\.resource\('([0-9a-f]+)'\)/.exec(expression)?.[1]
+    const hash = findAskedHash(expression)
     const matchConditions = [{ name: 'applied', expression }]
     const webhook = { rules: [EVERY_CREATION], failurePolicy: 'Fail', matchConditions }
     const [hook] = readHooks([{ object: { webhooks: [webhook] } }], 'validate', TYPES_MINOR)

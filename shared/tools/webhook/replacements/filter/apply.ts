@@ -1,6 +1,7 @@
 import { compileRegex } from '../../../../cel/regex/engine.ts'
 import type { Regex } from '../../../../cel/types.ts'
 import type { JsonObject } from '../../../../json.ts'
+import { toTimestamp } from '../../../apiserver/generated.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { formatEntryName, listEntryImages } from '../names.ts'
 import {
@@ -122,7 +123,7 @@ function formatTerms(terms: readonly FilterTerm[]): string {
       kind === 'named'
         ? `n in ${JSON.stringify(patterns)}`
         : matches('n', joinExemptingPatterns(patterns))
-    const end = until === undefined ? '' : `created < '${formatTime(until)}' && `
+    const end = until === undefined ? '' : `created < '${toTimestamp(until)}' && `
     return { namespace, test: end + test }
   })
   const inNamespaces = groupsOf(tests, ({ test }) => test).map((same) => {
@@ -135,8 +136,4 @@ function formatTerms(terms: readonly FilterTerm[]): string {
   return [...uncovered.map(({ pattern }) => `!${matches('n', pattern)}`), ...inNamespaces].join(
     ' || ',
   )
-}
-
-function formatTime(time: number): string {
-  return new Date(time).toISOString().replace('.000', '')
 }

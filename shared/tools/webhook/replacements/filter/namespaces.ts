@@ -1,5 +1,6 @@
 import type { Node } from '../../../../cel/ast.ts'
 import type { CompiledException } from '../../../../policy/types.ts'
+import { getPath } from '../../never-fails.ts'
 
 const NAMESPACE_FIELDS = ['request.namespace', 'object.metadata.namespace']
 
@@ -30,12 +31,7 @@ function readNamespaces(node: Node): string[] | undefined {
 }
 
 function isNamespace(node: Node): boolean {
-  return NAMESPACE_FIELDS.includes(readPath(node))
-}
-
-function readPath(node: Node): string {
-  if (node.k === 'ident') return node.name
-  return node.k === 'select' && !node.test ? `${readPath(node.operand)}.${node.field}` : '?'
+  return NAMESPACE_FIELDS.includes(getPath(node) ?? '')
 }
 
 function readTexts(nodes: readonly Node[]): string[] | undefined {

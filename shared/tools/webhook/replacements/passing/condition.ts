@@ -1,7 +1,7 @@
 import { CEL_MAX_EXPRESSION_CHARS } from '../../../../limits/cel.ts'
 import { NOT_PASSING } from '../../../apiserver/verified-list.ts'
 import type { WebhookCondition } from '../../types.ts'
-import { askList, ONLY_REMOVES_FINALIZERS, VERBS } from '../conditions.ts'
+import { askList, findAskedHash, ONLY_REMOVES_FINALIZERS, VERBS } from '../conditions.ts'
 import { CURRENT_NAME, MAX_LISTED_ITEMS } from '../names.ts'
 import { estimateCost } from './cost.ts'
 import type { CopiedPolicy } from './policy.ts'
@@ -132,6 +132,6 @@ export function findNotPassing({
 /** The hash of the list that a generated condition asks for. Undefined for any other condition. */
 export function findPassingHash({ expression }: WebhookCondition): string | undefined {
   const code = expression.replace(/^\/\/[^\r\n]*\n/, '')
-  const hash = /\.resource\('([0-9a-f]+)'\)/.exec(code)?.[1]
+  const hash = findAskedHash(code)
   return hash !== undefined && code.startsWith(formatStart(hash)) ? hash : undefined
 }
