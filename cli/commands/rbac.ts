@@ -5,7 +5,6 @@ import { findCluster, onStderr } from '#cli/common/deployment.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { createLoginRbac, LOGINS, type LoginWord } from '#cli/common/logins/login-rbac.ts'
-import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
@@ -13,6 +12,7 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Account } from '#shared/tools/fleet/rbac/account.ts'
 import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { CONTROLLER_TASKS } from '#shared/tools/fleet/rbac/tasks.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import {
   VERIFIED_ACCOUNT,
   VERIFIED_BINDING,

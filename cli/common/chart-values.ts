@@ -4,9 +4,9 @@ import { countErrors, readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { loadDeployment, onStderr } from './deployment.ts'
 import type { Io } from './io.ts'
-import { kubernetesYaml } from './output/kubernetes-yaml.ts'
 
 /** The chart mounts the policies in this folder, beside the config. */
 const POLICY_FOLDER = 'policies'

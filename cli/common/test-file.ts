@@ -5,7 +5,6 @@ import { toDiagnostic } from '#cli/config/policy-files.ts'
 import { countErrors, readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { listFiles } from '#cli/files/walk.ts'
-import type { UserInfo } from '#shared/admission/types.ts'
 import type { AdmissionError, Diagnostic } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import {
@@ -39,12 +38,6 @@ import { CommandError } from './errors.ts'
 
 export const TEST_FILE = 'kyverno-test.yaml'
 const SIDE_FILE = 'countersign-test.yaml'
-
-/** The requesting user of tests without `userinfo`. */
-export const ADMIN: UserInfo = {
-  username: 'kubernetes-admin',
-  groups: ['system:masters', 'system:authenticated'],
-}
 
 const EXPECTATIONS = ['pass', 'fail', 'skip', 'error', 'warn'] as const
 export type ExpectedStatus = (typeof EXPECTATIONS)[number]

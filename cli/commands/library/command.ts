@@ -2,12 +2,12 @@ import { Command } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
 import { repeatable } from '#cli/common/flags.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
-import type { Control } from '#cli/common/library/control.ts'
 import { type BuiltinLibrary, findLibrary, LIBRARIES } from '#cli/common/library/libraries.ts'
 import { getPolicyName, listParams, renderLibrary } from '#cli/common/library/manifests.ts'
 import { BUILTIN_PREFIX } from '#cli/common/library/source.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
+import type { Control } from '#shared/tools/controls/control.ts'
 import { SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 
 interface LibraryFlags {

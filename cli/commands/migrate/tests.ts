@@ -1,7 +1,7 @@
-import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { WORKLOADS } from '#shared/admission/workloads.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
 import { textAt } from '#shared/json/fields.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import type { MigratedAttestor, PolicyPlan } from './plan.ts'
 import { layoutFiles } from './sample-images.ts'
 import { ALWAYS, allOf, type RequestTerm, type SampleRequest, selectorTerm } from './terms.ts'

@@ -1,7 +1,7 @@
-import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { escapeForTerminal } from '#cli/common/output/terminal.ts'
 import { JsonDouble, stringifyJson } from '#shared/json.ts'
 import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 
 export function formatYaml(data: unknown): string {
   return kubernetesYaml(

@@ -1,4 +1,4 @@
-import { ADMIN, type TestOperation } from '#cli/common/test-file.ts'
+import type { TestOperation } from '#cli/common/test-file.ts'
 import { toAdmissionRequest } from '#cli/http/submission.ts'
 import type { AdmissionRequest, UserInfo } from '#shared/admission/types.ts'
 import { toListItem } from '#shared/cluster/list.ts'
@@ -11,6 +11,7 @@ import type {
 import { AdmissionError } from '#shared/errors.ts'
 import { objectAt, textAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import { ADMIN } from '#shared/tools/test-user.ts'
 
 /** Cluster-scoped kinds; any other object without a namespace is created in `default`. */
 const CLUSTER_KINDS: ReadonlySet<string> = new Set([

@@ -1,10 +1,10 @@
-import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import type { ImagePolicyWebhookSetup } from '#cli/common/webhooks/image-review.ts'
 import type { ClusterSetup } from '#cli/common/webhooks/setup.ts'
 import { getClusterNotePath } from '#cli/common/webhooks/setup.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { unreachable } from '#shared/errors.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import {
   admissionConfiguration,
   serverKubeconfig,

@@ -1,7 +1,7 @@
 import { badInput } from '#cli/common/errors.ts'
-import type { Control } from './control.ts'
-import { GOOD_PRACTICES } from './good-practices.ts'
-import { BASELINE, RESTRICTED } from './pod-security.ts'
+import type { Control } from '#shared/tools/controls/control.ts'
+import { GOOD_PRACTICES } from '#shared/tools/controls/good-practices.ts'
+import { BASELINE, RESTRICTED } from '#shared/tools/controls/pod-security.ts'
 
 export interface BuiltinLibrary {
   name: string

@@ -1,9 +1,9 @@
-import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
+import type { Control, ControlCheck, ControlParam } from '#shared/tools/controls/control.ts'
+import { POD_VARIABLES } from '#shared/tools/controls/pods.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
-import type { Control, ControlCheck, ControlParam } from './control.ts'
 import type { BuiltinLibrary } from './libraries.ts'
-import { POD_VARIABLES } from './pods.ts'
 
 /** How a library is bound. The policies themselves are the same under all settings. */
 export interface LibrarySettings {

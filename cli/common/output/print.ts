@@ -1,7 +1,7 @@
 import { Option } from 'commander'
 import { type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
-import { kubernetesYaml } from './kubernetes-yaml.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { escapeOutput, escapePlain, mayForgeColors, withoutColors } from './terminal.ts'
 
 /** Prints data as JSON or YAML, or what `text` gives. JSON and YAML hold the same members, in the same order. */

@@ -1,4 +1,3 @@
-import { oneLineYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { WORKLOAD_MATCH } from '#cli/common/sample-policies/init.ts'
 import { counted } from '#shared/numbers.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
@@ -6,6 +5,7 @@ import { printable } from '#shared/text.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
+import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { describeStatus, renderAttestor } from './text.ts'
 
 /** The policies as one YAML file. All text from clusters, registries and certificates stays text. */

@@ -1,5 +1,4 @@
 import type { Io } from '#cli/common/io.ts'
-import { oneLineYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
 import { type DraftAttestor, toDraftAttestor } from '#shared/tools/fleet/signers/policies.ts'
@@ -11,6 +10,7 @@ import {
   type SignersReport,
 } from '#shared/tools/fleet/signers/report.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
+import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
 
 /** The words for each status, and their colour. */
 const LABELS = {

@@ -1,6 +1,6 @@
-import { ADMIN as TESTER } from '#cli/common/test-file.ts'
 import { WORKLOADS } from '#shared/admission/workloads.ts'
 import { textAt, valueAt } from '#shared/json/fields.ts'
+import { ADMIN as TESTER } from '#shared/tools/test-user.ts'
 import { or } from '../expression.ts'
 import { type Origin, toText } from '../notes.ts'
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { GOOD_PRACTICES } from '#cli/common/library/good-practices.ts'
+import { GOOD_PRACTICES } from '#shared/tools/controls/good-practices.ts'
 import { formatField } from '#shared/tools/scan/names.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import type { ControlsSummary } from '#shared/tools/scan/reports/common/controls.ts'

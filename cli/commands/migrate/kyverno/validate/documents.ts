@@ -1,6 +1,6 @@
-import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { type Origin, toText } from '../../notes.ts'
 import { compact, filled, formatHeader } from '../../policy.ts'
 import { given } from '../../signers.ts'

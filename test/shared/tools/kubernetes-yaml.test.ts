@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parse, stringify } from 'yaml'
-import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
+import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { parseYaml } from '#shared/yaml.ts'
 
 describe('kubernetesYaml', () => {
