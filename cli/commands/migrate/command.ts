@@ -8,6 +8,7 @@ import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
 import { counted } from '#shared/numbers.ts'
+import { readContext } from './context.ts'
 import { listHints } from './hints.ts'
 import { readSources } from './inputs.ts'
 import { inOrder, migrate } from './migration.ts'
@@ -64,7 +65,7 @@ export function migrateCommand(cli: Cli): Command {
 async function run(io: Io, paths: readonly string[], options: MigrateOptions): Promise<ExitCode> {
   const { out, dryRun = false } = options
   const sources = await readSources(io, paths)
-  const migration = await migrate(sources.origins, options)
+  const migration = await migrate(sources.origins, options, await readContext(sources.origins))
   const { rules } = migration
   const notes = inOrder([...sources.notes, ...migration.notes])
   if (migration.policies.length === 0 && !notes.some(({ level }) => level !== 'note')) {

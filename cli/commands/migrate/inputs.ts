@@ -3,11 +3,10 @@ import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { TextFile } from '#cli/files/read.ts'
-import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { listObjects, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
 import { Diagnostics } from '#shared/policy/document/shape.ts'
-import { type MigrationNote, Origin, toText } from './notes.ts'
+import { type MigrationNote, Origin } from './notes.ts'
 
 /** Reads files, folders and standard input. Parse errors are reported: they may hide a policy. */
 export async function readSources(io: Io, paths: readonly string[]) {
@@ -49,21 +48,4 @@ function getItems(object: SourceObject): SourceObject[] {
     path: [...object.path, 'items', index],
     value: { apiVersion, kind: kind.slice(0, -'List'.length), ...(isRecord(item) && item) },
   }))
-}
-
-/** The entries of the one Secret of this name among the objects. */
-export function findSecret(origins: readonly Origin[], name: string, namespace?: string) {
-  const [secret, ...more] = origins
-    .map(({ object }) => object.value)
-    .filter((value) => value.kind === 'Secret' && textAt(value, 'metadata', 'name') === name)
-    .filter(
-      (value) => !namespace || (textAt(value, 'metadata', 'namespace') ?? namespace) === namespace,
-    )
-  if (secret === undefined || more.length > 0) return undefined
-  const entriesOf = (field: string, encoding: BufferEncoding) =>
-    Object.entries(valueAt(secret, field) ?? {}).map(([key, value]): [string, string] => [
-      key,
-      Buffer.from(toText(value), encoding).toString(),
-    ])
-  return Object.fromEntries([...entriesOf('data', 'base64'), ...entriesOf('stringData', 'utf8')])
 }

@@ -1,4 +1,3 @@
-import { loadTrust } from '#cli/config/trust/store.ts'
 import { textAt } from '#shared/json/fields.ts'
 import { connaisseurPath, migratableKind } from '#shared/policy/document/foreign.ts'
 import { isPolicyKind } from '#shared/policy/document/kinds.ts'
@@ -6,7 +5,6 @@ import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { compareTexts } from '#shared/policy/types.ts'
 import { planConnaisseur } from './connaisseur/values.ts'
 import { FileNames } from './file-names.ts'
-import { findSecret } from './inputs.ts'
 import { planKyverno } from './kyverno/policy.ts'
 import { type CountedRule, countRules } from './kyverno/rules.ts'
 import { needsRewriting } from './kyverno/validate/exceptions.ts'
@@ -21,7 +19,6 @@ import {
 } from './plan.ts'
 import { writePolicy } from './policy.ts'
 import { planPolicyController } from './policy-controller/policy.ts'
-import { readTrustRoots } from './policy-controller/trust-roots.ts'
 import { TestWriter } from './tests.ts'
 
 export interface MigratedPolicy {
@@ -54,23 +51,28 @@ export interface Migration {
   files: [string, string][]
 }
 
+/** What the caller reads for the translation, because that takes files or Node's cryptography. */
+export interface MigrationContext extends Pick<MigrationSettings, 'trustRoots' | 'secret'> {
+  /** Each written policy is loaded with these options, to show that it compiles. */
+  load: LoadOptions
+}
+
 /** Translates all objects. They are read together, because one may refer to another. */
 export async function migrate(
   origins: readonly Origin[],
   options: MigrationOptions,
+  { trustRoots, secret, load }: MigrationContext,
 ): Promise<Migration> {
-  const trustRoots = await readTrustRoots(origins)
   const settings: MigrationSettings = {
     ...options,
     trustRoots,
-    secret: (name, namespace) => findSecret(origins, name, namespace),
+    secret,
     definitions: origins.map(({ object }) => object.value).filter(isDefinition),
     exceptions: origins.filter(({ object }) => isKyvernoException(object.value)),
   }
   const plans = createPlans(origins, settings)
   const planned = origins.map((each) => options.validate && planValidation(each, settings))
   const remotes = [...trustRoots.values()].filter((each) => 'mirror' in each)
-  const load = await loadOptions(remotes.map(({ mirror }) => mirror))
   const names = new FileNames()
   const images = await writeImagePolicies(plans, names, load)
   const others = await writeValidating(
@@ -215,22 +217,6 @@ function looksLikePolicy(value: Record<string, unknown>, kind: string): boolean 
     /^Cluster(Image)?Policy$/i.test(kind) ||
     /"(verifyImages|authorities)":\[/.test(JSON.stringify(value))
   )
-}
-
-/** Loads as any config would that has the key services and mirrors; the notes say which those are. */
-async function loadOptions(mirrors: readonly string[]): Promise<LoadOptions> {
-  const now = Date.now()
-  const { options } = await loadTrust([], '', now)
-  // The public root stands in for those that `countersign trust` has yet to fetch.
-  const trustedRoot = (mirror = '') =>
-    options.trustedRoot(mirror === '' || mirrors.includes(mirror) ? undefined : mirror)
-  return {
-    ...options,
-    trustedRoot,
-    now,
-    kmsRegion: 'us-east-1',
-    kmsVault: { address: 'https://vault.invalid' },
-  }
 }
 
 /** Each note once, by file and position. */

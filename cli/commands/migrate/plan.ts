@@ -1,6 +1,5 @@
 import type { Origin } from './notes.ts'
 import type { RequestTerm, SourceSelector } from './terms.ts'
-import type { SourceVersion } from './versions.ts'
 
 /** A signer in the form of `spec.attestors`, and where the source names it. */
 export interface MigratedAttestor {
@@ -77,6 +76,12 @@ export interface RemoteRoot {
 
 /** What a TrustRoot stands for, or why it cannot be used and what to do. */
 export type TrustRoot = RemoteRoot | { parts: RootParts } | { error: string }
+
+/** A release of the old verifier. */
+export interface SourceVersion {
+  major: number
+  minor: number
+}
 
 /** What the command line says. */
 export interface MigrationOptions {

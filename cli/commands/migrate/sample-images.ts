@@ -1,9 +1,10 @@
-import { createHash } from 'node:crypto'
+import { sha256 } from '@noble/hashes/sha2.js'
+import { toHex, utf8 } from '#shared/bytes.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { createMatchingText } from './wildcards.ts'
 
 function computeDigest(text: string): string {
-  return `sha256:${createHash('sha256').update(text).digest('hex')}`
+  return `sha256:${toHex(sha256(utf8(text)))}`
 }
 
 const MEDIA_TYPE = 'application/vnd.oci.image.manifest.v1+json'

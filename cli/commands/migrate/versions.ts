@@ -1,10 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-
-/** A release of the old verifier. */
-export interface SourceVersion {
-  major: number
-  minor: number
-}
+import type { SourceVersion } from './plan.ts'
 
 /** Reads an option's value. The major number shows if a chart version was given by mistake. */
 export function versionParser(majors: readonly number[], example: string) {

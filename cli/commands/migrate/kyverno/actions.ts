@@ -1,7 +1,7 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import type { Origin } from '../notes.ts'
+import type { SourceVersion } from '../plan.ts'
 import { ALWAYS, allOf, anyOf, NEVER, namespaceTerm, negated, type RequestTerm } from '../terms.ts'
-import type { SourceVersion } from '../versions.ts'
 import { namespaceLabelsTerm } from './match.ts'
 import type { KyvernoRule, KyvernoSpec } from './shapes.ts'
 

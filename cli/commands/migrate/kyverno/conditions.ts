@@ -2,7 +2,7 @@ import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { and, not, or, quoted } from '../expression.ts'
 import { type Origin, toText } from '../notes.ts'
-import type { SourceVersion } from '../versions.ts'
+import type { SourceVersion } from '../plan.ts'
 import { fitsCel, hasWildcard } from '../wildcards.ts'
 import { hasVariables } from './shapes.ts'
 

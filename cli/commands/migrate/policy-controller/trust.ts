@@ -1,7 +1,6 @@
 import type { Origin } from '../notes.ts'
 import { failClosed, type RemoteRoot, type RootParts, type TrustRoot } from '../plan.ts'
 import { isPublicSigstore } from '../signers.ts'
-import { formatTrustedRoot } from './trusted-root.ts'
 
 /** The fields of an authority that decide who must vouch for a signature. */
 interface TrustFields {
@@ -141,4 +140,9 @@ function remoteFields({ mirror, root }: RemoteRoot, sources: Sources, at: Origin
     )
   }
   return { tuf: { mirror } }
+}
+
+function formatTrustedRoot(parts: RootParts): string {
+  const mediaType = 'application/vnd.dev.sigstore.trustedroot+json;version=0.1'
+  return `${JSON.stringify({ mediaType, ...parts }, null, 2)}\n`
 }

@@ -1,5 +1,4 @@
 import { createHash, createPublicKey, X509Certificate } from 'node:crypto'
-import type { RootParts } from '../plan.ts'
 import { pemBlocks } from '../signers.ts'
 
 /** policy-controller trusts a bare key or chain at all times. */
@@ -22,9 +21,4 @@ export function toLog(baseUrl: string | undefined, pem: string): object {
     publicKey: { rawBytes: spki.toString('base64'), validFor },
     logId: { keyId: createHash('sha256').update(spki).digest('base64') },
   }
-}
-
-export function formatTrustedRoot(parts: RootParts): string {
-  const mediaType = 'application/vnd.dev.sigstore.trustedroot+json;version=0.1'
-  return `${JSON.stringify({ mediaType, ...parts }, null, 2)}\n`
 }

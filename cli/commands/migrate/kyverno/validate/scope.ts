@@ -1,4 +1,4 @@
-import type { SourceVersion } from '../../versions.ts'
+import type { SourceVersion } from '../../plan.ts'
 import { selectPod } from '../../workloads.ts'
 import type { Formula } from './cel/formula.ts'
 import { branch, fromCel, groupByResult, not, or } from './cel/logic.ts'
