@@ -21,7 +21,14 @@ const SINGLE_IMPORTER = [
 const YAML_OF_POLICIES = 'shared/cluster/yaml.ts'
 
 /** Packages that the engine may use, all of them neutral of runtimes. `yaml` reads policies and is loaded by a function only when a policy parses YAML. */
-const SHARED_PACKAGES = ['@noble/curves', '@noble/hashes', 'diff', 'p-limit', 'yaml']
+const SHARED_PACKAGES = [
+  '@jmespath-community/jmespath',
+  '@noble/curves',
+  '@noble/hashes',
+  'diff',
+  'p-limit',
+  'yaml',
+]
 
 /** Other implementations of CEL, RE2 and X.509, there to be asked and to be measured beside ours. */
 const TESTS_ONLY = ['@marcbachmann/cel-js', '@bufbuild/cel', 're2js', 'pkijs', 'asn1js']

@@ -9,7 +9,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < mutation < analysis < document < compile',
   'shared/engine': 'host-calls < * existing messages mutating',
-  'shared/tools': '* < apiserver < webhook reports < controls < scan fleet',
+  'shared/tools': '* < apiserver < webhook reports < controls < migrate scan fleet',
   'shared/tools/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/tools/scan': '* < read attribution kyverno suppressions < cluster < judge < fix reports',

@@ -1,7 +1,6 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import type { MigrationNote } from '#cli/commands/migrate/notes.ts'
 import { getCluster } from '#cli/commands/test/requests.ts'
 import { createTestClients, NO_FETCH } from '#cli/common/local/clients.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
@@ -11,6 +10,7 @@ import type { AppliedPolicy } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { MigrationNote } from '#shared/tools/migrate/notes.ts'
 import { countersign } from '#test/cli/harness.ts'
 
 /** An entry of `rules` in the output of `migrate`. */

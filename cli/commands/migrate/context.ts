@@ -1,9 +1,9 @@
 import { loadTrust } from '#cli/config/trust/store.ts'
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import type { MigrationContext } from './migration.ts'
-import { type Origin, toText } from './notes.ts'
-import { readTrustRoots } from './policy-controller/trust-roots.ts'
+import type { MigrationContext } from '#shared/tools/migrate/migration.ts'
+import { type Origin, toText } from '#shared/tools/migrate/notes.ts'
+import { readTrustRoots } from './trust-roots/read.ts'
 
 /** Reads the keys and trusted roots that the policies of the input refer to. */
 export async function readContext(origins: readonly Origin[]): Promise<MigrationContext> {

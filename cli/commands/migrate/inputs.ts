@@ -6,7 +6,7 @@ import type { TextFile } from '#cli/files/read.ts'
 import { isRecord } from '#shared/json.ts'
 import { listObjects, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
 import { Diagnostics } from '#shared/policy/document/shape.ts'
-import { type MigrationNote, Origin } from './notes.ts'
+import { type MigrationNote, Origin } from '#shared/tools/migrate/notes.ts'
 
 /** Reads files, folders and standard input. Parse errors are reported: they may hide a policy. */
 export async function readSources(io: Io, paths: readonly string[]) {

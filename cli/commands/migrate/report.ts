@@ -1,9 +1,9 @@
 import path from 'node:path'
 import { counted } from '#shared/numbers.ts'
-import { type CountedRule, RULE_TYPES } from './kyverno/rules.ts'
-import type { Migration } from './migration.ts'
-import type { NoteLevel } from './notes.ts'
-import { formatNote } from './policy.ts'
+import { type CountedRule, RULE_TYPES } from '#shared/tools/migrate/kyverno/rules.ts'
+import type { Migration } from '#shared/tools/migrate/migration.ts'
+import type { NoteLevel } from '#shared/tools/migrate/notes.ts'
+import { formatNote } from '#shared/tools/migrate/policy.ts'
 
 export interface ReportOptions {
   out: string

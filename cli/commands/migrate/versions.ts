@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-import type { SourceVersion } from './plan.ts'
+import type { SourceVersion } from '#shared/tools/migrate/plan.ts'
 
 /** Reads an option's value. The major number shows if a chart version was given by mistake. */
 export function versionParser(majors: readonly number[], example: string) {

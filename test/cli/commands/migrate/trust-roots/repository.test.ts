@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { packTar } from 'modern-tar'
 import { expect, test } from 'vitest'
-import { readRepository } from '#cli/commands/migrate/policy-controller/repository.ts'
+import { readRepository } from '#cli/commands/migrate/trust-roots/repository.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { type Publication, TufRepository } from '#test/fakes/tuf.ts'
 import { PEM } from '#test/shared/policy/documents.ts'

@@ -1,5 +1,5 @@
 import { createHash, createPublicKey, X509Certificate } from 'node:crypto'
-import { pemBlocks } from '../signers.ts'
+import { pemBlocks } from '#shared/tools/migrate/signers.ts'
 
 /** policy-controller trusts a bare key or chain at all times. */
 const validFor = { start: '1970-01-01T00:00:00Z' }

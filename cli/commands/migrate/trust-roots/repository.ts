@@ -4,7 +4,7 @@ import { unpackTar } from 'modern-tar'
 import { readTargets } from '#cli/config/trust/refresh.ts'
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { decodeJson } from '#shared/json.ts'
-import type { RootParts } from '../plan.ts'
+import type { RootParts } from '#shared/tools/migrate/plan.ts'
 import { toAuthority, toLog } from './trusted-root.ts'
 
 /** An unpacked repository, bytes: ten times the largest object that etcd stores by default. */

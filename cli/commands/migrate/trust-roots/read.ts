@@ -12,8 +12,8 @@ import {
   required,
   text,
 } from '#shared/policy/document/shape.ts'
-import type { Origin } from '../notes.ts'
-import type { RemoteRoot, RootParts, TrustRoot } from '../plan.ts'
+import type { Origin } from '#shared/tools/migrate/notes.ts'
+import type { RemoteRoot, RootParts, TrustRoot } from '#shared/tools/migrate/plan.ts'
 import { readRepository } from './repository.ts'
 import { toAuthority, toLog } from './trusted-root.ts'
 
