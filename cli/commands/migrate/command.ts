@@ -14,8 +14,8 @@ import type { MigrationOptions } from '#shared/tools/migrate/plan.ts'
 import { formatNote } from '#shared/tools/migrate/policy.ts'
 import { readContext } from './context.ts'
 import { readSources } from './inputs.ts'
+import { parseExceptionNamespace, versionParser } from './option-values.ts'
 import { describeRules, formatReport } from './report.ts'
-import { versionParser } from './versions.ts'
 
 interface MigrateOptions extends MigrationOptions {
   out: string
@@ -43,6 +43,15 @@ export function migrateCommand(cli: Cli): Command {
       'Kyverno version that runs the policies, such as 1.18',
       versionParser([1], '1.18'),
     )
+    .addOption(
+      new Option(
+        '--exception-namespace <name>',
+        "Kyverno's --exceptionNamespace, or '*': other exceptions are not written",
+      )
+        .argParser(parseExceptionNamespace)
+        .conflicts('ignoreExceptions'),
+    )
+    .option('--ignore-exceptions', 'write no exceptions, because Kyverno has them turned off')
     .option(
       '--connaisseur-version <version>',
       'Connaisseur version that uses the values, such as 3.3',

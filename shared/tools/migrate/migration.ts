@@ -5,9 +5,14 @@ import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { compareTexts } from '#shared/policy/types.ts'
 import { planConnaisseur } from './connaisseur/values.ts'
 import { FileNames } from './file-names.ts'
+import { mayApply } from './kyverno/exception-flags.ts'
+import {
+  adviseOnCelException,
+  isLegacyException,
+  reportLegacyExceptions,
+} from './kyverno/exception-notes.ts'
 import { planKyverno } from './kyverno/policy.ts'
 import { type CountedRule, countRules } from './kyverno/rules.ts'
-import { needsRewriting } from './kyverno/validate/exceptions.ts'
 import { planValidation } from './kyverno/validate/policy.ts'
 import { writeValidating } from './kyverno/validate/write.ts'
 import type { MigrationNote, Origin } from './notes.ts'
@@ -68,18 +73,19 @@ export async function migrate(
     trustRoots,
     secret,
     definitions: origins.map(({ object }) => object.value).filter(isDefinition),
-    exceptions: origins.filter(({ object }) => isKyvernoException(object.value)),
+    exceptions: origins.filter(
+      (each) => isLegacyException(each.object.value) && mayApply(each, options),
+    ),
   }
   const plans = createPlans(origins, settings)
   const planned = origins.map((each) => options.validate && planValidation(each, settings))
+  const validating = planned.flatMap((each) => each?.plans ?? [])
+  const exempting = validating.flatMap(({ exemptions }) => exemptions.map(({ origin }) => origin))
+  reportLegacyExceptions(origins, new Set(exempting), options)
   const remotes = [...trustRoots.values()].filter((each) => 'mirror' in each)
   const names = new FileNames()
   const images = await writeImagePolicies(plans, names, load)
-  const others = await writeValidating(
-    planned.flatMap((each) => each?.plans ?? []),
-    names,
-    load,
-  )
+  const others = await writeValidating(validating, names, load)
   const policies = [...images.policies, ...others.policies]
   const toFile = ({ stem }: Written) => `policies/${stem}.yaml`
   const locate = (written: Written) => {
@@ -157,15 +163,9 @@ function isDefinition(value: Record<string, unknown>): boolean {
   return value.kind === 'CustomResourceDefinition'
 }
 
-function isKyvernoException(value: Record<string, unknown>): boolean {
-  return (
-    value.kind === 'PolicyException' && /^kyverno\.io\//.test(textAt(value, 'apiVersion') ?? '')
-  )
-}
-
 function createPlans(origins: readonly Origin[], settings: MigrationSettings) {
   const plans = [
-    ...origins.flatMap((each) => objectPlans(each, origins, settings)),
+    ...origins.flatMap((each) => objectPlans(each, settings)),
     ...planPolicyController(origins, settings),
   ]
   const lenient = plans.find(
@@ -181,11 +181,7 @@ function withoutRequired(plan: PolicyPlan, lenient: PolicyPlan): PolicyPlan {
   return { ...plan, checks: [{ demand: failClosed(plan.origin, reason), message: 'not verified' }] }
 }
 
-function objectPlans(
-  origin: Origin,
-  all: readonly Origin[],
-  settings: MigrationSettings,
-): PolicyPlan[] {
+function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] {
   const { value } = origin.object
   const system = migratableKind(value)
   if (system !== undefined) return system === 'kyverno' ? planKyverno(origin, settings) : []
@@ -194,13 +190,10 @@ function objectPlans(
   const kind = textAt(value, 'kind') ?? ''
   const apiVersion = textAt(value, 'apiVersion') ?? ''
   const at = origin.at('kind')
-  if (isKyvernoException(value)) {
-    if (settings.validate && !needsRewriting(origin, all, settings)) return []
-    at.report(
-      'closed',
-      'write this as a PolicyException of policies.kyverno.io; until then it exempts nothing',
-    )
-  } else if (isPolicyKind(kind) || kind === 'PolicyException') {
+  if (isLegacyException(value)) return []
+  if (kind === 'PolicyException') {
+    at.report('note', adviseOnCelException(origin, settings))
+  } else if (isPolicyKind(kind)) {
     at.report('note', 'this needs no migration: copy it to your policies')
   } else if (looksLikePolicy(value, kind)) {
     at.report(

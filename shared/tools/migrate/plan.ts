@@ -89,6 +89,10 @@ export interface MigrationOptions {
   unmatched?: string
   newestAttestation?: true
   validate?: true
+  /** Kyverno's `--exceptionNamespace`: a name, `*` for all, or empty if Kyverno has none. */
+  exceptionNamespace?: string
+  /** Kyverno has exceptions turned off. */
+  ignoreExceptions?: true
   kyvernoVersion?: SourceVersion
   connaisseurVersion?: SourceVersion
 }
@@ -98,7 +102,7 @@ export interface MigrationSettings extends MigrationOptions {
   trustRoots: ReadonlyMap<string, TrustRoot>
   /** The CustomResourceDefinitions among the input. */
   definitions: readonly unknown[]
-  /** The PolicyExceptions of `kyverno.io`. */
+  /** The PolicyExceptions of `kyverno.io`, without those that Kyverno ignores. */
   exceptions: readonly Origin[]
   /** The entries of a Secret among the input. Without a namespace, the name must be unique. */
   secret: (name: string, namespace?: string) => Readonly<Record<string, string>> | undefined

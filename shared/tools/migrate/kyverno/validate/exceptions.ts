@@ -1,9 +1,7 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { Origin } from '../../notes.ts'
-import type { MigrationSettings } from '../../plan.ts'
 import { fits } from '../../wildcards.ts'
 import type { Parent } from '../policy.ts'
-import { listWrittenRules, verifiesImages } from '../rules.ts'
 import type { Formula } from './cel/formula.ts'
 import { and } from './cel/logic.ts'
 import { translateConditions } from './conditions.ts'
@@ -23,12 +21,12 @@ export interface Exemption {
 /** Kubernetes' limit for a label, to which autogen cuts the name of a rule. */
 const MAX_RULE_NAME = 63
 
-function toId({ name, namespace }: Pick<Parent, 'name' | 'namespace'>): string {
+export function toId({ name, namespace }: Pick<Parent, 'name' | 'namespace'>): string {
   return namespace === undefined ? name : `${namespace}/${name}`
 }
 
 /** The policies that an exception names, each with the patterns for its rules. */
-function listEntries({ object }: Origin) {
+export function listEntries({ object }: Origin) {
   return [valueAt(object.value, 'spec', 'exceptions')].flat().map((entry) => ({
     policy: textAt(entry, 'policyName'),
     patterns: [valueAt(entry, 'ruleNames')].flat().filter((each) => typeof each === 'string'),
@@ -41,29 +39,9 @@ function listCopies(name: string): [string, string, string] {
   return [name, cut('autogen'), cut('autogen-cronjob')]
 }
 
-/** True if an exception names a rule that verifies images, or a policy that is not in the input. */
-export function needsRewriting(
-  exception: Origin,
-  all: readonly Origin[],
-  settings: MigrationSettings,
-) {
-  const policies = all
-    .map((root) => {
-      const { value } = root.object
-      const name = textAt(value, 'metadata', 'name') ?? ''
-      const namespace =
-        value.kind === 'Policy' && (textAt(value, 'metadata', 'namespace') ?? settings.namespace)
-      return { id: toId({ name, ...(namespace && { namespace }) }), rules: listWrittenRules(root) }
-    })
-    .filter(({ rules }) => rules.length > 0)
-  return listEntries(exception).some(({ policy, patterns }) => {
-    const rules = policies.filter(({ id }) => id === policy).flatMap((each) => each.rules)
-    const isNamed = (rule: unknown) =>
-      listCopies(textAt(rule, 'name') ?? '').some((name) =>
-        patterns.some((each) => fits(each, name)),
-      )
-    return rules.length === 0 || rules.some(({ rule }) => verifiesImages(rule) && isNamed(rule))
-  })
+/** True if one of the patterns names the rule, or a copy that autogen makes of it. */
+export function namesRule(patterns: readonly string[], rule: string): boolean {
+  return listCopies(rule).some((name) => patterns.some((each) => fits(each, name)))
 }
 
 /** The exceptions to a rule. Without one of them it would deny more, so it needs them all. */

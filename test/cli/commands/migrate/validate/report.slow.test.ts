@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { countersign } from '#test/cli/harness.ts'
 import { piped } from '../command-setup.ts'
 import { clusterPolicy, scratch, yamlOf } from '../world.ts'
-import { expiring, kinds, oldException, oldPolicy, TTL, translated } from './setup.ts'
+import { expiring, kinds, oldPolicy, TTL, translated } from './setup.ts'
 
 const PATTERN = { pattern: { spec: { '=(hostPID)': false } } }
 
@@ -106,23 +106,6 @@ test.each<[string, string, string[], number, string[], string]>([
   const ran = await countersign(['migrate', '-', '--out', folder, ...flags], piped(input))
   expect(ran.out + ran.err).toContain(summary)
   expect([ran.code, await readdir(`${folder}/policies`).catch(() => [])]).toEqual([code, files])
-})
-
-test.each<[string, string, string[], string[]]>([
-  ['a validate rule is translated', 'old', [], ['legacy']],
-  ['a rule that verifies images is left to the user', 'signed', ['closed'], []],
-  ['a policy that is not in the input is left to the user', 'other', ['closed'], []],
-])('an exception to %s', async (_, policy, levels, names) => {
-  const exception = oldException(
-    { match: { any: [{ resources: { names: ['a'] } }] } },
-    ['check'],
-    policy,
-  )
-  const { notes, exceptions } = await translated([oldPolicy(PATTERN), clusterPolicy({}), exception])
-  expect([notes.map(({ level }) => level), exceptions.map(({ name }) => name)]).toEqual([
-    levels,
-    names,
-  ])
 })
 
 test.each<[string, object, string]>([

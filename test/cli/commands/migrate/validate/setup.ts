@@ -108,9 +108,14 @@ function toRequest(request: Request) {
 }
 
 /** Migrates with `--validate`, and lets the engine judge requests by what was written. */
-export async function translated(documents: readonly object[], version: string | null = '1.19') {
+export async function translated(
+  documents: readonly object[],
+  version: string | null = '1.19',
+  flags: readonly string[] = ['--exception-namespace=*'],
+) {
   const result = await migrated(documents, [
     '--validate',
+    ...flags,
     ...(version ? [`--kyverno-version=${version}`] : []),
   ])
   const files = [...result.policies, ...result.exceptions].map(({ file }) => readFile(file, 'utf8'))

@@ -1,0 +1,45 @@
+import { textAt } from '#shared/json/fields.ts'
+import { POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import type { Origin } from '../notes.ts'
+import type { MigrationOptions } from '../plan.ts'
+
+/** Since this 1.x release, an empty `--exceptionNamespace` stands for no namespace, not for all. */
+const FIRST_MINOR_THAT_NEEDS_NAMESPACE = 13
+
+/** Since 1.17.2, `--exceptionNamespace` also limits the exceptions of `policies.kyverno.io`. */
+const FIRST_MINOR_THAT_LIMITS_CEL_EXCEPTIONS = 17
+
+/** Kyverno stores every exception, but its flags decide which of them it applies. */
+export type ExceptionUse =
+  | { is: 'applied' }
+  /** The command line does not say which flags Kyverno has. */
+  | { is: 'unknown' }
+  /** Kyverno reads one namespace, and the exception's file names none. */
+  | { is: 'without-namespace' }
+  | { is: 'ignored'; reason: string }
+
+/** Whether Kyverno applies a PolicyException of either API group. */
+export function findExceptionUse({ object }: Origin, options: MigrationOptions): ExceptionUse {
+  const { exceptionNamespace: read, kyvernoVersion } = options
+  if (options.ignoreExceptions) return { is: 'ignored', reason: 'exceptions are turned off' }
+  if (read === undefined) return { is: 'unknown' }
+  const isCel = textAt(object.value, 'apiVersion')?.startsWith(`${POLICY_GROUP}/`)
+  const minor = kyvernoVersion?.minor ?? Number.POSITIVE_INFINITY
+  if (read === '*' || (isCel && minor < FIRST_MINOR_THAT_LIMITS_CEL_EXCEPTIONS))
+    return { is: 'applied' }
+  if (read === '') {
+    return isCel || minor < FIRST_MINOR_THAT_NEEDS_NAMESPACE
+      ? { is: 'applied' }
+      : { is: 'ignored', reason: 'it has no --exceptionNamespace' }
+  }
+  const namespace = textAt(object.value, 'metadata', 'namespace')
+  if (!namespace) return { is: 'without-namespace' }
+  if (namespace === read) return { is: 'applied' }
+  const since = isCel ? `since 1.${FIRST_MINOR_THAT_LIMITS_CEL_EXCEPTIONS}.2 ` : ''
+  return { is: 'ignored', reason: `${since}it reads only those of the namespace ${read}` }
+}
+
+/** Without the flags an exception counts, since leaving it out could deny what runs today. */
+export function mayApply(exception: Origin, options: MigrationOptions): boolean {
+  return ['applied', 'unknown'].includes(findExceptionUse(exception, options).is)
+}
