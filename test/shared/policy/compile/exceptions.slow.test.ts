@@ -166,7 +166,7 @@ describe('whom an exception reaches', () => {
     expect(warnings).toEqual([
       note(
         'metadata',
-        'exceptions from every namespace apply, as in Kyverno; set exceptions.namespaces in the config to restrict them',
+        'exceptions from every namespace apply; set exceptions.namespaces in the config to restrict them',
       ),
     ])
   })
