@@ -90,9 +90,12 @@ function findUnknown(
   for (const [at, step] of path.entries()) {
     if (skipsItems) schemas = schemas.map((each) => (each.type === 'list' && each.items) || each)
     const next = schemas.flatMap((schema) => listMembers(schema, step))
-    const known = [...new Set(schemas.flatMap(({ fields }) => [...(fields?.keys() ?? [])]))]
-    if (next.length === 0) return { path: path.slice(0, at + 1), known }
-    schemas = next
+    if (next.length === 0) {
+      const known = [...new Set(schemas.flatMap(({ fields }) => [...(fields?.keys() ?? [])]))]
+      return { path: path.slice(0, at + 1), known }
+    }
+    // The kinds of workloads share the schema of their Pod template.
+    schemas = [...new Set(next)]
   }
   return undefined
 }
