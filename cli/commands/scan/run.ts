@@ -1,8 +1,10 @@
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import { limitInlining } from '#cli/common/inlining.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
+import { createProgressReporter } from '#cli/common/output/progress.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { findConfigIn } from '#cli/config/default-path.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import { scanFiles } from '#shared/tools/scan/judge/scan.ts'
 import type { ScanPorts } from '#shared/tools/scan/ports.ts'
@@ -12,7 +14,6 @@ import { readScanInput } from './input.ts'
 import { createJob, type GatheredInput, type ScanDelivery, type ScanJob } from './job.ts'
 import type { ScanFlags, ScanProject, ScanProjectOptions } from './options.ts'
 import { deliver } from './output/deliver.ts'
-import { createProgressReporter } from './output/progress.ts'
 
 /** A smaller scan ends before V8 optimizes much. */
 const MIN_CHARS = 200_000
@@ -64,7 +65,12 @@ async function judge(
   input: ScanInput,
   kyverno: ScanPorts['kyverno'],
 ): Promise<ScanReport> {
-  const progress = createProgressReporter(io, input.files.length, flags.quiet === true)
+  const show = createProgressReporter(io, flags.quiet === true)
+  const progress: ScanPorts['progress'] = ({ objects, files }) =>
+    show(() => {
+      const done = `${numberText(files)} of ${counted(input.files.length, 'file')}`
+      return `scanning: ${counted(objects, 'object')}, ${done}`
+    })
   try {
     const report = await io.killable(() => scanFiles(input, { now: Date.now(), kyverno, progress }))
     return hideSecrets(report, input.files)
