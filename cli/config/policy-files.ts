@@ -35,15 +35,23 @@ export async function readPolicyFolder(where: string): Promise<PolicyFolder> {
   try {
     if ((await stat(where)).isFile())
       return withNotes([await readText(where, 'POLICY_INVALID')], [])
-    const all = await readdir(where, { recursive: true })
-    const names = all.filter((name) => !KUBELET_FOLDER.test(name)).sort()
-    const wanted = names.filter((name) => POLICY_NAME.test(name))
-    const others = names.filter((name) => !POLICY_NAME.test(name))
-    const leftOut = await warnAboutSkippedFiles(others.map((name) => path.join(where, name)))
+    const { wanted, others } = await listPolicyFolder(where)
+    const leftOut = await warnAboutSkippedFiles(others)
     return withNotes(await readAll(where, wanted), leftOut)
   } catch (thrown) {
     if (thrown instanceof AdmissionError) throw thrown
     throw unreadable(where, 'POLICY_INVALID', thrown)
+  }
+}
+
+/** The paths below a folder, sorted: those with the name of a policy file, and the others. */
+export async function listPolicyFolder(folder: string) {
+  const all = await readdir(folder, { recursive: true })
+  const names = all.filter((name) => !KUBELET_FOLDER.test(name)).sort()
+  const files = names.map((name) => path.join(folder, name))
+  return {
+    wanted: files.filter((file) => POLICY_NAME.test(file)),
+    others: files.filter((file) => !POLICY_NAME.test(file)),
   }
 }
 
@@ -55,11 +63,10 @@ function withNotes(files: TextFile[], leftOut: readonly PolicyError[]): PolicyFo
 }
 
 /** Reads the named files of a folder. Throws `POLICY_INVALID` listing all that are unreadable. */
-async function readAll(folder: string, names: readonly string[]): Promise<TextFile[]> {
+async function readAll(folder: string, wanted: readonly string[]): Promise<TextFile[]> {
   const errors: Diagnostic[] = []
   const files: TextFile[] = []
-  for (const name of names) {
-    const file = path.join(folder, name)
+  for (const file of wanted) {
     try {
       const found = await stat(file)
       // Reading a FIFO would block until something writes to it.

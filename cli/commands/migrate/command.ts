@@ -3,17 +3,18 @@ import { Command, Option } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
+import { createProgressReporter } from '#cli/common/output/progress.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
-import { counted } from '#shared/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import { listHints } from '#shared/tools/migrate/hints.ts'
 import { inOrder, migrate } from '#shared/tools/migrate/migration.ts'
-import type { MigrationOptions } from '#shared/tools/migrate/plan.ts'
+import type { MigrationOptions, MigrationStep } from '#shared/tools/migrate/plan.ts'
 import { formatNote } from '#shared/tools/migrate/policy.ts'
 import { readContext } from './context.ts'
-import { readSources } from './inputs.ts'
+import { type Inputs, listInputs, readSources } from './inputs.ts'
 import { parseExceptionNamespace, versionParser } from './option-values.ts'
 import { describeRules, formatReport } from './report.ts'
 
@@ -73,8 +74,8 @@ export function migrateCommand(cli: Cli): Command {
 
 async function run(io: Io, paths: readonly string[], options: MigrateOptions): Promise<ExitCode> {
   const { out, dryRun = false } = options
-  const sources = await readSources(io, paths)
-  const migration = await migrate(sources.origins, options, await readContext(sources.origins))
+  const inputs = await listInputs(paths)
+  const { sources, migration } = await translate(io, inputs, options).finally(() => io.status?.(''))
   const { rules } = migration
   const notes = inOrder([...sources.notes, ...migration.notes])
   if (migration.policies.length === 0 && !notes.some(({ level }) => level !== 'note')) {
@@ -88,7 +89,7 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
   if (!dryRun) {
     await refuseOverwrite(
       files.map(({ file }) => file),
-      sources.files,
+      inputs.files.map(({ name }) => name),
     )
     if (!options.force) await refuseChanges(files)
     await writeWhole(files)
@@ -105,6 +106,22 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
     formatReport(report, options),
   )
   return complete ? 0 : 1
+}
+
+async function translate(io: Io, inputs: Inputs, options: MigrateOptions) {
+  const progress = createProgressReporter(io)
+  const sources = await readSources(io, inputs, progress)
+  const migration = await migrate(sources.origins, options, {
+    ...(await readContext(sources.origins)),
+    onProgress: (step, done, total) =>
+      progress(() => `${step}: ${numberText(done)} of ${counted(total, ...COUNTED[step])}`),
+  })
+  return { sources, migration }
+}
+
+const COUNTED: Record<MigrationStep, [one: string, several: string]> = {
+  translating: ['object', 'objects'],
+  checking: ['policy', 'policies'],
 }
 
 async function refuseChanges(files: readonly NewContent[]): Promise<void> {

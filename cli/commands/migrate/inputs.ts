@@ -1,51 +1,99 @@
-import { stat } from 'node:fs/promises'
-import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
+import { createReadStream } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { badInput } from '#cli/common/errors.ts'
+import { readBoundedBytes, refuseStdinTwice, STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
-import { readPolicyFolder } from '#cli/config/policy-files.ts'
-import type { TextFile } from '#cli/files/read.ts'
-import { isRecord } from '#shared/json.ts'
-import { listObjects, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
-import { Diagnostics } from '#shared/policy/document/shape.ts'
-import { type MigrationNote, Origin } from '#shared/tools/migrate/notes.ts'
+import type { ProgressReporter } from '#cli/common/output/progress.ts'
+import { warnAboutSkippedFiles } from '#cli/config/left-out.ts'
+import { listPolicyFolder } from '#cli/config/policy-files.ts'
+import { decodeText } from '#cli/files/encoding.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { isStream, statIfThere } from '#cli/files/paths.ts'
+import { MAX_EXPORT_BYTES } from '#shared/limits/inputs.ts'
+import { MIB } from '#shared/limits/units.ts'
+import { counted } from '#shared/numbers.ts'
+import { NO_PLACE } from '#shared/policy/document/places.ts'
+import type { MigrationNote, Origin } from '#shared/tools/migrate/notes.ts'
+import { eachOrigin } from './objects.ts'
 
-/** Reads files, folders and standard input. Parse errors are reported: they may hide a policy. */
-export async function readSources(io: Io, paths: readonly string[]) {
-  refuseStdinTwice(paths)
-  const files = new Map<string, TextFile>()
-  const notes: MigrationNote[] = []
-  for (const name of paths) {
-    const isFolder = name !== '-' && (await stat(name).catch(() => undefined))?.isDirectory()
-    const read = isFolder
-      ? await readPolicyFolder(name)
-      : { files: [await readInput(io, name)], notes: [] }
-    for (const each of read.files) files.set(each.file, each)
-    for (const { code: _, ...note } of read.notes) notes.push({ level: 'omitted', ...note })
-  }
-  const origins: Origin[] = []
-  for (const { file, text } of files.values()) {
-    const { documents, errors } = readDocuments(text)
-    for (const { place, message } of errors) {
-      notes.push({ level: 'omitted', file, ...place, path: '', message })
-    }
-    for (const document of documents) {
-      const found = new Diagnostics()
-      const objects = listObjects(document, found).flatMap(getItems)
-      origins.push(...objects.map((object) => new Origin(file, object)))
-      for (const { path, message } of found.found) {
-        notes.push({ level: 'omitted', file, ...document.place(path), path: '', message })
-      }
-    }
-  }
-  return { files: [...files.keys()], origins, notes }
+/** A file to read, or `-` for standard input. */
+export interface InputFile {
+  name: string
+  /** The path of the command line that led to it: its own name, or a folder above it. */
+  typed: string
 }
 
-/** The items of a typed list such as `ClusterPolicyList`, which may leave out their own kind. */
-function getItems(object: SourceObject): SourceObject[] {
-  const { apiVersion, kind, items } = object.value
-  if (typeof kind !== 'string' || !kind.endsWith('List') || !Array.isArray(items)) return [object]
-  return items.map((item, index) => ({
-    document: object.document,
-    path: [...object.path, 'items', index],
-    value: { apiVersion, kind: kind.slice(0, -'List'.length), ...(isRecord(item) && item) },
-  }))
+export interface Inputs {
+  files: readonly InputFile[]
+  /** The other entries of the folders. */
+  others: readonly string[]
+}
+
+/** Finds the files that the paths of the command line stand for. Throws `CommandError`. */
+export async function listInputs(paths: readonly string[]): Promise<Inputs> {
+  refuseStdinTwice(paths)
+  const files = new Map<string, InputFile>()
+  const others: string[][] = []
+  for (const typed of paths) {
+    if (typed === '-' || !statIfThere(typed)?.isDirectory()) {
+      files.set(typed, { name: typed, typed })
+      continue
+    }
+    const listed = await listPolicyFolder(typed).catch((thrown) => refuseUnreadable(typed, thrown))
+    for (const name of listed.wanted) {
+      // Reading a FIFO would block until something writes to it.
+      if (isStream(statIfThere(name))) refuseUnreadable(name, 'is not a file')
+      if (!files.has(name)) files.set(name, { name, typed })
+    }
+    others.push(listed.others)
+  }
+  return { files: [...files.values()], others: others.flat() }
+}
+
+/** Reads the objects of the files. Whatever cannot be read is reported, as it may hide a policy. */
+export async function readSources(io: Io, { files, others }: Inputs, progress: ProgressReporter) {
+  const skipped = await warnAboutSkippedFiles(others)
+  const notes = skipped.map(
+    ({ code: _, ...note }): MigrationNote => ({ level: 'omitted', ...note }),
+  )
+  const origins: Origin[] = []
+  for (const { name, typed } of files) {
+    const file = name === '-' ? STDIN : name
+    const text = await readExport(io, name).catch((thrown) => refuseUnreadable(file, thrown))
+    if (!/\S/.test(text)) {
+      if (name === '-')
+        throw badInput(`${STDIN} is empty: the command before the pipe printed nothing`)
+      const message = 'is empty: it contains no policy, so check the command that wrote it'
+      notes.push({
+        level: name === typed ? 'note' : 'omitted',
+        file,
+        ...NO_PLACE,
+        path: '',
+        message,
+      })
+    }
+    for (const each of eachOrigin(file, text)) {
+      if ('level' in each) notes.push(each)
+      else origins.push(each)
+      await progress(() => `reading: ${counted(origins.length, 'object')}, ${file}`)
+    }
+  }
+  return { origins, notes }
+}
+
+async function readExport(io: Io, name: string): Promise<string> {
+  const stats = name === '-' ? undefined : statIfThere(name)
+  if (!stats?.isFile()) {
+    const stream = name === '-' ? io.input : createReadStream(name)
+    return decodeText(await readBoundedBytes(stream, MAX_EXPORT_BYTES))
+  }
+  if (stats.size > MAX_EXPORT_BYTES) throw new RangeError()
+  return decodeText(await readFile(name))
+}
+
+const TOO_LARGE = `it has more than ${MAX_EXPORT_BYTES / MIB} MiB: split it, or export CustomResourceDefinitions without indentation, with "kubectl get --raw /apis/apiextensions.k8s.io/v1/customresourcedefinitions"`
+
+function refuseUnreadable(name: string, thrown: unknown): never {
+  const reason = thrown instanceof RangeError ? TOO_LARGE : fileReason(thrown)
+  throw badInput(`cannot read ${name}: ${reason}`)
 }

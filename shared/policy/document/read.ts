@@ -42,7 +42,10 @@ export function readDocuments(text: string): FileContents {
     return refusedFile(`the file is larger than ${MAX_POLICY_BYTES} bytes`)
   }
   const { documents, errors } = readExactDocuments(withLineFeeds(text), MAX_POLICY_VALUES)
-  return { documents: documents.map((each) => ({ ...each, value: plain(each.value) })), errors }
+  return {
+    documents: documents.map((each) => ({ ...each, value: toPlainValue(each.value) })),
+    errors,
+  }
 }
 
 /** An error for each line with a no-break space or its kin, and the text as it was meant. */
@@ -114,13 +117,13 @@ export function sourceDocument(source: Source, root: SourceNode): SourceDocument
  * Converts bigints and JsonDoubles to numbers. No policy field needs more than 53 bits or
  * distinguishes a double from an int.
  */
-function plain(value: JsonValue): unknown {
+export function toPlainValue(value: JsonValue): unknown {
   if (typeof value === 'bigint') return Number(value)
   if (value instanceof JsonDouble) return value.value
-  if (Array.isArray(value)) return value.map(plain)
+  if (Array.isArray(value)) return value.map(toPlainValue)
   if (typeof value !== 'object' || value === null) return value
   const map: Record<string, unknown> = Object.create(null)
-  for (const [key, item] of Object.entries(value)) map[key] = plain(item)
+  for (const [key, item] of Object.entries(value)) map[key] = toPlainValue(item)
   return map
 }
 

@@ -20,6 +20,7 @@ import {
   failClosed,
   type MigrationOptions,
   type MigrationSettings,
+  type OnProgress,
   type PolicyPlan,
 } from './plan.ts'
 import { writePolicy } from './policy.ts'
@@ -60,13 +61,14 @@ export interface Migration {
 export interface MigrationContext extends Pick<MigrationSettings, 'trustRoots' | 'secret'> {
   /** Each written policy is loaded with these options, to show that it compiles. */
   load: LoadOptions
+  onProgress?: OnProgress
 }
 
 /** Translates all objects. They are read together, because one may refer to another. */
 export async function migrate(
   origins: readonly Origin[],
   options: MigrationOptions,
-  { trustRoots, secret, load }: MigrationContext,
+  { trustRoots, secret, load, onProgress }: MigrationContext,
 ): Promise<Migration> {
   const settings: MigrationSettings = {
     ...options,
@@ -78,14 +80,14 @@ export async function migrate(
     ),
   }
   const plans = createPlans(origins, settings)
-  const planned = origins.map((each) => options.validate && planValidation(each, settings))
-  const validating = planned.flatMap((each) => each?.plans ?? [])
+  const planned = options.validate ? await planValidations(origins, settings, onProgress) : []
+  const validating = planned.flatMap((each) => each.plans)
   const exempting = validating.flatMap(({ exemptions }) => exemptions.map(({ origin }) => origin))
   reportLegacyExceptions(origins, new Set(exempting), options)
   const remotes = [...trustRoots.values()].filter((each) => 'mirror' in each)
   const names = new FileNames()
-  const images = await writeImagePolicies(plans, names, load)
-  const others = await writeValidating(validating, names, load)
+  const images = await writeImagePolicies(plans, names, load, onProgress)
+  const others = await writeValidating(validating, names, load, onProgress)
   const policies = [...images.policies, ...others.policies]
   const toFile = ({ stem }: Written) => `policies/${stem}.yaml`
   const locate = (written: Written) => {
@@ -95,7 +97,7 @@ export async function migrate(
   const noted = [
     ...origins,
     ...plans.map(({ origin }) => origin),
-    ...planned.flatMap((each) => each?.origins ?? []),
+    ...planned.flatMap((each) => each.origins),
   ]
   return {
     policies: policies.map((each) => {
@@ -131,6 +133,19 @@ export async function migrate(
   }
 }
 
+async function planValidations(
+  origins: readonly Origin[],
+  settings: MigrationSettings,
+  onProgress?: OnProgress,
+) {
+  const planned: ReturnType<typeof planValidation>[] = []
+  for (const origin of origins) {
+    await onProgress?.('translating', planned.length, origins.length)
+    planned.push(planValidation(origin, settings))
+  }
+  return planned
+}
+
 /** A document, with the name of its file without extension. */
 interface Written {
   plan: { name: string; origin: Origin }
@@ -141,10 +156,12 @@ async function writeImagePolicies(
   plans: readonly PolicyPlan[],
   names: FileNames,
   load: LoadOptions,
+  onProgress?: OnProgress,
 ) {
   const tests = new TestWriter()
   const policies: { plan: PolicyPlan; stem: string; text: string; cases: number }[] = []
-  for (const planned of plans) {
+  for (const [done, planned] of plans.entries()) {
+    await onProgress?.('checking', done, plans.length)
     const { name, stem } = names.take(planned.name, planned.namespace)
     const plan = { ...planned, name }
     const written = await writePolicy(plan, load)

@@ -83,6 +83,11 @@ export interface SourceVersion {
   minor: number
 }
 
+export type MigrationStep = 'translating' | 'checking'
+
+/** Is called and awaited before each piece of work, so that the caller can show it or stop it. */
+export type OnProgress = (step: MigrationStep, done: number, total: number) => unknown
+
 /** What the command line says. */
 export interface MigrationOptions {
   namespace?: string

@@ -10,7 +10,12 @@ import { readPart, type WrittenValue } from './documents.ts'
 export interface OpenList {
   /** Its other fields, and the comments that belong to no item. */
   envelope: readonly WrittenValue[]
-  items: Iterable<WrittenValue | InputError>
+  items: Iterable<WrittenItem | InputError>
+}
+
+interface WrittenItem extends WrittenValue {
+  /** Its position in the List, which also counts the items that could not be read. */
+  index: number
 }
 
 /** A custom kind may end in `List` too, so the items decide. */
@@ -39,13 +44,15 @@ export function openUnparsedList(
   if (!isList(list)) return undefined
   const parts = cut.items
   const areAllRelevant = isRelevant(stringAt(list, 'kind'))
-  function* items(): Generator<WrittenValue | InputError> {
+  function* items(): Generator<WrittenItem | InputError> {
+    let index = -1
     for (const part of parts) {
+      index++
       if (!areAllRelevant && !isRelevant(part.text)) continue
       const read = readPart(file, part)
       if (Array.isArray(read)) yield* read
-      else if (Array.isArray(read.value)) yield* getItems(read, read.getRoot(), list)
-      else yield { ...read, value: typed(read.value, list) }
+      else if (Array.isArray(read.value)) yield* getItems(read, read.getRoot(), list, index)
+      else yield { ...read, value: typed(read.value, list), index }
     }
   }
   return { envelope, items: items() }
@@ -78,7 +85,8 @@ function* getItems(
   { source, comments, repeated }: WrittenValue,
   { children, start }: SourceNode,
   list: JsonValue,
-): Generator<WrittenValue> {
+  firstIndex = 0,
+): Generator<WrittenItem> {
   const { text } = source
   const items = Array.isArray(children) ? children : []
   let taken = 0
@@ -94,6 +102,7 @@ function* getItems(
       getRoot: () => item,
       comments: comments.slice(first, taken),
       repeated: index === 0 ? repeated : undefined,
+      index: firstIndex + index,
     }
   }
 }

@@ -63,7 +63,8 @@ export async function migrated(documents: readonly object[], flags: readonly str
   const source = path.join(folder, 'source.yaml')
   await writeFile(source, yamlOf(documents))
   const ran = await countersign(['migrate', source, '--out', folder, '-o', 'json', ...flags])
-  expect(ran.err).toBe('')
+  // A busy machine takes long enough for a line of progress.
+  expect(ran.err.replaceAll(/^(reading|translating|checking): .*\n/gm, '')).toBe('')
   const report: Report = JSON.parse(ran.out)
   const texts = await Promise.all(report.policies.map(({ file }) => readFile(file, 'utf8')))
 

@@ -169,6 +169,30 @@ export function fromSchema(schema: unknown): FieldType {
   }
 }
 
+/** The keys that `fromSchema` reads as they are. */
+const SCHEMA_KEYS = [
+  'type',
+  'nullable',
+  'required',
+  'default',
+  'x-kubernetes-int-or-string',
+  'x-kubernetes-preserve-unknown-fields',
+]
+
+/** A schema with only what `fromSchema` reads. Descriptions make up most of the rest. */
+export function reduceSchema(schema: unknown): unknown {
+  if (!isRecord(schema)) return schema
+  const kept: Record<string, unknown> = {}
+  for (const key of SCHEMA_KEYS) if (schema[key] !== undefined) kept[key] = schema[key]
+  for (const key of ['items', 'additionalProperties'])
+    if (schema[key] !== undefined) kept[key] = reduceSchema(schema[key])
+  if (isRecord(schema.properties)) {
+    const fields = Object.entries(schema.properties)
+    kept.properties = Object.fromEntries(fields.map(([name, own]) => [name, reduceSchema(own)]))
+  }
+  return kept
+}
+
 /** A whole object. `name` is the type of its name. */
 export function withMetadata(type: FieldType, name: FieldType, isNamespaced: boolean): FieldType {
   const metadata = withFields(fromGoType(builtInType('meta/v1.ObjectMeta')), {

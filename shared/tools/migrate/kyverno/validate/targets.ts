@@ -10,6 +10,7 @@ import {
   fromGoType,
   fromSchema,
   NAME,
+  reduceSchema,
   required,
   TEXT,
   unite,
@@ -140,6 +141,18 @@ function findBuiltIn(selector: KindSelector): Target[] {
 
 function isSameResource(a: BuiltInResource, b: BuiltInResource): boolean {
   return a.group === b.group && a.version === b.version && a.resource === b.resource
+}
+
+/** A CustomResourceDefinition with only what `findTargets` reads, since a cluster has thousands. */
+export function reduceDefinition(definition: unknown): Record<string, unknown> {
+  const [group, names, scope, versions] = ['group', 'names', 'scope', 'versions'].map((field) =>
+    valueAt(definition, 'spec', field),
+  )
+  const reduced = [versions].flat().map((each) => ({
+    name: textAt(each, 'name'),
+    schema: { openAPIV3Schema: reduceSchema(valueAt(each, 'schema', 'openAPIV3Schema')) },
+  }))
+  return { kind: 'CustomResourceDefinition', spec: { group, names, scope, versions: reduced } }
 }
 
 function findCustom(selector: KindSelector, definition: unknown): Target[] {

@@ -2,6 +2,7 @@ import { textAt } from '#shared/json/fields.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { FileNames } from '../../file-names.ts'
+import type { OnProgress } from '../../plan.ts'
 import { type ExceptionPlan, formatException, formatPolicy } from './documents.ts'
 import type { ValidatingPlan } from './plan.ts'
 
@@ -10,13 +11,15 @@ export async function writeValidating(
   planned: readonly ValidatingPlan[],
   names: FileNames,
   options: LoadOptions,
+  onProgress?: OnProgress,
 ) {
   const all = planned.map((each) => {
     const { name, stem } = names.take(each.name, each.namespace)
     const plan = { ...each, name }
     return { plan, stem, text: formatPolicy(plan) }
   })
-  for (const { plan, text } of all) {
+  for (const [done, { plan, text }] of all.entries()) {
+    await onProgress?.('checking', done, all.length)
     const exceptions = groupExceptions([plan]).map((each, index) =>
       formatException({ ...each, name: `exception-${index}` }),
     )
