@@ -11,6 +11,7 @@ import {
   isLegacyException,
   reportLegacyExceptions,
 } from './kyverno/exception-notes.ts'
+import { findBackgroundPolicy, reportLeftBehind } from './kyverno/left-behind.ts'
 import { planKyverno } from './kyverno/policy.ts'
 import { type CountedRule, countRules } from './kyverno/rules.ts'
 import { planValidation } from './kyverno/validate/policy.ts'
@@ -96,6 +97,7 @@ export async function migrate(
   }
   const noted = [
     ...origins,
+    ...origins.map((each) => reportLeftBehind(each, options)),
     ...plans.map(({ origin }) => origin),
     ...planned.flatMap((each) => each.origins),
   ]
@@ -207,7 +209,7 @@ function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] 
   const kind = textAt(value, 'kind') ?? ''
   const apiVersion = textAt(value, 'apiVersion') ?? ''
   const at = origin.at('kind')
-  if (isLegacyException(value)) return []
+  if (isLegacyException(value) || findBackgroundPolicy(value)) return []
   if (kind === 'PolicyException') {
     at.report('note', adviseOnCelException(origin, settings))
   } else if (isPolicyKind(kind)) {

@@ -2,15 +2,27 @@ import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { migratableKind } from '#shared/policy/document/foreign.ts'
 import type { Origin } from '../notes.ts'
+import { findBackgroundPolicy } from './left-behind.ts'
 
-export const RULE_TYPES = ['verifyImages', 'validate', 'mutate', 'generate', 'other'] as const
+export const RULE_TYPES = [
+  'verifyImages',
+  'validate',
+  'mutate',
+  'generate',
+  'cleanup',
+  'other',
+] as const
 
 export type RuleType = (typeof RULE_TYPES)[number]
 
-/** A rule of a ClusterPolicy or Policy, and what became of it. */
+/** A rule, and what became of it. A policy that needs Kyverno and has no rules counts as one. */
 export interface CountedRule {
+  /** The `apiVersion` and `kind` of the policy. */
+  apiVersion: string
+  kind: string
   policy: string
   namespace?: string
+  /** The name of the rule, which is empty for a policy without rules. */
   name: string
   type: RuleType
   /** `file:line` */
@@ -55,18 +67,25 @@ export function countRules(
   origins: readonly Origin[],
   written: readonly { name: string; origin: Origin }[],
 ): CountedRule[] {
-  return origins.flatMap((root) =>
-    listWrittenRules(root).map(({ rule, at }) => {
-      const metadata = (field: string) => textAt(root.object.value, 'metadata', field)
-      const namespace = root.object.value.kind === 'Policy' && metadata('namespace')
-      return {
-        policy: metadata('name') ?? '',
-        ...(namespace && { namespace }),
-        name: textAt(rule, 'name') ?? '',
-        type: getRuleType(rule),
-        source: `${at.file}:${at.place.line}`,
-        policies: written.filter(({ origin }) => at.contains(origin)).map(({ name }) => name),
-      }
-    }),
-  )
+  return origins.flatMap((root) => {
+    const { value } = root.object
+    const kind = textAt(value, 'kind') ?? ''
+    const isNamespaced = /^(Policy$|CleanupPolicy$|Namespaced)/.test(kind)
+    const namespace = isNamespaced && textAt(value, 'metadata', 'namespace')
+    const count = (name: string, type: RuleType, at: Origin): CountedRule => ({
+      apiVersion: textAt(value, 'apiVersion') ?? '',
+      kind,
+      policy: textAt(value, 'metadata', 'name') ?? '',
+      ...(namespace && { namespace }),
+      name,
+      type,
+      source: `${at.file}:${at.place.line}`,
+      policies: written.filter(({ origin }) => at.contains(origin)).map((each) => each.name),
+    })
+    const background = findBackgroundPolicy(value)
+    if (background) return [count('', background.type, root)]
+    return listWrittenRules(root).map(({ rule, at }) =>
+      count(textAt(rule, 'name') ?? '', getRuleType(rule), at),
+    )
+  })
 }

@@ -1,6 +1,7 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { Origin } from '../../notes.ts'
 import { fits } from '../../wildcards.ts'
+import { TTL } from '../left-behind.ts'
 import type { Parent } from '../policy.ts'
 import type { Formula } from './cel/formula.ts'
 import { and } from './cel/logic.ts'
@@ -86,9 +87,6 @@ function translateException(rule: ValidateRule, scope: Scope, at: Origin, hasOth
     refuse(`before 1.19, Kyverno ${before}, which`, at.at('conditions'))
   return and(isMatched, isTrue)
 }
-
-/** Kyverno deletes an object with this label at a date, or some time after its creation. */
-export const TTL = 'cleanup.kyverno.io/ttl'
 
 const UNIT_SECONDS: Readonly<Record<string, number>> = {
   s: 1,
