@@ -100,7 +100,7 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
   })
   const [policies, exceptions] = [migration.policies.map(inOut), migration.exceptions.map(inOut)]
   const complete = notes.every(({ level }) => level === 'note')
-  const hints = listHints(sources.origins, policies, options)
+  const hints = listHints(sources.origins, migration, options)
   const report = { policies, exceptions, rules, notes, hints }
   print(io, options.output, { complete, written: !dryRun, ...report }, () =>
     formatReport(report, options),

@@ -1,6 +1,7 @@
 import { migratableKind } from '#shared/policy/document/foreign.ts'
+import { listSupportHints } from './kyverno/legacy-support.ts'
 import { listWrittenRules, verifiesImages } from './kyverno/rules.ts'
-import type { MigratedPolicy } from './migration.ts'
+import type { Migration } from './migration.ts'
 import type { Origin } from './notes.ts'
 import type { MigrationOptions } from './plan.ts'
 
@@ -10,12 +11,13 @@ const UNREAD_SETTINGS =
 /** The first 1.x release of Kyverno whose `verifyImages` uses a Pod's pull secrets. */
 const FIRST_MINOR_WITH_PULL_SECRETS = 18
 
-/** What the config needs for all policies of a run, which no line of the input shows. */
+/** What the user has to know about all policies of a run, which no line of the input shows. */
 export function listHints(
   origins: readonly Origin[],
-  policies: readonly MigratedPolicy[],
-  { kyvernoVersion, validate }: MigrationOptions,
+  { policies, rules }: Pick<Migration, 'policies' | 'rules'>,
+  options: MigrationOptions,
 ): string[] {
+  const { kyvernoVersion, validate } = options
   const kinds = new Set(origins.map(({ object }) => migratableKind(object.value)))
   const isOldKyverno = kyvernoVersion && kyvernoVersion.minor < FIRST_MINOR_WITH_PULL_SECRETS
   const hasImageRules = origins.flatMap(listWrittenRules).some(({ rule }) => verifiesImages(rule))
@@ -31,5 +33,6 @@ export function listHints(
         `${verifier} logs in with each Pod's imagePullSecrets. Private images are denied until the config has clusters[].pullSecrets or registries.credentials.`,
     ),
     ...(policies.some(({ kind }) => !kind.includes('Image')) ? [UNREAD_SETTINGS] : []),
+    ...listSupportHints(rules, options),
   ]
 }

@@ -4,6 +4,7 @@ import type { MigrationSettings, PolicyPlan } from '../plan.ts'
 import { STRICT_REVOCATION } from '../signers.ts'
 import { negated, opaque } from '../terms.ts'
 import { enforcedTerm } from './actions.ts'
+import { describeFate, mutatesRequests } from './legacy-support.ts'
 import { autogenKinds, translateScope } from './match.ts'
 import { preconditionTerm } from './preconditions.ts'
 import { getRuleType, verifiesImages } from './rules.ts'
@@ -39,7 +40,7 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   const isForImages = (rule: unknown) =>
     settings.validate ? getRuleType(rule) === 'verifyImages' : verifiesImages(rule)
   if (Array.isArray(listed) && !listed.some(isForImages)) {
-    const message = `no rule has verifyImages: this policy stays with Kyverno${adviseOnMutation(listed)}`
+    const message = `no rule of this policy has verifyImages: ${describeFate(settings)}${adviseOnMutation(listed)}`
     if (!settings.validate) root.at('kind').report('note', message)
     return []
   }
@@ -59,7 +60,7 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   const rules = spec.rules.flatMap((written, index) => {
     const at = root.at('spec', 'rules', index)
     if (!isForImages(written)) {
-      const message = `this rule verifies no images: keep it in Kyverno${adviseOnMutation([written])}`
+      const message = `this rule verifies no images: ${describeFate(settings)}${adviseOnMutation([written])}`
       if (!settings.validate) at.report('omitted', message)
       return []
     }
@@ -72,12 +73,7 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   )
 }
 
-/** A rule with targets changes existing objects, which Countersign does not do. */
-export function adviseOnMutation(rules: readonly unknown[]): string {
-  const mutatesRequests = (rule: unknown) =>
-    ['patchStrategicMerge', 'patchesJson6902', 'foreach'].some((key) =>
-      valueAt(rule, 'mutate', key),
-    ) && !valueAt(rule, 'mutate', 'targets')
+function adviseOnMutation(rules: readonly unknown[]): string {
   return rules.some(mutatesRequests)
     ? '; a mutate rule can be rewritten by hand as a MutatingPolicy, which Countersign applies before it verifies images'
     : ''
@@ -99,10 +95,10 @@ function isTranslatable(rule: KyvernoRule, at: Origin): boolean {
   return at.notes.length === before
 }
 
-/** The newest 1.x release whose source is known. Up to it, `verifyImages` ignores image volumes. */
+/** Up to this 1.x release, `verifyImages` ignores image volumes. */
 const LAST_MINOR_WITHOUT_VOLUMES = 19
 
-/** A later release may verify image volumes, and leaving them out would then admit more. */
+/** A later release runs no such rule, so there is no behaviour to match, and the safer one is taken. */
 function decideVolumes(
   { kyvernoVersion }: MigrationSettings,
   at: Origin,
@@ -110,7 +106,7 @@ function decideVolumes(
   if ((kyvernoVersion?.minor ?? 0) <= LAST_MINOR_WITHOUT_VOLUMES) return {}
   at.report(
     'note',
-    `image volumes are checked too, since releases after 1.${LAST_MINOR_WITHOUT_VOLUMES} may check them`,
+    `image volumes are checked too, which Kyverno up to 1.${LAST_MINOR_WITHOUT_VOLUMES} did not do`,
   )
   return { hasVolumes: true }
 }

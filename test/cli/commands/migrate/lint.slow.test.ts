@@ -57,7 +57,7 @@ describe('image volumes', () => {
   test.each<[string, object, string[], boolean]>([
     ['Kyverno', skipping, [], false],
     ['Kyverno 1.19', skipping, ['--kyverno-version=1.19'], false],
-    ['a Kyverno that is newer than the known source', skipping, ['--kyverno-version=1.20'], true],
+    ['a Kyverno that no longer runs the rule', skipping, ['--kyverno-version=1.20'], true],
     ['Connaisseur', allowing, ['--connaisseur-version=3.10'], false],
     [
       'policy-controller',

@@ -2,7 +2,8 @@ import { textAt } from '#shared/json/fields.ts'
 import { MAX_NAME_CHARS } from '../../file-names.ts'
 import { Origin } from '../../notes.ts'
 import type { MigrationSettings } from '../../plan.ts'
-import { adviseOnMutation, type Parent, readParent } from '../policy.ts'
+import { adviseOnRewriting } from '../legacy-support.ts'
+import { type Parent, readParent } from '../policy.ts'
 import { getRuleType, listWrittenRules } from '../rules.ts'
 import type { ValidatingPlan } from './plan.ts'
 import { planRule } from './rule.ts'
@@ -23,7 +24,7 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
     try {
       if (type === 'mutate' || type === 'generate')
         throw new Untranslatable(
-          `keep it in Kyverno, since ${type} rules are not translated${adviseOnMutation([written])}`,
+          `${type} rules are not translated: ${adviseOnRewriting(type, written, root.object.value)}`,
         )
       const rule = readPart(validateRuleShape, written, at)
       if (parent.spec.applyRules === 'One' && !isAlone) refuse('a rule under applyRules: One')

@@ -13,10 +13,7 @@ export class Untranslatable extends Error {
 
 /** What CEL can say, but `migrate` does not. */
 export function refuse(what: string, origin?: Origin): never {
-  throw new Untranslatable(
-    `${what} cannot be translated exactly: write this rule in CEL, or keep it in Kyverno`,
-    origin,
-  )
+  throw new Untranslatable(`${what} cannot be translated exactly: write this rule in CEL`, origin)
 }
 
 /** What depends on a type that the field of a custom resource may not have at all. */
