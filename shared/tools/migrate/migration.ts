@@ -162,10 +162,8 @@ async function writeImagePolicies(
 ) {
   const tests = new TestWriter()
   const policies: { plan: PolicyPlan; stem: string; text: string; cases: number }[] = []
-  for (const [done, planned] of plans.entries()) {
+  for (const [done, { plan, stem }] of names.takeAll(plans).entries()) {
     await onProgress?.('checking', done, plans.length)
-    const { name, stem } = names.take(planned.name, planned.namespace)
-    const plan = { ...planned, name }
     const written = await writePolicy(plan, load)
     if (written === undefined) continue
     policies.push({

@@ -18,6 +18,8 @@ export interface Validation {
 /** One ValidatingPolicy to write. */
 export interface ValidatingPlan {
   name: string
+  /** The name before any of its words were cut off. */
+  fullName?: string
   namespace: string | undefined
   /** The rule. It holds the notes that become the policy's comments. */
   origin: Origin

@@ -1,5 +1,5 @@
 import { textAt } from '#shared/json/fields.ts'
-import { MAX_NAME_CHARS } from '../../file-names.ts'
+import { MAX_NAME_CHARS, MIN_PREFIX_CHARS } from '../../long-names.ts'
 import { Origin } from '../../notes.ts'
 import type { MigrationSettings } from '../../plan.ts'
 import { adviseOnRewriting } from '../legacy-support.ts'
@@ -28,7 +28,12 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
         )
       const rule = readPart(validateRuleShape, written, at)
       if (parent.spec.applyRules === 'One' && !isAlone) refuse('a rule under applyRules: One')
-      return planRule(rule, isAlone ? parent.name : joinNames(parent, rule.name), parent, at)
+      if (isAlone) return planRule(rule, parent.name, parent, at)
+      const name = joinNames(parent, rule.name)
+      return planRule(rule, name, parent, at).map((plan) => ({
+        ...plan,
+        fullName: `${parent.name}-${rule.name}${plan.name.slice(name.length)}`,
+      }))
     } catch (error) {
       if (!(error instanceof Untranslatable)) throw error
       // What would have been noted about its policy no longer matters.
@@ -40,9 +45,6 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
   })
   return { plans, origins }
 }
-
-/** The start of a long policy's name that its rules keep, so that they stay together in a list. */
-const MIN_PREFIX_CHARS = 20
 
 /** The policy's name and the rule's. Where they are too long, each loses its last words. */
 function joinNames({ name, spec }: Parent, rule: string): string {

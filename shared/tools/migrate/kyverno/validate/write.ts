@@ -1,7 +1,7 @@
 import { textAt } from '#shared/json/fields.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import type { FileNames } from '../../file-names.ts'
+import { type FileNames, sortBySource } from '../../file-names.ts'
 import type { OnProgress } from '../../plan.ts'
 import { type ExceptionPlan, formatException, formatPolicy } from './documents.ts'
 import type { ValidatingPlan } from './plan.ts'
@@ -13,11 +13,7 @@ export async function writeValidating(
   options: LoadOptions,
   onProgress?: OnProgress,
 ) {
-  const all = planned.map((each) => {
-    const { name, stem } = names.take(each.name, each.namespace)
-    const plan = { ...each, name }
-    return { plan, stem, text: formatPolicy(plan) }
-  })
+  const all = names.takeAll(planned).map((each) => ({ ...each, text: formatPolicy(each.plan) }))
   for (const [done, { plan, text }] of all.entries()) {
     await onProgress?.('checking', done, all.length)
     const exceptions = groupExceptions([plan]).map((each, index) =>
@@ -35,11 +31,9 @@ export async function writeValidating(
   const policies = all.filter(({ plan }) =>
     plan.origin.notes.every(({ level }) => level === 'note'),
   )
-  const exceptions = groupExceptions(policies.map(({ plan }) => plan)).map((each) => {
-    const { name, stem } = names.take(each.name, each.namespace, 'exception')
-    const plan = { ...each, name }
-    return { plan, stem, text: formatException(plan) }
-  })
+  const exceptions = names
+    .takeAll(groupExceptions(sortBySource(policies.map(({ plan }) => plan))), 'exception')
+    .map((each) => ({ ...each, text: formatException(each.plan) }))
   return { policies, exceptions }
 }
 
