@@ -40,11 +40,18 @@ export function neverFails(node: Node): boolean {
       return node.test ? getPath(node.operand) === 'request' : ALWAYS.has(getPath(node) ?? '')
     case 'call': {
       const { fn, target, args } = node
+      if (fn === 'orValue' && target && isOfUser(target)) return args.every(neverFails)
       return TOTAL.has(fn) && [...(target ? [target] : []), ...args].every(neverFails)
     }
     default:
       return false
   }
+}
+
+/** True for `request.userInfo.?groups` and the like. Every request has a `userInfo`. */
+function isOfUser(node: Node): boolean {
+  const [operand] = node.k === 'call' && node.fn === '_?._' ? node.args : []
+  return operand !== undefined && getPath(operand) === 'request.userInfo'
 }
 
 /** The dotted path of a field selection, such as `request.userInfo.username`, or undefined. */

@@ -4,13 +4,13 @@ import { matching } from './policies.ts'
 import { CEL_NO_LATEST, cel, deny, NO_LATEST, pods, type Row, template, toTable } from './table.ts'
 
 const MARKED = { labels: { app: 'web', size: '2' }, annotations: { 'example.com/team': 'blue' } }
+/** The CLI also checks ReplicaSets, which Kyverno's default filters skip in a cluster. */
 const CONTROLLERS = [
   'Deployment',
   'CronJob',
   'Job',
   'StatefulSet',
   'DaemonSet',
-  'ReplicaSet',
   'ReplicationController',
 ]
 

@@ -7,19 +7,18 @@ import type { Source } from './source.ts'
 import { refuse } from './untranslatable.ts'
 import { fromRoot, printValue } from './values.ts'
 
-/** The parts of a policy that a `cel` rule has itself. They are empty for any other rule. */
-export function copyCel({ rule, at, ignoresErrors }: Source, scope: Scope, inline: Scope) {
+/**
+ * The parts of a policy that a `cel` rule has itself. They are empty for any other rule.
+ *
+ * @example
+ * expression: "!has(object.spec.hostPID)"
+ * // With autogen: !has(variables.pod.spec.hostPID)
+ */
+export function copyCel({ rule, at }: Source, scope: Scope) {
   const { cel = {} } = rule.validate
-  const preconditions = rule.validate.cel && rule.celPreconditions
   if (cel.paramKind !== undefined)
     refuse('a rule with params', at.at('validate', 'cel', 'paramKind'))
-  // Kyverno denies for an error in one of these, whatever the failurePolicy is.
-  if (ignoresErrors && preconditions?.length)
-    refuse('celPreconditions under failurePolicy: Ignore', at.at('celPreconditions'))
-  const copyNamed = (list: Cel['variables'] = [], where: Scope) =>
-    list.map(({ name, expression }) => ({ name, expression: rewrite(expression, where) }))
   return {
-    matchConditions: copyNamed(preconditions, inline),
     variables: copyNamed(cel.variables, scope),
     validations: (cel.expressions ?? []).map(
       ({ expression, message, messageExpression, reason }) => ({
@@ -36,6 +35,19 @@ export function copyCel({ rule, at, ignoresErrors }: Source, scope: Scope, inlin
       valueExpression: rewrite(valueExpression, scope),
     })),
   }
+}
+
+/** Only a `cel` rule reads its `celPreconditions`. */
+export function copyCelPreconditions({ rule, at, ignoresErrors }: Source, scope: Scope) {
+  const preconditions = rule.validate.cel && rule.celPreconditions
+  // Kyverno denies for an error in one of these, whatever the failurePolicy is.
+  if (ignoresErrors && preconditions?.length)
+    refuse('celPreconditions under failurePolicy: Ignore', at.at('celPreconditions'))
+  return copyNamed(preconditions, scope)
+}
+
+function copyNamed(list: Cel['variables'] = [], scope: Scope) {
+  return list.map(({ name, expression }) => ({ name, expression: rewrite(expression, scope) }))
 }
 
 /** Autogen replaces these paths as text. In CEL, `object` is null on DELETE. */

@@ -1,26 +1,47 @@
+import { celList } from '../../expression.ts'
+import { fits } from '../../wildcards.ts'
+import type { Formula } from './cel/formula.ts'
+import { fromCel, not, or } from './cel/logic.ts'
 import type { Named } from './plan.ts'
-import type { Scope } from './scope.ts'
+import { getNamespace } from './request.ts'
+import { isOperation, type Scope } from './scope.ts'
 import type { Target } from './targets.ts'
 import { printValue } from './values.ts'
 
 // Kyverno's chart keeps some requests from every rule, with `resourceFilters` and `excludeGroups`.
-// These are the ones that would stop a cluster if a migrated policy denied them.
+// A migrated policy that denied them would stop the cluster.
 
-/** What the filters take out of a rule for every kind. */
-const FILTERED = {
-  apiGroups: ['*'],
-  apiVersions: ['*'],
-  operations: ['*'],
-  resources: [
-    'apiservices',
-    'bindings',
-    'events',
-    'nodes',
-    'replicasets',
-    'selfsubjectaccessreviews',
-    'subjectaccessreviews',
-    'tokenreviews',
-  ],
+/** The kinds that the filters skip in any group, with their subresources. */
+const FILTERED_KINDS = [
+  'APIService',
+  'Binding',
+  'Event',
+  'Node',
+  'ReplicaSet',
+  'SelfSubjectAccessReview',
+  'SubjectAccessReview',
+  'TokenReview',
+]
+
+/** Kyverno goes on writing these for as long as it has a rule left. */
+const KYVERNO_KINDS = ['ClusterEphemeralReport', 'EphemeralReport', 'UpdateRequest']
+
+/** What the Node authorizer lets a kubelet write, by group, apart from Pods themselves. */
+const WRITTEN_BY_KUBELETS: Readonly<Record<string, string>> = {
+  '': 'Event Node Node/status PersistentVolumeClaim/status Pod/eviction Pod/status ServiceAccount/token',
+  'authentication.k8s.io': 'TokenReview',
+  'authorization.k8s.io': 'LocalSubjectAccessReview SubjectAccessReview',
+  'certificates.k8s.io': 'CertificateSigningRequest PodCertificateRequest',
+  'coordination.k8s.io': 'Lease',
+  'events.k8s.io': 'Event',
+  'resource.k8s.io': 'ResourceSlice',
+  'storage.k8s.io': 'CSINode CSINode/status',
+}
+
+/** What Kubernetes and kubeadm keep in `kube-public`. A joining node reads `cluster-info` there. */
+const PUBLIC_KINDS = {
+  '': 'ConfigMap ServiceAccount',
+  'rbac.authorization.k8s.io': 'Role RoleBinding',
 }
 
 const NOT_KUBELET: Named = {
@@ -29,43 +50,64 @@ const NOT_KUBELET: Named = {
   comment: 'By default, Kyverno skips the requests of kubelets.',
 }
 
-/** This names no user, because an audit cannot judge by a policy that does. */
-const NOT_TERMINATING: Named = {
-  name: 'not-terminating',
-  expression: `request.operation != 'DELETE' || request.kind.kind != 'Pod' ||
-!has(oldObject.metadata.deletionTimestamp)`,
-  comment: 'A kubelet has to finish a deletion that has begun.',
+/** True if a target is one of the kinds, which are listed by group and separated by spaces. */
+export function isAmong(targets: readonly Target[], kinds: Readonly<Record<string, string>>) {
+  return Object.entries(kinds).some(([group, names]) =>
+    names.split(' ').some((name) => {
+      const [kind = '', subresource = ''] = name.split('/')
+      return targets.some(
+        (each) =>
+          fits(each.group, group) && fits(each.kind, kind) && each.subresource === subresource,
+      )
+    }),
+  )
 }
 
 /** The kinds that a rule names itself, although the filters keep them from it. */
 export function listFilteredKinds(targets: readonly Target[]): string[] {
-  const isFiltered = ({ resources, templateType }: Target) =>
-    !templateType && resources.some((each) => FILTERED.resources.includes(each))
-  return [...new Set(targets.filter(isFiltered).map(({ kind }) => kind))]
+  const names = targets.flatMap(({ kind, subresource }) => {
+    if (kind === 'Pod' && subresource === 'binding') return 'Pod/binding'
+    return FILTERED_KINDS.includes(kind) ? kind : []
+  })
+  return [...new Set(names)]
 }
 
-/** The `excludeResourceRules` of a policy. */
-export function listFilteredRules(targets: readonly Target[]): object[] {
-  const isOpen = ({ group, kind }: Target) => group === '*' && kind === '*'
-  return targets.some(isOpen) ? [FILTERED] : []
-}
-
-/** The match conditions that keep the requests of kubelets and of the Deployment controller out. */
-export function listFilterConditions({ targets, object }: Scope): Named[] {
-  // An exception for a Deployment and its Pods seldom names ReplicaSets.
-  const notOwned = {
-    name: 'not-owned-replicaset',
-    expression: `request.kind.kind != 'ReplicaSet' || !has(${printValue(object)}.metadata.ownerReferences)`,
-    comment: 'By default, Kyverno judges a Deployment and its Pods, and skips its ReplicaSets.',
+/**
+ * The filters that have to be match conditions: if the API server sent these requests to the
+ * functions, an outage would keep nodes from joining and reporting.
+ */
+export function listFilterConditions(targets: readonly Target[]): Named[] {
+  const skipped = [...FILTERED_KINDS, ...KYVERNO_KINDS].filter((kind) =>
+    targets.every((each) => each.kind !== kind),
+  )
+  const notFiltered = {
+    name: 'not-filtered',
+    expression: `!(request.kind.kind in ${celList(skipped.sort())})`,
+    comment: "By default, Kyverno's resourceFilters skip these kinds.",
   }
-  const isGenerated = ({ kind, templateType }: Target) => kind === 'ReplicaSet' && templateType
-  const isReported = ({ kind, subresource }: Target) =>
-    kind === 'Node' || (kind === 'Pod' && subresource === 'status')
-  const isDeleted = ({ kind, operations }: Target) =>
-    (kind === 'Pod' || kind === '*') && operations.includes('DELETE')
   return [
-    ...(targets.some(isGenerated) ? [notOwned] : []),
-    ...(targets.some(isReported) ? [NOT_KUBELET] : []),
-    ...(targets.some(isDeleted) ? [NOT_TERMINATING] : []),
+    ...(targets.some(({ kind }) => kind === '*') ? [notFiltered] : []),
+    ...(isAmong(targets, WRITTEN_BY_KUBELETS) ? [NOT_KUBELET] : []),
   ]
+}
+
+/**
+ * False for the last step of a Pod's deletion, which its kubelet takes. It names no user, because
+ * an audit does not know who made a request.
+ */
+export function isNotTerminating(scope: Scope): Formula {
+  const pods = scope.targets.filter((each) => isAmong([each], { '': 'Pod' }))
+  if (!pods.some(({ operations }) => operations.includes('DELETE'))) return true
+  const isOnlyPods = scope.targets.every(({ kind }) => kind === 'Pod')
+  return or(
+    not(isOperation(scope, 'DELETE')),
+    !isOnlyPods && not(fromCel("request.kind.kind == 'Pod'")),
+    not(fromCel('has(oldObject.metadata.deletionTimestamp)')),
+  )
+}
+
+/** False in `kube-public`. The webhooks leave out the other namespaces that the filters skip. */
+export function isNotPublic(scope: Scope): Formula {
+  const namespace = printValue(getNamespace(scope))
+  return !isAmong(scope.targets, PUBLIC_KINDS) || not(fromCel(`${namespace} == 'kube-public'`))
 }

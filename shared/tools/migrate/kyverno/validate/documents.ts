@@ -39,7 +39,6 @@ export function formatPolicy(plan: ValidatingPlan): string {
       matchConstraints: given({
         namespaceSelector: plan.namespaceSelector,
         resourceRules,
-        excludeResourceRules: filled(plan.excludeResourceRules),
       }),
       matchConditions: filled(withoutComments(matchConditions)),
       variables: filled(withoutComments(variables)),
@@ -52,9 +51,6 @@ export function formatPolicy(plan: ValidatingPlan): string {
     return comment === undefined ? line : `    # ${comment}\n${line}`
   })
   const remarks = [
-    ...(plan.excludeResourceRules.length > 0
-      ? ["It excludes the kinds that Kyverno's resourceFilters do by default."]
-      : []),
     ...(body.includes(AS_WILDCARDS)
       ? ["As in Kyverno, * and ? in the object's values are wildcards."]
       : []),

@@ -28,7 +28,6 @@ export interface ValidatingPlan {
   actions: readonly ('Deny' | 'Audit' | 'Warn')[]
   failurePolicy: string | undefined
   resourceRules: readonly object[]
-  excludeResourceRules: readonly object[]
   namespaceSelector: SourceSelector | undefined
   matchConditions: readonly Named[]
   variables: readonly Named[]

@@ -1,6 +1,8 @@
 import type { Named, ValidatingPlan } from './plan.ts'
 
 const COMMENTS: Readonly<Record<string, string>> = {
+  applies: 'The rule is for this request. A match condition would cost a webhook call of its own.',
+  appliesToUser: 'The rule is for this user.',
   subject: 'A deletion has only the old object.',
   pod: 'The Pod, or the Pod template of a controller.',
 }

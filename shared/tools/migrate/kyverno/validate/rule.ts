@@ -2,27 +2,37 @@ import type { Origin } from '../../notes.ts'
 import type { Parent } from '../policy.ts'
 import { hasVariables } from '../shapes.ts'
 import { translateActions } from './actions.ts'
+import { toConditions, translateApplication } from './applies.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, not } from './cel/logic.ts'
 import { Names } from './cel/names.ts'
 import { simplify, toCel } from './cel/shorten.ts'
 import { ensureTypes } from './cel/typed.ts'
 import { copyCel } from './cel-rule.ts'
-import { listFilterConditions, listFilteredKinds, listFilteredRules } from './default-filters.ts'
+import { listFilteredKinds } from './default-filters.ts'
 import { translateExceptions } from './exceptions.ts'
 import { isExistingViolation } from './existing.ts'
 import { findRequests } from './needed-requests.ts'
-import type { Named, ValidatingPlan } from './plan.ts'
+import type { ValidatingPlan } from './plan.ts'
 import { listVariables } from './policy-variables.ts'
-import { bindRepeated, type Requests, type Scope } from './scope.ts'
+import type { Requests, Scope } from './scope.ts'
 import { hoistSelector, listTargets } from './selection.ts'
 import type { ValidateRule } from './shapes.ts'
-import { createRuleScope, type Source, translateFilters, translatePreconditions } from './source.ts'
+import { createRuleScope, type Source, translatePreconditions } from './source.ts'
 import { toResourceRules } from './targets.ts'
 import { refuse, Untranslatable } from './untranslatable.ts'
 import { listValidations } from './validations.ts'
 
-/** One plan for a rule; two where its action depends on the namespace. */
+/**
+ * One plan for a rule; two where its action depends on the namespace.
+ *
+ * @example
+ * match: { any: [{ resources: { kinds: [Service], names: [web] } }] }
+ * validate: { pattern: { spec: { type: ClusterIP } } }
+ * // resourceRules:     CREATE and UPDATE of services
+ * // variables.applies: object.metadata.name == 'web'
+ * // validation:        !variables.applies || object.spec.?type.orValue('') == 'ClusterIP'
+ */
 export function planRule(rule: ValidateRule, name: string, parent: Parent, at: Origin) {
   if (hasVariables([rule.match, rule.exclude]))
     throw new Untranslatable('match and exclude cannot have variables', at.at('match'))
@@ -46,7 +56,6 @@ export function planRule(rule: ValidateRule, name: string, parent: Parent, at: O
     failurePolicy,
     namespaceSelector: hoisted,
     resourceRules: toResourceRules(requests.targets),
-    excludeResourceRules: listFilteredRules(requests.targets),
     ...translateExpressions(source, inline, action === 'Deny', where),
     exemptions: listExemptions(source, inline),
   })
@@ -83,26 +92,20 @@ function addNotes({ rule, parent, at, hoisted }: Source, requests: Requests, enf
 
 /** `where` is the part of the requests that gets this action. */
 function translateExpressions(source: Source, inline: Scope, isDeny: boolean, where: Formula) {
-  const { rule, parent, ignoresErrors } = source
+  const { rule } = source
   const defined = new Map((rule.validate.cel?.variables ?? []).map(({ name }) => [name, '']))
   const scope = createRuleScope(source, inline, new Names(defined))
-  const copied = copyCel(source, scope, inline)
+  const copied = copyCel(source, scope)
+  const action = { [isDeny ? 'enforced' : 'audited']: where }
+  const { matchConditions, guard } = translateApplication(source, { scope, inline }, action)
   const existing = ensureTypes(toCel(isDeny && isExistingViolation(source, scope)))
-  const { isTrue, isFalse } = translatePreconditions(source, inline)
-  const conditions = {
-    ...translateFilters(source, inline),
-    [isDeny ? 'enforced' : 'audited']: where,
-    preconditions: ignoresErrors ? isTrue : not(isFalse),
-  }
-  const webhook = parent.spec.webhookConfiguration?.matchConditions ?? []
+  const validations = [
+    ...listValidations(source, scope, existing !== 'false'),
+    ...copied.validations,
+  ]
   const parts = {
-    matchConditions: [
-      ...toConditions(conditions),
-      ...listFilterConditions(inline),
-      ...webhook.map(({ expression }, index) => ({ name: `webhook-${index + 1}`, expression })),
-      ...copied.matchConditions,
-    ],
-    validations: [...listValidations(source, scope, existing !== 'false'), ...copied.validations],
+    matchConditions,
+    validations: validations.map((each) => ({ ...each, expression: guard(each.expression) })),
     auditAnnotations: copied.auditAnnotations,
   }
   const deniesUpdates = isDeny && scope.operations.includes('UPDATE')
@@ -121,10 +124,4 @@ function listExemptions(source: Source, inline: Scope): ValidatingPlan['exemptio
     ...exception,
     conditions: toConditions({ match: and(isReached, applies) }),
   }))
-}
-
-function toConditions(formulas: Readonly<Record<string, Formula>>): Named[] {
-  return Object.entries(formulas)
-    .map(([name, formula]) => ({ name, expression: ensureTypes(bindRepeated(toCel(formula))) }))
-    .filter(({ expression }) => expression !== 'true')
 }

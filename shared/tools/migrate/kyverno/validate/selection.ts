@@ -16,7 +16,9 @@ export function listTargets(rule: ValidateRule, parent: Parent, at: Origin): Tar
       findTargets(kind, parent.settings.definitions, origin.at('resources', 'kinds', index)),
     ),
   )
-  const controllers = listControllers(listAutogenKinds(rule, parent, at))
+  // Kyverno's default filters skip ReplicaSets. Their Deployments and their Pods are checked.
+  const generated = listAutogenKinds(rule, parent, at).filter((kind) => kind !== 'ReplicaSet')
+  const controllers = listControllers(generated)
   if (
     controllers.length > 0 &&
     named.some(({ kind, subresource }) => kind !== 'Pod' || subresource)

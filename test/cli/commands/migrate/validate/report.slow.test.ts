@@ -33,22 +33,23 @@ test('a policy has the names and annotations of the original, reads well, and pa
   expect(written[0].spec).toMatchObject({
     validationActions: ['Audit', 'Warn'],
     evaluation: { background: { enabled: false } },
-    matchConditions: [
+    variables: [
+      { name: 'pod' },
       {
-        name: 'exclude',
+        name: 'applies',
         expression: "!(request.namespace == 'lab' || request.namespace.startsWith('kube-'))",
       },
-      { name: 'not-owned-replicaset' },
+      { name: 'containers' },
     ],
-    variables: [{ name: 'pod' }, { name: 'containers' }],
     validations: [
       {
-        expression: "variables.containers.all(container, !container.image.endsWith(':latest'))",
+        expression:
+          "!variables.applies ||\nvariables.containers.all(container, !container.image.endsWith(':latest'))",
         message: 'No. (containers[].image)',
       },
       {
         expression:
-          'variables.containers.all(container, container.?securityContext.?runAsUser.orValue(1) > 0)',
+          '!variables.applies ||\nvariables.containers.all(container, container.?securityContext.?runAsUser.orValue(1) > 0)',
         message: 'No. (containers[].securityContext.runAsUser)',
       },
     ],

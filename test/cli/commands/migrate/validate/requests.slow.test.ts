@@ -125,16 +125,10 @@ test.each<Row>([
     [pod()],
   ],
   [
-    'a ReplicaSet is judged unless a Deployment makes it',
+    'a ReplicaSet is skipped, as by default in Kyverno, and its Pods are not',
     oldPolicy(TAGGED),
-    [
-      {
-        ...deployment,
-        kind: 'ReplicaSet',
-        metadata: { ...deployment.metadata, ownerReferences: [{}] },
-      },
-    ],
     [{ ...deployment, kind: 'ReplicaSet' }],
+    [badWith({ ownerReferences: [{ kind: 'ReplicaSet', controller: true }] })],
   ],
   [
     'two subresources of Pods in another rule turn autogen off',
