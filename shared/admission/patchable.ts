@@ -28,7 +28,8 @@ export function isPatchableIfUnowned(request: AdmissionRequest): boolean {
  * pinned here would be a lie. Anyone can set the annotation, so it is trusted from nodes only.
  */
 export function isMirrorPod(request: AdmissionRequest): boolean {
-  const { object, userInfo } = request
+  const { userInfo } = request
+  const object = request.object ?? request.oldObject
   if (object === null || !isPod(request) || !userInfo.groups?.includes('system:nodes')) return false
   return fieldAt(object, 'metadata', 'annotations', 'kubernetes.io/config.mirror') !== undefined
 }
