@@ -83,6 +83,13 @@ describe('a dump', () => {
       matchConditions: [{ name: 'old', expression: "object.metadata.name == 'a'" }],
     },
   }
+  const guarded = (start: string) =>
+    services({
+      spec: {
+        variables: [{ name: 'user', expression: "request.userInfo.username == 'x'" }],
+        validations: [{ expression: `${start}object.metadata.?labels.team.hasValue()` }],
+      },
+    })
   const byUser = {
     matchConditions: [{ name: 'u', expression: "request.userInfo.username != 'x'" }],
   }
@@ -137,6 +144,18 @@ describe('a dump', () => {
       [services({ spec: byUser })],
       [service('a'), service('b', TEAM)],
       ['Service a unknown', 2],
+    ],
+    [
+      'so does a variable that reads the user and guards every validation',
+      [guarded('!variables.user || ')],
+      [service('a'), service('b', TEAM)],
+      ['Service a unknown', 2],
+    ],
+    [
+      'a variable that reads the user and guards nothing makes a pass unknown too',
+      [guarded('variables.user && ')],
+      [service('b', TEAM)],
+      ['Service b unknown', 2],
     ],
     [
       'a kind that it lacks is named',
