@@ -8,6 +8,7 @@ import type { TextFile } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateDiagnostic, readYaml } from '#cli/files/yaml.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -60,6 +61,10 @@ export async function lintFiles(
     options,
   )
   const kyverno = findKyvernoNotes(files)
+  const { deployment, errors } =
+    paths.length > 0 || named === undefined
+      ? { errors: [] }
+      : await lintDeployment(named, config?.read, loaded)
   const diagnostics = [
     ...(config?.diagnostics ?? []),
     ...unread,
@@ -68,9 +73,8 @@ export async function lintFiles(
       (note): LintDiagnostic => ({ severity: 'warning', ...note }),
     ),
     ...(await lintMutations(loaded)),
-    ...(paths.length > 0 || named === undefined
-      ? []
-      : await deploymentDiagnostics(named, config?.read, loaded)),
+    ...errors,
+    ...(await lintCalls(loaded, deployment)),
     // Must follow `loadPolicies`: the notes concern the trusted roots that the policies used.
     ...(config?.read?.trust.notes() ?? []).map((note) =>
       toDiagnostic(note, 'warning', 'CONFIG_NOTE'),
@@ -93,6 +97,17 @@ async function lintMutations({ policies }: LoadedPolicies): Promise<LintDiagnost
       ? toDiagnostic(note, 'error', 'POLICY_INVALID')
       : toDiagnostic(note, 'warning', 'POLICY_NOTE'),
   )
+}
+
+/** Two policies cannot cost too many calls, so most projects need not load the webhooks' code. */
+async function lintCalls(
+  { policies }: LoadedPolicies,
+  deployment: Deployment | undefined,
+): Promise<LintDiagnostic[]> {
+  if (new Set(policies.map(policyId)).size <= 2) return []
+  const { findCostlyPods } = await import('./calls.ts')
+  const notes = await findCostlyPods(policies, deployment)
+  return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */
@@ -152,27 +167,25 @@ export async function lintReferences(file: string): Promise<LintDiagnostic[]> {
   }
 }
 
-async function deploymentDiagnostics(
+async function lintDeployment(
   file: string,
   read: ConfigFiles | undefined,
   { policies, background, errors }: LoadedPolicies,
-): Promise<LintDiagnostic[]> {
+): Promise<{ deployment?: Deployment; errors: LintDiagnostic[] }> {
   // A policy that failed to load must not be reported again as missing.
-  if (read === undefined || errors.length > 0) return []
+  if (read === undefined || errors.length > 0) return { errors: [] }
   const yaml = await readYaml(file)
   const error = (where: string, message: string) =>
     toDiagnostic(locateDiagnostic(yaml, { path: where, message }), 'error', 'CONFIG_INVALID')
   if (policies.length === 0) {
-    return [
-      error('policies', 'contains no policy; a deployment without policies would admit everything'),
-    ]
+    const message = 'contains no policy; a deployment without policies would admit everything'
+    return { errors: [error('policies', message)] }
   }
   try {
-    await createDeployment(read.config, policies, background)
-    return []
+    return { deployment: await createDeployment(read.config, policies, background), errors: [] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
-    return thrown.errors.map((problem) => error(problem.path, problem.message))
+    return { errors: thrown.errors.map((problem) => error(problem.path, problem.message)) }
   }
 }
 

@@ -186,7 +186,7 @@ async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> 
 }
 
 /**
- * Groups policies by selectors and match conditions, as the rules that `migrate` makes have them in
+ * Groups policies by selectors and match conditions, which the rules of one team often have in
  * common. The API server then sends the same requests as to a webhook for each.
  */
 async function conditionEntries(policies: readonly Prepared[]): Promise<Entry[]> {

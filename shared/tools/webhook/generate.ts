@@ -3,7 +3,7 @@ import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { markTrial } from '../../policy/url-hashes.ts'
 import { webhookEnvironment } from './conditions.ts'
-import { groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
+import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
 import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
 import { longUrls, manyClients, tooLargeToApply } from './limits.ts'
 import { findLockoutRisks } from './lockout.ts'
@@ -106,6 +106,19 @@ export async function listNeededWebhooks(
   return needed
 }
 
+/** The webhooks of both phases, before they have names and conditions of our own. */
+export async function listEntries(
+  policies: readonly CompiledPolicy[],
+  options: WebhookOptions,
+): Promise<Entry[]> {
+  const { prepared, plan } = await prepare(policies, options)
+  return [
+    ...groupInOrder(prepared.filter(({ source }) => mutates(source))),
+    ...(await groupChecks(inMutate(prepared, options), plan.passing)),
+    ...(await groupChecks(prepared, plan.passing)),
+  ]
+}
+
 /** The lists that the webhooks of these policies ask for, and the policies that stand in their way. */
 export async function planReplacements(
   policies: readonly CompiledPolicy[],
@@ -149,8 +162,7 @@ async function buildConfiguration(
 ): Promise<WebhookConfiguration> {
   const { options, hashes } = run
   const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
-  const shared = await groupIntoEntries(inValidate(policies))
-  const grouped = (await Promise.all(shared.map((each) => splitByLists(each, run.passing)))).flat()
+  const grouped = await groupChecks(policies, run.passing)
   // Mutate has nothing to pin or seal in an object without labels.
   const entries =
     phase === 'mutate'
@@ -188,6 +200,12 @@ async function buildConfiguration(
     // Mutations come first, so that the image that is pinned and verified is the one that runs.
     webhooks: [...(await buildMutating(policies, run)), ...webhooks, ...keeping.flat()],
   }
+}
+
+/** The entries of the image policies and ValidatingPolicies of one phase. */
+async function groupChecks(policies: readonly Prepared[], passing: readonly PassingList[]) {
+  const shared = await groupIntoEntries(inValidate(policies))
+  return (await Promise.all(shared.map((each) => splitByLists(each, passing)))).flat()
 }
 
 async function buildMutating(policies: readonly Prepared[], run: Run): Promise<Webhook[]> {

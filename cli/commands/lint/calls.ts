@@ -1,0 +1,91 @@
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import type { Diagnostic } from '#shared/errors.ts'
+import { counted } from '#shared/numbers.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
+import {
+  type Call,
+  type Cause,
+  listPodCalls,
+  MAX_CALLS_PER_POD,
+} from '#shared/tools/webhook/calls.ts'
+import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
+import { parseMinor } from '#shared/tools/webhook/version.ts'
+
+const TARGET = { kind: 'url', base: '' } as const
+
+/** So many policies are named for each cause. */
+const MAX_NAMES = 3
+
+const CAUSES: Readonly<Record<Cause, { field: string; reason: string; fix: string }>> = {
+  matchConditions: {
+    field: 'spec.matchConditions',
+    reason: 'match conditions',
+    fix: 'Move those into the validations, or use a selector that the policies share.',
+  },
+  timeout: {
+    field: 'spec.webhookConfiguration.timeoutSeconds',
+    reason: 'a timeout',
+    fix: 'Set clusters[].timeouts instead.',
+  },
+  matchPolicy: {
+    field: 'spec.matchConstraints.matchPolicy',
+    reason: 'matchPolicy: Exact',
+    fix: 'Remove it.',
+  },
+  reinvocation: {
+    field: 'spec.reinvocationPolicy',
+    reason: 'reinvocationPolicy: IfNeeded',
+    fix: 'Remove it, or join those policies.',
+  },
+  settings: {
+    field: 'spec.matchConstraints',
+    reason: 'another kind, selector or failurePolicy',
+    fix: 'Policies share a webhook if these are equal.',
+  },
+}
+
+/** Warns if a new Pod would cost many calls of the functions, in the cluster where it costs most. */
+export async function findCostlyPods(
+  policies: readonly CompiledPolicy[],
+  deployment: Deployment | undefined,
+): Promise<Diagnostic[]> {
+  const costs = deployment
+    ? await listClusterCosts(deployment)
+    : [{ where: '', calls: await listPodCalls(policies, { target: TARGET }) }]
+  const [most] = costs.sort((a, b) => b.calls.length - a.calls.length)
+  if (most === undefined || most.calls.length <= MAX_CALLS_PER_POD) return []
+  const byCause = groupsOf(most.calls, ({ cause }) => cause).sort((a, b) => b.length - a.length)
+  const cost = `a new Pod${most.where} costs ${most.calls.length} calls of the functions, since each webhook is called by itself.`
+  const message = [cost, ...byCause.map(describe)].join(' ')
+  return byCause.slice(0, 1).map(([{ policies, cause }]) => ({
+    path: `${policies[0]?.source}:1`,
+    field: CAUSES[cause].field,
+    message,
+  }))
+}
+
+/** A fleet has many clusters and few ways to set them up, so each way is counted once. */
+async function listClusterCosts(deployment: Deployment) {
+  const alike = groupsOf(deployment.config.clusters, (each) =>
+    JSON.stringify([each.policies, each.webhooks, each.trialUntilDeny, !each.replacements]),
+  )
+  return Promise.all(
+    alike.map(async ([cluster]) => {
+      const minor = parseMinor(cluster.kubernetes)
+      const more = { target: TARGET, ...(minor !== undefined && { minor }) }
+      const options = toWebhookOptions(deployment, cluster, nodeHash, more)
+      const calls = await listPodCalls(selectPolicies(deployment, cluster, nodeHash), options)
+      return { where: ` in cluster ${cluster.name}`, calls }
+    }),
+  )
+}
+
+function describe(calls: readonly [Call, ...Call[]]): string {
+  const { reason, fix } = CAUSES[calls[0].cause]
+  const names = [...new Set(calls.flatMap(({ policies }) => policies.slice(0, 1).map(policyKey)))]
+  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
+  const listed = `${names.slice(0, MAX_NAMES).join(', ')}${more}`
+  return `${counted(calls.length, 'call is', 'calls are')} for policies with ${reason} (${listed}). ${fix}`
+}
