@@ -47,7 +47,6 @@ export interface PolicyPlan {
   annotations?: Record<string, string>
   actions: readonly ('Deny' | 'Audit' | 'Warn')[]
   failurePolicy?: string
-  timeoutSeconds?: number
   kinds: readonly string[]
   namespaceSelector?: SourceSelector
   conditions: Readonly<Record<string, RequestTerm>>

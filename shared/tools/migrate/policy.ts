@@ -64,7 +64,7 @@ export function compact(yaml: string): string {
 }
 
 function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
-  const { name, namespace, annotations, timeoutSeconds } = plan
+  const { name, namespace, annotations } = plan
   const checks = plan.checks
     .map(({ demand, message }) => ({ cel: writer.cel(demand), demand, message }))
     .filter(({ cel }) => cel !== 'true')
@@ -94,7 +94,6 @@ function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
     spec: given({
       validationActions: plan.actions,
       failurePolicy: plan.failurePolicy,
-      webhookConfiguration: given({ timeoutSeconds }),
       matchConstraints: given({
         namespaceSelector: plan.namespaceSelector,
         resourceRules: resourceRules(plan.kinds),

@@ -1,4 +1,5 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
+import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import type { Origin } from '../notes.ts'
 import type { MigrationSettings, PolicyPlan } from '../plan.ts'
 import { STRICT_REVOCATION } from '../signers.ts'
@@ -111,6 +112,16 @@ function decideVolumes(
   return { hasVolumes: true }
 }
 
+/** A timeout is not copied, because it would give each policy a webhook of its own. */
+export function noteTimeout(spec: KyvernoSpec, at: Origin): void {
+  const own = spec.webhookConfiguration?.timeoutSeconds
+  const seconds = own ?? spec.webhookTimeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS
+  if (seconds === DEFAULT_TIMEOUT_SECONDS) return
+  const path = own ? ['webhookConfiguration', 'timeoutSeconds'] : ['webhookTimeoutSeconds']
+  const message = `the timeout of ${seconds} seconds is not copied, so that policies share a webhook: set clusters[].timeouts if ${DEFAULT_TIMEOUT_SECONDS} seconds do not fit`
+  at.root('spec', ...path).report('note', message)
+}
+
 function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Origin): PolicyPlan[] {
   const { spec, settings, namespace } = parent
   const { webhookConfiguration: webhook = {} } = spec
@@ -118,7 +129,7 @@ function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Orig
   const context = Array.isArray(rule.context) ? rule.context : []
   const variables = context.flatMap((entry) => textAt(entry, 'name') ?? [])
   const failurePolicy = webhook.failurePolicy ?? spec.failurePolicy
-  const timeoutSeconds = webhook.timeoutSeconds ?? spec.webhookTimeoutSeconds
+  noteTimeout(spec, ruleAt)
   const hasSeveral = rule.verifyImages.length > 1
   return rule.verifyImages.flatMap((verification, index) => {
     const at = ruleAt.fork()
@@ -156,7 +167,6 @@ function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Orig
       title: `rule ${rule.name} of Kyverno's ${parent.name}`,
       ...(verification.type === 'Notary' && { annotations: STRICT_REVOCATION }),
       ...(failurePolicy && { failurePolicy }),
-      ...(timeoutSeconds && { timeoutSeconds }),
       kinds,
       ...(namespaceSelector && { namespaceSelector }),
       ...translateImagePart(verification, variables, settings, origin),

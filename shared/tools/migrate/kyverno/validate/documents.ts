@@ -28,9 +28,6 @@ export function formatPolicy(plan: ValidatingPlan): string {
     spec: given({
       validationActions: plan.actions,
       failurePolicy: plan.failurePolicy,
-      webhookConfiguration: given({
-        timeoutSeconds: spec.webhookConfiguration?.timeoutSeconds ?? spec.webhookTimeoutSeconds,
-      }),
       evaluation: given({
         admission: disabled(spec.admission),
         background: disabled(spec.background),

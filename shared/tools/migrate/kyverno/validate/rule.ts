@@ -1,5 +1,5 @@
 import type { Origin } from '../../notes.ts'
-import type { Parent } from '../policy.ts'
+import { noteTimeout, type Parent } from '../policy.ts'
 import { hasVariables } from '../shapes.ts'
 import { translateActions } from './actions.ts'
 import { toConditions, translateApplication } from './applies.ts'
@@ -70,6 +70,7 @@ function hasRoundedNumber(value: unknown): boolean {
 }
 
 function addNotes({ rule, parent, at, hoisted }: Source, requests: Requests, enforced: Formula) {
+  noteTimeout(parent.spec, at)
   const namesDeletion = JSON.stringify(rule).includes('DELETE')
   if (enforced !== false && requests.operations.includes('DELETE') && !namesDeletion) {
     const effect = /\bobject\b/.test(JSON.stringify(rule.validate.cel ?? ''))
