@@ -2,19 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
+import { kinds, oldPolicy } from '#test/cli/commands/migrate/validate/setup.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { gadgets, withSpec } from '#test/shared/tools/apiserver/kinds/definition.ts'
 import type { Namespace } from './namespace.ts'
 import { type Metadata, pod, workload } from './objects.ts'
 import { ns, stage } from './suite.ts'
-import { ADMISSION } from './sync.ts'
 
-interface Webhook {
-  name: string
-  matchConditions?: object[]
-}
-
-const WEBHOOKS = 'validate.countersign.dev'
 const GOOD = 'registry.example/web:1'
 const LATEST = 'registry.example/web:latest'
 const BETA = 'registry.example/web:beta'
@@ -34,14 +28,30 @@ const configMap = (metadata: Metadata, data: object = {}) => ({
   data,
 })
 
-/** What `migrate` makes of cluster-policies.yaml. It is given the CRD of Gadget, and not that of Widget. */
-async function migrate(): Promise<object[]> {
+/** What a kubelet writes when its node joins. */
+const JOINING = [
+  { apiVersion: 'v1', kind: 'Node', metadata: { name: 'worker' } },
+  {
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'CSINode',
+    metadata: { name: 'worker' },
+    spec: { drivers: [] },
+  },
+]
+
+/** Migrates a file, and puts the result in force. It is given the CRD of Gadget, and not that of Widget. */
+async function moveFromKyverno(file: string): Promise<void> {
+  const { project, neighbours } = stage
+  project.write({ policies: await migrate(file), cluster: { context: 'test' } })
+  await project.deploy()
+  await project.countersign('sync --cluster prod-eu --token-file cluster.token')
+  await neighbours.inForce()
+}
+
+async function migrate(file: string): Promise<object[]> {
   const { workspace } = stage
-  const out = path.join(workspace.folder, 'migrated')
-  const inputs = [
-    path.join(import.meta.dirname, 'cluster-policies.yaml'),
-    workspace.write('gadgets.json', GADGETS),
-  ]
+  const out = path.join(workspace.folder, `migrated-${path.parse(file).name}`)
+  const inputs = [file, workspace.write('gadgets.json', GADGETS)]
   const flags = ['--validate', '--kyverno-version=1.17', `--out=${out}`]
   const ran = await countersign(['migrate', ...flags, ...inputs])
   expect(ran.code, ran.out + ran.err).toBe(0)
@@ -55,7 +65,7 @@ export function describeMigrated(): void {
     let older: Namespace
     let idle: Namespace
     beforeAll(async () => {
-      const { plane, project, neighbours } = stage
+      const { plane } = stage
       for (const definition of [GADGETS, WIDGETS])
         await plane.api(
           'POST',
@@ -69,23 +79,15 @@ export function describeMigrated(): void {
       idle = await stage.namespace('idle')
       await idle.create(workload('Deployment', LATEST, {}, { replicas: 0 }))
       await vi.waitUntil(async () => (await older.list('Pod')).length === 2, 60_000)
-      project.write({ policies: await migrate(), cluster: { context: 'test' } })
-      await project.deploy()
-      await project.countersign('sync --cluster prod-eu --token-file cluster.token')
-      await neighbours.inForce()
+      await moveFromKyverno(path.join(import.meta.dirname, 'cluster-policies.yaml'))
     })
 
-    test('the API server has accepted their match conditions', async () => {
-      const { webhooks }: { webhooks: Webhook[] } = JSON.parse(
-        await stage.plane.api('GET', `${ADMISSION}/validatingwebhookconfigurations/${WEBHOOKS}`),
-      )
-      const getConditions = (policy: string) =>
-        JSON.stringify(webhooks.find(({ name }) => name.startsWith(`${policy}.`))?.matchConditions)
-      expect(getConditions('no-latest')).toContain('sandbox')
-      expect(getConditions('settings-keep')).toContain('keep')
-      expect(getConditions('access-verbs')).toContain('platform')
-      expect(getConditions('sizes-gadgets')).toContain('basic')
-      expect(getConditions('sizes-widgets')).toContain('basic')
+    test('a new Pod costs one call, and its ReplicaSet none', async () => {
+      await ns.create(workload('Deployment', GOOD))
+      await expect.poll(() => ns.images('Pod')).toEqual([GOOD])
+      const created = ns.calls().filter(({ request }) => request?.operation === 'CREATE')
+      const sent = created.map(({ request }) => request?.kind.kind)
+      expect(sent.filter((kind) => kind !== 'ConfigMap')).toEqual(['Deployment', 'Pod'])
     })
 
     test("a new violation is denied with the rule's message, unless a precondition is false", async () => {
@@ -198,6 +200,19 @@ export function describeMigrated(): void {
       await lab.create(workload('Deployment', LATEST))
       await expect.poll(() => lab.images('Pod')).toEqual([LATEST])
       await expect.poll(() => lab.audited()).toContain('Use a tag other than latest.')
+    })
+
+    test('under a rule for every kind, a node joins even while the functions are down', async () => {
+      const rule = { match: kinds('*'), exclude: kinds('ConfigMap') }
+      const owned = oldPolicy({ pattern: { metadata: { labels: { owner: '?*' } } } }, rule)
+      await moveFromKyverno(stage.workspace.write('owned.json', owned))
+      const kubelet = '--as=system:node:worker --as-group=system:nodes --as-group=system:masters'
+      expect(await ns.refusal('create -f -', JOINING[1])).toContain('Policy old failed')
+      await stage.functions.while({ validate: 'down' }, async () => {
+        expect(await ns.refusal('create -f -', JOINING[1])).toContain('failed calling webhook')
+        for (const object of JOINING) await ns.kubectl(`create -f - ${kubelet}`, object)
+        await ns.kubectl('label node/worker zone=a')
+      })
     })
   })
 }

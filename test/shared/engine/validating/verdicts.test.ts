@@ -102,11 +102,17 @@ describe("a ValidatingPolicy gives Kyverno's verdict and message", () => {
     ['a node, which is admitted with a warning', 'system:nodes', 'admitted', 1],
     ['anybody else, which is denied', 'people', FAILED, 0],
   ])('for a mirror Pod of %s', async (_, group, expected, warnings) => {
-    const decision = await validate([validatingDocument(checks('false'))], {
-      object: { ...object, metadata: { annotations: { 'kubernetes.io/config.mirror': 'x' } } },
-      userInfo: { username: 'system:node:one', groups: [group] },
-    })
-    expect([said(decision), decision.warnings.length]).toEqual([expected, warnings])
+    const mirror = { ...object, metadata: { annotations: { 'kubernetes.io/config.mirror': 'x' } } }
+    const userInfo = { username: 'system:node:one', groups: [group] }
+    const resourceRules = [
+      { apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources: ['pods'] },
+    ]
+    const policy = validatingDocument({ ...checks('false'), matchConstraints: { resourceRules } })
+    const deletion = { operation: 'DELETE', object: null, oldObject: mirror } as const
+    for (const request of [{ object: mirror }, deletion]) {
+      const decision = await validate([policy], { ...request, userInfo })
+      expect([said(decision), decision.warnings.length]).toEqual([expected, warnings])
+    }
   })
 
   test('with the index of the validation, and without opening a seal', async () => {

@@ -7,7 +7,7 @@ import { deployOrUpload } from '../deploying.ts'
 import { listBlocked, listLasting, sortNames } from '../invariants.ts'
 import { listTagged, surviveOutage } from '../outages.ts'
 import { POLICY } from '../project.ts'
-import { nameLatestImage } from '../rules.ts'
+import { nameLatestImage, renderGoodPod } from '../rules.ts'
 import type { Story } from '../story.ts'
 import type { Tool } from '../tools/tool.ts'
 import { OWN } from '../workloads.ts'
@@ -29,6 +29,17 @@ export async function migrateRules(story: Story): Promise<void> {
   await expectCleanWhatIf(story)
   await story.builds.push(nameLatestImage(story))
   await deployOrUpload(story, { hasRules: true })
+  await expectSharedWebhook(story)
+}
+
+/** The API server calls validate once for all nine rules. */
+async function expectSharedWebhook(story: Story): Promise<void> {
+  const name = 'counted'
+  await story.tryCreating(renderGoodPod(story, {}, { name }))
+  const calls = story.stage.functions.calls.filter(
+    ({ path, request }) => path.includes('/vpol/') && request?.object?.metadata.name === name,
+  )
+  expect(calls).toHaveLength(1)
 }
 
 /** Follows "Turn it on" in the guide to outages, and takes the proposal to pin workloads. */
