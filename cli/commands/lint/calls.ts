@@ -18,6 +18,9 @@ const TARGET = { kind: 'url', base: '' } as const
 /** So many policies are named for each cause. */
 const MAX_NAMES = 3
 
+/** So many shared webhooks are not worth a word: one for each phase. */
+const USUAL_CALLS = 2
+
 const CAUSES: Readonly<Record<Cause, { field: string; reason: string; fix: string }>> = {
   matchConditions: {
     field: 'spec.matchConditions',
@@ -56,7 +59,9 @@ export async function findCostlyPods(
     : [{ where: '', calls: await listPodCalls(policies, { target: TARGET }) }]
   const [most] = costs.sort((a, b) => b.calls.length - a.calls.length)
   if (most === undefined || most.calls.length <= MAX_CALLS_PER_POD) return []
-  const byCause = groupsOf(most.calls, ({ cause }) => cause).sort((a, b) => b.length - a.length)
+  const byCause = groupsOf(most.calls, ({ cause }) => cause)
+    .filter((calls) => calls[0].cause !== 'settings' || calls.length > USUAL_CALLS)
+    .sort((a, b) => b.length - a.length)
   const cost = `a new Pod${most.where} costs ${most.calls.length} calls of the functions, since each webhook is called by itself.`
   const message = [cost, ...byCause.map(describe)].join(' ')
   return byCause.slice(0, 1).map(([{ policies, cause }]) => ({

@@ -17,7 +17,12 @@ export interface Application {
   matchConditions: Named[]
   /** Makes the expression of a validation true for the other requests. */
   guard: (expression: string) => string
+  /** What a reader should know of the variables that hold the conditions, by their CEL. */
+  comments: ReadonlyMap<string, string>
 }
+
+/** Conditions by name. */
+type Parts = Readonly<Record<string, Formula>>
 
 /** The scopes of a policy's validations, and of its match conditions, which have no variables. */
 interface Scopes {
@@ -31,6 +36,16 @@ interface Scopes {
  */
 const SPARED_KINDS = { '': 'Endpoints Secret', 'discovery.k8s.io': 'EndpointSlice' }
 
+const APPLIES =
+  'The rule is for this request. As a match condition, this would cost a further call.'
+const APPLIES_TO_USER = 'The rule is for this user.'
+
+/** Why a policy has conditions that its rule lacks. */
+const FILTERS: Readonly<Record<string, string>> = {
+  'not-kube-public': 'By default, Kyverno skips kube-public.',
+  'not-terminating': 'A kubelet has to finish a deletion that has begun.',
+}
+
 /**
  * Translates `match`, `exclude`, the preconditions and Kyverno's default filters. `where` is the
  * part of the requests that gets the policy's action.
@@ -43,7 +58,7 @@ const SPARED_KINDS = { '': 'Endpoints Secret', 'discovery.k8s.io': 'EndpointSlic
 export function translateApplication(
   source: Source,
   { scope, inline }: Scopes,
-  where: Readonly<Record<string, Formula>>,
+  where: Parts,
 ): Application {
   const ofWebhook = source.parent.spec.webhookConfiguration?.matchConditions ?? []
   const needed = [
@@ -57,27 +72,36 @@ export function translateApplication(
       ...needed,
       ...copyCelPreconditions(source, inline),
     ]
-    return { matchConditions, guard: (expression) => expression }
+    return { matchConditions, guard: (expression) => expression, comments: new Map() }
   }
-  // An audit knows no user. It can still decide the other parts if they have a variable of their own.
-  const aboutUser = Object.entries(parts).filter(([, each]) => /\buserInfo\b/.test(toCel(each)))
-  const others = Object.entries(listParts(source, scope, where)).filter(([name]) =>
-    aboutUser.every(([other]) => other !== name),
-  )
-  const define = (name: string, cel: string) =>
-    cel === 'true' ? [] : scope.names.define(name, cel)
-  const join = (some: [string, Formula][]) => toCel(and(...some.map(([, each]) => each)))
-  const skips = [
-    define('applies', ensureTypes(join(others))),
-    define('appliesToUser', ensureTypes(bindRepeated(join(aboutUser)))),
-  ].flat()
-  const skipped = skips.map((variable) => `!${variable}`)
-  if (source.rule.validate.cel)
-    return { matchConditions: [], guard: guardCopy(source, scope, skipped) }
-  return { matchConditions: [], guard: (expression) => orCel([...skipped, expression]) }
+  return toVariables(source, scope, parts, listParts(source, scope, where))
 }
 
-function listParts(source: Source, scope: Scope, where: Readonly<Record<string, Formula>>) {
+/** `inline` has the same parts as `parts`, written without variables. */
+function toVariables(source: Source, scope: Scope, inline: Parts, parts: Parts): Application {
+  // An audit and a scan know no user. They can decide the other parts if the user is asked for last.
+  const aboutUser = Object.entries(inline).filter(([, each]) => /\buserInfo\b/.test(toCel(each)))
+  const others = Object.entries(parts).filter(([name]) => aboutUser.every(([key]) => key !== name))
+  const comments = new Map<string, string>()
+  const negate = (name: string, some: [string, Formula][], comment: string) => {
+    const cel = ensureTypes(bindRepeated(toCel(and(...some.map(([, each]) => each)))))
+    comments.set(cel, comment)
+    return cel === 'true' ? [] : [`!${scope.names.define(name, cel)}`]
+  }
+  const filters = others.flatMap(([name, each]) => (each === true ? [] : (FILTERS[name] ?? [])))
+  const before = negate('applies', others, [APPLIES, ...filters].join('\n'))
+  const after = negate('appliesToUser', aboutUser, APPLIES_TO_USER)
+  const withPreconditions = addCelPreconditions(source, scope)
+  const guard = (expression: string) => {
+    if (!source.rule.validate.cel) return orCel([...before, expression, ...after])
+    const checked = withPreconditions(expression)
+    if (before.length + after.length === 0) return checked
+    return [...before, enclose(checked), ...after].join(' ||\n')
+  }
+  return { matchConditions: [], guard, comments }
+}
+
+function listParts(source: Source, scope: Scope, where: Parts) {
   const { rule, parent, ignoresErrors } = source
   const { isTrue, isFalse } = translatePreconditions(source, scope)
   const choosesNamespace =
@@ -99,21 +123,22 @@ function needsMatchConditions({ rule }: Source, { targets, operations }: Scope):
   return isAmong(targets, SPARED_KINDS) || isAboutOldPods || hasAnnotations
 }
 
-/** The user's own CEL is only put in parentheses, since it may have comments and long strings. */
-function guardCopy(source: Source, scope: Scope, skipped: readonly string[]): Application['guard'] {
-  const enclose = (cel: string) => (cel.includes('//') ? `(${cel}\n)` : `(${cel})`)
+/** An error in `celPreconditions` denies, and `||` would drop it for an object that passes. */
+function addCelPreconditions(source: Source, scope: Scope): Application['guard'] {
   const all = copyCelPreconditions(source, scope).map(({ expression }) => expression)
+  if (all.length === 0) return (expression) => expression
   const joined = (all.length > 1 ? all.map(enclose) : all).join(' &&\n')
-  const preconditions = joined && scope.names.define('preconditions', joined)
-  return (expression) => {
-    // An error in `celPreconditions` denies, and `||` would drop it for an object that passes.
-    const checked = preconditions ? `${preconditions} ?\n${enclose(expression)} : true` : expression
-    return skipped.length > 0 ? [...skipped, enclose(checked)].join(' ||\n') : checked
-  }
+  const variable = scope.names.define('preconditions', joined)
+  return (expression) => `${variable} ?\n${enclose(expression)} : true`
+}
+
+/** The user's own CEL is not formatted, since it may have comments and strings of several lines. */
+function enclose(cel: string): string {
+  return cel.includes('//') ? `(${cel}\n)` : `(${cel})`
 }
 
 /** Match conditions for the formulas that are not always true. */
-export function toConditions(formulas: Readonly<Record<string, Formula>>): Named[] {
+export function toConditions(formulas: Parts): Named[] {
   return Object.entries(formulas)
     .map(([name, formula]) => ({ name, expression: ensureTypes(bindRepeated(toCel(formula))) }))
     .filter(({ expression }) => expression !== 'true')

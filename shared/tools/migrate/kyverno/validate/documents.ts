@@ -45,7 +45,7 @@ export function formatPolicy(plan: ValidatingPlan): string {
   }
   const body = compact(kubernetesYaml(document)).replaceAll(/^ {4}- name: (.+)$/gm, (line, key) => {
     const { comment } = [...matchConditions, ...variables].find((each) => each.name === key) ?? {}
-    return comment === undefined ? line : `    # ${comment}\n${line}`
+    return comment === undefined ? line : `${comment.replaceAll(/^/gm, '    # ')}\n${line}`
   })
   const remarks = [
     ...(body.includes(AS_WILDCARDS)

@@ -1,8 +1,6 @@
 import type { Named, ValidatingPlan } from './plan.ts'
 
 const COMMENTS: Readonly<Record<string, string>> = {
-  applies: 'The rule is for this request. A match condition would cost a webhook call of its own.',
-  appliesToUser: 'The rule is for this user.',
   subject: 'A deletion has only the old object.',
   pod: 'The Pod, or the Pod template of a controller.',
 }
@@ -21,11 +19,13 @@ interface Candidates {
   /** The CEL for an existing violation, or `false`. */
   existing: string
   deniesUpdates: boolean
+  /** Comments for some of the defined variables, by their CEL. */
+  comments: ReadonlyMap<string, string>
 }
 
 /** The variables of a policy, each after those that it reads. */
 export function listVariables(
-  { defined, copied, existing, deniesUpdates }: Candidates,
+  { defined, copied, existing, deniesUpdates, comments }: Candidates,
   parts: Pick<ValidatingPlan, 'matchConditions' | 'validations' | 'auditAnnotations'>,
 ): Named[] {
   const comment = 'As with allowExistingViolations, an object that failed before may be updated.'
@@ -38,7 +38,7 @@ export function listVariables(
     kept.unshift({
       name,
       expression,
-      ...(Object.hasOwn(COMMENTS, name) && { comment: COMMENTS[name] }),
+      comment: Object.hasOwn(COMMENTS, name) ? COMMENTS[name] : comments.get(expression),
     })
   }
   // Kyverno judges every update, and the engine does so only for some policies.

@@ -98,7 +98,11 @@ function translateExpressions(source: Source, inline: Scope, isDeny: boolean, wh
   const scope = createRuleScope(source, inline, new Names(defined))
   const copied = copyCel(source, scope)
   const action = { [isDeny ? 'enforced' : 'audited']: where }
-  const { matchConditions, guard } = translateApplication(source, { scope, inline }, action)
+  const { matchConditions, guard, comments } = translateApplication(
+    source,
+    { scope, inline },
+    action,
+  )
   const existing = ensureTypes(toCel(isDeny && isExistingViolation(source, scope)))
   const validations = [
     ...listValidations(source, scope, existing !== 'false'),
@@ -111,7 +115,7 @@ function translateExpressions(source: Source, inline: Scope, isDeny: boolean, wh
   }
   const deniesUpdates = isDeny && scope.operations.includes('UPDATE')
   const variables = listVariables(
-    { defined, copied: copied.variables, existing, deniesUpdates },
+    { defined, copied: copied.variables, existing, deniesUpdates, comments },
     parts,
   )
   return { ...parts, variables }
