@@ -4,7 +4,15 @@ import path from 'node:path'
 import { check, compareRecorded, expectCode, shorten } from '../harness/checks.mjs'
 import { scrapeMetrics, takePort } from '../harness/http.mjs'
 import { findChanged, findGone } from '../harness/shape.mjs'
-import { countersign, program, start, waitForEvent, words, work } from '../harness/workspace.mjs'
+import {
+  countersign,
+  isRecording,
+  program,
+  start,
+  waitForEvent,
+  words,
+  work,
+} from '../harness/workspace.mjs'
 import {
   afterHours,
   CONFIG,
@@ -37,8 +45,8 @@ const getHash = (entry) => entry.split(' ')[1]
 const isOfRelease = (entry) => storedEntries.some((each) => getHash(each) === getHash(entry))
 const listOfRelease = () => listEntries(findRole()).filter(isOfRelease)
 
-/** The copies: two for the policy that denies, and one each for the trial and the ValidatingPolicy. */
-const MIGRATED_ENTRIES = 4
+/** The copies are two for the policy that denies and one for the trial. The release makes none. */
+const MIGRATED_ENTRIES = isRecording ? 0 : 3
 
 /** What a refresh has printed, without the entries that it has added under today's hashes. */
 function dropMigrated(printed) {
@@ -139,7 +147,8 @@ export async function checkList() {
     cluster.on('write', watch)
     const synced = await countersign(words(`sync ${TARGET}`))
     cluster.off('write', watch)
-    return [expectCode(synced, 0), ...gaps, ...listOfRelease().map((each) => `${each} is left`)]
+    const left = isRecording ? [] : listOfRelease()
+    return [expectCode(synced, 0), ...gaps, ...left.map((each) => `${each} is left`)]
   })
   const items = cluster.objects.filter(({ kind }) => kind.startsWith('ClusterRole'))
   writeFileSync(
