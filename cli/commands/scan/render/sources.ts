@@ -1,7 +1,7 @@
+import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import type { ScanJob } from '../job.ts'
 import type { SourceFile, SourceGatherer } from '../sources/gather.ts'
-import { FLUX_GROUP } from '../sources/kustomizations.ts'
 import type { RenderedSources } from './output.ts'
 
 /** Turns the files that were found into what would be applied. Plain files load no further code. */

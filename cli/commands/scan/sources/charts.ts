@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
+import { findRepository, isChart } from '#cli/common/gitops/repository.ts'
 import {
   type DiskPath,
   isWithin,
@@ -11,7 +12,6 @@ import {
 } from '#cli/files/paths.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { Exclusions } from './exclusions.ts'
-import { findRepository } from './repository.ts'
 
 const VALUES = String.raw`(?:ci/)?(?:[^/]*[-_.])?values(?:[-_.][^/]*)?\.ya?ml$`
 const VALUES_FILE = new RegExp(`^${VALUES}`)
@@ -126,10 +126,6 @@ export function isValuesFile(name: string): boolean {
 
 export function toRenderSource({ folder }: FoundChart): RenderSource {
   return { type: 'chart', name: folder.name, file: joinChild(folder, 'Chart.yaml').name }
-}
-
-export function isChart(folder: string): boolean {
-  return existsSync(path.join(folder, 'Chart.yaml'))
 }
 
 /** An option of the form `[CHART=]VALUE`. */

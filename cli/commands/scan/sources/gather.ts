@@ -1,4 +1,10 @@
 import path from 'node:path'
+import {
+  findKustomizationsAbove,
+  isKustomization,
+  isLinkedKustomization,
+} from '#cli/common/gitops/kustomizations.ts'
+import { findRepository, isInRepository } from '#cli/common/gitops/repository.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { isNoPolicyByName } from '#cli/config/left-out.ts'
@@ -7,15 +13,9 @@ import { hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from '#cli/files
 import type { ScanFile, SkippedRelease } from '#shared/tools/scan/input.ts'
 import { ChartFinder, type ChartOption } from './charts.ts'
 import { Exclusions, IGNORE_FILE } from './exclusions.ts'
-import {
-  findKustomizationsAbove,
-  isKustomization,
-  isLinkedKustomization,
-} from './kustomizations.ts'
 import { PassedOver } from './omissions.ts'
 import { findOtherTool } from './other-tools.ts'
 import { SourceReader } from './reader.ts'
-import { findRepository, isInRepository } from './repository.ts'
 import { findSourceFiles, getPrecision, parseRoot, type SourceRoot } from './walk.ts'
 
 const OUTSIDE_LINK =

@@ -9,10 +9,10 @@ import {
 import path from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { packTar, unpackTar } from 'modern-tar'
+import { isInGitFolder } from '#cli/common/gitops/repository.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { type DiskPath, isWithin, joinChild } from '#cli/files/paths.ts'
 import { MIB } from '#shared/limits/units.ts'
-import { isInGitFolder } from '../../sources/repository.ts'
 
 /** Helm's own limit for an unpacked chart. */
 const MAX_CHART_BYTES = 100 * MIB

@@ -1,3 +1,4 @@
+import { toPathFromTop } from '#cli/common/gitops/repository.ts'
 import {
   fieldAt,
   listAt,
@@ -10,7 +11,6 @@ import {
 import type { JsonObject } from '#shared/json.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { readManifests } from '#shared/tools/scan/read/manifests.ts'
-import { toPathFromTop } from '../../sources/repository.ts'
 import { applyChanges } from './flux.ts'
 import { findKey } from './guard.ts'
 

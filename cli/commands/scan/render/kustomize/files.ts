@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
+import { isInGitFolder } from '#cli/common/gitops/repository.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
-import { isInGitFolder } from '../../sources/repository.ts'
 
 /** One file that a kustomization names, bytes. A bundle of an operator's CRDs has about 15 MiB. */
 const MAX_FILE_BYTES = 64 * MIB

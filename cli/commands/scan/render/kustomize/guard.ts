@@ -1,18 +1,19 @@
 import path from 'node:path'
-import { withSlashes } from '#cli/files/paths.ts'
-import { fieldAt, stringAt } from '#shared/json/fields.ts'
-import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
-import { findKustomizationFiles } from '../../sources/kustomizations.ts'
+import { findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
 import {
   BUILTIN_FIELDS,
   type Fields,
   HELM_FIELDS,
+  isEmpty,
   KUSTOMIZATION_FIELDS,
-  LISTING_FIELDS,
+  listChangingFields,
   type Reference,
   type Shape,
   TYPE_FIELDS,
-} from './fields.ts'
+} from '#cli/common/gitops/kustomize-fields.ts'
+import { withSlashes } from '#cli/files/paths.ts'
+import { fieldAt, stringAt } from '#shared/json/fields.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import {
   type LocalPath,
   parseDocuments,
@@ -103,7 +104,7 @@ class Guard {
     })
     result.document = this.#checkFields(written ?? {}, KUSTOMIZATION_FIELDS)
     result.isComponent = result.document.kind === 'Component'
-    result.isChanging = result.isComponent || !isListing(written ?? {})
+    result.isChanging = result.isComponent || listChangingFields(written ?? {}).length > 0
     return result
   }
 
@@ -210,7 +211,7 @@ class Guard {
       this.#readConfigs(asText('resources', each), found.real),
     )
     // A patch could put a URL into a transformer after it was checked.
-    if (isListing(inner)) return configs
+    if (listChangingFields(inner).length === 0) return configs
     throw new Refusal(`takes transformers from ${JSON.stringify(written)}, which changes them`)
   }
 
@@ -251,16 +252,6 @@ export function findKey(object: JsonObject, name: string): string {
 
 function getField(object: JsonObject, name: string): JsonValue | undefined {
   return fieldAt(object, findKey(object, name))
-}
-
-function isListing(written: JsonObject): boolean {
-  const harmless = [...LISTING_FIELDS].map((name) => findKey(written, name))
-  return Object.entries(written).every(([key, value]) => harmless.includes(key) || isEmpty(value))
-}
-
-function isEmpty(value: JsonValue): boolean {
-  if (value === null || value === '') return true
-  return (Array.isArray(value) || isJsonObject(value)) && Object.keys(value).length === 0
 }
 
 function isListShape(shape: Shape): shape is readonly [Shape] {

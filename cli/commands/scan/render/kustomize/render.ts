@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { isWithin } from '#cli/files/paths.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -13,7 +14,6 @@ import type {
 } from '#shared/tools/scan/input.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
-import { FLUX_GROUP } from '../../sources/kustomizations.ts'
 import type { PassedOver } from '../../sources/omissions.ts'
 import { quotePath } from '../command.ts'
 import { joinOutputs, type RenderedSources } from '../output.ts'

@@ -1,4 +1,5 @@
 import path from 'node:path'
+import { findKustomizationFiles, hasUnseen } from '#cli/common/gitops/kustomizations.ts'
 import {
   type DiskPath,
   isWithin,
@@ -9,7 +10,6 @@ import {
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
-import { findKustomizationFiles, hasUnseen } from '../../sources/kustomizations.ts'
 import { type ArgoPath, applyOverrides } from './argo.ts'
 import { applyChanges, type FluxKustomization } from './flux.ts'
 import type { FluxPath } from './flux-paths.ts'

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
+import { toPathFromTop } from '#cli/common/gitops/repository.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { type DiskPath, statIfThere, toDiskPath } from '#cli/files/paths.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import type { SourceGatherer } from '../../sources/gather.ts'
-import { toPathFromTop } from '../../sources/repository.ts'
 import { Refusal, readText, resolveLocal } from '../kustomize/files.ts'
 import { type LocalFolder, Skipped } from './install.ts'
 

@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
+import { toPathFromTop } from '#cli/common/gitops/repository.ts'
 import { objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { toPathFromTop } from '../../sources/repository.ts'
 import { parseDocuments } from '../kustomize/files.ts'
 import type { Checkout } from './checkout.ts'
 import { compilePattern } from './directory.ts'

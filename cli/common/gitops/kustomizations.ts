@@ -9,7 +9,7 @@ import {
 } from '#cli/files/paths.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
-import { isChart } from './charts.ts'
+import { isChart } from './repository.ts'
 
 /** The names that kustomize looks for. */
 const KUSTOMIZATION_NAMES = ['kustomization.yaml', 'kustomization.yml', 'Kustomization']
@@ -32,7 +32,7 @@ export function isLinkedKustomization(name: string): boolean {
   )
 }
 
-function hasKustomizationName(name: string): boolean {
+export function hasKustomizationName(name: string): boolean {
   return KUSTOMIZATION_NAMES.includes(name.slice(name.lastIndexOf('/') + 1))
 }
 

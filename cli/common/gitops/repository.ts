@@ -29,3 +29,7 @@ export function isInGitFolder(real: string, repository: string): boolean {
 export function toPathFromTop(written: string): string {
   return path.posix.join('/', written).slice(1).replace(/\/$/, '')
 }
+
+export function isChart(folder: string): boolean {
+  return existsSync(path.join(folder, 'Chart.yaml'))
+}

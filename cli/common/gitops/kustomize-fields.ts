@@ -1,3 +1,5 @@
+import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+
 /** What a string of a kustomization can make kustomize load. */
 export type Reference =
   /** A file of objects, or the folder of another kustomization. */
@@ -60,13 +62,25 @@ export const KUSTOMIZATION_FIELDS: Fields = {
 export const HELM_FIELDS = ['helmcharts', 'helmchartinflationgenerator']
 
 /** A kustomization with only these fields leaves its resources as they are. */
-export const LISTING_FIELDS: ReadonlySet<string> = new Set([
+const LISTING_FIELDS = [
   ...Object.keys(TYPE_FIELDS),
   'resources',
   'bases',
   'sortOptions',
   'generatorOptions',
-])
+].map((name) => name.toLowerCase())
+
+/** The fields of a kustomization that do more than list resources. Kustomize ignores their case. */
+export function listChangingFields(written: JsonObject): string[] {
+  return Object.entries(written)
+    .filter(([key, value]) => !LISTING_FIELDS.includes(key.toLowerCase()) && !isEmpty(value))
+    .map(([key]) => key)
+}
+
+export function isEmpty(value: JsonValue): boolean {
+  if (value === null || value === '') return true
+  return (Array.isArray(value) || isJsonObject(value)) && Object.keys(value).length === 0
+}
 
 /** The generators and transformers with `apiVersion: builtin`, by kind. */
 export const BUILTIN_FIELDS: ReadonlyMap<string, Fields> = new Map(
