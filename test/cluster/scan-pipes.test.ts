@@ -3,6 +3,7 @@ import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { good, POLICY, policyOf } from '#test/cli/commands/scan/samples.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { isMissing } from './parts/programs.ts'
+import { describeRenderedMigration } from './parts/rendered-migration.ts'
 import { Workspace } from './parts/workspace.ts'
 
 const FILES = {
@@ -56,3 +57,5 @@ describe.skipIf(['helm', 'kustomize', 'kubectl'].some(isMissing))('scan after a 
     },
   )
 })
+
+describeRenderedMigration()

@@ -4,6 +4,7 @@ import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
 import { createProgressReporter } from '#cli/common/output/progress.ts'
+import { escapePlain } from '#cli/common/output/terminal.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
@@ -16,7 +17,10 @@ import { formatNote } from '#shared/tools/migrate/policy.ts'
 import { readContext } from './context.ts'
 import { type Inputs, listInputs, readSources } from './inputs.ts'
 import { parseExceptionNamespace, versionParser } from './option-values.ts'
+import { adviseOnVariables, listFlags } from './pipes.ts'
 import { describeRules, formatReport } from './report.ts'
+import { checkRendered } from './unrendered/check.ts'
+import { reportControllers } from './unrendered/controllers.ts'
 
 interface MigrateOptions extends MigrationOptions {
   out: string
@@ -66,18 +70,30 @@ export function migrateCommand(cli: Cli): Command {
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(
-      cli.action('migrate', (paths: string[], options: MigrateOptions) =>
-        run(cli.io, paths, options),
+      cli.action('migrate', (paths: string[], options: MigrateOptions, command: Command) =>
+        run(cli.io, paths, options, listFlags(command)),
       ),
     )
 }
 
-async function run(io: Io, paths: readonly string[], options: MigrateOptions): Promise<ExitCode> {
+async function run(
+  io: Io,
+  paths: readonly string[],
+  options: MigrateOptions,
+  flags: readonly string[],
+): Promise<ExitCode> {
   const { out, dryRun = false } = options
-  const inputs = await listInputs(paths)
-  const { sources, migration } = await translate(io, inputs, options).finally(() => io.status?.(''))
+  const checked = checkRendered(await listInputs(paths), flags)
+  if ('refusal' in checked) {
+    io.err(escapePlain(`countersign migrate: ${checked.refusal}\n`))
+    return 2
+  }
+  const { inputs } = checked
+  const { sources, migration } = await translate(io, inputs, options, flags).finally(() =>
+    io.status?.(''),
+  )
   const { rules } = migration
-  const notes = inOrder([...sources.notes, ...migration.notes])
+  const notes = inOrder([...checked.notes, ...sources.notes, ...migration.notes])
   if (migration.policies.length === 0 && !notes.some(({ level }) => level !== 'note')) {
     const lines = [...notes.map(formatNote), ...describeRules(rules, options)]
     io.err(lines.map((line) => `${line}\n`).join(''))
@@ -100,7 +116,10 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
   })
   const [policies, exceptions] = [migration.policies.map(inOut), migration.exceptions.map(inOut)]
   const complete = notes.every(({ level }) => level === 'note')
-  const hints = listHints(sources.origins, migration, options)
+  const hints = [
+    ...adviseOnVariables(notes, inputs.files, flags),
+    ...listHints(sources.origins, migration, options),
+  ]
   const report = { policies, exceptions, rules, notes, hints }
   print(io, options.output, { complete, written: !dryRun, ...report }, () =>
     formatReport(report, options),
@@ -108,9 +127,15 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
   return complete ? 0 : 1
 }
 
-async function translate(io: Io, inputs: Inputs, options: MigrateOptions) {
+async function translate(
+  io: Io,
+  inputs: Inputs,
+  options: MigrateOptions,
+  flags: readonly string[],
+) {
   const progress = createProgressReporter(io)
   const sources = await readSources(io, inputs, progress)
+  reportControllers(sources.origins, flags)
   const migration = await migrate(sources.origins, options, {
     ...(await readContext(sources.origins)),
     onProgress: (step, done, total) =>
@@ -141,6 +166,9 @@ Each image policy gets a test whose expected results are those of the original.
 
 With --validate, each validate rule becomes a ValidatingPolicy that admits and denies the same, or
 is omitted. CustomResourceDefinitions in the input give the names and types of custom kinds.
+
+A kustomization that changes its policies, or a Helm chart, is refused with the command that
+renders it. A rule with a Flux variable is omitted.
 
 Anything that cannot be translated is reported with its file and line, here and in the policy:
   closed   the policy is written, and denies more than the original until you finish it

@@ -5,6 +5,7 @@ import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { compareTexts } from '#shared/policy/types.ts'
 import { planConnaisseur } from './connaisseur/values.ts'
 import { FileNames } from './file-names.ts'
+import { getDecidingFields, reportFluxVariable } from './flux-variables.ts'
 import { mayApply } from './kyverno/exception-flags.ts'
 import {
   adviseOnCelException,
@@ -208,6 +209,9 @@ function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] 
   const apiVersion = textAt(value, 'apiVersion') ?? ''
   const at = origin.at('kind')
   if (isLegacyException(value) || findBackgroundPolicy(value)) return []
+  // The policies of policy-controller depend on these two.
+  if (kind === 'TrustRoot' || textAt(value, 'metadata', 'name') === 'config-policy-controller')
+    reportFluxVariable(getDecidingFields(origin), origin)
   if (kind === 'PolicyException') {
     at.report('note', adviseOnCelException(origin, settings))
   } else if (isPolicyKind(kind)) {

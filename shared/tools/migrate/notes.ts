@@ -15,6 +15,8 @@ export interface MigrationNote {
   column: number
   path: string
   message: string
+  /** The name of the Flux variable because of which the part is omitted. */
+  variable?: string
 }
 
 /** A place in an input document. Notes about it go to the list that it was made with. */

@@ -1,6 +1,7 @@
 import { valueAt } from '#shared/json/fields.ts'
 import { listOf, object, required } from '#shared/policy/document/shape.ts'
 import { and, indented, not } from '../expression.ts'
+import { reportFluxVariable } from '../flux-variables.ts'
 import type { Origin } from '../notes.ts'
 import { failClosed, type MigrationSettings, type PolicyPlan } from '../plan.ts'
 import { imagesLike, SAMPLE_DIGEST, UNLISTED } from '../sample-images.ts'
@@ -45,6 +46,9 @@ interface Values extends Installation {
   images: readonly string[]
 }
 
+/** Connaisseur 3 has its features below one key, and 2 has them at the top. */
+const FEATURE_KEYS = ['features', 'detectionMode', 'namespacedValidation']
+
 /** One plan for each rule that can deny, and one for the images that no rule matches. */
 export function planConnaisseur(
   root: Origin,
@@ -54,6 +58,8 @@ export function planConnaisseur(
   const at = root.at(...path)
   const section = valueAt(root.object.value, ...path)
   const fields = { validators: valueAt(section, 'validators'), policy: valueAt(section, 'policy') }
+  const features = FEATURE_KEYS.map((key) => [key, valueAt(section, key)])
+  if (reportFluxVariable({ ...fields, ...Object.fromEntries(features) }, at)) return []
   const read = at.read(valuesShape, fields)
   if (read === undefined) return []
   const installation = readInstallation(root, path, read.validators, settings.connaisseurVersion)

@@ -1,4 +1,5 @@
 import { textAt } from '#shared/json/fields.ts'
+import { getDecidingFields, reportFluxVariable } from '../flux-variables.ts'
 import type { Origin } from '../notes.ts'
 import type { MigrationOptions } from '../plan.ts'
 import { findExceptionUse } from './exception-flags.ts'
@@ -26,6 +27,8 @@ export function reportLegacyExceptions(
 ): void {
   const policies = groupRulesByPolicy(all, options)
   for (const exception of all.filter(({ object }) => isLegacyException(object.value))) {
+    if (!options.ignoreExceptions && reportFluxVariable(getDecidingFields(exception), exception))
+      continue
     const at = exception.at('kind')
     const use = findExceptionUse(exception, options)
     const name = textAt(exception.object.value, 'metadata', 'name') ?? 'this exception'

@@ -1,5 +1,6 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
+import { getDecidingFields, reportFluxVariable } from '../flux-variables.ts'
 import type { Origin } from '../notes.ts'
 import type { MigrationSettings, PolicyPlan } from '../plan.ts'
 import { STRICT_REVOCATION } from '../signers.ts'
@@ -22,6 +23,7 @@ export interface Parent {
 
 /** Reads what the rules of a policy share. Undefined after it has reported why none is translated. */
 export function readParent(root: Origin, settings: MigrationSettings): Parent | undefined {
+  if (reportFluxVariable(getDecidingFields(root), root)) return undefined
   const { value } = root.object
   const spec = root.at('spec').read(specShape, valueAt(value, 'spec') ?? {})
   const name = textAt(value, 'metadata', 'name')
@@ -65,6 +67,7 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
       if (!settings.validate) at.report('omitted', message)
       return []
     }
+    if (reportFluxVariable(written, at)) return []
     const rule = at.read(ruleShape, written)
     return rule !== undefined && isTranslatable(rule, at) ? [{ rule, at }] : []
   })

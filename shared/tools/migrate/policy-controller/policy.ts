@@ -14,6 +14,7 @@ import {
 } from '#shared/policy/document/shape.ts'
 import { escapeRegex } from '#shared/tools/escape-regex.ts'
 import { and, indented, not, or, quoted } from '../expression.ts'
+import { getDecidingFields, reportFluxVariable } from '../flux-variables.ts'
 import type { Origin } from '../notes.ts'
 import { failClosed, type MigrationSettings, type PolicyPlan, requireSome } from '../plan.ts'
 import { imagesLike, SAMPLE_DIGEST, UNLISTED } from '../sample-images.ts'
@@ -91,6 +92,7 @@ function createPlan(
   root: Origin,
   settings: MigrationSettings,
 ): (Coverage & { plan: PolicyPlan }) | undefined {
+  if (reportFluxVariable(getDecidingFields(root), root)) return undefined
   const name = textAt(root.object.value, 'metadata', 'name')
   const spec = root.at('spec').read(specShape, valueAt(root.object.value, 'spec') ?? {})
   if (name === undefined) return root.at('metadata').report('omitted', 'Required value: name')

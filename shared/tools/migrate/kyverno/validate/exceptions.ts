@@ -1,4 +1,5 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
+import { describeFluxVariable, findFluxVariable, getDecidingFields } from '../../flux-variables.ts'
 import { Origin } from '../../notes.ts'
 import { fits } from '../../wildcards.ts'
 import { TTL } from '../left-behind.ts'
@@ -62,6 +63,8 @@ export function translateExceptions(rule: ValidateRule, parent: Parent, outer: S
   return naming.flatMap(({ origin, isNamed }): Exemption[] => {
     const place = new Origin(origin.file, origin.object, at.notes).at('spec')
     try {
+      const variable = findFluxVariable(getDecidingFields(origin), origin)
+      if (variable) throw new Untranslatable(describeFluxVariable(variable), variable.at)
       const isMatched = translateException(rule, scope, place, naming.length > 1)
       const applies = and(byTarget(scope, isNamed, place), isMatched)
       return applies === false ? [] : [{ origin, applies, expiresAt: findExpiry(origin) }]

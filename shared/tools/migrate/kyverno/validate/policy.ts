@@ -1,4 +1,5 @@
 import { textAt } from '#shared/json/fields.ts'
+import { reportFluxVariable } from '../../flux-variables.ts'
 import { MAX_NAME_CHARS, MIN_PREFIX_CHARS } from '../../long-names.ts'
 import { Origin } from '../../notes.ts'
 import type { MigrationSettings } from '../../plan.ts'
@@ -26,6 +27,7 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
         throw new Untranslatable(
           `${type} rules are not translated: ${adviseOnRewriting(type, written, root.object.value)}`,
         )
+      if (reportFluxVariable(written, at)) return []
       const rule = readPart(validateRuleShape, written, at)
       if (parent.spec.applyRules === 'One' && !isAlone) refuse('a rule under applyRules: One')
       if (isAlone) return planRule(rule, parent.name, parent, at)

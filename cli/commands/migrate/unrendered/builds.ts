@@ -1,0 +1,148 @@
+import path from 'node:path'
+import { findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
+import { HELM_FIELDS, listChangingFields } from '#cli/common/gitops/kustomize-fields.ts'
+import { isWithin, resolveRealPath, statIfThere, toDiskPath } from '#cli/files/paths.ts'
+import { objectsAt, stringAt, stringsAt } from '#shared/json/fields.ts'
+import { isJsonObject, type JsonObject } from '#shared/json.ts'
+import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
+import { chartNamesPolicy } from './charts.ts'
+import { HAS_POLICY, NAMES_POLICY, peek } from './mentions.ts'
+
+/** What kustomize would make of a folder, as far as the files tell. All paths are real ones. */
+export interface Build {
+  file: string
+  /** The folders of the kustomizations that it includes, at any depth. */
+  included: Set<string>
+  /** Its kustomization files, resources and patches. */
+  files: Set<string>
+  /** The resources that have a policy or an exception. */
+  policies: Set<string>
+  /** For each file that a kustomization changes or uses as a patch, which field does that. */
+  changed: Map<string, string>
+  /** The folders of the charts that it inflates. */
+  charts: Set<string>
+  namesPolicy: boolean
+  /** Why its policies differ from its files. */
+  changes: string[]
+  /** What it takes from elsewhere, such as a remote base. That may have policies too. */
+  unseen: string[]
+  /** The options that `kustomize build` needs for it. */
+  flags: Set<string>
+  /** True for a Component that only patches, which cannot be built by itself. */
+  isOnlyPatches: boolean
+}
+
+/** Follows kustomizations to what they include. Each folder is read once. */
+export class BuildReader {
+  readonly #builds = new Map<string, Build>()
+
+  read(file: string): Build {
+    const folder = resolveRealPath(path.dirname(file))
+    const known = this.#builds.get(folder)
+    if (known) return known
+    const text = peek(file)
+    const { documents, errors } = readInputDocuments(file, text)
+    const written = documents[0]?.value ?? {}
+    const fields = isJsonObject(written) ? withLowerCaseKeys(written) : {}
+    const resources = [...stringsAt(fields, 'resources'), ...stringsAt(fields, 'bases')]
+    const build: Build = {
+      file: path.join(folder, path.basename(file)),
+      included: new Set(),
+      files: new Set([resolveRealPath(file)]),
+      policies: new Set(),
+      changed: new Map(),
+      charts: new Set(),
+      namesPolicy: NAMES_POLICY.test(text),
+      changes: [],
+      unseen: [],
+      flags: new Set(),
+      isOnlyPatches: fields.kind === 'Component' && resources.length === 0,
+    }
+    // It is registered before it is complete, so that a cycle ends here.
+    this.#builds.set(folder, build)
+    for (const entry of [...resources, ...stringsAt(fields, 'components')]) this.#add(build, entry)
+    for (const entry of listPatchFiles(fields)) addFile(build, entry)
+    addCharts(build, fields)
+
+    const shown = toDiskPath(build.file).name
+    const changing = isJsonObject(written) ? listChangingFields(written) : []
+    if (changing.includes('generators')) build.unseen.push(`${shown} has generators`)
+    const isBroken = errors.length > 0 || !isJsonObject(written)
+    if (!isBroken && changing.length === 0) return build
+    const reason = `${shown} ${isBroken ? 'cannot be read' : `has ${changing.join(', ')}`}`
+    for (const each of build.files) if (!build.changed.has(each)) build.changed.set(each, reason)
+    if (build.namesPolicy) build.changes.push(reason)
+    else if (isBroken) build.unseen.push(reason)
+    return build
+  }
+
+  #add(build: Build, entry: string): void {
+    const real = resolve(build, entry)
+    const [file] = findKustomizationFiles(real)
+    if (file !== undefined) {
+      build.included.add(real)
+      merge(build, this.read(file))
+    } else if (!statIfThere(real)?.isFile()) {
+      build.unseen.push(`${toDiskPath(build.file).name} lists ${withoutLogin(entry)}`)
+    } else if (HAS_POLICY.test(addFile(build, entry))) build.policies.add(real)
+  }
+}
+
+/** Kustomize ignores the case of keys. */
+function withLowerCaseKeys(written: JsonObject): JsonObject {
+  return Object.fromEntries(Object.entries(written).map(([key, each]) => [key.toLowerCase(), each]))
+}
+
+function resolve({ file }: Build, entry: string): string {
+  return resolveRealPath(path.resolve(path.dirname(file), entry))
+}
+
+/** The URL of a remote base may have a token. */
+function withoutLogin(entry: string): string {
+  return entry.replace(/(?<=\/\/)[^/]*@/, '').replace(/\?.*/s, '')
+}
+
+/** Some of these fields also take the patch itself, which is then no file. */
+function listPatchFiles(fields: JsonObject): string[] {
+  return ['patches', 'patchesjson6902', 'patchesstrategicmerge', 'replacements', 'transformers']
+    .flatMap((field) => [
+      ...stringsAt(fields, field),
+      ...objectsAt(fields, field).map((each) => stringAt(each, 'path')),
+    ])
+    .filter((entry) => entry !== '' && !entry.includes('\n'))
+}
+
+/** Returns the text of the file. */
+function addFile(build: Build, entry: string): string {
+  const real = resolve(build, entry)
+  if (!statIfThere(real)?.isFile()) return ''
+  const text = peek(real)
+  build.files.add(real)
+  build.namesPolicy ||= NAMES_POLICY.test(text)
+  // Flux allows a file above the kustomization, and kustomize needs to be told.
+  if (!isWithin(real, path.dirname(build.file)))
+    build.flags.add('--load-restrictor LoadRestrictionsNone')
+  return text
+}
+
+function addCharts(build: Build, fields: JsonObject): void {
+  const home = stringAt(fields, 'helmglobals', 'chartHome') || 'charts'
+  for (const chart of HELM_FIELDS.flatMap((field) => objectsAt(fields, field))) {
+    const name = stringAt(chart, 'name') || stringAt(chart, 'chartName')
+    const folder = resolve(build, path.join(home, name))
+    build.charts.add(folder)
+    build.flags.add('--enable-helm')
+    build.namesPolicy ||= chartNamesPolicy(folder)
+    build.unseen.push(`${toDiskPath(build.file).name} has the chart ${name}`)
+  }
+}
+
+function merge(build: Build, part: Build): void {
+  if (part === build) return
+  for (const field of ['included', 'files', 'policies', 'charts', 'flags'] as const)
+    for (const each of part[field]) build[field].add(each)
+  for (const [file, reason] of part.changed) build.changed.set(file, reason)
+  build.namesPolicy ||= part.namesPolicy
+  build.changes = [...new Set([...build.changes, ...part.changes])]
+  build.unseen = [...new Set([...build.unseen, ...part.unseen])]
+}

@@ -1,0 +1,113 @@
+import { resolveRealPath } from '#cli/files/paths.ts'
+import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
+import { NO_PLACE } from '#shared/policy/document/places.ts'
+import type { MigrationNote } from '#shared/tools/migrate/notes.ts'
+import type { Inputs } from '../inputs.ts'
+import { formatPipe, listPaths } from '../pipes.ts'
+import { type DiskFile, findRenderables, type Renderable } from './find.ts'
+import { mayBeNeeded } from './mentions.ts'
+
+/**
+ * Refuses input that Kustomize or Helm changes before a cluster gets it. Otherwise it returns the
+ * files to read, and a note for each part that it could not look into.
+ */
+export function checkRendered(
+  inputs: Inputs,
+  flags: readonly string[],
+): { refusal: string } | { inputs: Inputs; notes: MigrationNote[] } {
+  const files = inputs.files
+    .filter(({ name }) => name !== '-')
+    .map((each) => ({ ...each, real: resolveRealPath(each.name) }))
+  const all = findRenderables(files, inputs)
+  const units = all.filter(({ type, namesPolicy }) => namesPolicy && type !== 'component')
+  const skipped = new Set(all.flatMap(({ skips }) => skips.map(({ name }) => name)))
+  if (units.some(({ reasons }) => reasons.length > 0)) {
+    const isPiped = files.length < inputs.files.length
+    return { refusal: formatRefusal(units, listRest(all, units, files), flags, isPiped) }
+  }
+  return {
+    inputs: { ...inputs, files: inputs.files.filter(({ name }) => !skipped.has(name)) },
+    notes: all.flatMap((each) => noteUnseen(each, flags)),
+  }
+}
+
+function noteUnseen(unit: Renderable, flags: readonly string[]): MigrationNote[] {
+  const place = { file: unit.file, ...NO_PLACE, path: '' }
+  if (unit.type === 'component' && unit.namesPolicy) {
+    const message =
+      'the patches of this Component are not applied, since no kustomization in the input includes it: if your cluster uses it, export the policies from there'
+    return [{ level: 'omitted', ...place, message }]
+  }
+  if (unit.unseen.length === 0) return []
+  const message = `this is not rendered, since it names no policy (${unit.unseen[0]}). If it does install one, run: ${formatPipe([unit.command], [], flags)}`
+  return [{ level: 'note', ...place, message }]
+}
+
+/** The paths of the input that the rendered output does not replace, such as exported definitions. */
+function listRest(
+  all: readonly Renderable[],
+  units: readonly Renderable[],
+  files: readonly DiskFile[],
+): string[] {
+  const replaced = new Set([
+    ...units.flatMap(({ replaces }) => replaces),
+    ...all.flatMap(({ skips }) => skips),
+  ])
+  const kept = files.filter(
+    (each) => !replaced.has(each) && (each.name === each.typed || mayBeNeeded(each.real)),
+  )
+  return listPaths(kept, [...replaced])
+}
+
+function formatRefusal(
+  units: readonly Renderable[],
+  rest: readonly string[],
+  flags: readonly string[],
+  isPiped: boolean,
+): string {
+  const reasons = [...new Set(units.flatMap((each) => each.reasons))]
+  const leftOut = units.filter((unit) => isLeftOut(unit, units))
+  const wanted = units.filter((unit) => !leftOut.includes(unit))
+  // The overlays of one base are for different clusters, and the other parts for all of them.
+  const overlays = wanted.filter((unit) => wanted.some((other) => sharesPolicy(unit, other)))
+  const common = wanted.filter((unit) => !overlays.includes(unit))
+  const choices = overlays.length > 0 ? overlays.map((each) => [each, ...common]) : [common]
+  const commands = choices.map((parts) =>
+    formatPipe(
+      parts.map(({ command }) => command),
+      rest,
+      flags,
+    ),
+  )
+  const lines = [
+    'the input has to be rendered first, because a cluster gets other policies than its files show:',
+    ...indent(reasons),
+    choices.length > 1 ? 'Run the one that is for your cluster:' : 'Run:',
+    ...indent(commands),
+    ...(units.some(({ type }) => type === 'chart')
+      ? ['Give helm template the --values and --namespace of your release.']
+      : []),
+    ...(isPiped ? ['Save what you piped in, and add that file to the command.'] : []),
+    'Or export the policies from the cluster. A file that is piped in is read as it is.',
+  ]
+  return lines.join('\n')
+}
+
+/** True for a subfolder that the kustomization above it does not list. */
+function isLeftOut(unit: Renderable, all: readonly Renderable[]): boolean {
+  const isUnlistedBy = ({ replaces, policies }: Renderable) =>
+    [...unit.policies].every(
+      (file) => !policies.has(file) && replaces.some(({ real }) => real === file),
+    )
+  return unit.policies.size > 0 && all.some((other) => other !== unit && isUnlistedBy(other))
+}
+
+function sharesPolicy(unit: Renderable, other: Renderable): boolean {
+  return other !== unit && [...unit.policies].some((file) => other.policies.has(file))
+}
+
+function indent(lines: readonly string[]): string[] {
+  const more = lines.length - MAX_LISTED_ERRORS
+  const shown = [...lines.slice(0, MAX_LISTED_ERRORS), ...(more > 0 ? [`and ${more} more`] : [])]
+  return shown.map((line) => `  ${line}`)
+}

@@ -1,0 +1,125 @@
+import path from 'node:path'
+import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
+import { findRepository, toPathFromTop } from '#cli/common/gitops/repository.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
+import { statIfThere, toDiskPath, withSlashes } from '#cli/files/paths.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
+import { migratableKind } from '#shared/policy/document/foreign.ts'
+import type { Origin } from '#shared/tools/migrate/notes.ts'
+import { formatPipe } from '../pipes.ts'
+import { NAMES_POLICY } from './mentions.ts'
+
+/** The fields of Flux's Kustomization, and of `kustomize` in Argo CD's source, that can change a policy. */
+const PATCHING_FIELDS = ['patches', 'patchesJson6902', 'patchesStrategicMerge', 'components']
+const RENAMING_FIELDS = [
+  'targetNamespace',
+  'namespace',
+  'namePrefix',
+  'nameSuffix',
+  'commonMetadata',
+  'commonAnnotations',
+]
+
+const POLICY_KIND = /^((Cluster(Image)?)?Policy|PolicyException|TrustRoot)$/
+
+const FROM_CLUSTER = 'export the policies from the cluster'
+
+/** Reports the objects of Flux and Argo CD that install policies, or change those of the input. */
+export function reportControllers(origins: readonly Origin[], flags: readonly string[]): void {
+  const withPolicies = origins.filter(({ object }) => migratableKind(object.value))
+  const files = [...new Set(withPolicies.map(({ file }) => withSlashes(path.resolve(file))))]
+  for (const origin of origins) {
+    const { kind, spec } = origin.object.value
+    const apiVersion = textAt(origin.object.value, 'apiVersion') ?? ''
+    const at = origin.at('spec')
+    if (kind === 'HelmRelease' || (kind === 'HelmChart' && apiVersion.startsWith('helm.'))) {
+      reportChart(spec, at)
+    } else if (kind === 'Kustomization' && apiVersion.startsWith(FLUX_GROUP)) {
+      reportChanges(spec, textAt(spec, 'path') ?? '', at, files, adviseOnFlux(origin, flags))
+    } else if (apiVersion.startsWith('argoproj.io/')) {
+      for (const { source, at } of listArgoSources(origin)) {
+        const kustomize = valueAt(source, 'kustomize')
+        reportChart(source, at)
+        const folder = textAt(source, 'path') ?? ''
+        reportChanges(kustomize, folder, at.at('kustomize'), files, FROM_CLUSTER)
+      }
+    }
+  }
+}
+
+function listArgoSources(origin: Origin): { source: unknown; at: Origin }[] {
+  const { value } = origin.object
+  const steps = value.kind === 'ApplicationSet' ? ['spec', 'template', 'spec'] : ['spec']
+  const several = valueAt(value, ...steps, 'sources')
+  return Array.isArray(several)
+    ? several.map((source, index) => ({ source, at: origin.at(...steps, 'sources', index) }))
+    : [{ source: valueAt(value, ...steps, 'source'), at: origin.at(...steps, 'source') }]
+}
+
+/** The texts within a value are searched as they are, since patches and values may be YAML. */
+function namesPolicy(value: unknown): boolean {
+  if (typeof value === 'string') return NAMES_POLICY.test(value)
+  return Object.entries(typeof value === 'object' ? (value ?? {}) : {}).some(([key, each]) =>
+    namesPolicy(
+      typeof each === 'string' && /^(kind|apiVersion)$/.test(key) ? `${key}: ${each}` : each,
+    ),
+  )
+}
+
+function reportChart(release: unknown, at: Origin): void {
+  const parts = ['chart', 'chartRef', 'helm', 'values'].flatMap(
+    (key) => valueAt(release, key) ?? [],
+  )
+  const name = textAt(at.object.value, 'metadata', 'name')
+  if (parts.length === 0 || !namesPolicy([parts, name, textAt(release, 'repoURL')])) return
+  at.report(
+    'omitted',
+    `the policies that this chart installs are not in the input: ${FROM_CLUSTER}`,
+  )
+}
+
+function reportChanges(
+  settings: unknown,
+  folder: string,
+  at: Origin,
+  policyFiles: readonly string[],
+  advice: string,
+): void {
+  const below = path.posix.join('/', toPathFromTop(folder), '/')
+  const hasPolicies = policyFiles.some((file) => file.includes(below))
+  for (const field of [...PATCHING_FIELDS, ...RENAMING_FIELDS]) {
+    const value = valueAt(settings, field)
+    const isPatching = PATCHING_FIELDS.includes(field)
+    const entries = [value ?? []].flat().filter(mayChangePolicy)
+    if (entries.length === 0) continue
+    const isNamed = namesPolicy(entries)
+    if (!isNamed && !isPatching && !hasPolicies) continue
+    const message = `this is not applied, so the policies that it changes are migrated without it: ${advice}`
+    at.at(field).report(isPatching && (isNamed || hasPolicies) ? 'omitted' : 'note', message)
+  }
+}
+
+/** False for a patch of some other kind. Flux patches its children, which may patch policies. */
+function mayChangePolicy(entry: unknown): boolean {
+  const own = /^kind: *["']?(\w+)/m.exec(textAt(entry, 'patch') ?? '')?.[1]
+  const kind = textAt(entry, 'target', 'kind') ?? (valueAt(entry, 'target') ? undefined : own)
+  // The kind of a target is a regular expression.
+  return kind === undefined || POLICY_KIND.test(kind) || /\W/.test(kind) || namesPolicy(entry)
+}
+
+/** The command builds the folder as Flux does. Only the cluster has the values of `substituteFrom`. */
+function adviseOnFlux({ file, object: { value } }: Origin, flags: readonly string[]): string {
+  if (!statIfThere(file)?.isFile()) return FROM_CLUSTER
+  const top = findRepository(path.resolve(file))
+  const folder = path.join(top, toPathFromTop(textAt(value, 'spec', 'path') ?? ''))
+  if (!statIfThere(folder)?.isDirectory()) return FROM_CLUSTER
+  const namespace = textAt(value, 'metadata', 'namespace')
+  const words = [
+    textAt(value, 'metadata', 'name') ?? '',
+    ...(namespace ? ['--namespace', namespace] : []),
+    ...['--path', toDiskPath(folder).name, '--kustomization-file', file],
+    ...(valueAt(value, 'spec', 'postBuild', 'substituteFrom') ? [] : ['--dry-run']),
+  ]
+  const build = `flux build kustomization ${words.map(quoteForShell).join(' ')}`
+  return `${FROM_CLUSTER}, or run: ${formatPipe([build], [], flags)}`
+}
