@@ -3,6 +3,7 @@ import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { describeVariants } from '#test/runner/variants.ts'
+import { describeExport } from './parts/exported.ts'
 import { describeMigrated } from './parts/migrated.ts'
 import { type KubeObject, type Metadata, pod, type Workload, workload } from './parts/objects.ts'
 import { describePassing } from './parts/passing/describe.ts'
@@ -55,6 +56,8 @@ describeCluster('objects under ValidatingPolicies', () => {
     const { server } = kubeconfig.clusters[0].cluster
     cluster = { api: { server, tokenEnv: 'API_TOKEN', caFile: 'ca.pem' } }
   })
+
+  describeExport()
 
   describePassing()
 
