@@ -73,7 +73,8 @@ export function sortBySource<T extends { origin: Origin }>(list: readonly T[]): 
       compareBy(a, b, 'apiVersion') ||
       compareBy(a, b, 'kind') ||
       compareBy(a, b, 'metadata', 'namespace') ||
-      compareBy(a, b, 'metadata', 'name'),
+      compareBy(a, b, 'metadata', 'name') ||
+      compareTexts(a.origin.file, b.origin.file),
   )
 }
 

@@ -1,5 +1,7 @@
+import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { clusterPolicy, imagePolicy } from '../world.ts'
+import { countersign } from '#test/cli/harness.ts'
+import { clusterPolicy, imagePolicy, scratch, yamlOf } from '../world.ts'
 import { kinds, oldException, oldPolicy, translated } from './setup.ts'
 
 const VALIDATE = { pattern: { metadata: { name: 'web*' } } }
@@ -91,4 +93,12 @@ test.each<[string, object[], string[]]>([
 test('a number goes to the same rule in any order of the input', async () => {
   const { rules } = await translated([policy('a-b'), policy('a', ['b', 'c'])])
   expect(rules.map(({ policies }) => policies)).toEqual([['a-b-2'], ['a-b'], ['a-c']])
+})
+
+test('of two policies with one name, that of the later file gets the number', async () => {
+  const folder = await scratch()
+  const files = ['b', 'a'].map((name) => `${folder}/${name}.yaml`)
+  for (const file of files) await writeFile(file, yamlOf([policy('p')]))
+  const { out } = await countersign(['migrate', ...files, '--validate', '--dry-run', '-o', 'json'])
+  expect(JSON.parse(out).policies).toMatchObject([{ name: 'p-2' }, { name: 'p' }])
 })
