@@ -85,10 +85,10 @@ function reportUntranslatedParts(exception: Origin, policies: ReadonlyMap<string
     entries.map(({ policy }) => policy).filter((id) => !policies.has(id ?? '')),
   )
   if (missing.size > 0) {
-    const names = [...missing].map((id) => id ?? 'a policy without a name').join(' or ')
+    const names = [...missing].map((id) => `the policy ${id ?? 'without a name'}`).join(' or ')
     at.report(
       hasKnownPolicy ? 'note' : 'closed',
-      `no exception is written for ${names}, which is not in the input: add the policy if Kyverno has it, or else remove ${hasKnownPolicy ? 'its entry' : 'this exception'}`,
+      `no exception is written for ${names}, which is not in the input: add it if Kyverno has it, or else remove ${hasKnownPolicy ? 'its entry' : 'this exception'}`,
     )
   }
   for (const { policy = '', patterns } of entries) {

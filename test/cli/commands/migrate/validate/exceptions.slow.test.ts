@@ -95,7 +95,7 @@ const naming = (...policies: string[]) =>
   })
 
 test.each<[string, string, number, string, string]>([
-  ['a policy that is not in the input', 'gone', 0, 'note', 'no exception is written for gone'],
+  ['a policy that is not in the input', 'gone', 0, 'note', 'written for the policy gone'],
   ['a rule that verifies images', 'signed', 1, 'closed', 'written for rule check of signed'],
 ])(
   'an exception that also names %s works, and says what it lacks',
