@@ -5,6 +5,7 @@ import { listSeeds } from '#test/runner/random.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { type Cases, type Comparison, compare, compareInKyverno } from './validate-rules/compare.ts'
 import { AS_ADMIN, AS_ROBOT, CREATIONS } from './validate-rules/creation-rows.ts'
+import { DIFFERENCES, DIFFERENT } from './validate-rules/different-rows.ts'
 import { drawCustomCases, drawPodCases } from './validate-rules/generated.ts'
 import { OPERATIONS } from './validate-rules/operation-rows.ts'
 import { POD_SECURITY } from './validate-rules/pod-security-rows.ts'
@@ -101,6 +102,21 @@ describe.skipIf(isMissing('kyverno'))('migrated validate rules and Kyverno', () 
       expectNone(
         await compareInKyverno(workspace, table, { ...comparison, outcomes: matched }, requests),
       )
+    })
+  })
+
+  describe('where the translation differs on purpose', () => {
+    let comparison: Comparison
+    beforeAll(async () => {
+      comparison = await compare(workspace, DIFFERENT)
+    })
+
+    test.each(DIFFERENCES.map((row, at) => [row.name, row, at] as const))('%s', (_, row, at) => {
+      const { outcomes, translation } = comparison
+      const { verdicts, own } = outcomes.find((each) => each.rule.policy === `row${at}`)!
+      expect({ kyverno: verdicts[at], policy: own[at] }).toEqual(row.verdicts)
+      const policy = translation.texts.find((text) => text.includes(`Kyverno's row${at},`))
+      expect(policy?.replaceAll('\n#  ', '')).toContain(row.note)
     })
   })
 

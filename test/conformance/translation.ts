@@ -45,6 +45,8 @@ export interface Translation {
   errors: string[]
   /** Why a rule was left behind; undefined if no note says so. */
   findReason(rule: ReportedRule): string | undefined
+  /** The messages of the notes within a rule. */
+  listNotes(rule: ReportedRule): string[]
   judge(rule: ReportedRule, request: AdmissionRequest): Promise<Answer>
 }
 
@@ -68,6 +70,7 @@ export async function translate(
       texts: written.map(({ text }) => text),
       errors: isEmpty ? [] : await lint(folder),
       findReason: (rule) => findReason(rule, report),
+      listNotes: (rule) => listNotes(rule, report).map(({ message }) => message),
       judge: await createJudge(written, existing),
     }
   } finally {
@@ -86,8 +89,7 @@ async function lint(folder: string): Promise<string[]> {
   )
 }
 
-/** A note inside the rule, or else one about its whole policy. */
-function findReason(rule: ReportedRule, { rules, notes }: Report): string | undefined {
+function listNotes(rule: ReportedRule, { rules, notes }: Report): MigrationNote[] {
   const placeOf = ({ source }: ReportedRule) => {
     const colon = source.lastIndexOf(':')
     return { file: source.slice(0, colon), line: Number(source.slice(colon + 1)) }
@@ -95,9 +97,15 @@ function findReason(rule: ReportedRule, { rules, notes }: Report): string | unde
   const { file, line } = placeOf(rule)
   const later = rules.map(placeOf).filter((each) => each.file === file && each.line > line)
   const end = Math.min(...later.map((each) => each.line))
-  const omitted = notes.filter((note) => note.level === 'omitted' && note.file === file)
-  const own = omitted.find((note) => note.line >= line && note.line < end)
-  return (own ?? omitted.find((note) => !note.path.includes('rules[')))?.message
+  return notes.filter((note) => note.file === file && note.line >= line && note.line < end)
+}
+
+/** A note inside the rule, or else one about its whole policy. */
+function findReason(rule: ReportedRule, report: Report): string | undefined {
+  const ofPolicy = report.notes.filter(
+    ({ file, path }) => rule.source.startsWith(`${file}:`) && !path.includes('rules['),
+  )
+  return [...listNotes(rule, report), ...ofPolicy].find(({ level }) => level === 'omitted')?.message
 }
 
 async function createJudge(

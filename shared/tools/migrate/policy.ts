@@ -120,11 +120,10 @@ export function filled<T>(list: readonly T[]): readonly T[] | undefined {
 }
 
 /** The comments at the top of a file. */
-export function formatHeader(title: string, origin: Origin, remarks: readonly string[] = []) {
+export function formatHeader(title: string, origin: Origin) {
   const { file, line } = origin.place
   const lines = new Set([
     `Migrated from ${title}, ${file}:${line}`,
-    ...remarks,
     ...origin.notes.map(formatNote),
   ])
   return [...lines].map(comment).join('')

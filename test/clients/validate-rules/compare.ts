@@ -13,6 +13,7 @@ import {
   toDocuments,
   type User,
 } from './kyverno.ts'
+import { isNotedAsStricter } from './noted.ts'
 import type { Manifest } from './objects.ts'
 import type { Policy } from './policies.ts'
 
@@ -37,6 +38,8 @@ export interface Outcome {
   reason?: string
   /** Kyverno's, for each request. */
   verdicts: Verdict[]
+  /** Those of the translation. */
+  own: Verdict[]
   /** The shortest request on which the translation differs, with all that it takes to see why. */
   difference?: string
 }
@@ -50,7 +53,10 @@ const DEVELOPER: User = { username: 'dev', groups: ['system:authenticated'] }
 
 const toJson = (value: object) => parseJson(JSON.stringify(value)) as JsonObject
 
-/** Compares Kyverno's verdicts on the policies with the engine's on their translation. */
+/**
+ * Compares Kyverno's verdicts on the policies with the engine's on their translation. The engine may
+ * never admit more, and may deny more only where a note of the rule is about that object.
+ */
 export async function compare(workspace: Workspace, cases: Cases): Promise<Comparison> {
   const { policies, exceptions = [], definitions = [], requests, user = DEVELOPER } = cases
   const source = workspace.write(
@@ -74,28 +80,38 @@ export async function compare(workspace: Workspace, cases: Cases): Promise<Compa
     const theirs = requests.map((request) => byRule(`${rule.policy}/${rule.name}`, request))
     const verdicts = theirs.map((each) => toVerdict(each, findPolicy(cases, rule)))
     if (rule.policies.length === 0) {
-      outcomes.push({ rule, verdicts, reason: translation.findReason(rule) ?? 'no reason' })
+      outcomes.push({
+        rule,
+        verdicts,
+        own: [],
+        reason: translation.findReason(rule) ?? 'no reason',
+      })
       continue
     }
     const found: string[] = []
+    const own: Verdict[] = []
     for (const [at, request] of sent.entries()) {
       const { allowed, applied } = await translation.judge(rule, request)
       const hasFailed = applied.some(({ status }) => status === 'fail')
       const ours = allowed ? (hasFailed ? 'audited' : 'admitted') : 'denied'
+      own.push(ours)
       if (ours === verdicts[at]) continue
+      const read = cases.show?.(requests[at]!, rule.name) ?? requests[at]!.object
+      if (verdicts[at] === 'admitted' && isNotedAsStricter(translation.listNotes(rule), read))
+        continue
       const said = applied.map(({ status, message }) => `${status}: ${message}`).join('; ')
       found.push(
         `${showRequest(cases, requests[at]!, rule)}\nKyverno: ${verdicts[at]} (${showResults(theirs[at]!)})\nCountersign: ${ours} (${said})`,
       )
     }
-    outcomes.push({ rule, verdicts, ...describe(found, cases, rule, translation) })
+    outcomes.push({ rule, verdicts, own, ...describe(found, cases, rule, translation) })
   }
   return { outcomes, translation }
 }
 
 /**
  * Has Kyverno's CLI run the translation of these rules on these requests, and returns where it
- * differs from the original. The CLI compiles every policy anew for each object, and only creates.
+ * differs from the engine. The CLI compiles every policy anew for each object, and only creates.
  */
 export async function compareInKyverno(
   workspace: Workspace,
@@ -128,15 +144,15 @@ export async function compareInKyverno(
     if (denies && each.result === 'warn') each.result = 'fail'
   }
   const byPolicy = groupResults(results, ({ policy }) => nameOf(policy))
-  return outcomes.flatMap(({ rule, verdicts }) => {
+  return outcomes.flatMap(({ rule, own: verdicts }) => {
     const found = requests.flatMap((request) => {
       // Unlike the webhook, the CLI applies a NamespacedValidatingPolicy in every namespace.
       if (rule.namespace && rule.namespace !== request.object.metadata.namespace) return []
       const own = rule.policies.flatMap((name) => byPolicy(nameOf(name), request))
       const verdict = toVerdict(own, findPolicy(cases, rule))
-      const original = verdicts[cases.requests.indexOf(request)]
-      if (verdict === original) return []
-      return `${showRequest(cases, request, rule)}\nKyverno: ${original}\nKyverno on the translation: ${verdict} (${showResults(own)})`
+      const expected = verdicts[cases.requests.indexOf(request)]
+      if (verdict === expected) return []
+      return `${showRequest(cases, request, rule)}\nCountersign: ${expected}\nKyverno on the translation: ${verdict} (${showResults(own)})`
     })
     return describe(found, cases, rule, translation).difference ?? []
   })

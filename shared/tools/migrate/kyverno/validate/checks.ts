@@ -35,6 +35,8 @@ export interface Verdict {
   errs: () => Formula
   /** Kyverno reports some failures of the pattern as errors. */
   mayMisreport?: boolean
+  /** The rest of the verdict is Kyverno's only for an object for which this holds. */
+  types?: { holds: Formula; message: string }
 }
 
 /** A verdict in which an error comes before every check. */
@@ -82,7 +84,15 @@ export function translatePatterns(
   const check = (part: unknown, admits: (ask: Ask) => Formula) => {
     const texts = listTexts(part)
     const withValues = (values: readonly Value[]) => {
-      const place = { leaves: toLeaves(texts, values), isAnyPattern, isInElement, note, path: [] }
+      const place = {
+        leaves: toLeaves(texts, values),
+        isAnyPattern,
+        isInElement,
+        note,
+        path: [],
+        isCondition: false,
+        errorsDeny: scope.errorsDeny === true,
+      }
       return judge((value) =>
         admits((each, question) => matchPattern(value, each, question, place)),
       )

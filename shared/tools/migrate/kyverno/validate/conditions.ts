@@ -25,10 +25,22 @@ export interface Outcome {
   alternatives?: readonly Outcome[] | undefined
 }
 
-/** Translates `preconditions` or the conditions of `deny`. */
-export function translateConditions(block: unknown, scope: Scope, at: Origin): Outcome {
+/**
+ * Translates `preconditions` or the conditions of `deny`. Those of an exception lead to no denial if
+ * they hold, and pass false as `denyingResult`.
+ */
+export function translateConditions(
+  block: unknown,
+  scope: Scope,
+  at: Origin,
+  denyingResult = true,
+): Outcome {
   const fold = (part: unknown) =>
-    foldConditions(part, at, { one: (each) => translateOne(each, scope), all: allOf, any: anyOf })
+    foldConditions(part, at, {
+      one: (each) => translateOne(each, scope, denyingResult),
+      all: allOf,
+      any: anyOf,
+    })
   if (!isRecord(block)) return fold(block ?? [])
   const { any = null, ...rest } = block
   const [some, all] = [fold({ any }), fold(rest)]
@@ -42,13 +54,19 @@ export function translateConditions(block: unknown, scope: Scope, at: Origin): O
   }
 }
 
-function translateOne({ written, origin }: KyvernoCondition, scope: Scope): Outcome {
+function translateOne(
+  { written, origin }: KyvernoCondition,
+  scope: Scope,
+  denyingResult: boolean,
+): Outcome {
   return within(origin, () => {
     if (written === null) refuse('an empty any, or anything but a list of conditions,')
     const { key, operator, value, message } = readPart(conditionShape, written, origin)
     const withOperands = (use: (key: Value, value: Value) => Formula) =>
       substitute(key, scope, (a) => substitute(value, scope, (b) => use(a, b), false), false)
-    const holds = (a: Value, b: Value) => applyOperator(a, operator, b, scope, origin)
+    const note = (text: string) => origin.report('note', text)
+    const holds = (a: Value, b: Value) =>
+      applyOperator(a, operator, b, scope, { denyingResult, note })
     const isDecided = simplify(withOperands(() => true))
     const isTrue = withOperands(holds)
     const mayErr = (operand: unknown) =>

@@ -7,7 +7,6 @@ import { given } from '../../signers.ts'
 import { TTL } from '../left-behind.ts'
 import { AUTOGEN } from '../match.ts'
 import type { Named, ValidatingPlan } from './plan.ts'
-import { AS_WILDCARDS } from './texts.ts'
 
 const API_VERSION = 'policies.kyverno.io/v1'
 
@@ -47,12 +46,7 @@ export function formatPolicy(plan: ValidatingPlan): string {
     const { comment } = [...matchConditions, ...variables].find((each) => each.name === key) ?? {}
     return comment === undefined ? line : `${comment.replaceAll(/^/gm, '    # ')}\n${line}`
   })
-  const remarks = [
-    ...(body.includes(AS_WILDCARDS)
-      ? ["As in Kyverno, * and ? in the object's values are wildcards."]
-      : []),
-  ]
-  return `${formatHeader(`rule ${plan.rule} of Kyverno's ${parent.name}`, origin, remarks)}${body}`
+  return `${formatHeader(`rule ${plan.rule} of Kyverno's ${parent.name}`, origin)}${body}`
 }
 
 function withoutComments(list: readonly Named[]): object[] {

@@ -84,7 +84,12 @@ function translateException(rule: ValidateRule, scope: Scope, at: Origin, hasOth
   const isMatched =
     any.length + all.length > 0 &&
     translateMatch(spec.match, scope, at.at('match'), { isException: true })
-  const { isTrue, isDecided } = translateConditions(spec.conditions, scope, at.at('conditions'))
+  const { isTrue, isDecided } = translateConditions(
+    spec.conditions,
+    scope,
+    at.at('conditions'),
+    false,
+  )
   const before = 'drops all exceptions to a rule if a variable is missing in one'
   if (hasOthers && isDecided !== true && !isSince(scope, 19, before))
     refuse(`before 1.19, Kyverno ${before}, which`, at.at('conditions'))

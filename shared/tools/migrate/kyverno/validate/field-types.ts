@@ -24,6 +24,10 @@ export interface FieldType {
   /** The items of a list, or the values of a map. */
   getItems?: () => FieldType
   keyForm?: StringForm | undefined
+  /** It is a verb, an API group or a resource in the rule of a role. */
+  isRbacGrant?: boolean
+  /** Without a schema, takes the types that a use asks for, and those that the value can have there. */
+  expect?: (expected: readonly JsonType[], possible: readonly JsonType[]) => void
 }
 
 export const ANY: FieldType = { types: JSON_TYPES }
@@ -31,6 +35,11 @@ export const TEXT: FieldType = { types: ['string'] }
 export const NAME: FieldType = { ...TEXT, form: 'name' }
 export const WORD: FieldType = { ...TEXT, form: 'word' }
 export const INTEGER: FieldType = { types: ['int'] }
+
+/** True if no schema says what the value is. */
+export function isUntyped({ types }: FieldType): boolean {
+  return types.length === JSON_TYPES.length
+}
 
 export function listOf(items: FieldType): FieldType {
   return { types: ['list'], getItems: () => items }
@@ -64,6 +73,7 @@ export function unite(all: readonly FieldType[]): FieldType {
     form: shared(having('string').map(({ form }) => form)),
     keyForm: shared(having('map').map(({ keyForm }) => keyForm)),
     isRequired: all.every(({ isRequired }) => isRequired),
+    isRbacGrant: having('string').every(({ isRbacGrant }) => isRbacGrant),
     getItems: () => unite(having('list', 'map').map(({ getItems }) => getItems?.() ?? ANY)),
     getField: (name) => {
       const fields = having('map').map(({ getField }) => (getField ? getField(name) : ANY))
@@ -85,6 +95,8 @@ const LEAVES: Readonly<Record<string, FieldType>> = {
   'resource.Quantity': { ...TEXT, form: 'quantity' },
 }
 
+const RBAC_GRANTS = listOf({ ...TEXT, isRbacGrant: true })
+
 /** What validation checks beyond the Go type of a field. */
 const VALIDATED: Readonly<Record<string, FieldType>> = {
   'Container.name': required(NAME),
@@ -92,12 +104,24 @@ const VALIDATED: Readonly<Record<string, FieldType>> = {
   'EphemeralContainer.name': required(NAME),
   'EphemeralContainer.image': required(TEXT),
   'Volume.name': required(NAME),
+  'VolumeMount.name': required(NAME),
+  'ContainerPort.name': NAME,
+  'ServicePort.name': NAME,
+  'ServiceSpec.externalIPs': listOf(NAME),
+  'Toleration.key': NAME,
+  'Taint.key': required(NAME),
+  'PodSpec.nodeSelector': mapOf(() => NAME, 'name'),
+  'ConfigMap.data': mapOf(() => TEXT, 'name'),
+  'Secret.data': mapOf(() => TEXT, 'name'),
   'PodSpec.serviceAccountName': NAME,
   'PodSpec.priorityClassName': NAME,
   'PodSpec.runtimeClassName': NAME,
   'PodSpec.nodeName': NAME,
   'PersistentVolumeClaimSpec.storageClassName': NAME,
   'IngressSpec.ingressClassName': NAME,
+  'PolicyRule.verbs': required(RBAC_GRANTS),
+  'PolicyRule.apiGroups': RBAC_GRANTS,
+  'PolicyRule.resources': RBAC_GRANTS,
   'RoleRef.kind': required(WORD),
   'Subject.kind': required(WORD),
   'ObjectMeta.labels': mapOf(() => NAME, 'name'),
@@ -105,7 +129,7 @@ const VALIDATED: Readonly<Record<string, FieldType>> = {
 }
 
 /** Validation refuses these lists if they are empty. Go writes any other empty one as null. */
-const FILLED_LISTS = ['PodSpec.containers', 'PolicyRule.verbs']
+const FILLED_LISTS = ['PodSpec.containers']
 
 /** Manifests of these kinds often have no spec. */
 const OPTIONAL_SPECS = ['Namespace.spec', 'Node.spec']

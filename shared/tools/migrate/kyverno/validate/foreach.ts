@@ -6,12 +6,13 @@ import { simplify, toCel } from './cel/shorten.ts'
 import { type Check, toVerdict, translateDeny, translatePatterns, type Verdict } from './checks.ts'
 import { translateConditions } from './conditions.ts'
 import { toValue } from './jmespath.ts'
-import { exists, some, toList, withItem } from './lists.ts'
+import { exists, hasListName, some, toList, withItem } from './lists.ts'
 import { isOperation, isSince, type Scope } from './scope.ts'
 import { type Foreach, readForeach } from './shapes.ts'
 import { refuse, within } from './untranslatable.ts'
 import {
   type Data,
+  expectType,
   hasType,
   ifType,
   listTypes,
@@ -68,6 +69,7 @@ function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge):
   // A value that is no list counts as the only element.
   const withList = (useList: Use, useElement: Use) =>
     readList(entry.list, scope, at.at('list'), (value) => {
+      if (hasListName(value)) expectType(value, 'list')
       const others = listTypes(value).filter((type) => type !== 'list')
       return ifType(value, 'list', useList, () => useElement(narrow(value, ...others)))
     })

@@ -2,7 +2,7 @@ import { evaluate } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
 import { branch } from './cel/logic.ts'
 import { type FieldType, type JsonType, listOf, TEXT } from './field-types.ts'
-import { countItems, fromItems, isFilled, some, someEntry } from './lists.ts'
+import { countItems, fromItems, hasListName, isFilled, some, someEntry } from './lists.ts'
 import { numberToText, relateNumbers } from './scalars.ts'
 import { asString, fitsPattern, matchesRegex } from './texts.ts'
 import { refuse, refuseType } from './untranslatable.ts'
@@ -12,8 +12,10 @@ import {
   compare,
   constant,
   derive,
+  expectType,
   getText,
   hasType,
+  ifExpected,
   ifType,
   isField,
   isNumber,
@@ -35,12 +37,15 @@ type Translation = (given: readonly [Value, Value], use: Use, error: Formula) =>
 const FUNCTIONS: Readonly<Record<string, Translation>> = {
   'length/1': ([value], use, error) => {
     const types = ['string', 'list', 'map'] as const
+    expectType(value, ...types.filter((type) => type !== 'string' || !hasListName(value)))
     return branch(hasType(value, ...types), () => countItems(narrow(value, ...types), use), error)
   },
-  'keys/1': ([value], use, error) => ifType(value, 'map', (map) => use(listKeys(map)), error),
-  'values/1': ([value], use, error) => ifType(value, 'map', (map) => use(listValues(map)), error),
-  'contains/2': ([within, part], use, error) =>
-    byType(within, (own, type) => {
+  'keys/1': ([value], use, error) => ifExpected(value, 'map', (map) => use(listKeys(map)), error),
+  'values/1': ([value], use, error) =>
+    ifExpected(value, 'map', (map) => use(listValues(map)), error),
+  'contains/2': ([within, part], use, error) => {
+    if (!hasListName(within)) expectType(within, 'string')
+    return byType(within, (own, type) => {
       if (type === 'list')
         return useAsBoolean(
           some(own, (item) => isEqual(item, part)),
@@ -49,7 +54,8 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
       if (type !== 'string') return error
       const has = (text: Value) => relate(asString(own), text, (a, b) => `${a}.contains(${b})`)
       return useAsBoolean(ifType(part, 'string', has, false), use)
-    }),
+    })
+  },
   'starts_with/2': withStrings((a, b, use) => useAsBoolean(callMethod(a, 'startsWith', b), use)),
   'ends_with/2': withStrings((a, b, use) => useAsBoolean(callMethod(a, 'endsWith', b), use)),
   'split/2': withStrings((text, at, use) => {
@@ -68,11 +74,11 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
   'pattern_match/2': matchText((text, pattern) => fitsPattern(text, constant(pattern))),
   'to_array/1': ([value], use) =>
     byType(value, (own, type) => use(type === 'list' ? own : fromItems([own]))),
-  'to_string/1': ([value], use) => byType(value, (own, type) => useAsJson(own, type, use)),
+  'to_string/1': ([value], use) => useAsText(value, use),
   'not_null/2': ([first, second], use) => unlessNull(first, use, () => use(second)),
   // The result can be searched, but has no index, so its order does not matter.
   'sort/1': ([value], use, error) =>
-    ifType(
+    ifExpected(
       value,
       'list',
       (list) => {
@@ -110,7 +116,7 @@ function compute(text: Value, type: FieldType, write: (cel: string) => string): 
 
 function withStrings(translate: (a: Value, b: Value, use: Use) => Formula): Translation {
   return ([first, second], use, error) =>
-    ifType(
+    ifExpected(
       first,
       'string',
       (a) => ifType(second, 'string', (b) => translate(a, b, use), error),
@@ -123,7 +129,7 @@ function changeCase(method: string): Translation {
     const form = text.kind === 'data' && text.type.form ? 'name' : undefined
     return compute(text, { ...TEXT, form }, (cel) => `${cel}.${method}()`)
   }
-  return ([value], use, error) => ifType(value, 'string', (text) => use(change(text)), error)
+  return ([value], use, error) => ifExpected(value, 'string', (text) => use(change(text)), error)
 }
 
 /** These functions take a number too, which Kyverno rounds or refuses by its representation. */
@@ -138,7 +144,14 @@ function matchText(matches: (text: Value, pattern: string) => Formula): Translat
 }
 
 /** Uses a string as it is, and anything else as its JSON. */
-export function useAsJson(value: Value, type: JsonType, use: Use): Formula {
+export function useAsText(value: Value, use: Use): Formula {
+  // CEL's `string` takes both types of an IntOrString.
+  if (value.kind === 'data' && value.type.types.join() === 'string,int')
+    return use(derive(value, { ...TEXT, form: value.type.form }, (cel) => `string(${cel})`))
+  return byType(value, (own, type) => useAsJson(own, type, use))
+}
+
+function useAsJson(value: Value, type: JsonType, use: Use): Formula {
   if (type === 'string') return use(asString(value))
   if (type === 'null') return use(constant('null'))
   if (type === 'bool') return byBoolean(value, (each) => use(constant(String(each))))

@@ -4,15 +4,16 @@ import type { Formula } from './cel/formula.ts'
 import { and, branch, isSame, not, or } from './cel/logic.ts'
 import { ANY, JSON_TYPES } from './field-types.ts'
 import { callFunction, EMPTY, isEqual, isTruthy } from './functions.ts'
-import { concatenate, filter, some, toList, withNull } from './lists.ts'
+import { concatenate, filter, hasListName, some, toList, withNull } from './lists.ts'
 import { relateNumbers } from './scalars.ts'
 import { refuse, Untranslatable } from './untranslatable.ts'
 import {
   byType,
   constant,
   derive,
+  expectType,
+  ifExpected,
   ifField,
-  ifType,
   isField,
   listTypes,
   NULL,
@@ -88,7 +89,7 @@ export function evaluate(node: Node, input: Input, next: Next, bound: Bindings):
     case 'Field': {
       if (input.kind === 'context') return input.read(node.name, next)
       const read = (map: Value) => ifField(map, node.name, next.value, next.missing)
-      return ifType(input, 'map', read, () => next.value(NULL))
+      return ifExpected(input, 'map', read, () => next.value(NULL))
     }
     case 'Index':
       return index(toValue(input), node.value, next.value)
@@ -135,7 +136,7 @@ export function evaluate(node: Node, input: Input, next: Next, bound: Bindings):
       return ifList(node.left, input, next, bound, (list) => project(list, node, next, bound))
     case 'Projection':
       return lenient(node.left, (left) =>
-        ifType(
+        ifExpected(
           left,
           'list',
           (list) => project(list, node, next, bound),
@@ -210,22 +211,28 @@ function index(value: Value, position: number, use: Use): Formula {
       () => use(NULL),
     )
   }
-  return ifType(value, 'list', item, () => use(NULL))
+  return ifExpected(value, 'list', item, () => use(NULL))
 }
 
 /** Before `[]` and `[?…]`, an error counts as null too. */
 function ifList(node: Node, input: Input, next: Next, bound: Bindings, use: Use): Formula {
   const none = next.value(NULL)
-  const ifItIs = (value: Value) => ifType(value, 'list', use, none)
+  const ifItIs = (value: Value) => ifExpected(value, 'list', use, none)
   return evaluate(node, input, orNull(ifItIs, none), bound)
 }
+
+const NO_LIST = JSON_TYPES.filter((type) => type !== 'list' && type !== 'null')
 
 function flatten(list: Value): Sequence {
   if (list.kind === 'sequence' && list.flattened) return list.flattened
   const isNested = some(list, (item) => listTypes(item).includes('list')) !== false
   if (!isNested && list.kind === 'sequence') return list
-  const inItem = (item: Value, holds: Use) =>
-    byType(item, (own, type) => (type === 'list' ? some(own, holds) : holds(own)))
+  const inItem = (item: Value, holds: Use) => {
+    // A list within a list is rare, and only the name tells whether a field is a list.
+    if (item.kind === 'data' && item.label === '') expectType(item, ...NO_LIST)
+    else if (hasListName(item)) expectType(item, 'list')
+    return byType(item, (own, type) => (type === 'list' ? some(own, holds) : holds(own)))
+  }
   if (isNested)
     return { kind: 'sequence', some: (holds) => some(list, (item) => inItem(item, holds)) }
   return { kind: 'sequence', some: (holds) => some(list, holds), toList: () => toList(list) }

@@ -30,6 +30,11 @@ export function every(list: Value, holds: Use): Formula {
   return not(some(list, (item) => not(holds(item))))
 }
 
+/** Without a schema, only a field with a name such as `hosts` or `allowList` is taken for a list. */
+export function hasListName(value: Value): boolean {
+  return value.kind === 'data' && /..[^su]s$|list$/i.test(value.label)
+}
+
 export function isFilled(list: Value): Formula {
   return some(list, () => true)
 }

@@ -2,11 +2,11 @@ import { hasWildcard } from '../../wildcards.ts'
 import { toLiteral } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
 import { not, or } from './cel/logic.ts'
-import { printList, printMacro } from './cel/print.ts'
 import type { JsonType } from './field-types.ts'
 import { every, fromItems, some } from './lists.ts'
 import { matchesLeaf, numberToText, RANGE, relateNumbers } from './scalars.ts'
-import { asString, fitsPattern, mayHaveWildcard, toRegex } from './texts.ts'
+import { allowForWildcards, invert, isListed, type Strictness } from './strictness.ts'
+import { asString, fitsPattern, hasOwnWildcard } from './texts.ts'
 import { refuse, refuseType } from './untranslatable.ts'
 import {
   byBoolean,
@@ -16,12 +16,12 @@ import {
   getText,
   isNumber,
   listTypes,
-  test,
   type Value,
 } from './values.ts'
 
 /** `AnyIn`, `AllIn`, `AnyNotIn`, `AllNotIn` and the older `In` and `NotIn`, in lower case. */
-export function isAmong(key: Value, operator: string, value: Value): Formula {
+export function isAmong(key: Value, operator: string, value: Value, ofResult: Strictness): Formula {
+  const strictness = operator.includes('not') ? invert(ofResult) : ofResult
   return byType(key, (ownKey, keyType) =>
     byType(value, (ownValue, valueType) => {
       if ([keyType, valueType].some((type) => type === 'null' || type === 'map')) return false
@@ -30,10 +30,10 @@ export function isAmong(key: Value, operator: string, value: Value): Formula {
           ? (getText(ownValue) ??
             refuseType('a value of In that is a variable and may be a string'))
           : undefined
-      if (keyType === 'list') return areAmong(ownKey, operator, ownValue, text)
+      if (keyType === 'list') return areAmong(ownKey, operator, ownValue, text, strictness)
       if (text !== undefined) return isInText(ownKey, keyType, operator, text)
       if (valueType !== 'list') return false
-      const isIn = fitsSome(ownKey, ownValue)
+      const isIn = fitsSome(ownKey, ownValue, strictness)
       return operator.includes('not') ? not(isIn) : isIn
     }),
   )
@@ -69,17 +69,23 @@ function isInText(key: Value, type: JsonType, operator: string, text: string): F
   const parsed = parseMembers(text)
   const members = isOlder && parsed?.[0] === text ? undefined : parsed
   const asRange = !isOlder && isRange(text)
-  const isListed = (member: string) => !hasWildcard(member) && fitsOne(key, type, member)
+  const isMember = (member: string) => !hasWildcard(member) && fitsOne(key, type, member)
   if (members?.[0] !== text && members?.some(hasWildcard)) refuse('a wildcard in a list in JSON')
   const isIn = asRange
     ? isInRange(key, text)
-    : or(fitsOne(key, type, text), ...(members ?? []).map(isListed))
+    : or(fitsOne(key, type, text), ...(members ?? []).map(isMember))
   if (!operator.includes('not')) return isIn
   return members !== undefined && not(isIn)
 }
 
 /** A key that is a list. `text` is the value if that is a string. */
-function areAmong(keys: Value, operator: string, value: Value, text: string | undefined): Formula {
+function areAmong(
+  keys: Value,
+  operator: string,
+  value: Value,
+  text: string | undefined,
+  strictness: Strictness,
+): Formula {
   if (operator === 'in' || operator === 'notin') return areListed(keys, operator, value)
   if (text !== undefined && isRange(text)) {
     if (operator === 'anynotin') return some(keys, (key) => isInRange(key, text.replace('-', '!-')))
@@ -96,11 +102,11 @@ function areAmong(keys: Value, operator: string, value: Value, text: string | un
         : fromItems([value])
       : constant(parseMembers(text) ?? refuse(`comparing a list with the text ${text}`))
   if (operator === 'allin' || operator === 'anynotin') {
-    const areAll = every(keys, (key) => fitsSome(key, members))
+    const areAll = every(keys, (key) => fitsSome(key, members, strictness))
     return operator === 'allin' ? areAll : not(areAll)
   }
   const [outer, inner] = keys.kind === 'constant' ? [members, keys] : [keys, members]
-  const isAny = some(outer, (each) => fitsSome(each, inner))
+  const isAny = some(outer, (each) => fitsSome(each, inner, strictness))
   return operator === 'anyin' ? isAny : not(isAny)
 }
 
@@ -116,23 +122,27 @@ function areListed(keys: Value, operator: string, value: Value): Formula {
 }
 
 /** The item fits a member, or a member fits the item: Kyverno reads wildcards in both. */
-function fitsSome(item: Value, members: Value): Formula {
+function fitsSome(item: Value, members: Value, strictness: Strictness): Formula {
   if (members.kind === 'constant' && Array.isArray(members.value))
-    return fitsTexts(item, members.value.map(toText))
+    return fitsTexts(item, members.value.map(toText), strictness)
   if (item.kind === 'constant')
-    return some(members, (each) => fitsTexts(each, [toText(item.value)]))
+    return some(members, (each) => fitsTexts(each, [toText(item.value)], strictness))
   const asText = (value: Value, use: (text: Value) => Formula) =>
     byType(value, (own, type) => {
       if (type !== 'string' && type !== 'int')
         refuseType('comparing two variables that may have other values than strings')
       return use(type === 'int' ? numberToText(own) : own)
     })
+  const fitsEitherWay = (a: Value, b: Value) =>
+    allowForWildcards(
+      or(fitsPattern(a, b), hasOwnWildcard(a) && fitsPattern(b, a)),
+      [a, b],
+      strictness,
+    )
   return some(members, (member) =>
     member.kind === 'constant'
-      ? fitsTexts(item, [toText(member.value)])
-      : asText(item, (a) =>
-          asText(member, (b) => or(fitsPattern(a, b), mayHaveWildcard(a) && fitsPattern(b, a))),
-        ),
+      ? fitsTexts(item, [toText(member.value)], strictness)
+      : asText(item, (a) => asText(member, (b) => fitsEitherWay(a, b))),
   )
 }
 
@@ -144,7 +154,7 @@ function toText(json: unknown): string {
   return String(json)
 }
 
-function fitsTexts(item: Value, texts: readonly string[]): Formula {
+function fitsTexts(item: Value, texts: readonly string[], strictness: Strictness): Formula {
   if (item.kind === 'constant') {
     const own = constant(toText(item.value))
     return or(
@@ -152,22 +162,9 @@ function fitsTexts(item: Value, texts: readonly string[]): Formula {
     )
   }
   return byType(item, (own, type) => {
-    if (own.kind === 'constant') return fitsTexts(own, texts)
-    const fitsAny = (among: readonly string[]) =>
-      or(...among.map((each) => fitsOne(own, type, each)))
-    if (own.kind !== 'data' || type !== 'string' || !mayHaveWildcard(own)) return fitsAny(texts)
-    const [only, ...more] = texts.map(toLiteral)
-    const fitsItem = (cel: string) =>
-      more.length === 0
-        ? `${only}.matches(${toRegex(cel)})`
-        : printMacro(
-            printList(texts.map(toLiteral)),
-            'exists',
-            'listed',
-            `listed.matches(${toRegex(cel)})`,
-          )
-    // A text without wildcards fits itself, so one test covers both directions.
-    return or(fitsAny(texts.filter(hasWildcard)), only !== undefined && test(own, fitsItem))
+    if (own.kind === 'constant') return fitsTexts(own, texts, strictness)
+    if (type === 'string') return isListed(asString(own), texts, strictness)
+    return or(...texts.map((each) => fitsOne(own, type, each)))
   })
 }
 

@@ -1,4 +1,3 @@
-import type { Origin } from '../../notes.ts'
 import { ORDER } from '../conditions.ts'
 import { evaluate } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
@@ -8,16 +7,17 @@ import { isFilled } from './lists.ts'
 import { isAmong } from './membership.ts'
 import { relateNumbers } from './scalars.ts'
 import { isSince, type Scope } from './scope.ts'
+import { allowForWildcards, equalsAsText, invert, type Strictness } from './strictness.ts'
 import {
   areBoth,
   compareDurations,
   compareQuantities,
   fitsPattern,
+  hasOwnWildcard,
   isAlwaysQuantity,
   isDecimal,
   isDuration,
   isQuantity,
-  mayHaveWildcard,
 } from './texts.ts'
 import { refuse, refuseType } from './untranslatable.ts'
 import {
@@ -45,26 +45,31 @@ export function applyOperator(
   operator: string,
   value: Value,
   scope: Scope,
-  at: Origin,
+  strictness: Strictness,
 ): Formula {
-  if (/^(any|all)?(not)?in$/i.test(operator)) return isAmong(key, operator.toLowerCase(), value)
+  if (/^(any|all)?(not)?in$/i.test(operator))
+    return isAmong(key, operator.toLowerCase(), value, strictness)
   // Kyverno reads the other operators in any case.
   const isOrder = /^(Greater|Less)Than(OrEquals)?$/.test(operator)
   const order = isOrder ? ORDER[operator.toLowerCase().replace(/s$/, '')] : undefined
   if (order === undefined && !/^(not)?equals?$/i.test(operator)) refuse(`the operator ${operator}`)
+  const isNegated = /^not/i.test(operator)
+  const ofEquality = isNegated ? invert(strictness) : strictness
   return byType(key, (ownKey, keyType) =>
     byType(value, (ownValue, valueType) => {
       if (keyType === 'null') return false
       const areTexts = [ownKey, ownValue].every(
         (each) => each.kind === 'data' && each.type.types.join() === 'string',
       )
+      const asText = areTexts && !order ? equalsAsText(ownKey, ownValue, ofEquality) : undefined
+      if (asText !== undefined) return isNegated ? not(asText) : asText
       // Comparing two strings of the request reads each of them many times.
       const [a, b] = [
         { value: areTexts ? toVariable(ownKey) : ownKey, type: keyType },
         { value: areTexts ? toVariable(ownValue) : ownValue, type: valueType },
       ]
       if (order !== undefined) return isInOrder(a, order, b)
-      return /^not/i.test(operator) ? differs(a, b, scope, at) : equals(a, b)
+      return isNegated ? differs(a, b, scope, ofEquality) : equals(a, b, ofEquality)
     }),
   )
 }
@@ -92,10 +97,15 @@ function asDurations(a: Typed, operator: string, b: Typed, otherwise: () => Form
   return branch(is, () => relate(a.value, b.value, write), otherwise)
 }
 
-function equals(key: Typed, value: Typed): Formula {
+function equals(key: Typed, value: Typed, strictness: Strictness): Formula {
   const [a, b] = [key.value, value.value]
   if (key.type === 'string')
-    return asDurations(key, '==', value, () => value.type === 'string' && equalsText(a, b))
+    return asDurations(
+      key,
+      '==',
+      value,
+      () => value.type === 'string' && equalsText(a, b, strictness),
+    )
   if (isNumber(key.type)) {
     if (value.type !== 'string') return isNumber(value.type) && relateNumbers(a, '==', b)
     const text = getText(b) ?? refuseType('comparing a number with a variable that may be a string')
@@ -110,25 +120,29 @@ function equals(key: Typed, value: Typed): Formula {
 }
 
 /** A key that is a quantity equals only a quantity, and fits no wildcard. */
-function equalsText(key: Value, value: Value): Formula {
+function equalsText(key: Value, value: Value, strictness: Strictness): Formula {
+  const fits = () => allowForWildcards(fitsPattern(key, value), [value], strictness)
   const isValueQuantity = isQuantity(value)
-  if (isValueQuantity === false && !mayFitQuantity(value)) return fitsPattern(key, value)
+  if (isValueQuantity === false && !mayFitQuantity(value)) return fits()
   return branch(
     isQuantity(key),
     () => branch(isValueQuantity, () => compareQuantities(key, '==', value), false),
-    () => isValueQuantity !== true && fitsPattern(key, value),
+    () => isValueQuantity !== true && fits(),
   )
 }
 
 function mayFitQuantity(pattern: Value): boolean {
-  return mayHaveWildcard(pattern) && /^[-+.\deEinumkKMGTP*?]*$/.test(getText(pattern) ?? '')
+  const isFreeText = pattern.kind === 'data' && pattern.type.form === undefined
+  const parts = (pattern.kind === 'data' && pattern.parts) || [pattern]
+  const written = parts.map((part) => getText(part) ?? '').join('')
+  return (isFreeText || hasOwnWildcard(pattern)) && /^[-+.\deEinumkKMGTP*?]*$/.test(written)
 }
 
-function differs(key: Typed, value: Typed, scope: Scope, at: Origin): Formula {
+function differs(key: Typed, value: Typed, scope: Scope, ofEquality: Strictness): Formula {
   const [a, b] = [key.value, value.value]
   if (key.type === 'int' && value.type === 'double')
     refuseType('NotEquals between a whole number and a decimal')
-  const result = not(equals(key, value))
+  const result = not(equals(key, value, ofEquality))
   if (key.type !== 'string' || value.type !== 'string' || getText(b) === '') return result
   const areDurations = areBoth(hasUnit, a, b)
   const isMixed = and(
@@ -140,7 +154,7 @@ function differs(key: Typed, value: Typed, scope: Scope, at: Origin): Formula {
   if (isMixed === false) return result
   const before = 'takes NotEquals as false if the field holds a number in a string, such as "10"'
   if (isSince(scope, 19, before)) return result
-  at.report('note', `before 1.19, Kyverno ${before}, and so does the test with isQuantity`)
+  ofEquality.note(`before 1.19, Kyverno ${before}, and so does the test with isQuantity`)
   return and(not(isMixed), result)
 }
 

@@ -4,20 +4,23 @@ import { hasWildcard } from '../../wildcards.ts'
 import { hasVariables } from '../shapes.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, not, or } from './cel/logic.ts'
-import { ANY, listOf } from './field-types.ts'
-import { concatenate, every, isFilled, some, someEntry } from './lists.ts'
+import { simplify } from './cel/shorten.ts'
+import { isUntyped, TEXT } from './field-types.ts'
+import { concatenate, every, hasListName, isFilled, some, someEntry } from './lists.ts'
 import { canSkip, groupKeys, hasAnchor, listKeys, type PatternKey } from './pattern-keys.ts'
 import { type Leaf, matchesLeaf } from './scalars.ts'
-import { fitsPattern } from './texts.ts'
+import { fitsPattern, isAlwaysQuantity } from './texts.ts'
 import { refuse } from './untranslatable.ts'
 import {
   constant,
   derive,
   hasType,
+  ifExpected,
   ifField,
   ifType,
   listTypes,
   NULL,
+  narrow,
   type Use,
   type Value,
 } from './values.ts'
@@ -30,6 +33,10 @@ export interface PatternPlace {
   leaves: ReadonlyMap<string, Leaf>
   isAnyPattern: boolean
   isInElement: boolean
+  /** Below a conditional or global anchor, a stricter check would skip the pattern more often. */
+  isCondition: boolean
+  /** An error in the expression denies. */
+  errorsDeny: boolean
   /** Takes a difference from Kyverno that the user has to know of. */
   note: (message: string) => void
   /** The keys from the top of the pattern, with `[]` for an item. */
@@ -46,30 +53,55 @@ export function matchPattern(
   place: PatternPlace,
 ): Formula {
   if (question === 'skips' && !canSkip(pattern)) return false
+  // The alternatives of an `anyPattern` may be there for different types.
+  const ifIs = place.isAnyPattern ? ifType : ifExpected
   if (isRecord(pattern))
-    return ifType(value, 'map', (map) => matchMap(map, listKeys(pattern), question, place), false)
+    return ifIs(value, 'map', (map) => matchMap(map, listKeys(pattern), question, place), false)
   if (Array.isArray(pattern))
-    return ifType(value, 'list', (list) => matchList(list, pattern, question, place), false)
-  return every(asList(value), (item) => matchLeaf(item, pattern, place))
-}
-
-function matchLeaf(value: Value, pattern: unknown, place: PatternPlace) {
-  const { leaves, isAnyPattern, isInElement } = place
-  const leaf = (typeof pattern === 'string' && leaves.get(pattern)) || {
-    pattern: constant(pattern),
-  }
-  return matchesLeaf(value, { ...leaf, isDecimal: isAnyPattern, isInElement })
+    return ifIs(value, 'list', (list) => matchList(list, pattern, question, place), false)
+  return matchItems(value, pattern, place)
 }
 
 /** A leaf of a pattern is for each item of a list, and for any other value itself. */
-function asList(value: Value): Value {
-  const types = listTypes(value)
-  if (types.join() === 'list') return value
-  const alone: Value = { kind: 'sequence', some: (holds) => holds(value) }
-  if (!types.includes('list') || value.kind !== 'data') return alone
-  const items = types.length === 2 && types.includes('null') ? value.type.getItems?.() : undefined
-  const type = items ? { ...items, types: [...items.types, 'null' as const] } : ANY
-  return { ...derive(value, listOf(type), (cel) => `dyn([${cel}].flatten())`), label: 'values' }
+function matchItems(value: Value, pattern: unknown, place: PatternPlace): Formula {
+  const match = (item: Value) => matchLeaf(item, pattern, place)
+  const isSingle = value.kind === 'data' && isUntyped(value.type) && !hasListName(value)
+  if (!isSingle || place.isCondition)
+    return ifType(
+      value,
+      'list',
+      (list) => every(list, match),
+      () => match(value),
+    )
+  const field = place.path.join('.').replaceAll('.[]', '[]')
+  place.note(
+    `the policy denies a list in ${field}, whose type no CustomResourceDefinition of the input gives`,
+  )
+  return match(value)
+}
+
+function matchLeaf(value: Value, pattern: unknown, place: PatternPlace): Formula {
+  const { leaves, isAnyPattern, isInElement, isCondition, errorsDeny, note } = place
+  const leaf: Leaf = (typeof pattern === 'string' && leaves.get(pattern)) || {
+    pattern: constant(pattern),
+  }
+  const strictness = isCondition ? undefined : { denyingResult: false, note }
+  const match = (own: Value) =>
+    matchesLeaf(own, { ...leaf, isDecimal: isAnyPattern, isInElement, strictness })
+  if (value.kind !== 'data' || !isUntyped(value.type) || isCondition || !errorsDeny)
+    return match(value)
+  // A pattern such as `?*` admits every number and boolean, and `string` fails for what it denies.
+  const isForAnyText =
+    (['int', 'double', 'bool'] as const).every((type) => match(narrow(value, type)) === true) &&
+    match(NULL) === false
+  const isForName =
+    !leaf.operator &&
+    leaf.pattern.kind === 'data' &&
+    listTypes(leaf.pattern).join() === 'string' &&
+    !isAlwaysQuantity(leaf.pattern)
+  const asText =
+    (isForAnyText || isForName) && simplify(match(derive(value, TEXT, (cel) => `string(${cel})`)))
+  return typeof asText === 'boolean' ? match(value) : asText
 }
 
 /** Only the first item of a list in a pattern counts. */
@@ -160,7 +192,8 @@ function matchGroup(map: Value, keys: readonly PatternKey[], place: PatternPlace
 function matchKey(map: Value, key: PatternKey, question: Question, at: PatternPlace): Formula {
   const { anchor, name, pattern } = key
   if (hasVariables(name)) refuse('a variable in a key of a pattern')
-  const place = { ...at, path: [...at.path, name] }
+  const isCondition = at.isCondition || anchor === 'condition' || anchor === 'global'
+  const place = { ...at, isCondition, path: [...at.path, name] }
   const match = (asked: Question) => (value: Value) => matchPattern(value, pattern, asked, place)
   const read = (use: Use, ifAbsent: Formula) =>
     isInEntries(at) && hasWildcard(name)

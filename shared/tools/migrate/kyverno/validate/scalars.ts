@@ -3,6 +3,7 @@ import { hasWildcard } from '../../wildcards.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, isSame, not, or } from './cel/logic.ts'
 import { type JsonType, NAME } from './field-types.ts'
+import { equalsAsText, type Strictness } from './strictness.ts'
 import {
   areBoth,
   compareDurations,
@@ -20,6 +21,7 @@ import {
   byType,
   compare,
   constant,
+  type Data,
   derive,
   getText,
   isNumber,
@@ -36,6 +38,8 @@ export interface Leaf {
   isDecimal?: boolean
   /** It holds a whole number in the element of a `foreach` as an integer or as a decimal. */
   isInElement?: boolean
+  /** Set where a value that does not match can only be denied. */
+  strictness?: Strictness | undefined
 }
 
 export const RANGE = /^([-+]?\d+(?:\.\d+)?[A-Za-z]*)(!?)-([-+]?\d+(?:\.\d+)?[A-Za-z]*)$/
@@ -55,11 +59,33 @@ export function matchesLeaf(value: Value, leaf: Leaf): Formula {
           refuse(`matching ${text} with a number in a foreach`)
         return matches(type)
       }
-      if (pattern.kind === 'data' && pattern.type.form === undefined && pattern.start === undefined)
+      if (pattern.kind === 'data' && mayHaveOperators(pattern))
         return refuse('a variable in a pattern whose value may have operators')
-      return compareWith(own, type, leaf.operator ?? '', pattern)
+      return (
+        matchesName(own, type, { ...leaf, pattern }) ??
+        compareWith(own, type, leaf.operator ?? '', pattern)
+      )
     }),
   )
+}
+
+/** Compares a value with a variable that is a name. Returns undefined if that has to be exact. */
+function matchesName(value: Value, type: JsonType, { pattern, operator, strictness }: Leaf) {
+  if (operator || strictness === undefined) return undefined
+  if (type === 'bool' || isAlwaysQuantity(pattern)) return undefined
+  // Kyverno reads a missing value as 0, which only a name such as `0` equals.
+  if (type === 'null') return false
+  return equalsAsText(type === 'string' ? value : numberToText(value), pattern, strictness)
+}
+
+/** False for a name, also within a text that has no other special character than a last `*`. */
+function mayHaveOperators({ type, parts }: Data): boolean {
+  if (type.form !== undefined || parts === undefined) return type.form === undefined
+  // The letter stands for a name, and the bar for a value that may be anything.
+  const outline = parts.map(
+    (each) => getText(each) ?? (each.kind === 'data' && each.type.form ? 'a' : '|'),
+  )
+  return !/^[^|&!<>\s*?]*\*$/.test(outline.join(''))
 }
 
 const ZEROS: Partial<Record<JsonType, unknown>> = { string: '', int: 0, double: 0, bool: false }

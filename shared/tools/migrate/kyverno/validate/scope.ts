@@ -35,6 +35,8 @@ export interface Scope extends Requests, Subject {
   /** The element of each `foreach` around this place. */
   elements: readonly Value[]
   variables: ReadonlyMap<string, Variable>
+  /** An error in the expression denies, so it may take the place of a test of types. */
+  errorsDeny?: boolean
 }
 
 const SUBJECT = 'object != null ? object : oldObject'

@@ -6,6 +6,7 @@ import type { Names } from './cel/names.ts'
 import { toVerdict, translateDeny, translatePatterns, type Verdict } from './checks.ts'
 import { type Outcome, translateConditions } from './conditions.ts'
 import { translateForeach } from './foreach.ts'
+import { withInferredTypes } from './inference.ts'
 import { translateMatch } from './match.ts'
 import { translatePodSecurity } from './pod-security.ts'
 import { createScope, hasMetadata, isOperation, type Requests, type Scope } from './scope.ts'
@@ -40,9 +41,14 @@ export function translatePreconditions({ rule, at }: Source, scope: Scope): Outc
 }
 
 /** A `cel` rule has no checks here, since its expressions are copied. */
-export function translateVerdict({ rule, at: ruleAt }: Source, scope: Scope): Verdict {
-  const { validate } = rule
-  const at = ruleAt.at('validate')
+export function translateVerdict({ rule, at, ignoresErrors }: Source, scope: Scope): Verdict {
+  const outer = { ...scope, errorsDeny: !ignoresErrors }
+  return withInferredTypes(outer, at.at('validate'), (typed, origin) =>
+    translateValidate(rule, typed, origin),
+  )
+}
+
+function translateValidate({ validate }: ValidateRule, scope: Scope, at: Origin): Verdict {
   for (const field of ['assert', 'manifests'] as const) {
     if (Object.keys(validate[field] ?? {}).length > 0) refuse(`validate.${field}`, at.at(field))
   }

@@ -3,7 +3,16 @@ import { asRegex, hasWildcard } from '../../wildcards.ts'
 import type { Formula } from './cel/formula.ts'
 import { and } from './cel/logic.ts'
 import { TEXT } from './field-types.ts'
-import { compare, constant, derive, getText, relate, test, type Value } from './values.ts'
+import {
+  compare,
+  constant,
+  derive,
+  getText,
+  printValue,
+  relate,
+  test,
+  type Value,
+} from './values.ts'
 
 // Tests of strings as Kyverno makes them. Every value in this file is a string.
 
@@ -13,7 +22,7 @@ const DECIMAL = '^[-+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([eE][-+]?[0-9]{1,2})?$'
 
 function getForm(text: Value) {
   if (text.kind !== 'data') return undefined
-  return text.start === undefined ? text.type.form : 'word'
+  return hasOwnWildcard(text) ? 'word' : text.type.form
 }
 
 export function isDuration(text: Value): Formula {
@@ -66,35 +75,56 @@ export function areBoth(is: (text: Value) => Formula, a: Value, b: Value): Formu
   return second && and(is(a), second)
 }
 
-export function mayHaveWildcard(text: Value): boolean {
-  if (text.kind === 'data') return text.start !== undefined || text.type.form === undefined
+/** True if the rule itself has written a wildcard into the string. */
+export function hasOwnWildcard(text: Value): boolean {
+  if (text.kind === 'data') return text.parts?.some(hasOwnWildcard) ?? false
   return hasWildcard(getText(text) ?? '')
 }
 
-/** The part of `toRegex` by which a policy that has one is recognized. */
-export const AS_WILDCARDS = String.raw`.replace('*', r'\E.*\Q').replace('?', r'\E.\Q')`
-
-/** CEL for the regular expression of a pattern with wildcards that is itself CEL. */
-export function toRegex(pattern: string): string {
-  return String.raw`
-  r'(?s)^\Q' + ${pattern}.replace(r'\E', r'\E\\E\Q')
-    ${AS_WILDCARDS} + r'\E$'`
+/** The text fits a pattern. Where the rule has written them, `*` is any text and `?` any character. */
+export function fitsPattern(text: Value, pattern: Value): Formula {
+  if (!hasOwnWildcard(pattern)) return compare(text, '==', pattern)
+  const parts = splitAtWildcards(pattern)
+  // Each letter stands for a text without wildcards.
+  const outline = parts.map((part) => (hasOwnWildcard(part) ? getText(part) : 'a')).join('')
+  if (outline === '*') return true
+  if (getText(text) === '' && parts.some((part) => (getText(part) ?? '*') !== '*')) return false
+  if (/^(\*\?\*?|\?\*)$/.test(outline)) return compare(text, '!=', constant(''))
+  const [, before, middle, after] = /^(\*?)(a+)(\*?)$/.exec(outline) ?? []
+  const method = before && after ? 'contains' : before ? 'endsWith' : 'startsWith'
+  const argument =
+    middle === undefined
+      ? printRegex(parts, getForm(text) ? '' : '(?s)')
+      : parts
+          .filter((part) => !hasOwnWildcard(part))
+          .map(printValue)
+          .join(' + ')
+  const write = (cel: string) => `${cel}.${middle ? method : 'matches'}(${argument})`
+  return relate(asString(text), pattern, write)
 }
 
-/** The text fits a pattern in which `*` is any text and `?` any one character. */
-export function fitsPattern(text: Value, pattern: Value): Formula {
-  if (!mayHaveWildcard(pattern)) return compare(text, '==', pattern)
-  const subject = asString(text)
-  if (pattern.kind === 'data' && pattern.start !== undefined)
-    return test(subject, (cel) => `${cel}.startsWith(${pattern.start})`)
-  const written = getText(pattern)?.replaceAll(/\*+/g, '*')
-  if (written === undefined)
-    return relate(subject, pattern, (a, b) => `${a}.matches(${toRegex(b)})`)
-  if (written === '*') return true
-  if (/^(\*\?\*?|\?\*)$/.test(written)) return compare(text, '!=', constant(''))
-  const [, before, middle, after] = /^(\*?)([^*?]+)(\*?)$/.exec(written) ?? []
-  if (middle === undefined)
-    return matchesRegex(text, `${getForm(text) ? '' : '(?s)'}${asRegex(written)}`)
-  const method = before && after ? 'contains' : before ? 'endsWith' : 'startsWith'
-  return test(subject, (cel) => `${cel}.${method}(${quoted(middle)})`)
+function splitAtWildcards(pattern: Value): Value[] {
+  if (pattern.kind === 'data') return pattern.parts?.flatMap(splitAtWildcards) ?? [pattern]
+  const written = (getText(pattern) ?? '').replaceAll(/\*+/g, '*')
+  return written
+    .split(/([*?])/)
+    .filter(Boolean)
+    .map(constant)
+}
+
+/** Prints the regular expression for a pattern. Its variables are quoted with `\Q` and `\E`. */
+function printRegex(parts: readonly Value[], flags: string): string {
+  const operands: string[] = []
+  let regex = `${flags}^`
+  for (const part of parts) {
+    const written = getText(part)
+    if (written !== undefined) {
+      regex += asRegex(written).slice(1, -1)
+      continue
+    }
+    const escaping = getForm(part) ? '' : String.raw`.replace(r'\E', r'\E\\E\Q')`
+    operands.push(quoted(`${regex}\\Q`), `${printValue(part)}${escaping}`)
+    regex = '\\E'
+  }
+  return [...operands, quoted(`${regex}$`)].join(' + ')
 }

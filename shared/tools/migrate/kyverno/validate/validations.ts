@@ -46,7 +46,9 @@ export function listValidations(source: Source, scope: Scope, hasExcuse: boolean
       ...translateMessage(`${text}${place}`, scope, at.at('validate', 'message')),
     }
   })
-  return [...errors.filter(({ expression }) => expression !== 'true'), ...failures]
+  const { holds = true, message = '' } = verdict.types ?? {}
+  const types = { expression: toValidation(holds), message }
+  return [...[types, ...errors].filter(({ expression }) => expression !== 'true'), ...failures]
 }
 
 function requireValues(isDecided: Formula, variables: readonly string[]) {

@@ -26,8 +26,8 @@ export interface Data {
   names: Names
   /** The name of the field, after which a loop names its variable. */
   label: string
-  /** For a text that is another one with `*` at its end, the CEL of that other one. */
-  start?: string
+  /** For a string of the rule with variables in it, its texts and their values. */
+  parts?: readonly Value[]
   /** A length of which it is only known that it is not 0. */
   isPositive?: true
 }
@@ -143,6 +143,17 @@ export function narrow(value: Value, ...types: readonly JsonType[]): Value {
   return left.join() === 'null' ? NULL : { ...value, type: { ...value.type, types: left } }
 }
 
+/** Records that the rule makes sense only if the value has one of these types. */
+export function expectType(value: Value, ...types: readonly JsonType[]): void {
+  if (value.kind === 'data') value.type.expect?.(types, value.type.types)
+}
+
+/** As `ifType`, where the rule makes sense only for a value of that type. */
+export function ifExpected(value: Value, type: JsonType, use: Use, otherwise: Lazy): Formula {
+  expectType(value, type)
+  return ifType(value, type, use, otherwise)
+}
+
 /** Uses a value if it has the type. */
 export function ifType(value: Value, type: JsonType, use: Use, otherwise: Lazy): Formula {
   return branch(hasType(value, type), () => use(narrow(value, type)), otherwise)
@@ -194,7 +205,7 @@ export function useAsBoolean(holds: Formula, use: Use): Formula {
   )
 }
 
-const BLANKS: Readonly<Record<JsonType, string>> = {
+export const BLANKS: Readonly<Record<JsonType, string>> = {
   string: "''",
   int: '0',
   double: '0.0',

@@ -3,17 +3,15 @@ import { hasVariables } from '../shapes.ts'
 import type { Formula } from './cel/formula.ts'
 import { branch } from './cel/logic.ts'
 import { parenthesize } from './cel/print.ts'
-import { TEXT } from './field-types.ts'
-import { useAsJson } from './functions.ts'
+import { type FieldType, TEXT } from './field-types.ts'
+import { useAsText } from './functions.ts'
 import { type Context, evaluate, type Next, orNull, parse, toValue } from './jmespath.ts'
 import { fromItems } from './lists.ts'
 import { readBuiltIn } from './request.ts'
 import type { Scope, Variable } from './scope.ts'
 import type { ContextEntry } from './shapes.ts'
-import { mayHaveWildcard } from './texts.ts'
 import { refuse } from './untranslatable.ts'
 import {
-  byType,
   constant,
   fromRoot,
   getText,
@@ -45,8 +43,7 @@ export function substitute(written: unknown, scope: Scope, use: Use, error: Form
         })
   const [only, ...more] = parts
   if (only !== undefined && more.length === 0) return read(only, use)
-  const readText = (part: Part, then: Use) =>
-    read(part, (value) => byType(value, (own, type) => useAsJson(own, type, then)))
+  const readText = (part: Part, then: Use) => read(part, (value) => useAsText(value, then))
   return useAll(parts, readText, (texts) => use(concatenateTexts(texts, scope)))
 }
 
@@ -92,15 +89,13 @@ const QUOTED = /'\{\{([^{}]*)\}\}'/g
 function concatenateTexts(texts: readonly Value[], { names }: Scope): Value {
   const fixed = texts.flatMap((each) => getText(each) ?? [])
   if (fixed.length === texts.length) return constant(fixed.join(''))
-  const write = (all: readonly Value[]) => parenthesize(all.map(printValue).join(' + '))
-  const last = getText(texts.at(-1) ?? constant(null))
-  const start = last?.endsWith('*') ? [...texts.slice(0, -1), constant(last.slice(0, -1))] : texts
-  const joined = fromRoot(write(texts), TEXT, names)
-  if (start.some(mayHaveWildcard) || /[|&!<>\s]/.test(fixed.join(''))) return joined
-  if (start !== texts)
-    return { ...joined, start: write(start.filter((each) => getText(each) !== '')) }
+  const cel = parenthesize(texts.map(printValue).join(' + '))
+  const hasFreeText = texts.some((each) => each.kind === 'data' && each.type.form === undefined)
   const mayBeAmount = /^[-+.\deEinumkKMGTPsh]*$/.test(fixed.join(''))
-  return { ...joined, type: { ...TEXT, form: mayBeAmount ? 'name' : 'word' } }
+  const form = mayBeAmount ? 'name' : 'word'
+  const type: FieldType =
+    hasFreeText || /[|&!<>\s*?]/.test(fixed.join('')) ? TEXT : { ...TEXT, form }
+  return { ...fromRoot(cel, type, names), parts: texts }
 }
 
 /**
@@ -151,7 +146,7 @@ function readQuoted(expression: string, scope: Scope, use: Use, error: Formula):
     text.kind === 'data' && text.type.form === undefined
       ? refuse(`'{{${expression}}}', whose value may have a quote,`)
       : use(text)
-  const asText = (value: Value) => byType(value, (own, type) => useAsJson(own, type, ifPlain))
+  const asText = (value: Value) => useAsText(value, ifPlain)
   return substitute(`{{${expression}}}`, scope, asText, error)
 }
 

@@ -4,7 +4,6 @@ import {
   denyIf,
   is,
   kinds,
-  objectOf,
   oldPolicy,
   play,
   pod,
@@ -17,7 +16,6 @@ const deny = (...all: object[]) => oldPolicy(denyIf(...all))
 const LABEL = "{{ request.object.metadata.labels.tier || '' }}"
 const tier = (value: string) => pod({}, { labels: { tier: value } })
 const CONTAINERS = 'request.object.spec.[containers, initContainers][]'
-const role = (...rules: object[]) => objectOf('rbac.authorization.k8s.io/v1', 'Role', { rules })
 const ports = (...hostPorts: (number | undefined)[]) =>
   pod({
     containers: [
@@ -122,28 +120,6 @@ test.each<Row>([
     [ports(5000, 80), controller('Deployment', ports(80))],
   ],
   [
-    'a wildcard in the object fits a member',
-    oldPolicy(
-      denyIf(
-        is(
-          ['get', 'list'],
-          'AnyIn',
-          "{{ request.object.rules[?contains(resources, 'secrets')].verbs[] }}",
-        ),
-      ),
-      { match: kinds('Role') },
-    ),
-    [
-      role({ resources: ['pods'], verbs: ['*'] }),
-      role({ resources: ['secrets'], verbs: ['create', 'g.t', '\\E.*'] }),
-    ],
-    [
-      role({ resources: ['secrets'], verbs: ['list'] }),
-      role({ resources: ['secrets'], verbs: ['*'] }),
-      role({ resources: ['secrets'], verbs: ['g?t'] }),
-    ],
-  ],
-  [
     'a length, also of a filter',
     deny(
       is(
@@ -195,9 +171,13 @@ test.each<Row>([
   ],
   [
     'a field below null is null, which no operator holds for',
-    oldPolicy(denyIf(is('{{ request.object.spec.size.unit }}', 'NotEquals', true)), {
-      match: kinds('Widget'),
-    }),
+    oldPolicy(
+      { deny: {} },
+      {
+        match: kinds('Widget'),
+        preconditions: [is('{{ request.object.spec.size.unit }}', 'NotEquals', true)],
+      },
+    ),
     [widget({ size: null }), widget({ size: [] }), widget({ size: { unit: true } })],
     [widget({ size: {} }), widget({ size: { unit: 1 } })],
   ],

@@ -186,14 +186,20 @@ test.each<Row>([
   [
     'a field of any type against a text',
     ofWidget({ size: '!big' }),
-    sizes('small', 1, 1.5, true, [], ['a']),
-    [...sizes('big', null, {}, ['a', 'big'], [[]]), widget({}), widget('a')],
+    sizes('small', 1, 1.5, true),
+    [...sizes('big'), widget({}), widget('a')],
+  ],
+  [
+    'a field of any type with a plural name is a list or one value',
+    ofWidget({ sizes: '!big' }),
+    ['small', [], ['a']].map((each) => widget({ sizes: each })),
+    ['big', ['a', 'big']].map((each) => widget({ sizes: each })),
   ],
   [
     'a field of any type against a number',
     ofWidget({ size: 2 }),
-    sizes(2, '2', '+02', [2]),
-    sizes(3, 2.5, 'two', true, null),
+    sizes(2, '2', '+02'),
+    sizes([2], 3, 2.5, 'two', true, null),
   ],
   [
     'a field of any type against a limit',
@@ -216,8 +222,8 @@ test.each<Row>([
   [
     'a field of any type against a variable',
     ofWidget({ size: '{{ request.object.metadata.name }}' }),
-    sizes('web', ['web']),
-    sizes('lab', 1, 1.5, true, null, {}),
+    sizes('web'),
+    sizes('lab', 1, 1.5, true),
   ],
   [
     'a CustomResourceDefinition names the resource',

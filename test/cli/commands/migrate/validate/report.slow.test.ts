@@ -5,6 +5,7 @@ import { piped } from '../command-setup.ts'
 import { clusterPolicy, scratch, yamlOf } from '../world.ts'
 import { expiring, kinds, oldPolicy, TTL, translated } from './setup.ts'
 
+const NAMED = { pattern: { metadata: { name: 'web' } } }
 const PATTERN = { pattern: { spec: { '=(hostPID)': false } } }
 
 test('a policy has the names and annotations of the original, reads well, and passes lint', async () => {
@@ -112,7 +113,7 @@ test.each<[string, string, string[], number, string[], string]>([
 test.each<[string, object, string]>([
   [
     'a kind that Kyverno skips by default',
-    oldPolicy(PATTERN, { match: kinds('Event') }),
+    oldPolicy(NAMED, { match: kinds('Event') }),
     'skip Event',
   ],
   ['a denied deletion', oldPolicy({ deny: {} }), 'cannot be deleted'],
@@ -123,7 +124,7 @@ test.each<[string, object, string]>([
   ],
   [
     'a guessed resource',
-    oldPolicy(PATTERN, { match: kinds('Redis') }),
+    oldPolicy(NAMED, { match: kinds('Redis') }),
     'taken to be redises or redis',
   ],
   [

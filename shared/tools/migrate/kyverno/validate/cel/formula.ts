@@ -12,7 +12,8 @@ export interface Reference {
 
 /**
  * A condition that is kept as a tree until it is written, so that it can be negated and shortened.
- * No formula ends in an error: a test of a field comes after the test that the field is there.
+ * A test of a field comes after the test that the field is there. So a formula ends in an error only
+ * where `Scope.errorsDeny` allows that for a wrong type.
  */
 export type Formula = boolean | Junction | Choice | Presence | Test | Loop
 

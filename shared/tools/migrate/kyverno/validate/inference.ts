@@ -1,0 +1,52 @@
+import type { Origin } from '../../notes.ts'
+import type { Formula } from './cel/formula.ts'
+import { not } from './cel/logic.ts'
+import { print } from './cel/print.ts'
+import { toValidation } from './cel/shorten.ts'
+import type { Verdict } from './checks.ts'
+import { InferredType } from './inferred-types.ts'
+import type { Scope } from './scope.ts'
+import type { Data } from './values.ts'
+
+/** Fewer tests of types are easier to read where they are than in a validation of their own. */
+const MIN_TYPE_TESTS = 3
+
+/**
+ * Translates a rule for the types that its fields evidently have, if that takes tests of types out of
+ * its checks. The verdict then has `types`, which denies an object with other types.
+ */
+export function withInferredTypes(
+  scope: Scope,
+  at: Origin,
+  translate: (scope: Scope, at: Origin) => Verdict,
+): Verdict {
+  const exact = translate(scope, at)
+  // With autogen, a rule is about Pods, whose types are known. Shortening is slow, so it comes last.
+  if (scope.pod !== scope.object || countTypeTests(exact, print) < MIN_TYPE_TESTS) return exact
+  const before = countTypeTests(exact, toValidation)
+  if (before < MIN_TYPE_TESTS) return exact
+  const inferred = new InferredType()
+  const translateRefined = (origin: Origin) => {
+    const object: Data = { ...scope.object, type: inferred.refine(scope.object.type) }
+    return translate({ ...scope, object, pod: object }, origin)
+  }
+  // One type can reveal the next, as that of a list does for its items.
+  let verdict = translateRefined(at.fork())
+  while (inferred.settle()) verdict = translateRefined(at.fork())
+  if (before - countTypeTests(verdict, toValidation) < MIN_TYPE_TESTS - 1) return exact
+  const described = inferred.describe().join(', ')
+  at.report(
+    'note',
+    `no CustomResourceDefinition of the input gives these types, and the policy denies others: ${described}`,
+  )
+  const message = `A field has another type than the rule expects: ${described}.`
+  return { ...verdict, types: { holds: inferred.check(scope.object), message } }
+}
+
+function countTypeTests(
+  { checks, hasError }: Verdict,
+  write: (formula: Formula) => string,
+): number {
+  const formulas = [not(hasError), ...checks.map(({ holds }) => holds)]
+  return formulas.map(write).join().split('type(').length - 1
+}

@@ -1,0 +1,72 @@
+import type { Formula } from './cel/formula.ts'
+import { or } from './cel/logic.ts'
+import { fitsPattern, hasOwnWildcard, isAlwaysQuantity, isQuantity, matchesRegex } from './texts.ts'
+import { compare, constant, type Data, type Value } from './values.ts'
+
+// Kyverno reads wildcards and amounts into the values of an object, which takes long CEL to repeat.
+// The comparisons in this file are plain. Where they differ, they give the result that denies.
+
+/** Says in which direction a comparison may differ from Kyverno's. */
+export interface Strictness {
+  /** The result of the comparison that brings a request closer to a denial. */
+  denyingResult: boolean
+  note: (message: string) => void
+}
+
+const NOTES = {
+  plain: "stricter than Kyverno: * and ? in the object's value are not wildcards",
+  matching:
+    'stricter than Kyverno: every value with * or ? counts as a match, since Kyverno reads those as wildcards',
+  rbac: 'only the wildcards of RBAC count as a match: Kyverno also matches a value such as g?t, which grants nothing',
+  amounts: 'stricter than Kyverno: the values are compared as text, so 60s differs from 1m',
+}
+
+/** Returns the strictness for a comparison whose result is negated. */
+export function invert(strictness: Strictness): Strictness {
+  return { ...strictness, denyingResult: !strictness.denyingResult }
+}
+
+/** Lists the values of the request within a string that can hold `*` or `?`. */
+function listFreeTexts(text: Value): Data[] {
+  if (text.kind !== 'data') return []
+  if (text.parts) return text.parts.flatMap(listFreeTexts)
+  return text.type.form === undefined ? [text] : []
+}
+
+/** Completes `fits`, a comparison that ignores the wildcards which Kyverno would read in `texts`. */
+export function allowForWildcards(
+  fits: Formula,
+  texts: readonly Value[],
+  { denyingResult, note }: Strictness,
+): Formula {
+  const free = texts.flatMap(listFreeTexts)
+  if (fits === true || free.length === 0) return fits
+  note(denyingResult ? NOTES.matching : NOTES.plain)
+  return denyingResult ? or(fits, ...free.map((text) => matchesRegex(text, '[*?]'))) : fits
+}
+
+/** A string is one of the members, or fits one that has wildcards. */
+export function isListed(text: Value, members: readonly string[], strictness: Strictness): Formula {
+  const fits = or(...members.map((member) => fitsPattern(text, constant(member))))
+  if (members.length === 0 || fits === true) return fits
+  if (text.kind !== 'data' || !text.type.isRbacGrant || !strictness.denyingResult) {
+    const coversMember =
+      hasOwnWildcard(text) && or(...members.map((member) => fitsPattern(constant(member), text)))
+    return allowForWildcards(or(fits, coversMember), [text], strictness)
+  }
+  // To deny every wildcard would stop the many roles that grant the subresource `scale` of all kinds.
+  strictness.note(NOTES.rbac)
+  const wildcards = [
+    '*',
+    ...members.flatMap((member) => /\/.+/.exec(member) ?? []).map((end) => `*${end}`),
+  ]
+  return or(fits, ...wildcards.map((each) => compare(text, '==', constant(each))))
+}
+
+/** Compares two strings of the request as text. Returns undefined where that would admit more. */
+export function equalsAsText(a: Value, b: Value, strictness: Strictness): Formula | undefined {
+  if (a.kind !== 'data' || b.kind !== 'data' || strictness.denyingResult) return undefined
+  if (isAlwaysQuantity(a) || isAlwaysQuantity(b) || hasOwnWildcard(b)) return undefined
+  if (isQuantity(a) !== false && isQuantity(b) !== false) strictness.note(NOTES.amounts)
+  return allowForWildcards(compare(a, '==', b), [b], strictness)
+}
