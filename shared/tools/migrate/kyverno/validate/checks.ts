@@ -49,6 +49,18 @@ export function toVerdict(
   return { checks, hasError, fallible, fails, errs: () => hasError }
 }
 
+/**
+ * Translates `deny`. A variable without a value is an error in Kyverno, so for a Deployment,
+ *
+ *     key: "{{ request.object.spec.replicas }}"
+ *     operator: GreaterThan
+ *     value: 10
+ *
+ * gives two validations:
+ *
+ *     has(object.spec.replicas)
+ *     object.spec.?replicas.orValue(0) <= 10
+ */
 export function translateDeny({ conditions }: Deny, scope: Scope, at: Origin): Verdict {
   const outcome = translateConditions(conditions, scope, at.at('conditions'))
   const checks = (outcome.alternatives ?? [outcome]).map(({ isTrue, messages }) => ({
@@ -67,7 +79,20 @@ export interface Patterns {
   anyPattern?: readonly unknown[] | undefined
 }
 
-/** `judge` gives the formula for what the patterns apply to, from that for one value. */
+/**
+ * Translates the patterns of a rule or a `foreach`. `judge` gives the formula for what they apply to,
+ * from that for one value. For a Service,
+ *
+ *     pattern:
+ *       spec:
+ *         (type): LoadBalancer
+ *         loadBalancerClass: internal
+ *
+ * gives the validation
+ *
+ *     object.spec.?type.orValue('') != 'LoadBalancer' ||
+ *     object.spec.?loadBalancerClass.orValue('') == 'internal'
+ */
 export function translatePatterns(
   { pattern, anyPattern = [] }: Patterns,
   judge: (admits: (value: Value) => Formula) => Formula,

@@ -27,7 +27,17 @@ export interface Outcome {
 
 /**
  * Translates `preconditions` or the conditions of `deny`. Those of an exception lead to no denial if
- * they hold, and pass false as `denyingResult`.
+ * they hold, and pass false as `denyingResult`. In a `deny`,
+ *
+ *     all:
+ *       - key: "{{ request.object.metadata.annotations.host || '' }}"
+ *         operator: AnyIn
+ *         value: [a.example.com]
+ *
+ * gives the validation
+ *
+ *     object.metadata.?annotations.?host.orValue('') != 'a.example.com' &&
+ *     !object.metadata.?annotations.?host.orValue('').matches('[*?]')
  */
 export function translateConditions(
   block: unknown,

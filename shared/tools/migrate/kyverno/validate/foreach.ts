@@ -32,7 +32,18 @@ function judgeObject(scope: Scope): Judge {
   return (admits) => branch(isOperation(scope, 'DELETE'), true, () => admits(scope.object))
 }
 
-/** The entries of `foreach`, of which the first that does not pass decides. */
+/**
+ * Translates the entries of `foreach`, of which the first that does not pass decides. For a Pod,
+ *
+ *     foreach:
+ *       - list: request.object.spec.containers
+ *         pattern:
+ *           image: ghcr.io/*
+ *
+ * gives the validation
+ *
+ *     object.spec.containers.all(container, container.image.startsWith('ghcr.io/'))
+ */
 export function translateForeach(
   written: readonly unknown[],
   scope: Scope,

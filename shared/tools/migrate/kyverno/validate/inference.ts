@@ -13,7 +13,22 @@ const MIN_TYPE_TESTS = 3
 
 /**
  * Translates a rule for the types that its fields evidently have, if that takes tests of types out of
- * its checks. The verdict then has `types`, which denies an object with other types.
+ * its checks. The verdict then has `types`, which denies an object with other types. For a custom kind,
+ *
+ *     foreach:
+ *       - list: request.object.spec.hosts
+ *         deny:
+ *           conditions:
+ *             all:
+ *               - { key: "{{ contains(element, '*') }}", operator: Equals, value: true }
+ *
+ * gives two validations:
+ *
+ *     type(object.?spec.orValue({})) == map &&
+ *     type(object.?spec.?hosts.orValue([])) == list &&
+ *     object.?spec.?hosts.orValue([]).all(host, type(host) == string)
+ *
+ *     object.?spec.?hosts.orValue([]).all(host, !host.contains('*'))
  */
 export function withInferredTypes(
   scope: Scope,

@@ -73,7 +73,16 @@ export function toValue(input: Input): Value {
 /** The values of `$name`, which stands for a variable within an expression. */
 export type Bindings = ReadonlyMap<string, Value>
 
-/** Translates an expression: the formula goes on with `next` for each result that it can have. */
+/**
+ * Translates an expression: the formula goes on with `next` for each result that it can have. For a
+ * Pod,
+ *
+ *     length(request.object.spec.containers[?ends_with(image, ':latest')])
+ *
+ * is written as
+ *
+ *     object.spec.containers.filter(container, container.image.endsWith(':latest')).size()
+ */
 export function evaluate(node: Node, input: Input, next: Next, bound: Bindings): Formula {
   const run = (each: Node, on: Input, then: Next) => evaluate(each, on, then, bound)
   const lenient = (each: Node, use: Use) => run(each, input, orNull(use, next.error))

@@ -21,7 +21,18 @@ export interface MatchOptions {
   isException?: boolean
 }
 
-/** The request fits a `match` or an `exclude`. */
+/**
+ * The request fits a `match` or an `exclude`. In a policy that gets only Services,
+ *
+ *     resources:
+ *       kinds: [Service]
+ *       namespaces: [shop-*]
+ *       names: [web]
+ *
+ * is written as
+ *
+ *     request.namespace.startsWith('shop-') && object.metadata.name == 'web'
+ */
 export function translateMatch(
   match: KyvernoMatch,
   scope: Scope,

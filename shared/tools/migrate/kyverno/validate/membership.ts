@@ -19,7 +19,18 @@ import {
   type Value,
 } from './values.ts'
 
-/** `AnyIn`, `AllIn`, `AnyNotIn`, `AllNotIn` and the older `In` and `NotIn`, in lower case. */
+/**
+ * Translates `AnyIn`, `AllIn`, `AnyNotIn`, `AllNotIn` and the older `In` and `NotIn`, which are given
+ * in lower case. In the `deny` of a Service,
+ *
+ *     key: "{{ request.object.spec.ports[].port }}"
+ *     operator: AnyNotIn
+ *     value: [80, 443]
+ *
+ * gives the validation
+ *
+ *     object.spec.?ports.orValue([]).all(port, port.port in [80, 443])
+ */
 export function isAmong(key: Value, operator: string, value: Value, ofResult: Strictness): Formula {
   const strictness = operator.includes('not') ? invert(ofResult) : ofResult
   return byType(key, (ownKey, keyType) =>

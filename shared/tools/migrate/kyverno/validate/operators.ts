@@ -39,7 +39,18 @@ interface Typed {
   type: JsonType
 }
 
-/** One of Kyverno's operators. Every one is false for a key that is null, the negated ones too. */
+/**
+ * Applies one of Kyverno's operators. Every one is false for a key that is null, the negated ones
+ * too. In a `deny`,
+ *
+ *     key: "{{ request.object.metadata.labels.tier || '' }}"
+ *     operator: Equals
+ *     value: gold*
+ *
+ * gives the validation
+ *
+ *     !object.metadata.?labels.?tier.orValue('').startsWith('gold')
+ */
 export function applyOperator(
   key: Value,
   operator: string,

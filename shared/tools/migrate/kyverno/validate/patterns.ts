@@ -46,6 +46,17 @@ export interface PatternPlace {
 /** Kyverno's pattern is `*`, which asks only for a value, unless its key has an anchor. */
 const ANYTHING = '*'
 
+/**
+ * Answers the question for one value and one pattern. Whether a Pod is admitted by
+ *
+ *     spec:
+ *       containers:
+ *         - image: "!*:latest"
+ *
+ * is written as
+ *
+ *     object.spec.containers.all(container, !container.image.endsWith(':latest'))
+ */
 export function matchPattern(
   value: Value,
   pattern: unknown,

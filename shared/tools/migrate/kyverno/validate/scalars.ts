@@ -44,7 +44,15 @@ export interface Leaf {
 
 export const RANGE = /^([-+]?\d+(?:\.\d+)?[A-Za-z]*)(!?)-([-+]?\d+(?:\.\d+)?[A-Za-z]*)$/
 
-/** A value that is no list matches a leaf of a pattern. */
+/**
+ * A value that is no list matches a leaf of a pattern. For a Service's port,
+ *
+ *     port: 1024-49151 | 443
+ *
+ * is written as
+ *
+ *     (port.port >= 1024 && port.port <= 49151) || port.port == 443
+ */
 export function matchesLeaf(value: Value, leaf: Leaf): Formula {
   return byType(leaf.pattern, (pattern, patternType) =>
     byType(value, (own, type) => {
