@@ -4,14 +4,12 @@ import type { Formula } from './cel/formula.ts'
 import { and, branch, isSame, not, or } from './cel/logic.ts'
 import { ANY, JSON_TYPES } from './field-types.ts'
 import { callFunction, EMPTY, isEqual, isTruthy } from './functions.ts'
-import { concatenate, filter, hasListName, some, toList, withNull } from './lists.ts'
+import { concatenate, filter, flatten, some, toList, withNull } from './lists.ts'
 import { relateNumbers } from './scalars.ts'
 import { refuse, Untranslatable } from './untranslatable.ts'
 import {
-  byType,
   constant,
   derive,
-  expectType,
   ifExpected,
   ifField,
   isField,
@@ -228,23 +226,6 @@ function ifList(node: Node, input: Input, next: Next, bound: Bindings, use: Use)
   const none = next.value(NULL)
   const ifItIs = (value: Value) => ifExpected(value, 'list', use, none)
   return evaluate(node, input, orNull(ifItIs, none), bound)
-}
-
-const NO_LIST = JSON_TYPES.filter((type) => type !== 'list' && type !== 'null')
-
-function flatten(list: Value): Sequence {
-  if (list.kind === 'sequence' && list.flattened) return list.flattened
-  const isNested = some(list, (item) => listTypes(item).includes('list')) !== false
-  if (!isNested && list.kind === 'sequence') return list
-  const inItem = (item: Value, holds: Use) => {
-    // A list within a list is rare, and only the name tells whether a field is a list.
-    if (item.kind === 'data' && item.label === '') expectType(item, ...NO_LIST)
-    else if (hasListName(item)) expectType(item, 'list')
-    return byType(item, (own, type) => (type === 'list' ? some(own, holds) : holds(own)))
-  }
-  if (isNested)
-    return { kind: 'sequence', some: (holds) => some(list, (item) => inItem(item, holds)) }
-  return { kind: 'sequence', some: (holds) => some(list, holds), toList: () => toList(list) }
 }
 
 /** `[a, b]` */

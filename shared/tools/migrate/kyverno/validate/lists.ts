@@ -4,13 +4,16 @@ import { and, branch, not, or } from './cel/logic.ts'
 import { Names, nameItem } from './cel/names.ts'
 import { isLiteral, print, printMacro, printReference, splitComparison } from './cel/print.ts'
 import { toCel } from './cel/shorten.ts'
-import { ANY, INTEGER, listOf, TEXT, unite } from './field-types.ts'
+import { ANY, INTEGER, JSON_TYPES, listOf, TEXT, unite } from './field-types.ts'
 import { refuse } from './untranslatable.ts'
 import {
+  byType,
   constant,
   type Data,
   derive,
+  expectType,
   fromRoot,
+  listTypes,
   printValue,
   type Sequence,
   selectField,
@@ -81,6 +84,24 @@ export function filter(list: Data, holds: Use): Data {
     if (condition === 'true') return list
     return derive(list, list.type, (cel) => printMacro(cel, 'filter', name, condition))
   })
+}
+
+const NO_LIST = JSON_TYPES.filter((type) => type !== 'list' && type !== 'null')
+
+/** JMESPath's `[]`, which puts the items of each inner list in its place. */
+export function flatten(list: Value): Sequence {
+  if (list.kind === 'sequence' && list.flattened) return list.flattened
+  const isNested = some(list, (item) => listTypes(item).includes('list')) !== false
+  if (!isNested && list.kind === 'sequence') return list
+  const inItem = (item: Value, holds: Use) => {
+    // A list within a list is rare, and only the name tells whether a field is a list.
+    if (item.kind === 'data' && item.label === '') expectType(item, ...NO_LIST)
+    else if (hasListName(item)) expectType(item, 'list')
+    return byType(item, (own, type) => (type === 'list' ? some(own, holds) : holds(own)))
+  }
+  if (isNested)
+    return { kind: 'sequence', some: (holds) => some(list, (item) => inItem(item, holds)) }
+  return { kind: 'sequence', some: (holds) => some(list, holds), toList: () => toList(list) }
 }
 
 /** Uses the length of a string, a list or a map. */
