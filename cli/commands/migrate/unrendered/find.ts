@@ -11,7 +11,7 @@ import { counted } from '#shared/numbers.ts'
 import type { InputFile, Inputs } from '../inputs.ts'
 import { type Build, BuildReader } from './builds.ts'
 import { chartNamesPolicy, findCharts, formatHelmCommand, isTemplateOf } from './charts.ts'
-import { HAS_POLICY, hasPolicyObject, peek } from './mentions.ts'
+import { HAS_POLICY, hasPolicyObject, NAMES_POLICY, peek } from './mentions.ts'
 
 /** A file of the input, with its real path. */
 export interface DiskFile extends InputFile {
@@ -114,7 +114,9 @@ function isBelow(inner: Build, outer: Build): boolean {
 function describeInside(build: Build, files: readonly DiskFile[], unlisted: DiskFile[]) {
   const shown = toDiskPath(build.file).name
   const given = new Set(files.map(({ real }) => real))
-  const outside = [...build.policies].filter((file) => !given.has(file))
+  const outside = [...build.files].filter(
+    (file) => !given.has(file) && file !== build.file && NAMES_POLICY.test(peek(file)),
+  )
   const reasons = [
     ...build.changes,
     ...(build.namesPolicy && build.changes.length === 0 ? build.unseen : []),

@@ -39,6 +39,12 @@ describe('input that has to be rendered', () => {
   test.each<[string, Files, string, string, ...unknown[]]>([
     ...UNRENDERED,
     ['a namespace', listed('p', { namespace: 'shop' }), 'p', 'has namespace'],
+    [
+      'a release of policies outside the folder',
+      { ...listed('p', { bases: ['../a.yaml'] }), 'a.yaml': 'chart: kyverno-policies' },
+      'p',
+      'lists a.yaml, outside the input',
+    ],
     ['a key in another case', listed('p', { Replacements: [{}] }), 'p', 'has Replacements'],
     ['a cycle', listed('p', { bases: ['.'], transformers: ['t'] }), 'p', 'has transformers'],
     [
