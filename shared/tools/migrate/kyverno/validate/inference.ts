@@ -6,6 +6,7 @@ import { toValidation } from './cel/shorten.ts'
 import type { Verdict } from './checks.ts'
 import { InferredType } from './inferred-types.ts'
 import type { Scope } from './scope.ts'
+import { Untranslatable } from './untranslatable.ts'
 import type { Data } from './values.ts'
 
 /** Fewer tests of types are easier to read where they are than in a validation of their own. */
@@ -41,21 +42,32 @@ export function withInferredTypes(
   const before = countTypeTests(exact, toValidation)
   if (before < MIN_TYPE_TESTS) return exact
   const inferred = new InferredType()
-  const translateRefined = (origin: Origin) => {
-    const object: Data = { ...scope.object, type: inferred.refine(scope.object.type) }
-    return translate({ ...scope, object, pod: object }, origin)
-  }
-  // One type can reveal the next, as that of a list does for its items.
-  let verdict = translateRefined(at.fork())
-  while (inferred.settle()) verdict = translateRefined(at.fork())
+  const verdict = infer(inferred, scope, (typed) => translate(typed, at.fork()))
+  if (verdict === undefined) return exact
   if (before - countTypeTests(verdict, toValidation) < MIN_TYPE_TESTS - 1) return exact
   const described = inferred.describe().join(', ')
-  at.report(
+  at.at('validate').report(
     'note',
     `no CustomResourceDefinition of the input gives these types, and the policy denies others: ${described}`,
   )
   const message = `A field has another type than the rule expects: ${described}.`
   return { ...verdict, types: { holds: inferred.check(scope.object), message } }
+}
+
+/** Returns the verdict for the inferred types, or undefined if the rule has none for those. */
+function infer(inferred: InferredType, scope: Scope, translate: (scope: Scope) => Verdict) {
+  try {
+    let verdict: Verdict
+    // One type can reveal the next, as that of a list does for its items.
+    do {
+      const object: Data = { ...scope.object, type: inferred.refine(scope.object.type) }
+      verdict = translate({ ...scope, object, pod: object })
+    } while (inferred.settle())
+    return verdict
+  } catch (error) {
+    if (error instanceof Untranslatable) return undefined
+    throw error
+  }
 }
 
 function countTypeTests(

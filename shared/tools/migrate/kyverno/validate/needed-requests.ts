@@ -6,8 +6,8 @@ import {
   createRuleScope,
   type Source,
   translateFilters,
+  translateForAnyTypes,
   translatePreconditions,
-  translateVerdict,
 } from './source.ts'
 import { OPERATIONS, type Operation, type Target } from './targets.ts'
 import { Untranslatable } from './untranslatable.ts'
@@ -49,7 +49,7 @@ function canFail(source: Source, scope: Scope): boolean {
   if (isDecided !== true && !source.ignoresErrors) return true
   if (isTrue === false) return false
   if (source.rule.validate.cel) return true
-  const { checks, hasError } = translateVerdict(source, scope)
+  const { checks, hasError } = translateForAnyTypes(source, scope)
   const fails = or(...checks.map(({ holds }) => not(holds)), !source.ignoresErrors && hasError)
   return simplify(and(isTrue, fails)) !== false
 }

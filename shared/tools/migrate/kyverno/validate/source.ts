@@ -40,15 +40,18 @@ export function translatePreconditions({ rule, at }: Source, scope: Scope): Outc
   return translateConditions(rule.preconditions, scope, at.at('preconditions'))
 }
 
-/** A `cel` rule has no checks here, since its expressions are copied. */
-export function translateVerdict({ rule, at, ignoresErrors }: Source, scope: Scope): Verdict {
-  const outer = { ...scope, errorsDeny: !ignoresErrors }
-  return withInferredTypes(outer, at.at('validate'), (typed, origin) =>
-    translateValidate(rule, typed, origin),
+/** Translates a rule's checks for the types that its fields have, or evidently should have. */
+export function translateVerdict(source: Source, scope: Scope): Verdict {
+  return withInferredTypes(scope, source.at, (typed, at) =>
+    translateForAnyTypes({ ...source, at }, typed),
   )
 }
 
-function translateValidate({ validate }: ValidateRule, scope: Scope, at: Origin): Verdict {
+/** Infers no types. A `cel` rule has no checks here, since its expressions are copied. */
+export function translateForAnyTypes(source: Source, given: Scope): Verdict {
+  const { validate } = source.rule
+  const at = source.at.at('validate')
+  const scope = { ...given, errorsDeny: !source.ignoresErrors }
   for (const field of ['assert', 'manifests'] as const) {
     if (Object.keys(validate[field] ?? {}).length > 0) refuse(`validate.${field}`, at.at(field))
   }

@@ -104,6 +104,31 @@ test('the types are tested once, in a validation of their own', async () => {
   ])
 })
 
+const field = (name: string) => `request.object.spec.box.${name}`
+
+test.each([
+  [
+    'has no translation for its inferred types',
+    {
+      any: [
+        is(`{{ to_array(${field('name')} || '') }}`, 'AnyIn', ['é', 'false', 'null']),
+        is(`{{ ${field('size')} || 'web-1' }}`, 'NotEquals', 'web'),
+      ],
+      all: [is(`{{ length(${field('name')}) }}`, 'LessThan', 1)],
+    },
+    { name: '' },
+  ],
+  [
+    'fails only for another type than it expects',
+    { all: [is(`{{ length(${field('names')} || '') }}`, 'Equals', true)] },
+    { names: 1 },
+  ],
+])('a rule that %s is still translated', async (_, conditions, box) => {
+  const { omitted, decide } = await translated([ofWidgets({ deny: { conditions } })], '1.17')
+  expect(omitted).toEqual([])
+  expect(await decide([widget({ box })])).toEqual([expect.stringContaining('failed')])
+})
+
 test('an old object that only the stricter policy denies can be updated', async () => {
   const { decide } = await translated([deny(is(HOST, 'AnyNotIn', ['a.example.com']))])
   const [old] = hosts('*.example.com')
