@@ -1,8 +1,6 @@
 import type { Origin } from '../../notes.ts'
-import type { Formula } from './cel/formula.ts'
 import { not } from './cel/logic.ts'
-import { print } from './cel/print.ts'
-import { toValidation } from './cel/shorten.ts'
+import { countTypeTests } from './cel/shorten.ts'
 import type { Verdict } from './checks.ts'
 import { InferredType } from './inferred-types.ts'
 import type { Scope } from './scope.ts'
@@ -37,14 +35,14 @@ export function withInferredTypes(
   translate: (scope: Scope, at: Origin) => Verdict,
 ): Verdict {
   const exact = translate(scope, at)
-  // With autogen, a rule is about Pods, whose types are known. Shortening is slow, so it comes last.
-  if (scope.pod !== scope.object || countTypeTests(exact, print) < MIN_TYPE_TESTS) return exact
-  const before = countTypeTests(exact, toValidation)
+  // With autogen, a rule is about Pods, whose types are known.
+  if (scope.pod !== scope.object) return exact
+  const before = countInVerdict(exact)
   if (before < MIN_TYPE_TESTS) return exact
   const inferred = new InferredType()
   const verdict = infer(inferred, scope, (typed) => translate(typed, at.fork()))
   if (verdict === undefined) return exact
-  if (before - countTypeTests(verdict, toValidation) < MIN_TYPE_TESTS - 1) return exact
+  if (before - countInVerdict(verdict) < MIN_TYPE_TESTS - 1) return exact
   const described = inferred.describe().join(', ')
   at.at('validate').report(
     'note',
@@ -70,10 +68,7 @@ function infer(inferred: InferredType, scope: Scope, translate: (scope: Scope) =
   }
 }
 
-function countTypeTests(
-  { checks, hasError }: Verdict,
-  write: (formula: Formula) => string,
-): number {
+function countInVerdict({ checks, hasError }: Verdict): number {
   const formulas = [not(hasError), ...checks.map(({ holds }) => holds)]
-  return formulas.map(write).join().split('type(').length - 1
+  return formulas.reduce((sum: number, formula) => sum + countTypeTests(formula), 0)
 }

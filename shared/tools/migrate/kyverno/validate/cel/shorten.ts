@@ -17,6 +17,11 @@ export function toValidation(formula: Formula): string {
   return ensureTypes(toCel(dropMapTests(simplify(formula))))
 }
 
+/** Counts the tests of types that `toValidation` would write, at a part of its cost. */
+export function countTypeTests(formula: Formula): number {
+  return print(dropMapTests(simplify(formula))).split('type(').length - 1
+}
+
 /** Leaves out the tests that `given` or an earlier test decides. */
 export function simplify(formula: Formula, given: Formula = true): Formula {
   return reduce(formula, learn(new Map(), given, true))
