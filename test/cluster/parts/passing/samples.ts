@@ -55,6 +55,7 @@ export const OWN_SAMPLES: readonly Sample[] = [
   [rule(IS_WEB, named('matchConditions', "object.metadata.labels.team == 'shop'", NO_HOST), 'conditional')],
   [rule(`${NO_HOST} || variables.a`, named('variables', IS_WEB), 'lazy')],
   [rule('variables.b.all(i, size(i) < 6) && size(variables.a) < 2', named('variables', 'object.spec.containers', 'variables.a.map(c, c.image)'), 'bound')],
+  [rule("dyn([object.metadata.?labels.?team.orValue(['a'])].flatten()).all(t, t != 'shop')", {}, 'flattening')],
   [rule(NO_HOST, { auditAnnotations: [{ key: 'k', valueExpression: 'string(object.metadata.labels.team)' }] }, 'annotating')],
   withExceptions('by-name', {}, [IS_LEGACY]),
   withExceptions('by-label', {}, ["object.metadata.labels.team == 'shop'"]),

@@ -87,7 +87,9 @@ class Variables {
         ? [{ pos: first.pos, text: String(first.key) }]
         : []
     })
-    const edits = [...ofVariables, ...ofRequest].sort((a, b) => b.pos[0] - a.pos[0])
+    const edits = [...ofVariables, ...ofRequest, ...rewriteFlatten(expression)].sort(
+      (a, b) => b.pos[0] - a.pos[0],
+    )
     let text = source
     for (const { pos, text: replacement } of edits) {
       text = text.slice(0, pos[0]) + replacement + text.slice(pos[1])
@@ -108,6 +110,30 @@ class Variables {
     this.#texts.set(name, text)
     return text
   }
+}
+
+interface Edit {
+  pos: [number, number]
+  text: string
+}
+
+/**
+ * Policies that `migrate` of 0.5.0 wrote have `[value].flatten()` for a value that may be a list,
+ * and the API server accepts `flatten` only from Kubernetes 1.35 on.
+ */
+function rewriteFlatten({ ast, source }: CheckedExpression): Edit[] {
+  const edits = new Map<number, Edit[]>()
+  walk(ast, (node) => {
+    if (node.k !== 'call' || node.fn !== 'flatten' || node.target?.k !== 'list') return
+    const { elements, optional, pos } = node.target
+    const end: Edit['pos'] = [pos[1] - 1, node.pos[1]]
+    if (elements.length !== 1 || optional || compact(source.slice(...end)) !== '].flatten()') return
+    edits.set(pos[0], [
+      { pos: [pos[0], pos[0] + 1], text: '[dyn(' },
+      { pos: end, text: ')].map(one, type(one) == type([]) ? one : [one])[0]' },
+    ])
+  })
+  return [...edits.values()].flat()
 }
 
 function checkExpression(

@@ -142,6 +142,7 @@ describe('the condition', () => {
     ['a Pod that fails before a failing variable is read', [rule('', { ...named('variables', IS_WEB), validations: [{ expression: 'has(object.metadata.labels.tier)' }, { expression: 'variables.a' }] })], BROKEN, DENIED],
     ['the same in one validation', [rule('has(object.metadata.labels.tier) && variables.a', named('variables', IS_WEB))], BROKEN, DENIED],
     ['a Pod whose audit annotation ends in an error', [rule('true', { auditAnnotations: [{ key: 'k', valueExpression: 'string(object.metadata.labels.tier)' }] })], BROKEN, REFUSED],
+    ['a Pod under flatten', [rule("dyn([object.metadata.labels.tier].flatten()) == ['web'] && dyn([object.spec.containers].flatten()) == object.spec.containers")], GOOD, SKIPPED],
 
     ['an exempt Pod', [WEB, exception(IN_SHOP)], BROKEN, SKIPPED],
     ['a passing Pod whose exception ends in an error', [WEB, exception(IN_SHOP)], GOOD, DENIED],

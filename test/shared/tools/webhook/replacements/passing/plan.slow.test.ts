@@ -34,8 +34,6 @@ async function listWebhooks(documents: object[], settings?: Settings): Promise<s
 
 /** An expression of about so many characters. */
 const long = (chars: number) => `object.metadata.name != '${'a'.repeat(chars)}'`
-const FLATTENED =
-  "dyn([object.spec.?size.orValue(dyn(null))].flatten()).all(value, value == 'small')"
 const NESTED = `${[...'abcd'].map((name) => `object.spec.containers.all(${name}, `).join('')}true))))`
 const TIMED = 'time.now().getHours() < 18'
 const [ALWAYS, DELETING] = [matching({ operations: ['*'] }), matching({ operations: ['DELETE'] })]
@@ -52,7 +50,6 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ['allowed values', [[rule('object.metadata.name in exceptions.allowedValues')]], /reads exceptions .*an exception that skips the whole policy/, [[rule('false'), exception(IS_WEB)]]],
     ["Kyverno's functions", [[rule("image('a').tag() != 'latest'")]], /undeclared reference to 'image'.*the functions of Kubernetes alone/, [[rule("!'a'.endsWith(':latest')")]]],
     ['a newer function', [[rule("object.metadata.labels.all(k, v, v != '')")]], /only from Kubernetes 1.33 on: set the cluster's kubernetes/, [[rule("object.metadata.labels.all(k, v, v != '')")], { kubernetes: '1.33' }]],
-    ['flatten, which an earlier migrate wrote', [[rule(FLATTENED)]], /only from Kubernetes 1.35 on/, [[rule(FLATTENED)], { kubernetes: '1.35' }]],
     ['a plain orValue', [[rule('object.spec.hostPID.orValue(false) == false')]], /calls orValue .*select the field with .\?/, [[rule('object.spec.?hostPID.orValue(false) == false')]]],
     ['a constant that cannot be converted', [[rule(`${IS_WEB} || int(variables.a) > 0`, named('variables', "'x'"))]], /does not accept \(.*conversion/, [[WEB]]],
     ['a hidden name', [[rule('[1].all(request, request > 0)')]], /named request .*rename the loop variable/, [[rule('[1].all(each, each > 0)')]]],
