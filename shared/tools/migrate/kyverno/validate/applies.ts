@@ -4,7 +4,13 @@ import { and, not } from './cel/logic.ts'
 import { toCel } from './cel/shorten.ts'
 import { ensureTypes } from './cel/typed.ts'
 import { copyCelPreconditions } from './cel-rule.ts'
-import { isAmong, isNotPublic, isNotTerminating, listFilterConditions } from './default-filters.ts'
+import {
+  isAmong,
+  isNotPublic,
+  isNotTerminating,
+  isWrittenByKubelets,
+  listFilterConditions,
+} from './default-filters.ts'
 import type { Named } from './plan.ts'
 import { bindRepeated, type Scope } from './scope.ts'
 import { type Source, translateFilters, translatePreconditions } from './source.ts'
@@ -62,7 +68,7 @@ export function translateApplication(
 ): Application {
   const ofWebhook = source.parent.spec.webhookConfiguration?.matchConditions ?? []
   const needed = [
-    ...listFilterConditions(inline.targets),
+    ...listFilterConditions(source.rule, inline.targets),
     ...ofWebhook.map(({ expression }, index) => ({ name: `webhook-${index + 1}`, expression })),
   ]
   const parts = listParts(source, inline, where)
@@ -104,13 +110,11 @@ function toVariables(source: Source, scope: Scope, inline: Parts, parts: Parts):
 function listParts(source: Source, scope: Scope, where: Parts) {
   const { rule, parent, ignoresErrors } = source
   const { isTrue, isFalse } = translatePreconditions(source, scope)
-  const choosesNamespace =
-    parent.namespace !== undefined || JSON.stringify(rule.match).includes('kube-public')
   return {
     ...translateFilters(source, scope),
     ...where,
     preconditions: ignoresErrors ? isTrue : not(isFalse),
-    'not-kube-public': choosesNamespace || isNotPublic(scope),
+    'not-kube-public': parent.namespace !== undefined || isNotPublic(rule, scope),
     'not-terminating': isNotTerminating(scope),
   }
 }
@@ -120,7 +124,8 @@ function needsMatchConditions({ rule }: Source, { targets, operations }: Scope):
   const isAboutOldPods = isAmong(targets, { '': 'Pod' }) && operations.join() === 'DELETE'
   // An audit annotation is recorded for every request that a policy matches.
   const hasAnnotations = (rule.validate.cel?.auditAnnotations ?? []).length > 0
-  return isAmong(targets, SPARED_KINDS) || isAboutOldPods || hasAnnotations
+  const isSpared = isAmong(targets, SPARED_KINDS) || isWrittenByKubelets(targets)
+  return isSpared || isAboutOldPods || hasAnnotations
 }
 
 /** An error in `celPreconditions` denies, and `||` would drop it for an object that passes. */

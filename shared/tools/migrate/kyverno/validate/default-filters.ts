@@ -5,6 +5,7 @@ import { fromCel, not, or } from './cel/logic.ts'
 import type { Named } from './plan.ts'
 import { getNamespace } from './request.ts'
 import { isOperation, type Scope } from './scope.ts'
+import type { ValidateRule } from './shapes.ts'
 import type { Target } from './targets.ts'
 import { printValue } from './values.ts'
 
@@ -63,20 +64,38 @@ export function isAmong(targets: readonly Target[], kinds: Readonly<Record<strin
   )
 }
 
-/** The kinds that a rule names itself, although the filters keep them from it. */
-export function listFilteredKinds(targets: readonly Target[]): string[] {
+/** True if a rule is written for kubelets. It would never apply if they were skipped. */
+function namesKubelets({ match, preconditions, celPreconditions }: ValidateRule): boolean {
+  return /system:node(s\b|:)/.test(JSON.stringify([match, preconditions, celPreconditions]))
+}
+
+function namesPublic({ match, preconditions, celPreconditions, validate }: ValidateRule): boolean {
+  const parts = [match, preconditions, celPreconditions, { ...validate, message: '' }]
+  return JSON.stringify(parts).includes('kube-public')
+}
+
+/** What a rule names itself, although the default filters keep that from it. */
+export function listNamedFilters(rule: ValidateRule, targets: readonly Target[]): string[] {
   const names = targets.flatMap(({ kind, subresource }) => {
     if (kind === 'Pod' && subresource === 'binding') return 'Pod/binding'
     return FILTERED_KINDS.includes(kind) ? kind : []
   })
-  return [...new Set(names)]
+  return [
+    ...new Set(names),
+    ...(namesKubelets(rule) && isWrittenByKubelets(targets) ? ['the group system:nodes'] : []),
+    ...(namesPublic(rule) ? ['kube-public'] : []),
+  ]
+}
+
+export function isWrittenByKubelets(targets: readonly Target[]): boolean {
+  return isAmong(targets, WRITTEN_BY_KUBELETS)
 }
 
 /**
  * The filters that have to be match conditions: if the API server sent these requests to the
  * functions, an outage would keep nodes from joining and reporting.
  */
-export function listFilterConditions(targets: readonly Target[]): Named[] {
+export function listFilterConditions(rule: ValidateRule, targets: readonly Target[]): Named[] {
   const skipped = [...FILTERED_KINDS, ...KYVERNO_KINDS].filter((kind) =>
     targets.every((each) => each.kind !== kind),
   )
@@ -87,7 +106,7 @@ export function listFilterConditions(targets: readonly Target[]): Named[] {
   }
   return [
     ...(targets.some(({ kind }) => kind === '*') ? [notFiltered] : []),
-    ...(isAmong(targets, WRITTEN_BY_KUBELETS) ? [NOT_KUBELET] : []),
+    ...(isWrittenByKubelets(targets) && !namesKubelets(rule) ? [NOT_KUBELET] : []),
   ]
 }
 
@@ -107,7 +126,8 @@ export function isNotTerminating(scope: Scope): Formula {
 }
 
 /** False in `kube-public`. The webhooks leave out the other namespaces that the filters skip. */
-export function isNotPublic(scope: Scope): Formula {
+export function isNotPublic(rule: ValidateRule, scope: Scope): Formula {
+  if (namesPublic(rule)) return true
   const namespace = printValue(getNamespace(scope))
   return !isAmong(scope.targets, PUBLIC_KINDS) || not(fromCel(`${namespace} == 'kube-public'`))
 }

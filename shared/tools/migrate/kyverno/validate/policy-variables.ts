@@ -1,3 +1,4 @@
+import { findFree } from './cel/names.ts'
 import type { Named, ValidatingPlan } from './plan.ts'
 
 const COMMENTS: Readonly<Record<string, string>> = {
@@ -45,7 +46,9 @@ export function listVariables(
   const judging = [...kept, ...parts.validations]
   const isSpared =
     reads(judging, 'object') && !reads([...judging, ...parts.matchConditions], 'oldObject')
-  return deniesUpdates && isSpared ? [...kept, EVERY_UPDATE] : kept
+  if (!deniesUpdates || !isSpared) return kept
+  const taken = kept.map(({ name }) => name)
+  return [...kept, { ...EVERY_UPDATE, name: findFree(EVERY_UPDATE.name, taken) }]
 }
 
 function reads(parts: readonly { expression: string }[], variable: string): boolean {

@@ -62,7 +62,8 @@ export class Names {
   }
 }
 
-function findFree(base: string, taken: readonly string[]): string {
+/** Returns the name, with a number if it is taken. */
+export function findFree(base: string, taken: readonly string[]): string {
   let name = base
   for (let number = 2; taken.includes(name); number++) name = `${base}${number}`
   return name
