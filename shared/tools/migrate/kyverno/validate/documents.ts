@@ -80,7 +80,8 @@ export function formatException(plan: ExceptionPlan): string {
 }
 
 /** Keys that say how the original was applied, or that only it understands. */
-const NOT_COPIED = /^(kubectl\.kubernetes\.io|meta\.helm\.sh|argocd\.argoproj\.io)\//
+const NOT_COPIED =
+  /^(kubectl\.kubernetes\.io|(meta\.)?helm\.sh|argocd\.argoproj\.io|\w+\.toolkit\.fluxcd\.io)\/|^app\.kubernetes\.io\/managed-by$/
 
 function copyMetadata({ object }: Origin) {
   const copy = (field: string) => {
