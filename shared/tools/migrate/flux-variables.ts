@@ -1,6 +1,6 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
-import type { Origin } from './notes.ts'
+import { isExported, type Origin } from './notes.ts'
 
 /** Flux also changes the escaped `$${name}`, so that matches too. Kyverno's `${{ … }}` does not. */
 const VARIABLE = /\$\{#?([A-Za-z_]\w*)/
@@ -18,12 +18,11 @@ interface FluxVariable {
 /** The first `${name}` in a value of an object from Git, where `at` is the place of that value. */
 export function findFluxVariable(value: unknown, at: Origin): FluxVariable | undefined {
   const metadata = valueAt(at.object.value, 'metadata')
-  // Only the API server sets these, and what it stores has been substituted already.
-  const isExported = ['uid', 'resourceVersion'].some((field) => textAt(metadata, field))
   const optsOut = ['labels', 'annotations'].some(
     (field) => textAt(metadata, field, OPT_OUT) === 'disabled',
   )
-  return isExported || optsOut || !VARIABLE.test(JSON.stringify(value) ?? '')
+  // What the API server stores has been substituted already.
+  return isExported(at) || optsOut || !VARIABLE.test(JSON.stringify(value) ?? '')
     ? undefined
     : locate(value, at)
 }

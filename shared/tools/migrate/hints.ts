@@ -1,3 +1,6 @@
+import { valueAt } from '#shared/json/fields.ts'
+import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
+import { counted } from '#shared/numbers.ts'
 import { migratableKind } from '#shared/policy/document/foreign.ts'
 import { listSupportHints } from './kyverno/legacy-support.ts'
 import { listWrittenRules, verifiesImages } from './kyverno/rules.ts'
@@ -33,6 +36,24 @@ export function listHints(
         `${verifier} logs in with each Pod's imagePullSecrets. Private images are denied until the config has clusters[].pullSecrets or registries.credentials.`,
     ),
     ...(policies.some(({ kind }) => !kind.includes('Image')) ? [UNREAD_SETTINGS] : []),
+    ...(policies.length > 0 ? describeTimeouts(origins) : []),
     ...listSupportHints(rules, options),
+  ]
+}
+
+/** A timeout is not copied, because it would give each policy a webhook of its own. */
+function describeTimeouts(origins: readonly Origin[]): string[] {
+  const timeouts = origins
+    .filter(({ object }) => migratableKind(object.value) === 'kyverno')
+    .map(
+      ({ object: { value } }) =>
+        valueAt(value, 'spec', 'webhookConfiguration', 'timeoutSeconds') ??
+        valueAt(value, 'spec', 'webhookTimeoutSeconds'),
+    )
+    .filter((seconds) => typeof seconds === 'number' && seconds !== DEFAULT_TIMEOUT_SECONDS)
+  if (timeouts.length === 0) return []
+  const having = counted(timeouts.length, 'policy has', 'policies have')
+  return [
+    `${having} a timeout of ${[...new Set(timeouts)].join(' or ')} seconds. It is not copied, so that policies can share a webhook. Set clusters[].timeouts if ${DEFAULT_TIMEOUT_SECONDS} seconds do not fit.`,
   ]
 }

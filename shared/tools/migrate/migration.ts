@@ -28,6 +28,7 @@ import {
 import { writePolicy } from './policy.ts'
 import { planPolicyController } from './policy-controller/policy.ts'
 import { TestWriter } from './tests.ts'
+import { noteTwins } from './twins.ts'
 
 export interface MigratedPolicy {
   kind: string
@@ -99,6 +100,7 @@ export async function migrate(
   const noted = [
     ...origins,
     ...origins.map((each) => reportLeftBehind(each, options)),
+    ...noteTwins(origins),
     ...plans.map(({ origin }) => origin),
     ...planned.flatMap((each) => each.origins),
   ]

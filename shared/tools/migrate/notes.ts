@@ -1,3 +1,4 @@
+import { textAt } from '#shared/json/fields.ts'
 import type { SourceObject } from '#shared/policy/document/read.ts'
 import { Diagnostics, formatPath, type Path, type Shape } from '#shared/policy/document/shape.ts'
 
@@ -69,6 +70,11 @@ export class Origin {
     for (const { path, message } of errors.found) this.at(...path).report('omitted', message)
     return errors.count === 0 ? read : undefined
   }
+}
+
+/** True for an object from a cluster. Only the API server sets these fields. */
+export function isExported({ object }: Origin): boolean {
+  return ['uid', 'resourceVersion'].some((field) => textAt(object.value, 'metadata', field))
 }
 
 /** Formats a scalar. Lists and maps give '': `String` throws on maps without a prototype. */

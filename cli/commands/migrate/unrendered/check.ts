@@ -87,6 +87,7 @@ function formatRefusal(
     ...(units.some(({ type }) => type === 'chart')
       ? ['Give helm template the --values and --namespace of your release.']
       : []),
+    ...(rest.length > 0 ? ['Leave out each path after the - that your cluster does not get.'] : []),
     ...(isPiped ? ['Save what you piped in, and add that file to the command.'] : []),
     'Or export the policies from the cluster. A file that is piped in is read as it is.',
   ]

@@ -1,7 +1,6 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
-import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { getDecidingFields, reportFluxVariable } from '../flux-variables.ts'
-import type { Origin } from '../notes.ts'
+import { isExported, type Origin } from '../notes.ts'
 import type { MigrationSettings, PolicyPlan } from '../plan.ts'
 import { STRICT_REVOCATION } from '../signers.ts'
 import { negated, opaque } from '../terms.ts'
@@ -40,6 +39,11 @@ export function readParent(root: Origin, settings: MigrationSettings): Parent | 
 /** One plan for each entry of `verifyImages`; two where its action depends on the namespace. */
 export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPlan[] {
   const listed = valueAt(root.object.value, 'spec', 'rules')
+  // In a file, a policy without rules is more likely a patch or a typing error.
+  if (!listed && isExported(root)) {
+    const name = textAt(root.object.value, 'metadata', 'name')
+    return root.at('spec').report('note', `${name} has no rules, so it does nothing`) ?? []
+  }
   const isForImages = (rule: unknown) =>
     settings.validate ? getRuleType(rule) === 'verifyImages' : verifiesImages(rule)
   if (Array.isArray(listed) && !listed.some(isForImages)) {
@@ -115,16 +119,6 @@ function decideVolumes(
   return { hasVolumes: true }
 }
 
-/** A timeout is not copied, because it would give each policy a webhook of its own. */
-export function noteTimeout(spec: KyvernoSpec, at: Origin): void {
-  const own = spec.webhookConfiguration?.timeoutSeconds
-  const seconds = own ?? spec.webhookTimeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS
-  if (seconds === DEFAULT_TIMEOUT_SECONDS) return
-  const path = own ? ['webhookConfiguration', 'timeoutSeconds'] : ['webhookTimeoutSeconds']
-  const message = `the timeout of ${seconds} seconds is not copied, so that policies share a webhook: set clusters[].timeouts if ${DEFAULT_TIMEOUT_SECONDS} seconds do not fit`
-  at.root('spec', ...path).report('note', message)
-}
-
 function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Origin): PolicyPlan[] {
   const { spec, settings, namespace } = parent
   const { webhookConfiguration: webhook = {} } = spec
@@ -132,7 +126,6 @@ function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Orig
   const context = Array.isArray(rule.context) ? rule.context : []
   const variables = context.flatMap((entry) => textAt(entry, 'name') ?? [])
   const failurePolicy = webhook.failurePolicy ?? spec.failurePolicy
-  noteTimeout(spec, ruleAt)
   const hasSeveral = rule.verifyImages.length > 1
   return rule.verifyImages.flatMap((verification, index) => {
     const at = ruleAt.fork()

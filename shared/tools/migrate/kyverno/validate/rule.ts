@@ -1,5 +1,5 @@
 import type { Origin } from '../../notes.ts'
-import { noteTimeout, type Parent } from '../policy.ts'
+import type { Parent } from '../policy.ts'
 import { hasVariables } from '../shapes.ts'
 import { translateActions } from './actions.ts'
 import { toConditions, translateApplication } from './applies.ts'
@@ -9,7 +9,7 @@ import { Names } from './cel/names.ts'
 import { simplify, toCel } from './cel/shorten.ts'
 import { ensureTypes } from './cel/typed.ts'
 import { copyCel } from './cel-rule.ts'
-import { listFilteredKinds } from './default-filters.ts'
+import { listNamedFilters } from './default-filters.ts'
 import { translateExceptions } from './exceptions.ts'
 import { isExistingViolation } from './existing.ts'
 import { findRequests } from './needed-requests.ts'
@@ -70,7 +70,6 @@ function hasRoundedNumber(value: unknown): boolean {
 }
 
 function addNotes({ rule, parent, at, hoisted }: Source, requests: Requests, enforced: Formula) {
-  noteTimeout(parent.spec, at)
   const namesDeletion = JSON.stringify(rule).includes('DELETE')
   if (enforced !== false && requests.operations.includes('DELETE') && !namesDeletion) {
     const effect = /\bobject\b/.test(JSON.stringify(rule.validate.cel ?? ''))
@@ -79,9 +78,9 @@ function addNotes({ rule, parent, at, hoisted }: Source, requests: Requests, enf
     const message = `as in Kyverno, ${effect}: to allow that, set operations: [CREATE, UPDATE]`
     at.at('match').report('note', message)
   }
-  const filtered = listFilteredKinds(requests.targets).join(' and ')
+  const filtered = listNamedFilters(rule, requests.targets).join(' and ')
   if (enforced !== false && filtered !== '') {
-    const message = `by default, Kyverno's resourceFilters skip ${filtered}, and this policy does not: if yours do, remove that kind`
+    const message = `by default, Kyverno skips ${filtered}, and this policy does not, because its rule names that: if your Kyverno skips it, take it out of the policy`
     at.at('match').report('note', message)
   }
   const readsNamespace = /\bnamespaceObject\b/.test(

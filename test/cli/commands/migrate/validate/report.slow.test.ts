@@ -14,6 +14,7 @@ test('a policy has the names and annotations of the original, reads well, and pa
     'policies.kyverno.io/title': 'Tags',
     'kubectl.kubernetes.io/last-applied-configuration': '{}',
   }
+  const labels = { 'helm.sh/chart': 'rules-1.0.0', 'app.kubernetes.io/managed-by': 'Helm' }
   const source = oldPolicy(
     {
       failureAction: 'Audit',
@@ -22,7 +23,7 @@ test('a policy has the names and annotations of the original, reads well, and pa
     },
     { exclude: { any: [{ resources: { namespaces: ['lab', 'kube-*'] } }] } },
     { emitWarning: true, background: false },
-    { annotations },
+    { annotations, labels },
   )
   const { code, notes, written, expectSound } = await translated([source], null)
   await expectSound('lint')
@@ -174,4 +175,24 @@ test('lint takes the test of a type for no read of the fields below it', async (
     ),
   ])
   expect(await countersign(['lint', `${folder}/policies`, '--strict'])).toMatchObject({ code: 0 })
+})
+
+test.each<[string, object[], number, string]>([
+  ['two policies of one name', [oldPolicy(PATTERN), oldPolicy(PATTERN)], 0, 'of the same name'],
+  [
+    'an exported policy without rules',
+    [oldPolicy(PATTERN), oldPolicy({}, {}, { rules: undefined }, { name: 'idle', uid: '1' })],
+    0,
+    'idle has no rules',
+  ],
+  [
+    'a file whose policy has no rules',
+    [oldPolicy(PATTERN), oldPolicy({}, {}, { rules: undefined }, { name: 'idle' })],
+    1,
+    'Required value',
+  ],
+])('the output names %s', async (_, documents, code, text) => {
+  const result = await translated(documents)
+  const messages = result.notes.map(({ message }) => message)
+  expect([result.code, messages]).toEqual([code, [expect.stringContaining(text)]])
 })

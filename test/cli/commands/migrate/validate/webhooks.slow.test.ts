@@ -93,15 +93,13 @@ test.each<[string, object, string[]]>([
 test.each([
   ['a validate rule', (spec: object) => oldPolicy(OWNED, {}, spec)],
   ['an image rule', (spec: object) => clusterPolicy({}, {}, spec)],
-])('the timeout of %s becomes a note, unless it is the default', async (_, create) => {
+])('the timeout of %s becomes a hint, unless it is the default', async (_, create) => {
   const run = (timeoutSeconds: number) =>
     migrated([create({ webhookConfiguration: { timeoutSeconds } })], ['--validate'])
   const [long, usual] = [await run(30), await run(10)]
   expect(parse(long.text).spec).not.toHaveProperty('webhookConfiguration')
-  expect(long.notes).toMatchObject([
-    { level: 'note', message: expect.stringContaining('30 seconds is not copied') },
-  ])
-  expect(usual.notes).toEqual([])
+  expect(long.hints.join()).toContain('1 policy has a timeout of 30 seconds. It is not copied')
+  expect(usual.hints.join()).not.toContain('timeout')
 })
 
 const KUBELET = { username: 'system:node:a', groups: ['system:nodes'] }
@@ -116,6 +114,9 @@ const WRITTEN = [
 const byKubelet = WRITTEN.map((object) => ({ object, userInfo: KUBELET }))
 const settings = (namespace: string) => objectOf('v1', 'ConfigMap', {}, { namespace })
 const NEVER = { deny: {} }
+const FOR_KUBELETS = {
+  any: [{ resources: { kinds: ['CSINode'] }, subjects: [{ kind: 'Group', name: 'system:nodes' }] }],
+}
 const withCel = (expression: string, rule: object) =>
   oldPolicy({ cel: { expressions: [{ expression }] } }, rule)
 
@@ -161,6 +162,35 @@ test.each<Row>([
     [settings('kube-public')],
   ],
   [
+    'so does a rule whose precondition names it',
+    oldPolicy(NEVER, {
+      match: kinds('ConfigMap'),
+      preconditions: [is('{{ request.namespace }}', 'Equals', 'kube-public')],
+    }),
+    [settings('shop')],
+    [settings('kube-public')],
+  ],
+  [
+    'a rule that is written for kubelets applies to them',
+    oldPolicy(NEVER, { match: FOR_KUBELETS }),
+    [WRITTEN[1]!],
+    [byKubelet[1]!],
+  ],
+  [
+    "a cel rule's variables keep their names",
+    oldPolicy(
+      {
+        cel: {
+          variables: ['applies', 'everyUpdate'].map((name) => ({ name, expression: 'true' })),
+          expressions: [{ expression: 'variables.applies && has(object.data)' }],
+        },
+      },
+      { match: kinds('ConfigMap'), ...NOT_IN_LAB },
+    ),
+    [settings('lab')],
+    [settings('shop')],
+  ],
+  [
     'an exclusion holds for a conditional expression without spaces',
     withCel('has(object.spec.priority)?false:true', NOT_IN_LAB),
     [pod({ priority: 1 }, { namespace: 'lab' }), pod()],
@@ -175,6 +205,15 @@ test.each<Row>([
 ])('%s', async (...row) => {
   const { got, expected } = await play(row)
   expect(got).toEqual(expected)
+})
+
+test.each([
+  ['the group system:nodes', FOR_KUBELETS],
+  ['kube-public', where({ namespaces: ['kube-public'] })],
+  ['Pod/binding', kinds('Pod/binding')],
+])('a rule that names %s gets a note, since Kyverno skips it by default', async (named, match) => {
+  const { notes } = await translated([oldPolicy(NEVER, { match })])
+  expect(notes.map(({ message }) => message).join()).toContain(`Kyverno skips ${named}, and`)
 })
 
 test('an error in celPreconditions denies an object that passes, unless it is excluded', async () => {
