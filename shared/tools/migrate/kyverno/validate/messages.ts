@@ -52,7 +52,8 @@ function translateVariable(expression: string, scope: Scope): string {
   const texts = values.flatMap((each) =>
     each.kind === 'constant' && typeof each.value !== 'object' ? String(each.value) : [],
   )
-  const fallback = quoted(texts.findLast((each) => each !== '') ?? '')
+  // The default of `a || b` is evaluated first, and the empty values of `a` after it.
+  const fallback = quoted(texts[0] ?? '')
   const written = values.flatMap((each) =>
     each.kind === 'constant' ? [] : printText(each, fallback),
   )

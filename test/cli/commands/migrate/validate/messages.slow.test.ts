@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { denyIf, is, oldPolicy, pod, translated, withImages } from './setup.ts'
+import { denyIf, is, kinds, oldPolicy, pod, translated, widget, withImages } from './setup.ts'
 
 const TAGGED = { pattern: { spec: { containers: [{ image: '!*:latest' }] } } }
 const bad = withImages('a:latest')
@@ -65,4 +65,15 @@ test.each<[string, object, ReturnType<typeof pod>, string]>([
 ])('a denial has %s', async (_, validate, object, message) => {
   const { decide } = await translated([oldPolicy(validate)])
   expect(await decide([object])).toEqual([`Policy old failed: ${message}`])
+})
+
+test.each([
+  ['`100`', 'is 100.'],
+  ["''", 'is .'],
+])('the default %s of a field whose type is not known is shown', async (fallback, shown) => {
+  const message = `The size is {{ request.object.spec.size || ${fallback} }}.`
+  const { decide } = await translated([
+    oldPolicy({ message, deny: {} }, { match: kinds('Widget') }),
+  ])
+  expect(await decide([widget({})])).toEqual([expect.stringContaining(shown)])
 })
