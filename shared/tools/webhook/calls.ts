@@ -66,23 +66,39 @@ function findCause({ identity, sources: [source], timeoutSeconds, matchPolicy }:
   return source?.base.matchConditions.length ? 'matchConditions' : 'settings'
 }
 
-/** A Pod in any namespace, and those that the selectors and conditions of most webhooks name. */
+/**
+ * Pods in the namespaces that the selectors and conditions of most webhooks name. Each has the labels
+ * that one selector requires, and where it can those of all others too.
+ */
 function listSamples(entries: readonly Entry[]): Sample[] {
-  const inNamespace = (name: string) => ({ [NAMESPACE_NAME_LABEL]: name })
-  const anywhere = inNamespace('any-namespace')
-  const wanted = entries.flatMap(({ selectors, conditions }) => {
-    const texts = conditions.flatMap(({ expression }) =>
-      [...expression.matchAll(/['"]([a-z][-a-z\d]*)['"]/g)].map(([, name = '']) => name),
-    )
-    return [anywhere, ...[...new Set(texts)].map(inNamespace)].map((named) => ({
-      namespaceLabels: { ...named, ...toLabels(selectors.namespaceSelector) },
-      labels: toLabels(selectors.objectSelector),
-    }))
-  })
+  const selectors = entries.map((each) => each.selectors)
+  const unite = (some: (LabelSelector | undefined)[]) => Object.assign({}, ...some.map(toLabels))
+  const ofNamespaces = unite(selectors.map((each) => each.namespaceSelector))
+  const ofObjects = unite(selectors.map((each) => each.objectSelector))
+  const wanted = entries.flatMap((entry) =>
+    listNamespaces(entry).map((name) => ({
+      namespaceLabels: {
+        ...ofNamespaces,
+        ...toLabels(entry.selectors.namespaceSelector),
+        [NAMESPACE_NAME_LABEL]: name,
+      },
+      labels: { ...ofObjects, ...toLabels(entry.selectors.objectSelector) },
+    })),
+  )
   const common = groupsOf(wanted, (each) => JSON.stringify(each)).sort(
     (a, b) => b.length - a.length,
   )
   return common.slice(0, MAX_SAMPLES).map(([first]) => first)
+}
+
+/** Any text in a selector or a condition may be the name of a namespace. */
+function listNamespaces({ selectors, conditions }: Entry): string[] {
+  const texts = [
+    JSON.stringify(selectors.namespaceSelector ?? {}),
+    ...conditions.map((each) => each.expression),
+  ]
+  const names = [...texts.join().matchAll(/['"]([a-z\d][-a-z\d]*)['"](?!:)/g)]
+  return [...new Set(['any-namespace', ...names.map(([, name = '']) => name)])]
 }
 
 /** The labels that a selector requires. */
@@ -93,19 +109,19 @@ function toLabels({ matchLabels, matchExpressions = [] }: LabelSelector = {}): L
   return { ...Object.fromEntries(required), ...matchLabels }
 }
 
-/** A condition counts as met unless it is false for the sample, which lacks most fields. */
+/** The API server does not call a webhook whose condition ends in an error. */
 function toTest({ expression }: WebhookCondition): (sample: Sample) => boolean {
   const compiled = compile(expression, getAdmissionEnvironment(NEWEST_MINOR, 'check', false))
   const planned = compiled.ok ? getPlanner(NEWEST_MINOR)(compiled.checked) : undefined
   return (sample) => {
     const result = planned?.ok ? planned.program.evaluate(toVariables(sample)) : undefined
-    return !(result?.kind === 'value' && result.value === false)
+    return result?.kind === 'value' && result.value === true
   }
 }
 
 function toVariables({ namespaceLabels, labels }: Sample) {
   const about = { name: 'web', namespace: namespaceLabels[NAMESPACE_NAME_LABEL] ?? '' }
-  const spec = { containers: [{ name: 'web', image: 'web' }] }
+  const spec = { serviceAccountName: 'default', containers: [{ name: 'web', image: 'web' }] }
   const object = { apiVersion: 'v1', kind: 'Pod', metadata: { ...about, labels }, spec }
   const request = {
     ...about,

@@ -23,8 +23,8 @@ function validating(count: number, getSpec: (at: number) => Record<string, objec
 
 const when = (expression: string) => ({ matchConditions: [{ name: 'a', expression }] })
 const notIn = (at: number) => when(`request.namespace != 'lab${at}'`)
-const selecting = (operator: string, name: string) => {
-  const matchExpressions = [{ key: 'kubernetes.io/metadata.name', operator, values: [name] }]
+const selecting = (operator: string, ...values: string[]) => {
+  const matchExpressions = [{ key: 'kubernetes.io/metadata.name', operator, values }]
   return { matchConstraints: { namespaceSelector: { matchExpressions } } }
 }
 const TIMEOUT = { webhookConfiguration: { timeoutSeconds: 20 } }
@@ -53,6 +53,18 @@ test.each<[string, SavedFiles, string]>([
     '6 calls',
   ],
   [
+    'selectors that have one namespace in common',
+    validating(6, (at) => selecting('In', `team${at}`, '1prod')),
+    '6 calls',
+  ],
+  [
+    'selectors whose labels one namespace can all have',
+    validating(6, (at) => ({
+      matchConstraints: { namespaceSelector: { matchLabels: { [`a${at}`]: 'b' } } },
+    })),
+    '6 calls',
+  ],
+  [
     'both phases of an image policy, in the cluster where they add up',
     {
       ...validating(4, notIn),
@@ -72,6 +84,10 @@ test.each<[string, SavedFiles]>([
   [
     'conditions for different namespaces',
     validating(9, (at) => when(`request.namespace == 't${at}'`)),
+  ],
+  [
+    'conditions on different labels',
+    validating(9, (at) => when(`object.metadata.labels.team == 't${at}'`)),
   ],
   [
     'webhooks for another kind',
