@@ -3,7 +3,7 @@ import { ANY } from './field-types.ts'
 import { toOneLine } from './messages.ts'
 import { type Scope, toPod } from './scope.ts'
 import type { Cel } from './shapes.ts'
-import type { Source } from './source.ts'
+import { type Source, translatePreconditions } from './source.ts'
 import { refuse } from './untranslatable.ts'
 import { fromRoot, printValue } from './values.ts'
 
@@ -38,11 +38,18 @@ export function copyCel({ rule, at }: Source, scope: Scope) {
 }
 
 /** Only a `cel` rule reads its `celPreconditions`. */
-export function copyCelPreconditions({ rule, at, ignoresErrors }: Source, scope: Scope) {
+export function copyCelPreconditions(source: Source, scope: Scope) {
+  const { rule, at, ignoresErrors } = source
   const preconditions = rule.validate.cel && rule.celPreconditions
   // Kyverno denies for an error in one of these, whatever the failurePolicy is.
   if (ignoresErrors && preconditions?.length)
     refuse('celPreconditions under failurePolicy: Ignore', at.at('celPreconditions'))
+  // Kyverno denies for an error in `preconditions` before it looks at these.
+  if (preconditions?.length && translatePreconditions(source, scope).isDecided !== true)
+    refuse(
+      'celPreconditions beside a precondition whose variable can be missing',
+      at.at('preconditions'),
+    )
   return copyNamed(preconditions, scope)
 }
 
