@@ -13,13 +13,13 @@ import {
   policyKey,
 } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
+import { restoreConditions } from '../../migrated-conditions.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
 import type { Term } from '../../webhook/platforms.ts'
 import { groupPolicySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import { listNeeds } from '../needs.ts'
-import { listGuards, toTrue } from './guards.ts'
 import { readsRequest } from './reads.ts'
 import type { AuditedPolicy } from './report.ts'
 
@@ -110,22 +110,20 @@ export async function planAudit(
   }
 }
 
-export function planPolicy(written: CompiledPolicy, enabled?: ReadonlySet<string>): PlannedPolicy {
+export function planPolicy(loaded: CompiledPolicy, enabled?: ReadonlySet<string>): PlannedPolicy {
+  const written = restoreConditions(loaded)
   const readsUser = (expression: CheckedExpression) => readsRequest(expression, 'userInfo')
   const isForAnyUser = ({ expression }: { expression: CheckedExpression }) => !readsUser(expression)
   const exceptions = written.exceptions.filter(({ name }) => enabled?.has(name) ?? true)
-  const guards = listGuards(written).filter((each) => !isForAnyUser(each))
   const policy = {
     ...written,
     matchConditions: written.matchConditions.filter(isForAnyUser),
-    variables: written.variables.map((each) => (guards.includes(each) ? toTrue(each) : each)),
     exceptions: exceptions.filter(({ matchConditions }) => matchConditions.every(isForAnyUser)),
   }
   const validations = policy.validations.map(({ expression }) => ({ expression }))
   if (everyExpression({ ...policy, validations, auditAnnotations: [] }).some(readsUser))
     return { policy, readsUser: 'verdict' }
   const isWidened =
-    guards.length > 0 ||
     policy.matchConditions.length < written.matchConditions.length ||
     policy.exceptions.length < exceptions.length
   return { policy, readsUser: isWidened ? 'match' : undefined }

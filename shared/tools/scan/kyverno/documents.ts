@@ -8,6 +8,7 @@ import {
 } from '../../apiserver/input/kyverno-policies.ts'
 import { isKyvernoDocument } from '../../apiserver/input/objects.ts'
 import type { InputError, InputObject } from '../../apiserver/source.ts'
+import { restoreConditions } from '../../migrated-conditions.ts'
 import type { ScanNotice } from '../report.ts'
 import type { KyvernoSettings } from './types.ts'
 
@@ -38,9 +39,9 @@ export async function loadDocuments(
   const exceptions = distinct(documents.filter((each) => exemptsKinds(each, isOwnKind)))
   const inputs = [...written.values(), ...exceptions.values()]
   const compiled = await compileKyvernoPolicies(inputs, { ...load, jsonMode: true })
-  const policies = compiled.policies.filter(
-    (each) => cluster?.policies?.includes(policyKey(each)) ?? true,
-  )
+  const policies = compiled.policies
+    .filter((each) => cluster?.policies?.includes(policyKey(each)) ?? true)
+    .map(restoreConditions)
   const keys = new Set(policyKeys(policies))
   return {
     policies,

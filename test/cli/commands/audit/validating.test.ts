@@ -86,7 +86,7 @@ describe('a dump', () => {
   const guarded = (start: string) =>
     services({
       spec: {
-        variables: [{ name: 'user', expression: "request.userInfo.username == 'x'" }],
+        variables: [{ name: 'appliesToUser', expression: "request.userInfo.username == 'x'" }],
         validations: [{ expression: `${start}object.metadata.?labels.team.hasValue()` }],
       },
     })
@@ -147,13 +147,13 @@ describe('a dump', () => {
     ],
     [
       'so does a variable that reads the user and guards every validation',
-      [guarded('!variables.user || ')],
+      [guarded('!variables.appliesToUser || ')],
       [service('a'), service('b', TEAM)],
       ['Service a unknown', 2],
     ],
     [
       'a variable that reads the user and guards nothing makes a pass unknown too',
-      [guarded('variables.user && ')],
+      [guarded('variables.appliesToUser && ')],
       [service('b', TEAM)],
       ['Service b unknown', 2],
     ],
