@@ -1,3 +1,4 @@
+import { APPLIES, APPLIES_TO_USER } from '#shared/tools/migrated-conditions.ts'
 import { or as orCel } from '../../expression.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, not } from './cel/logic.ts'
@@ -7,7 +8,6 @@ import { copyCelPreconditions } from './cel-rule.ts'
 import {
   isAmong,
   isNotPublic,
-  isNotTerminating,
   isWrittenByKubelets,
   listFilterConditions,
 } from './default-filters.ts'
@@ -42,15 +42,10 @@ interface Scopes {
  */
 const SPARED_KINDS = { '': 'Endpoints Secret', 'discovery.k8s.io': 'EndpointSlice' }
 
-const APPLIES =
+const ABOUT_REQUEST =
   'The rule is for this request. As a match condition, this would cost a further call.'
-const APPLIES_TO_USER = 'The rule is for this user.'
-
-/** Why a policy has conditions that its rule lacks. */
-const FILTERS: Readonly<Record<string, string>> = {
-  'not-kube-public': 'By default, Kyverno skips kube-public.',
-  'not-terminating': 'A kubelet has to finish a deletion that has begun.',
-}
+const ABOUT_PUBLIC = 'By default, Kyverno skips kube-public.'
+const ABOUT_USER = 'The rule is for this user.'
 
 /**
  * Translates `match`, `exclude`, the preconditions and Kyverno's default filters. `where` is the
@@ -94,9 +89,9 @@ function toVariables(source: Source, scope: Scope, inline: Parts, parts: Parts):
     comments.set(cel, comment)
     return cel === 'true' ? [] : [`!${scope.names.define(name, cel)}`]
   }
-  const filters = others.flatMap(([name, each]) => (each === true ? [] : (FILTERS[name] ?? [])))
-  const before = negate('applies', others, [APPLIES, ...filters].join('\n'))
-  const after = negate('appliesToUser', aboutUser, APPLIES_TO_USER)
+  const filters = parts['not-kube-public'] === true ? [] : [ABOUT_PUBLIC]
+  const before = negate(APPLIES, others, [ABOUT_REQUEST, ...filters].join('\n'))
+  const after = negate(APPLIES_TO_USER, aboutUser, ABOUT_USER)
   const withPreconditions = addCelPreconditions(source, scope)
   const guard = (expression: string) => {
     if (!source.rule.validate.cel) return orCel([...before, expression, ...after])
@@ -115,17 +110,14 @@ function listParts(source: Source, scope: Scope, where: Parts) {
     ...where,
     preconditions: ignoresErrors ? isTrue : not(isFalse),
     'not-kube-public': parent.namespace !== undefined || isNotPublic(rule, scope),
-    'not-terminating': isNotTerminating(scope),
   }
 }
 
-function needsMatchConditions({ rule }: Source, { targets, operations }: Scope): boolean {
-  // A kubelet can then finish deletions during an outage, and a new Pod costs no further call.
-  const isAboutOldPods = isAmong(targets, { '': 'Pod' }) && operations.join() === 'DELETE'
+function needsMatchConditions({ rule }: Source, { targets }: Scope): boolean {
   // An audit annotation is recorded for every request that a policy matches.
   const hasAnnotations = (rule.validate.cel?.auditAnnotations ?? []).length > 0
   const isSpared = isAmong(targets, SPARED_KINDS) || isWrittenByKubelets(targets)
-  return isSpared || isAboutOldPods || hasAnnotations
+  return isSpared || hasAnnotations
 }
 
 /** An error in `celPreconditions` denies, and `||` would drop it for an object that passes. */

@@ -1,10 +1,11 @@
+import { NOT_KUBELET } from '#shared/tools/migrated-conditions.ts'
 import { celList } from '../../expression.ts'
 import { fits } from '../../wildcards.ts'
 import type { Formula } from './cel/formula.ts'
-import { fromCel, not, or } from './cel/logic.ts'
+import { fromCel, not } from './cel/logic.ts'
 import type { Named } from './plan.ts'
 import { getNamespace } from './request.ts'
-import { isOperation, type Scope } from './scope.ts'
+import type { Scope } from './scope.ts'
 import type { ValidateRule } from './shapes.ts'
 import type { Target } from './targets.ts'
 import { printValue } from './values.ts'
@@ -45,10 +46,18 @@ const PUBLIC_KINDS = {
   'rbac.authorization.k8s.io': 'Role RoleBinding',
 }
 
-const NOT_KUBELET: Named = {
+const KUBELET_FILTER: Named = {
   name: 'not-kubelet',
-  expression: "!('system:nodes' in request.userInfo.?groups.orValue([]))",
+  expression: NOT_KUBELET,
   comment: 'By default, Kyverno skips the requests of kubelets.',
+}
+
+/** This names no user, because it only has to spare the last step of a deletion. */
+const NOT_TERMINATING: Named = {
+  name: 'not-terminating',
+  expression: `request.operation != 'DELETE' || request.kind.kind != 'Pod' ||
+!has(oldObject.metadata.deletionTimestamp)`,
+  comment: 'A kubelet has to finish a deletion that has begun.',
 }
 
 /** True if a target is one of the kinds, which are listed by group and separated by spaces. */
@@ -93,7 +102,7 @@ export function isWrittenByKubelets(targets: readonly Target[]): boolean {
 
 /**
  * The filters that have to be match conditions: if the API server sent these requests to the
- * functions, an outage would keep nodes from joining and reporting.
+ * functions, an outage would keep nodes from joining, reporting and draining.
  */
 export function listFilterConditions(rule: ValidateRule, targets: readonly Target[]): Named[] {
   const skipped = [...FILTERED_KINDS, ...KYVERNO_KINDS].filter((kind) =>
@@ -106,23 +115,14 @@ export function listFilterConditions(rule: ValidateRule, targets: readonly Targe
   }
   return [
     ...(targets.some(({ kind }) => kind === '*') ? [notFiltered] : []),
-    ...(isWrittenByKubelets(targets) && !namesKubelets(rule) ? [NOT_KUBELET] : []),
+    ...(isWrittenByKubelets(targets) && !namesKubelets(rule) ? [KUBELET_FILTER] : []),
+    ...(deletesPods(targets) ? [NOT_TERMINATING] : []),
   ]
 }
 
-/**
- * False for the last step of a Pod's deletion, which its kubelet takes. It names no user, because
- * an audit does not know who made a request.
- */
-export function isNotTerminating(scope: Scope): Formula {
-  const pods = scope.targets.filter((each) => isAmong([each], { '': 'Pod' }))
-  if (!pods.some(({ operations }) => operations.includes('DELETE'))) return true
-  const isOnlyPods = scope.targets.every(({ kind }) => kind === 'Pod')
-  return or(
-    not(isOperation(scope, 'DELETE')),
-    !isOnlyPods && not(fromCel("request.kind.kind == 'Pod'")),
-    not(fromCel('has(oldObject.metadata.deletionTimestamp)')),
-  )
+export function deletesPods(targets: readonly Target[]): boolean {
+  const deleted = targets.filter(({ operations }) => operations.includes('DELETE'))
+  return isAmong(deleted, { '': 'Pod' })
 }
 
 /** False in `kube-public`. The webhooks leave out the other namespaces that the filters skip. */

@@ -1,6 +1,7 @@
 import { and, not, or } from './cel/logic.ts'
 import { Names } from './cel/names.ts'
 import { simplify } from './cel/shorten.ts'
+import { deletesPods } from './default-filters.ts'
 import type { Requests, Scope } from './scope.ts'
 import {
   createRuleScope,
@@ -30,6 +31,22 @@ export function findRequests(source: Source, all: readonly Target[]): Requests {
   throw new Untranslatable(
     'found no request for which it fails: check its kinds and its conditions',
   )
+}
+
+/**
+ * Gives the deletion of Pods a policy of its own. That needs a match condition, and so a webhook
+ * of its own, which a new Pod should not have to call. `suffix` ends the name of each policy.
+ */
+export function splitOffDeletions(all: Requests): { requests: Requests; suffix: string }[] {
+  const { targets, operations } = all
+  const isWhole =
+    !deletesPods(targets) || operations.length === 1 || targets.some(({ kind }) => kind === '*')
+  if (isWhole) return [{ requests: all, suffix: '' }]
+  return ['', '-delete'].map((suffix) => {
+    const isKept = (operation: Operation) => (operation === 'DELETE') === (suffix !== '')
+    const part = { targets: keepOperations(targets, isKept), operations: operations.filter(isKept) }
+    return { requests: { ...all, ...part }, suffix }
+  })
 }
 
 function keepOperations(

@@ -12,7 +12,7 @@ import { copyCel } from './cel-rule.ts'
 import { listNamedFilters } from './default-filters.ts'
 import { translateExceptions } from './exceptions.ts'
 import { isExistingViolation } from './existing.ts'
-import { findRequests } from './needed-requests.ts'
+import { findRequests, splitOffDeletions } from './needed-requests.ts'
 import type { ValidatingPlan } from './plan.ts'
 import { listVariables } from './policy-variables.ts'
 import type { Requests, Scope } from './scope.ts'
@@ -24,7 +24,7 @@ import { refuse, Untranslatable } from './untranslatable.ts'
 import { listValidations } from './validations.ts'
 
 /**
- * One plan for a rule; two where its action depends on the namespace.
+ * One plan for a rule, and more if its action depends on the namespace or it checks the deletion of Pods.
  *
  * @example
  * match: { any: [{ resources: { kinds: [Service], names: [web] } }] }
@@ -38,11 +38,23 @@ export function planRule(rule: ValidateRule, name: string, parent: Parent, at: O
     throw new Untranslatable('match and exclude cannot have variables', at.at('match'))
   if (hasRoundedNumber([rule.validate, rule.preconditions, rule.context]))
     refuse('a number of more than 15 digits')
-  const { spec, namespace } = parent
+  const { spec } = parent
   const failurePolicy = spec.webhookConfiguration?.failurePolicy ?? spec.failurePolicy
   const { targets, hoisted } = hoistSelector(rule, listTargets(rule, parent, at), at)
   const source = { rule, parent, at, hoisted, ignoresErrors: failurePolicy === 'Ignore' }
-  const requests = findRequests(source, targets)
+  return splitOffDeletions(findRequests(source, targets)).flatMap(({ requests, suffix }) =>
+    planRequests(source, requests, `${name}${suffix}`, failurePolicy),
+  )
+}
+
+function planRequests(
+  source: Source,
+  requests: Requests,
+  name: string,
+  failurePolicy: string | undefined,
+): ValidatingPlan[] {
+  const { rule, parent, at, hoisted } = source
+  const { spec, namespace } = parent
   // Match conditions and exceptions have no variables.
   const inline = createRuleScope(source, requests, new Names())
   const enforced = simplify(translateActions(rule, spec, inline, at))

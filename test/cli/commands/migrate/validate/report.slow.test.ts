@@ -115,7 +115,7 @@ test.each<[string, object, string]>([
   [
     'a kind that Kyverno skips by default',
     oldPolicy(NAMED, { match: kinds('Event') }),
-    'skip Event',
+    'skips Event',
   ],
   ['a denied deletion', oldPolicy({ deny: {} }), 'cannot be deleted'],
   [

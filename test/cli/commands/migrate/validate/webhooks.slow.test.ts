@@ -3,6 +3,7 @@ import { parse } from 'yaml'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { listPodCalls } from '#shared/tools/webhook/calls.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
+import { saved } from '../../saved-project.ts'
 import { clusterPolicy, migrated, yamlOf } from '../world.ts'
 import { is, kinds, objectOf, oldPolicy, play, pod, type Row, translated } from './setup.ts'
 
@@ -47,7 +48,9 @@ describe('rules for Pods', () => {
       ),
     )
     const options = { ...OPTIONS, trialUntilDeny }
-    expect((await generateWebhooks(policies, options)).validating.webhooks).toHaveLength(count)
+    const { webhooks } = (await generateWebhooks(policies, options)).validating
+    const forCreations = webhooks.filter(({ rules }) => rules[0]?.operations.includes('CREATE'))
+    expect(forCreations).toHaveLength(count)
     expect(await listPodCalls(policies, options)).toHaveLength(count)
   })
 })
@@ -73,9 +76,9 @@ test.each<[string, object, string[]]>([
     ['not-filtered', 'not-kubelet'],
   ],
   [
-    'the end of a deletion, for a rule that is only about deletions',
-    oldPolicy({ deny: {} }, { match: where({ operations: ['DELETE'] }) }),
-    ['not-terminating'],
+    "the end of a Pod's deletion",
+    oldPolicy({ deny: {} }, NOT_IN_LAB),
+    ['exclude', 'not-terminating'],
   ],
   [
     "what the conditions of Kyverno's webhook leave out",
@@ -224,4 +227,33 @@ test('an error in celPreconditions denies an object that passes, unless it is ex
     'admitted',
     'admitted',
   ])
+})
+
+test('celPreconditions that could hide an error of the preconditions leave the rule behind', async () => {
+  const preconditions = [is('{{ request.object.spec.priority }}', 'Equals', 1)]
+  const celPreconditions = [{ name: 'a', expression: 'false' }]
+  const { omitted } = await translated([withCel('true', { preconditions, celPreconditions })])
+  expect(omitted).toMatchObject([{ message: expect.stringContaining('celPreconditions beside') }])
+})
+
+test.each<[string, object, number, string]>([
+  ['fails an object under a rule for every kind', { match: kinds('*') }, 1, 'rule check failed'],
+  [
+    'says that a rule matched nothing',
+    { match: where({ names: ['other'] }) },
+    1,
+    'matched no object',
+  ],
+  [
+    'cannot tell whether the sender of a failing object is excluded',
+    { exclude: { any: [{ subjects: [{ kind: 'Group', name: 'admins' }] }] } },
+    2,
+    'who sends the request',
+  ],
+])('a scan %s', async (_, rule, code, text) => {
+  const { written } = await translated([oldPolicy(OWNED, rule)])
+  const { run } = await saved({ 'p.yaml': yamlOf(written), 'pod.yaml': yamlOf([pod()]) })
+  const { out, err, ...ran } = await run('scan @/pod.yaml -p @/p.yaml --no-project --strict')
+  expect(out + err).toContain(text)
+  expect(ran.code).toBe(code)
 })
