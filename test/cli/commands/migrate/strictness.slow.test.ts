@@ -272,7 +272,7 @@ const ROWS: StrictRow[] = [
   },
   {
     name: 'indenting leaves a line separator in a string alone',
-    source: clusterPolicy({ skipImageReferences: ['x\u2028y'] }),
+    source: clusterPolicy({ skipImageReferences: ['*x\u2028y'] }),
     written: 'u2028y',
     denied: { image },
   },

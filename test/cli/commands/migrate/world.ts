@@ -18,7 +18,11 @@ export async function scratch(): Promise<string> {
 }
 
 export const yamlOf = (documents: readonly object[]) =>
-  documents.map((each) => stringify(each, { aliasDuplicateObjects: false })).join('---\n')
+  documents
+    .map((each) => stringify(each, { aliasDuplicateObjects: false }))
+    .join('---\n')
+    // kubectl reads a line separator as a line break, so a quoted string needs the escape.
+    .replaceAll('\u2028', '\\u2028')
 
 /** A workload with one image, and what else a row sets. */
 export interface Workload {
