@@ -15,6 +15,7 @@ import { inOrder, migrate } from '#shared/tools/migrate/migration.ts'
 import type { MigrationOptions, MigrationStep } from '#shared/tools/migrate/plan.ts'
 import { formatNote } from '#shared/tools/migrate/policy.ts'
 import { readContext } from './context.ts'
+import { adviseOnEarlierFiles } from './earlier-files.ts'
 import { type Inputs, listInputs, readSources } from './inputs.ts'
 import { parseExceptionNamespace, versionParser } from './option-values.ts'
 import { adviseOnVariables, listFlags } from './pipes.ts'
@@ -119,6 +120,10 @@ async function run(
   const hints = [
     ...adviseOnVariables(notes, inputs.files, flags),
     ...listHints(sources.origins, migration, options),
+    ...(await adviseOnEarlierFiles(
+      out,
+      files.map(({ file }) => file),
+    )),
   ]
   const report = { policies, exceptions, rules, notes, hints }
   print(io, options.output, { complete, written: !dryRun, ...report }, () =>

@@ -119,11 +119,14 @@ export function filled<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length > 0 ? list : undefined
 }
 
+/** The first words of each file of `policies/`, by which a later run knows it. */
+export const HEADER_START = 'Migrated from '
+
 /** The comments at the top of a file. */
 export function formatHeader(title: string, origin: Origin) {
   const { file, line } = origin.place
   const lines = new Set([
-    `Migrated from ${title}, ${file}:${line}`,
+    `${HEADER_START}${title}, ${file}:${line}`,
     ...origin.notes.map(formatNote),
   ])
   return [...lines].map(comment).join('')

@@ -227,3 +227,18 @@ describe('a Flux variable', () => {
     expect(names).toEqual(['old-plain'])
   })
 })
+
+test('a second run names the files that only the first one wrote, and keeps them', async () => {
+  const { run } = folderWith({
+    'p/a.yaml': policy(),
+    'p/b.yaml': EXCEPTION,
+    'migrated/policies/mine.yaml': policy(),
+  })
+  const file = 'migrated/policies/exception_kyverno_legacy.yaml'
+  const hint = `An earlier run wrote 1 file that this run does not. Delete it before you copy the policies, unless you migrated it from other input: ${file}`
+  expect((await run(`migrate p ${FLAGS}`)).out).not.toContain('An earlier run')
+  const again = 'migrate p --validate --kyverno-version 1.18 --ignore-exceptions --overwrite'
+  expect(await run(again)).toMatchObject({ code: 0, out: expect.stringContaining(`${hint}\n`) })
+  expect(JSON.parse((await run(`${again} -o json`)).out).hints).toContain(hint)
+  expect(existsSync(file)).toBe(true)
+})

@@ -1,0 +1,23 @@
+import { readdir } from 'node:fs/promises'
+import path from 'node:path'
+import { quoteForShell } from '#cli/common/output/shell.ts'
+import { counted } from '#shared/numbers.ts'
+import { HEADER_START } from '#shared/tools/migrate/policy.ts'
+import { peek } from './unrendered/mentions.ts'
+
+/** Names what only an earlier run wrote, since it would be copied along with the new policies. */
+export async function adviseOnEarlierFiles(out: string, written: readonly string[]) {
+  const folder = path.join(out, 'policies')
+  const current = new Set(written)
+  // The first run has no such folder, and one that cannot be used fails the writing.
+  const names = await readdir(folder).catch(() => [])
+  const earlier = names
+    .sort()
+    .map((name) => path.join(folder, name))
+    .filter((file) => !current.has(file) && peek(file).startsWith(`# ${HEADER_START}`))
+  if (earlier.length === 0) return []
+  const them = earlier.length > 1 ? 'them' : 'it'
+  return [
+    `An earlier run wrote ${counted(earlier.length, 'file')} that this run does not. Delete ${them} before you copy the policies, unless you migrated ${them} from other input: ${earlier.map(quoteForShell).join(' ')}`,
+  ]
+}
