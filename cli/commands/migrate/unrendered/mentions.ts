@@ -4,10 +4,11 @@ import { statIfThere } from '#cli/files/paths.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { MAX_EXPORT_BYTES } from '#shared/limits/inputs.ts'
 import { eachObjectOfKinds } from '#shared/tools/apiserver/input/stream.ts'
+import { HEADER_START } from '#shared/tools/migrate/policy.ts'
 
-const API_VERSION = String.raw`(?:^|[{,])[ \t-]*["']?apiVersion["']?: *["']?(?:kyverno\.io|policy\.sigstore\.dev)/`
+const API_VERSION = String.raw`(?:^|[{,])[ \t-]*["']?apiVersion["']?: *["']?(?:(?:policies\.)?kyverno\.io|policy\.sigstore\.dev)/`
 
-/** Matches a file that has a policy or an exception of the kinds that are migrated. */
+/** Matches a file that has a policy or an exception of the kinds that are migrated or reported. */
 export const HAS_POLICY = new RegExp(API_VERSION, 'm')
 
 /** Also matches what patches or installs one. Templates and patches cannot be parsed as objects. */
@@ -22,18 +23,23 @@ const KINDS = new Set([
   'PolicyException',
   'ClusterImagePolicy',
   'TrustRoot',
+  'GeneratingPolicy',
+  'NamespacedGeneratingPolicy',
+  'DeletingPolicy',
+  'NamespacedDeletingPolicy',
 ])
 
 /** Like `HAS_POLICY`, but a policy that is only quoted, as in a test of Chainsaw, does not count. */
 export function hasPolicyObject(file: string): boolean {
   const text = peek(file)
-  if (!HAS_POLICY.test(text)) return false
+  // The output of an earlier run may be below a kustomization, which has no reason to list it.
+  if (!HAS_POLICY.test(text) || text.startsWith(`# ${HEADER_START}`)) return false
   for (const { value } of eachObjectOfKinds(file, text, KINDS))
     if (HAS_POLICY.test(`apiVersion: ${stringAt(value, 'apiVersion')}`)) return true
   return false
 }
 
-const SUPPORTING = /kind["']?: *["']?(CustomResourceDefinition|Secret)|policies\.kyverno\.io\/v/
+const SUPPORTING = /kind["']?: *["']?(CustomResourceDefinition|Secret)/
 
 /** True for a file that has a policy, or an object or values that a translation may need. */
 export function mayBeNeeded(file: string): boolean {

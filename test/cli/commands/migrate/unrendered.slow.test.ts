@@ -34,6 +34,7 @@ const APP = {
   ...kustomization('p/app', { resources: ['map.yaml'], namespace: 'shop' }),
 }
 const APP_CHART = { ...chart('p/app'), 'p/app/templates/policy.yaml': 'kind: {{ .Values.a }}\n' }
+const GENERATING = 'apiVersion: policies.kyverno.io/v1\nkind: GeneratingPolicy\n'
 
 describe('input that has to be rendered', () => {
   test.each<[string, Files, string, string, ...unknown[]]>([
@@ -44,6 +45,18 @@ describe('input that has to be rendered', () => {
       { ...listed('p', { bases: ['../a.yaml'] }), 'a.yaml': 'chart: kyverno-policies' },
       'p',
       'lists a.yaml, outside the input',
+    ],
+    [
+      'a base with a policy of policies.kyverno.io',
+      { ...listed('p', { bases: ['../b'] }), ...listed('b'), 'b/policy.yaml': GENERATING },
+      'p',
+      'lists b/policy.yaml, outside the input',
+    ],
+    [
+      'a chart with a policy of policies.kyverno.io',
+      { ...chart('p'), 'p/templates/policy.yaml': GENERATING },
+      'p',
+      'p is a Helm chart',
     ],
     ['a key in another case', listed('p', { Replacements: [{}] }), 'p', 'has Replacements'],
     ['a cycle', listed('p', { bases: ['.'], transformers: ['t'] }), 'p', 'has transformers'],
@@ -241,4 +254,10 @@ test('a second run names the files that only the first one wrote, and keeps them
   expect(await run(again)).toMatchObject({ code: 0, out: expect.stringContaining(`${hint}\n`) })
   expect(JSON.parse((await run(`${again} -o json`)).out).hints).toContain(hint)
   expect(existsSync(file)).toBe(true)
+})
+
+test('the output of an earlier run need not be listed by the kustomization above it', async () => {
+  const { run } = folderWith({ ...listed('p', { bases: ['b.yaml'] }), 'p/b.yaml': EXCEPTION })
+  expect((await run(`migrate p --out p/migrated ${FLAGS}`)).code).toBe(0)
+  expect(await run(`migrate p ${FLAGS}`)).toMatchObject({ code: 0 })
 })
