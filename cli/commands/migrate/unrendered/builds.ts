@@ -7,6 +7,7 @@ import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { chartNamesPolicy } from './charts.ts'
 import { HAS_POLICY, NAMES_POLICY, peek } from './mentions.ts'
+import { listTargets } from './patch-targets.ts'
 
 /** What kustomize would make of a folder, as far as the files tell. All paths are real ones. */
 export interface Build {
@@ -26,6 +27,8 @@ export interface Build {
   changes: string[]
   /** What it takes from elsewhere, such as a remote base. That may have policies too. */
   unseen: string[]
+  /** The targets of its patches. */
+  targets: Set<unknown>
   /** The options that `kustomize build` needs for it. */
   flags: Set<string>
   /** True for a Component that only patches, which cannot be built by itself. */
@@ -55,6 +58,7 @@ export class BuildReader {
       namesPolicy: NAMES_POLICY.test(text),
       changes: [],
       unseen: [],
+      targets: new Set(listTargets([fields.patches, fields.patchesjson6902])),
       flags: new Set(),
       isOnlyPatches: fields.kind === 'Component' && resources.length === 0,
     }
@@ -141,6 +145,7 @@ function merge(build: Build, part: Build): void {
   if (part === build) return
   for (const field of ['included', 'files', 'policies', 'charts', 'flags'] as const)
     for (const each of part[field]) build[field].add(each)
+  for (const target of part.targets) build.targets.add(target)
   for (const [file, reason] of part.changed) build.changed.set(file, reason)
   build.namesPolicy ||= part.namesPolicy
   build.changes = [...new Set([...build.changes, ...part.changes])]

@@ -8,6 +8,7 @@ import { migratableKind } from '#shared/policy/document/foreign.ts'
 import type { Origin } from '#shared/tools/migrate/notes.ts'
 import { formatPipe } from '../pipes.ts'
 import { NAMES_POLICY } from './mentions.ts'
+import { listTargets, maySelect } from './patch-targets.ts'
 
 /** The fields of Flux's Kustomization, and of `kustomize` in Argo CD's source, that can change a policy. */
 const PATCHING_FIELDS = ['patches', 'patchesJson6902', 'patchesStrategicMerge', 'components']
@@ -24,10 +25,17 @@ const POLICY_KIND = /^((Cluster(Image)?)?Policy|PolicyException|TrustRoot)$/
 
 const FROM_CLUSTER = 'export the policies from the cluster'
 
+/** The policies of the input, and the absolute paths of their files. */
+interface Policies {
+  objects: readonly unknown[]
+  files: readonly string[]
+}
+
 /** Reports the objects of Flux and Argo CD that install policies, or change those of the input. */
 export function reportControllers(origins: readonly Origin[], flags: readonly string[]): void {
   const withPolicies = origins.filter(({ object }) => migratableKind(object.value))
   const files = [...new Set(withPolicies.map(({ file }) => withSlashes(path.resolve(file))))]
+  const policies = { objects: withPolicies.map(({ object }) => object.value), files }
   for (const origin of origins) {
     const { kind, spec } = origin.object.value
     const apiVersion = textAt(origin.object.value, 'apiVersion') ?? ''
@@ -35,13 +43,13 @@ export function reportControllers(origins: readonly Origin[], flags: readonly st
     if (kind === 'HelmRelease' || (kind === 'HelmChart' && apiVersion.startsWith('helm.'))) {
       reportChart(spec, at)
     } else if (kind === 'Kustomization' && apiVersion.startsWith(FLUX_GROUP)) {
-      reportChanges(spec, textAt(spec, 'path') ?? '', at, files, adviseOnFlux(origin, flags))
+      reportChanges(spec, textAt(spec, 'path') ?? '', at, policies, adviseOnFlux(origin, flags))
     } else if (apiVersion.startsWith('argoproj.io/')) {
       for (const { source, at } of listArgoSources(origin)) {
         const kustomize = valueAt(source, 'kustomize')
         reportChart(source, at)
         const folder = textAt(source, 'path') ?? ''
-        reportChanges(kustomize, folder, at.at('kustomize'), files, FROM_CLUSTER)
+        reportChanges(kustomize, folder, at.at('kustomize'), policies, FROM_CLUSTER)
       }
     }
   }
@@ -82,17 +90,21 @@ function reportChanges(
   settings: unknown,
   folder: string,
   at: Origin,
-  policyFiles: readonly string[],
+  policies: Policies,
   advice: string,
 ): void {
   const below = path.posix.join('/', toPathFromTop(folder), '/')
-  const hasPolicies = policyFiles.some((file) => file.includes(below))
+  const hasPolicies = policies.files.some((file) => file.includes(below))
+  const selectsPolicy = (entry: unknown) =>
+    listTargets(entry).some((target) => policies.objects.some((each) => maySelect(target, each)))
   for (const field of [...PATCHING_FIELDS, ...RENAMING_FIELDS]) {
     const value = valueAt(settings, field)
     const isPatching = PATCHING_FIELDS.includes(field)
-    const entries = [value ?? []].flat().filter(mayChangePolicy)
+    const entries = [value ?? []]
+      .flat()
+      .filter((each) => mayChangePolicy(each) || selectsPolicy(each))
     if (entries.length === 0) continue
-    const isNamed = namesPolicy(entries)
+    const isNamed = namesPolicy(entries) || selectsPolicy(entries)
     if (!isNamed && !isPatching && !hasPolicies) continue
     const message = `this is not applied, so the policies that it changes are migrated without it: ${advice}`
     at.at(field).report(isPatching && (isNamed || hasPolicies) ? 'omitted' : 'note', message)

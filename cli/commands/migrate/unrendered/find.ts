@@ -7,11 +7,13 @@ import {
 import { findRepository } from '#cli/common/gitops/repository.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { isWithin, resolveRealPath, toDiskPath, withSlashes } from '#cli/files/paths.ts'
+import { textAt } from '#shared/json/fields.ts'
 import { counted } from '#shared/numbers.ts'
 import type { InputFile, Inputs } from '../inputs.ts'
 import { type Build, BuildReader } from './builds.ts'
 import { chartNamesPolicy, findCharts, formatHelmCommand, isTemplateOf } from './charts.ts'
-import { HAS_POLICY, hasPolicyObject, NAMES_POLICY, peek } from './mentions.ts'
+import { HAS_POLICY, hasPolicyObject, listPolicyObjects, NAMES_POLICY, peek } from './mentions.ts'
+import { maySelect } from './patch-targets.ts'
 
 /** A file of the input, with its real path. */
 export interface DiskFile extends InputFile {
@@ -117,15 +119,32 @@ function describeInside(build: Build, files: readonly DiskFile[], unlisted: Disk
   const outside = [...build.files].filter(
     (file) => !given.has(file) && file !== build.file && NAMES_POLICY.test(peek(file)),
   )
+  const patched = listPatchedCopies(build, files)
   const reasons = [
     ...build.changes,
+    ...summarize(patched.map(({ real }) => real)).map(
+      (names) => `${shown} has a patch that may be for a policy of ${names}`,
+    ),
     ...(build.namesPolicy && build.changes.length === 0 ? build.unseen : []),
     ...summarize(outside).map((names) => `${shown} lists ${names}, outside the input`),
     ...summarize(unlisted.map(({ real }) => real)).map(
       (names) => `${shown} does not list ${names}`,
     ),
   ]
-  return describeBuild(build, files, reasons, unlisted)
+  const policies = new Set([...build.policies, ...patched.map(({ real }) => real)])
+  return { ...describeBuild(build, files, reasons, [...unlisted, ...patched]), policies }
+}
+
+/** A remote base may be a copy of a part of the input, whose policies a patch then selects. */
+function listPatchedCopies(build: Build, files: readonly DiskFile[]): DiskFile[] {
+  if (build.namesPolicy || build.unseen.length === 0) return []
+  const targets = [...build.targets].filter((each) =>
+    /^$|Policy|\W/.test(textAt(each, 'kind') ?? ''),
+  )
+  if (targets.length === 0) return []
+  return files.filter(({ real }) =>
+    listPolicyObjects(real).some((object) => targets.some((each) => maySelect(each, object))),
+  )
 }
 
 /** Names the first file and counts the others. Empty if there is none. */

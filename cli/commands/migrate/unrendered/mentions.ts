@@ -31,12 +31,16 @@ const KINDS = new Set([
 
 /** Like `HAS_POLICY`, but a policy that is only quoted, as in a test of Chainsaw, does not count. */
 export function hasPolicyObject(file: string): boolean {
+  return listPolicyObjects(file).length > 0
+}
+
+export function listPolicyObjects(file: string): unknown[] {
   const text = peek(file)
   // The output of an earlier run may be below a kustomization, which has no reason to list it.
-  if (!HAS_POLICY.test(text) || text.startsWith(`# ${HEADER_START}`)) return false
-  for (const { value } of eachObjectOfKinds(file, text, KINDS))
-    if (HAS_POLICY.test(`apiVersion: ${stringAt(value, 'apiVersion')}`)) return true
-  return false
+  if (!HAS_POLICY.test(text) || text.startsWith(`# ${HEADER_START}`)) return []
+  return Array.from(eachObjectOfKinds(file, text, KINDS), ({ value }) => value).filter((value) =>
+    HAS_POLICY.test(`apiVersion: ${stringAt(value, 'apiVersion')}`),
+  )
 }
 
 const SUPPORTING = /kind["']?: *["']?(CustomResourceDefinition|Secret)/

@@ -34,6 +34,15 @@ const APP = {
   ...kustomization('p/app', { resources: ['map.yaml'], namespace: 'shop' }),
 }
 const APP_CHART = { ...chart('p/app'), 'p/app/templates/policy.yaml': 'kind: {{ .Values.a }}\n' }
+const remote = (target: object): Files => ({
+  'p/a.yaml': toYaml(
+    oldPolicy({ pattern: { spec: { hostPID: false } } }, {}, {}, { labels: { tier: 'base' } }),
+  ),
+  ...kustomization('p/prod', {
+    resources: ['https://git.example/a'],
+    patches: [{ target, patch: '[]' }],
+  }),
+})
 const GENERATING = 'apiVersion: policies.kyverno.io/v1\nkind: GeneratingPolicy\n'
 
 describe('input that has to be rendered', () => {
@@ -58,6 +67,9 @@ describe('input that has to be rendered', () => {
       'p',
       'p is a Helm chart',
     ],
+    ['a remote base patched by name', remote({ name: 'old' }), 'p', 'a policy of p/a.yaml'],
+    ['a remote base patched by a pattern', remote({ name: 'o.*' }), 'p', 'a policy of p/a.yaml'],
+    ['a remote base patched by label', remote({ labelSelector: 'tier=base' }), 'p', 'p/a.yaml'],
     ['a key in another case', listed('p', { Replacements: [{}] }), 'p', 'has Replacements'],
     ['a cycle', listed('p', { bases: ['.'], transformers: ['t'] }), 'p', 'has transformers'],
     [
@@ -131,6 +143,8 @@ test.each<[string, Files, string, string[]]>([
     'p',
     ['note'],
   ],
+  ['a policy beside a patch for another name', remote({ name: 'web-.*' }), 'p', ['note']],
+  ['a policy beside a patch for other labels', remote({ labelSelector: 'a=b' }), 'p', ['note']],
   [
     'a template without any action',
     { ...chart('p'), 'p/templates/a.yaml': policy() },
@@ -166,6 +180,11 @@ describe('an object of Flux or Argo CD', () => {
       spec: { chart: { spec: { chart } }, ...more },
     })
   const byLabel = [{ target: { labelSelector: 'a=b' }, patch: '[]' }]
+  const ofChildren = (name: string) => {
+    const value = [{ target: { name }, patch: '[]' }]
+    const patch = toYaml([{ op: 'add', path: '/spec/patches', value }])
+    return fluxKustomization({ path: 'x', patches: [{ target: { kind: 'Kustomization' }, patch }] })
+  }
   const ofApps = [{ target: { kind: 'Deployment' }, patch: '[]' }]
 
   test.each<[string, string, string[]]>([
@@ -176,6 +195,8 @@ describe('an object of Flux or Argo CD', () => {
       ['omitted'],
     ],
     ['that patches another folder', fluxKustomization({ path: 'x', patches: byLabel }), ['note']],
+    ['whose children patch a policy by name', ofChildren('old'), ['omitted']],
+    ['whose children patch another name', ofChildren('web'), []],
     ['that patches other kinds', fluxKustomization({ path: 'p', patches: ofApps }), []],
     ['that sets their namespace', fluxKustomization({ path: 'p', targetNamespace: 'a' }), ['note']],
     ['that changes nothing', fluxKustomization({ path: 'p' }), []],
