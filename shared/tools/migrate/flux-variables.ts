@@ -40,6 +40,11 @@ function locate(value: unknown, at: Origin): FluxVariable | undefined {
   return undefined
 }
 
+/** A wildcard pattern for all that a name can become once its variables have values. */
+export function toWildcards(name: string): string {
+  return name.replace(/\$\{.*\}/s, '*')
+}
+
 export function describeFluxVariable({ name }: FluxVariable): string {
   return `this has the Flux variable \${${name}}, whose value is not known`
 }

@@ -1,5 +1,6 @@
 import { textAt } from '#shared/json/fields.ts'
 import { POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import { findFluxVariable } from '../flux-variables.ts'
 import type { Origin } from '../notes.ts'
 import type { MigrationOptions } from '../plan.ts'
 
@@ -41,5 +42,8 @@ export function findExceptionUse({ object }: Origin, options: MigrationOptions):
 
 /** Without the flags an exception counts, since leaving it out could deny what runs today. */
 export function mayApply(exception: Origin, options: MigrationOptions): boolean {
+  const namespace = textAt(exception.object.value, 'metadata', 'namespace')
+  // A Flux variable may stand for the namespace that Kyverno reads.
+  if (options.exceptionNamespace && findFluxVariable(namespace, exception)) return true
   return ['applied', 'unknown'].includes(findExceptionUse(exception, options).is)
 }

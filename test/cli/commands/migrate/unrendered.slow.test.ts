@@ -18,7 +18,7 @@ import {
   UNRENDERED,
   variable,
 } from './repositories.ts'
-import { kinds, oldException, oldPolicy } from './validate/setup.ts'
+import { expiring, kinds, oldException, oldPolicy } from './validate/setup.ts'
 import { clusterPolicy, connaisseur, imagePolicy } from './world.ts'
 
 async function migrate(files: Files, paths = 'p') {
@@ -217,6 +217,7 @@ describe('a Flux variable', () => {
   const exception = oldException({
     match: { any: [{ resources: { kinds: ['Pod'], namespaces: [A] } }] },
   })
+  const pods = { match: kinds('Pod') }
   const autogen = { annotations: { 'pod-policies.kyverno.io/autogen-controllers': A } }
   const action = { validationFailureAction: variable('a:=Audit') }
 
@@ -229,7 +230,9 @@ describe('a Flux variable', () => {
     ['the namespace', [image('b', { namespace: A })], 'metadata.namespace'],
     ['the autogen annotation', [image('b', autogen)], 'autogen-controllers'],
     ['an exception', [image('b'), exception], 'spec.match.any[0].resources.namespaces[0]'],
-    ['the rules of an exception', [oldException({ match: kinds('Pod') }, [A])], 'ruleNames[0]'],
+    ['the rules of an exception', [image('b'), oldException(pods, [A])], 'ruleNames[0]'],
+    ['the policy of an exception', [image('b'), oldException(pods, ['*'], A)], 'policyName'],
+    ['the namespace of an exception', [image('b'), expiring({ namespace: A })], 'namespace'],
     ['verifyImages', [clusterPolicy({ imageReferences: [A] })], 'imageReferences[0]'],
     ['a ClusterImagePolicy', [imagePolicy('**', { mode: A })], 'spec.mode'],
     ["Connaisseur's values", [connaisseur([{ pattern: A }])], 'application.policy[0].pattern'],
@@ -252,6 +255,14 @@ describe('a Flux variable', () => {
     ['a description', image('b', { annotations: { description: A } })],
   ])('is plain text in %s', async (_, document) => {
     expect(await migrate({ 'p/a.yaml': toYaml(document) })).toMatchObject({ code: 0, notes: [] })
+  })
+
+  test.each<[string, object]>([
+    ['rule', oldException(pods, [`other-${A}`])],
+    ['policy', oldException(pods, ['*'], `other-${A}`)],
+  ])('in an exception leaves a %s alone that it cannot name', async (_, document) => {
+    const files = { 'p/a.yaml': policy(), 'p/b.yaml': toYaml(document) }
+    expect(await migrate(files)).toMatchObject({ code: 1, names: ['old'] })
   })
 
   test('leaves the other rules of its policy alone', async () => {

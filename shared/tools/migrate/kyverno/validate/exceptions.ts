@@ -1,5 +1,10 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
-import { describeFluxVariable, findFluxVariable, getDecidingFields } from '../../flux-variables.ts'
+import {
+  describeFluxVariable,
+  findFluxVariable,
+  getDecidingFields,
+  toWildcards,
+} from '../../flux-variables.ts'
 import { Origin } from '../../notes.ts'
 import { fits } from '../../wildcards.ts'
 import { TTL } from '../left-behind.ts'
@@ -46,6 +51,18 @@ export function namesRule(patterns: readonly string[], rule: string): boolean {
   return listCopies(rule).some((name) => patterns.some((each) => fits(each, name)))
 }
 
+/** The patterns that an exception has for the rules of a policy. A Flux variable may be any text. */
+function listPatterns(exception: Origin, id: string): string[] {
+  const hasVariable = (name: string) => findFluxVariable(name, exception) !== undefined
+  return listEntries(exception)
+    .filter(({ policy = '' }) =>
+      hasVariable(policy) ? fits(toWildcards(policy), id) : policy === id,
+    )
+    .flatMap(({ patterns }) =>
+      patterns.map((each) => (hasVariable(each) ? toWildcards(each) : each)),
+    )
+}
+
 /** The exceptions to a rule. Without one of them it would deny more, so it needs them all. */
 export function translateExceptions(rule: ValidateRule, parent: Parent, outer: Scope, at: Origin) {
   const [own, ofControllers, ofCronJobs] = listCopies(rule.name)
@@ -54,9 +71,7 @@ export function translateExceptions(rule: ValidateRule, parent: Parent, outer: S
   // Autogen leaves an exception as it is.
   const scope = { ...outer, pod: outer.object, old: { ...outer.old, pod: outer.old.object } }
   const naming = parent.settings.exceptions.flatMap((origin) => {
-    const patterns = listEntries(origin).flatMap((each) =>
-      each.policy === toId(parent) ? each.patterns : [],
-    )
+    const patterns = listPatterns(origin, toId(parent))
     const isNamed = (target: Target) => patterns.some((each) => fits(each, getName(target)))
     return scope.targets.some(isNamed) ? [{ origin, isNamed }] : []
   })
