@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
 import { readBoundedBytes, refuseStdinTwice, STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
@@ -29,6 +30,9 @@ export interface Inputs {
   others: readonly string[]
 }
 
+/** The tests of Chainsaw and of Kyverno's CLI have policies and exceptions that no cluster gets. */
+const TEST_FOLDER = /(^|[\\/])\.(chainsaw|kyverno)-tests?[\\/]/
+
 /** Finds the files that the paths of the command line stand for. Throws `CommandError`. */
 export async function listInputs(paths: readonly string[]): Promise<Inputs> {
   refuseStdinTwice(paths)
@@ -40,12 +44,13 @@ export async function listInputs(paths: readonly string[]): Promise<Inputs> {
       continue
     }
     const listed = await listPolicyFolder(typed).catch((thrown) => refuseUnreadable(typed, thrown))
-    for (const name of listed.wanted) {
+    const isInput = (name: string) => !TEST_FOLDER.test(path.relative(typed, name))
+    for (const name of listed.wanted.filter(isInput)) {
       // Reading a FIFO would block until something writes to it.
       if (isStream(statIfThere(name))) refuseUnreadable(name, 'is not a file')
       if (!files.has(name)) files.set(name, { name, typed })
     }
-    others.push(listed.others)
+    others.push(listed.others.filter(isInput))
   }
   return { files: [...files.values()], others: others.flat() }
 }

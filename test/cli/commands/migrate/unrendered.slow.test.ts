@@ -97,6 +97,8 @@ describe('input that has to be rendered', () => {
       ...kustomization('p/dev', { resources: ['../base'] }),
       ...kustomization('p/prod', { resources: ['../base'], patches: ENFORCE }),
       'p/more/a/exception.yaml': EXCEPTION,
+      'p/base/.chainsaw-test/ready.yaml': policy(),
+      'p/tests/.kyverno-test/exception.yaml': EXCEPTION,
       'crds.json': '{}',
     })
     const { err } = await run('migrate --out p p --validate crds.json -n shop')
@@ -143,6 +145,17 @@ test.each<[string, Files, string, string[]]>([
     'p',
     ['note'],
   ],
+  [
+    'a policy beside its test fixtures',
+    {
+      'p/a.yaml': policy(),
+      'p/.chainsaw-test/ready.yaml': policy('Audit', 'ready'),
+      'p/b/.kyverno-test/generated.yaml': GENERATING,
+    },
+    'p',
+    [],
+  ],
+  ['a test folder that is named', { 'p/.kyverno-test/a.yaml': policy() }, 'p/.kyverno-test', []],
   ['a policy beside a patch for another name', remote({ name: 'web-.*' }), 'p', ['note']],
   ['a policy beside a patch for other labels', remote({ labelSelector: 'a=b' }), 'p', ['note']],
   [
