@@ -1,4 +1,4 @@
-import { fieldAt, stringAt, withFields } from '#shared/json/fields.ts'
+import { fieldAt, stringAt, textAt, withFields } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { NO_PLACE } from '#shared/policy/document/places.ts'
 import { type SourceDocument, toPlainValue } from '#shared/policy/document/read.ts'
@@ -16,10 +16,21 @@ export function* eachOrigin(file: string, text: string): Generator<Origin | Migr
       continue
     }
     const { value, source, getRoot } = each
+    if (isPatchOfOtherKind(value)) continue
     const message = findProblem(each)
     if (message !== undefined) yield { ...omitted, ...source.placeOf(getRoot(), []), message }
     else if (isJsonObject(value)) yield toOrigin(file, each, value)
   }
+}
+
+const POLICY_FIELD =
+  /FailureAction|\b(failureAction|validate|verifyImages|match|exclude|preconditions|exceptions|authorities)\b|"\/spec\/(mode|images|background|failurePolicy|rules(\/(\d+|-))?")/
+
+/** True for a JSON patch that names no field of a policy, such as one for an app beside them. */
+function isPatchOfOtherKind(value: unknown): boolean {
+  const isOperation = (each: unknown) => textAt(each, 'op') && textAt(each, 'path')
+  if (!Array.isArray(value) || value.length === 0 || !value.every(isOperation)) return false
+  return !POLICY_FIELD.test(JSON.stringify(toPlainValue(value)))
 }
 
 function findProblem({ value, path }: ListedValue): string | undefined {

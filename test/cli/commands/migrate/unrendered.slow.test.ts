@@ -43,6 +43,10 @@ const remote = (target: object): Files => ({
     patches: [{ target, patch: '[]' }],
   }),
 })
+const besidePatch = (path: string): Files => ({
+  'p/a.yaml': policy(),
+  'p/patch.yaml': toYaml([{ op: 'add', path, value: 1 }]),
+})
 const GENERATING = 'apiVersion: policies.kyverno.io/v1\nkind: GeneratingPolicy\n'
 
 describe('input that has to be rendered', () => {
@@ -154,6 +158,13 @@ test.each<[string, Files, string, string[]]>([
     },
     'p',
     [],
+  ],
+  ["a policy beside an app's JSON patch", besidePatch('/spec/replicas'), 'p', []],
+  [
+    'a policy beside a JSON patch for one',
+    besidePatch('/spec/validationFailureAction'),
+    'p',
+    ['omitted'],
   ],
   ['a test folder that is named', { 'p/.kyverno-test/a.yaml': policy() }, 'p/.kyverno-test', []],
   ['a policy beside a patch for another name', remote({ name: 'web-.*' }), 'p', ['note']],
