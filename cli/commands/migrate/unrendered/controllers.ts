@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
+import { FLUX_GROUP, findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
 import { findRepository, toPathFromTop } from '#cli/common/gitops/repository.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { statIfThere, toDiskPath, withSlashes } from '#cli/files/paths.ts'
@@ -22,6 +22,9 @@ const RENAMING_FIELDS = [
 ]
 
 const POLICY_KIND = /^((Cluster(Image)?)?Policy|PolicyException|TrustRoot)$/
+
+/** The name that `flux bootstrap` gives to the cluster's own repository. */
+const BOOTSTRAP_SOURCE = 'flux-system'
 
 const FROM_CLUSTER = 'export the policies from the cluster'
 
@@ -105,10 +108,24 @@ function reportChanges(
       .filter((each) => mayChangePolicy(each) || selectsPolicy(each))
     if (entries.length === 0) continue
     const isNamed = namesPolicy(entries) || selectsPolicy(entries)
-    if (!isNamed && !isPatching && !hasPolicies) continue
+    if (!isNamed && !isPatching && (!hasPolicies || isForOtherSource(at, policies))) continue
     const message = `this is not applied, so the policies that it changes are migrated without it: ${advice}`
     at.at(field).report(isPatching && (isNamed || hasPolicies) ? 'omitted' : 'note', message)
   }
+}
+
+/**
+ * True for a Flux Kustomization of the top of a source, if it is kept in the repository of the
+ * policies. Without a kustomization at the top, building that repository would include itself.
+ */
+function isForOtherSource({ file, object: { value } }: Origin, { files }: Policies): boolean {
+  const source = textAt(value, 'spec', 'sourceRef', 'name')
+  const isTop = toPathFromTop(textAt(value, 'spec', 'path') ?? '') === ''
+  if (!isTop || !source || source === BOOTSTRAP_SOURCE || !statIfThere(file)?.isFile()) return false
+  const top = findRepository(path.resolve(file))
+  return (
+    findKustomizationFiles(top).length === 0 && files.every((each) => findRepository(each) === top)
+  )
 }
 
 /** False for a patch of some other kind. Flux patches its children, which may patch policies. */

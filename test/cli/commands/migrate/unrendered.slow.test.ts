@@ -223,6 +223,12 @@ describe('an object of Flux or Argo CD', () => {
     ['whose children patch another name', ofChildren('web'), []],
     ['that patches other kinds', fluxKustomization({ path: 'p', patches: ofApps }), []],
     ['that sets their namespace', fluxKustomization({ path: 'p', targetNamespace: 'a' }), ['note']],
+    ["that sets an app's namespace", fluxKustomization({ path: '.', targetNamespace: 'a' }), []],
+    [
+      "that sets the namespace of the cluster's own source",
+      fluxKustomization({ targetNamespace: 'a', sourceRef: { name: 'flux-system' } }),
+      ['note'],
+    ],
     ['that changes nothing', fluxKustomization({ path: 'p' }), []],
     ["with Argo CD's patches", argo({ path: 'x', kustomize: { patches: ENFORCE } }), ['omitted']],
     ["with Argo CD's chart of policies", argo({ chart: 'kyverno-policies' }), ['omitted']],
