@@ -1,4 +1,5 @@
-import { resolveRealPath } from '#cli/files/paths.ts'
+import path from 'node:path'
+import { isWithin, resolveRealPath } from '#cli/files/paths.ts'
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import { NO_PLACE } from '#shared/policy/document/places.ts'
 import type { MigrationNote } from '#shared/tools/migrate/notes.ts'
@@ -71,7 +72,12 @@ function formatRefusal(
   // The overlays of one base are for different clusters, and the other parts for all of them.
   const overlays = wanted.filter((unit) => wanted.some((other) => sharesPolicy(unit, other)))
   const common = wanted.filter((unit) => !overlays.includes(unit))
-  const choices = overlays.length > 0 ? overlays.map((each) => [each, ...common]) : [common]
+  const listParts = (overlay: Renderable) => [
+    overlay,
+    ...common.filter((part) => isNearest(overlay, part, overlays)),
+  ]
+  const choices = overlays.length > 0 ? overlays.map(listParts) : [common]
+  const partial = common.filter((part) => !choices.every((parts) => parts.includes(part)))
   const commands = choices.map((parts) =>
     formatPipe(
       parts.map(({ command }) => command),
@@ -84,6 +90,12 @@ function formatRefusal(
     ...indent(reasons),
     choices.length > 1 ? 'Run the one that is for your cluster:' : 'Run:',
     ...indent(commands),
+    ...(partial.length > 0
+      ? [
+          'These are only in the commands for the overlays beside them. Add those that your cluster gets:',
+          ...indent(partial.map(({ command }) => command)),
+        ]
+      : []),
     ...(units.some(({ type }) => type === 'chart')
       ? ['Give helm template the --values and --namespace of your release.']
       : []),
@@ -101,6 +113,19 @@ function isLeftOut(unit: Renderable, all: readonly Renderable[]): boolean {
       (file) => !policies.has(file) && replaces.some(({ real }) => real === file),
     )
   return unit.policies.size > 0 && all.some((other) => other !== unit && isUnlistedBy(other))
+}
+
+/** A part below `staging/` is for the overlays of that folder, and not for those of `production/`. */
+function isNearest(
+  overlay: Renderable,
+  part: Renderable,
+  overlays: readonly Renderable[],
+): boolean {
+  const isIn = ({ file }: Renderable, folder: string) => isWithin(path.resolve(file), folder)
+  let folder = path.resolve(part.file)
+  while (folder !== path.dirname(folder) && !overlays.some((each) => isIn(each, folder)))
+    folder = path.dirname(folder)
+  return isIn(overlay, folder)
 }
 
 function sharesPolicy(unit: Renderable, other: Renderable): boolean {

@@ -110,6 +110,22 @@ describe('input that has to be rendered', () => {
     expect(err).toContain(`  kustomize build p/dev ${rest}\n  kustomize build p/prod ${rest}\n`)
   })
 
+  test('a build of one environment is not added to the command for another', async () => {
+    const overlay = { resources: ['../../base'], patches: ENFORCE }
+    const { run } = folderWith({
+      ...listed('p/base'),
+      ...kustomization('p/prod/a', overlay),
+      ...kustomization('p/staging/a', overlay),
+      ...listed('p/staging/trial', {}, 'trial'),
+      ...listed('p/all', {}, 'all'),
+    })
+    const lines = (await run('migrate p')).err.split('\n').filter((line) => line.includes(' | '))
+    expect(lines.map((line) => line.match(/p\/[\w/]+/g))).toEqual([
+      ['p/prod/a', 'p/all'],
+      ['p/staging/a', 'p/all', 'p/staging/trial'],
+    ])
+  })
+
   test('a file that is piped in is read as it is', async () => {
     const { run } = folderWith(listed('.', { patches: ENFORCE }))
     expect((await run(`migrate - ${FLAGS}`, piped(policy()))).code).toBe(0)
