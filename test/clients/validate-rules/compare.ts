@@ -124,7 +124,10 @@ export async function compareInKyverno(
   )
   const names = outcomes.flatMap(({ rule }) => rule.policies.map(nameOf))
   const policies = documents.filter(
-    ({ kind, metadata }) => kind.endsWith('Policy') && names.includes(metadata.name),
+    ({ kind, metadata, spec }) =>
+      kind.endsWith('Policy') &&
+      names.includes(metadata.name) &&
+      JSON.stringify(valueAt(spec, 'matchConstraints')).includes('CREATE'),
   )
   const isCustom = requests.some(({ object }) => object.apiVersion.startsWith('example.com/'))
   const results = await applyPolicies(workspace, {
