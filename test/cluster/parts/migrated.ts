@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
-import { kinds, oldPolicy } from '#test/cli/commands/migrate/validate/setup.ts'
+import { denyIf, is, kinds, oldPolicy } from '#test/cli/commands/migrate/validate/setup.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { gadgets, withSpec } from '#test/shared/tools/apiserver/kinds/definition.ts'
 import type { Namespace } from './namespace.ts'
@@ -200,6 +200,18 @@ export function describeMigrated(): void {
       await lab.create(workload('Deployment', LATEST))
       await expect.poll(() => lab.images('Pod')).toEqual([LATEST])
       await expect.poll(() => lab.audited()).toContain('Use a tag other than latest.')
+    })
+
+    test("a Pod's deletion can be finished while the functions are down", async () => {
+      const shared = is('{{ request.object.spec.hostPID || `false` }}', 'Equals', true)
+      await moveFromKyverno(stage.workspace.write('isolated.json', oldPolicy(denyIf(shared))))
+      for (const name of ['ending', 'running'])
+        await ns.create(pod(GOOD, { name }, { nodeName: 'worker' }))
+      await ns.kubectl('delete pod/ending --wait=false')
+      await stage.functions.while({ validate: 'down' }, async () => {
+        expect(await ns.refusal('delete pod/running')).toContain('failed calling webhook')
+        await ns.kubectl('delete pod/ending --force')
+      })
     })
 
     test('under a rule for every kind, a node joins even while the functions are down', async () => {
