@@ -37,6 +37,7 @@ const RUN_ELSEWHERE = [
   'Create two logins in each cluster',
   'Create two logins in each cluster',
   'Elsewhere, store a token',
+  'Export the rules',
   'Find drift',
   'Give a workload a digest',
   'Give a workload a digest',
