@@ -24,27 +24,33 @@ const USUAL_CALLS = 2
 const CAUSES: Readonly<Record<Cause, { field: string; reason: string; fix: string }>> = {
   matchConditions: {
     field: 'spec.matchConditions',
-    reason: 'match conditions',
-    fix: 'Move those into the validations, or use a selector that the policies share.',
+    reason: 'policies with match conditions',
+    fix: 'Move those into the validations, unless they spare requests that must work during an outage.',
+  },
+  // The condition that `init` writes lets workloads scale during an outage, so it has to stay.
+  imageConditions: {
+    field: 'spec.matchConditions',
+    reason: 'image policies with match conditions',
+    fix: 'Join those that have the same conditions into one policy with several attestors.',
   },
   timeout: {
     field: 'spec.webhookConfiguration.timeoutSeconds',
-    reason: 'a timeout',
+    reason: 'policies with a timeout',
     fix: 'Set clusters[].timeouts instead.',
   },
   matchPolicy: {
     field: 'spec.matchConstraints.matchPolicy',
-    reason: 'matchPolicy: Exact',
+    reason: 'policies with matchPolicy: Exact',
     fix: 'Remove it.',
   },
   reinvocation: {
     field: 'spec.reinvocationPolicy',
-    reason: 'reinvocationPolicy: IfNeeded',
+    reason: 'policies with reinvocationPolicy: IfNeeded',
     fix: 'Remove it, or join those policies.',
   },
   settings: {
     field: 'spec.matchConstraints',
-    reason: 'another kind, selector or failurePolicy',
+    reason: 'policies with another kind, selector or failurePolicy',
     fix: 'Policies share a webhook if these are equal.',
   },
 }
@@ -92,5 +98,5 @@ function describe(calls: readonly [Call, ...Call[]]): string {
   const names = [...new Set(calls.flatMap(({ policies }) => policies.slice(0, 1).map(policyKey)))]
   const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
   const listed = `${names.slice(0, MAX_NAMES).join(', ')}${more}`
-  return `${counted(calls.length, 'call is', 'calls are')} for policies with ${reason} (${listed}). ${fix}`
+  return `${counted(calls.length, 'call is', 'calls are')} for ${reason} (${listed}). ${fix}`
 }

@@ -6,6 +6,7 @@ import { getAdmissionEnvironment, getPlanner } from '../apiserver/expressions/co
 import { groupsOf } from '../grouped.ts'
 import type { Entry } from './entries.ts'
 import { listEntries } from './generate.ts'
+import { checksImages } from './sources.ts'
 import type { WebhookCondition, WebhookOptions } from './types.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
 
@@ -19,7 +20,13 @@ export const MAX_CALLS_PER_POD = 5
 const MAX_SAMPLES = 20
 
 /** Why a webhook is not shared with more policies. */
-export type Cause = 'matchConditions' | 'timeout' | 'matchPolicy' | 'reinvocation' | 'settings'
+export type Cause =
+  | 'matchConditions'
+  | 'imageConditions'
+  | 'timeout'
+  | 'matchPolicy'
+  | 'reinvocation'
+  | 'settings'
 
 /** A webhook that the API server calls for a new Pod. */
 export interface Call {
@@ -63,7 +70,8 @@ function findCause({ identity, sources: [source], timeoutSeconds, matchPolicy }:
   if (timeoutSeconds !== undefined) return 'timeout'
   if (matchPolicy === 'Exact') return 'matchPolicy'
   if (source?.base.isReinvoked) return 'reinvocation'
-  return source?.base.matchConditions.length ? 'matchConditions' : 'settings'
+  if (!source?.base.matchConditions.length) return 'settings'
+  return checksImages(source) ? 'imageConditions' : 'matchConditions'
 }
 
 /**

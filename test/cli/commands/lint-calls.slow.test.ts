@@ -65,6 +65,16 @@ test.each<[string, SavedFiles, string]>([
     '6 calls',
   ],
   [
+    'image policies with match conditions, which must not move into validations',
+    Object.fromEntries(
+      ['a', 'b', 'c'].map((name) => [
+        `${name}.yaml`,
+        `${POLICY.replace('ours', name)}  matchConditions: [{ name: new, expression: oldObject == null }]\n`,
+      ]),
+    ),
+    '6 calls are for image policies with match conditions (a, b, c). Join those',
+  ],
+  [
     'both phases of an image policy, in the cluster where they add up',
     {
       ...validating(4, notIn),

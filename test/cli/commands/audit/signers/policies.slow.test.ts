@@ -58,7 +58,8 @@ async function print(pods: readonly JsonObject[], setup: Setup = {}) {
   const own = (lint.out + lint.err)
     .split('\n')
     .filter((line) => line.includes(`${policies.length - 1}.yaml`))
-  expect(own.filter((line) => !/Kyverno/.test(line))).toEqual([])
+  // Each printed policy has a match condition, and so webhooks of its own.
+  expect(own.filter((line) => !/Kyverno|a new Pod .* costs/.test(line))).toEqual([])
   return { ...printed, documents: parseAllDocuments(printed.out).map((each) => each.toJS()) }
 }
 
