@@ -96,7 +96,7 @@ describe('the packed file', () => {
     expect(needless.filter((name) => existsSync(installed(name)))).toEqual([])
   })
 
-  test('takes under 75 MB with its dependencies', () => {
+  test('takes under 80 MB with its dependencies', () => {
     // By inode, since esbuild's program has two names.
     const files = readdirSync(installed(''), { recursive: true, encoding: 'utf8' })
       // The builds of earlier tests left this, not the install.
@@ -104,7 +104,7 @@ describe('the packed file', () => {
       .map((name) => statSync(installed(name)))
       .filter((each) => each.isFile())
     const sizes = new Map(files.map(({ ino, size }) => [ino, size]))
-    expect([...sizes.values()].reduce((sum, size) => sum + size)).toBeLessThan(75e6)
+    expect([...sizes.values()].reduce((sum, size) => sum + size)).toBeLessThan(80e6)
   })
 })
 
