@@ -15,10 +15,10 @@ import { parseMinor } from '#shared/tools/webhook/version.ts'
 
 const TARGET = { kind: 'url', base: '' } as const
 
-/** So many policies are named for each cause. */
+/** The warning names at most this many policies for each cause. */
 const MAX_NAMES = 3
 
-/** So many shared webhooks are not worth a word: one for each phase. */
+/** Most projects have one shared webhook in each phase, so the warning does not blame those. */
 const USUAL_CALLS = 2
 
 const CAUSES: Readonly<Record<Cause, { field: string; reason: string; fix: string }>> = {

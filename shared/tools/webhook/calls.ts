@@ -10,10 +10,7 @@ import { checksImages } from './sources.ts'
 import type { WebhookCondition, WebhookOptions } from './types.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
 
-/**
- * The most calls that a new Pod should cost. Image policies and ValidatingPolicies on trial and
- * under `Deny` stay near this, and each call takes an instance of a function.
- */
+/** The most calls that a new Pod should cost. Each call takes an instance of a function. */
 export const MAX_CALLS_PER_POD = 5
 
 /** How many Pods are tried, in the namespaces and with the labels that most webhooks ask for. */

@@ -52,7 +52,7 @@ const KUBELET_FILTER: Named = {
   comment: 'By default, Kyverno skips the requests of kubelets.',
 }
 
-/** This names no user, because it only has to spare the last step of a deletion. */
+/** A kubelet deletes a Pod again once it has stopped. This skips that second deletion. */
 const NOT_TERMINATING: Named = {
   name: 'not-terminating',
   expression: `request.operation != 'DELETE' || request.kind.kind != 'Pod' ||
