@@ -2,6 +2,7 @@ import { admissionRows } from './admission.ts'
 import { printAudit } from './audit.ts'
 import { benchBeside } from './beside.ts'
 import { celReport, printCel } from './cel.ts'
+import { printColdPod } from './cold-pod/budget.ts'
 import { printDeploy } from './deploy.ts'
 import { growthError, growthRows } from './growth.ts'
 import { print } from './measure.ts'
@@ -17,6 +18,7 @@ console.log(`Node ${process.versions.node}`)
 const args = process.argv.slice(2)
 if (args.includes('--peers')) process.exitCode = await benchPeers(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
+else if (args[0] === '--cold-pod') process.exitCode = (await printColdPod()) ? 0 : 1
 else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1
 else if (args[0] === '--status') process.exitCode = (await printStatus()) ? 0 : 1
 else if (args[0] === '--deploy') process.exitCode = (await printDeploy()) ? 0 : 1

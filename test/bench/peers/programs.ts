@@ -28,6 +28,9 @@ export function findOtherCli(checkout: string): string {
 
 export const BARE_NODE = path.join(ROOT, 'test/bench/peers/bare-node.mjs')
 
+/** Loaded before a function, this sends its connections to the port in `REGISTRY_PORT`. */
+export const REROUTE = path.join(ROOT, 'test/cluster/parts/aws/reroute.mjs')
+
 /** Builds one of the programs in `go/`, which is quick once Go has it in its cache. Throws if it cannot. */
 export function ownProgram(name: string): string {
   const file = path.join(CACHE, name)

@@ -1,0 +1,97 @@
+import { type IncomingMessage, request, type ServerResponse } from 'node:http'
+import { createServer } from 'node:https'
+import { startKms } from '#cli/emulators/kms/server.ts'
+import { kmsSigner } from '#cli/emulators/publish/evidence.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { signImage } from '#cli/emulators/publish/sign.ts'
+import { startRegistry } from '#cli/emulators/registry/server.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { AWS_ENV, type Workspace } from '#test/cluster/parts/workspace.ts'
+import type { TaggedImage } from '../peers/images.ts'
+import { REROUTE } from '../peers/programs.ts'
+
+export const REGION = AWS_ENV.AWS_REGION
+export const ECR = `111122223333.dkr.ecr.${REGION}.amazonaws.com`
+const ECR_API = `api.ecr.${REGION}.amazonaws.com`
+const KMS = `kms.${REGION}.amazonaws.com`
+
+const LOGIN = { username: 'AWS', password: 'p'.repeat(1500) }
+const LOGIN_SECONDS = 12 * 3600
+
+/** The keys that the Terraform module creates for a new project. */
+const SIGNING_KEY = 'alias/countersign-release-prod'
+const SEALING_KEY = 'alias/countersign-seal-prod'
+
+export type AwsServices = Awaited<ReturnType<typeof startAwsServices>>
+
+/**
+ * Emulates KMS, ECR's API and an ECR registry, over TLS and under their real host names. So a project
+ * needs no key that only a test would set.
+ */
+export async function startAwsServices(workspace: Workspace) {
+  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
+  const kms = await startKms({ region: REGION })
+  workspace.onClose(kms.close)
+  await kms.createKey({ spec: 'ECC_NIST_P256', usage: 'SIGN_VERIFY', alias: SIGNING_KEY })
+  await kms.createKey({ spec: 'HMAC_256', usage: 'GENERATE_VERIFY_MAC', alias: SEALING_KEY })
+  const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
+  const signer = await kmsSigner({
+    keyId: SIGNING_KEY,
+    region: REGION,
+    endpoint: kms.url,
+    credentials,
+  })
+  const registry = await startRegistry({ auth: { kind: 'basic', ...LOGIN } })
+  workspace.onClose(registry.close)
+  // Images are made here, without a login.
+  const staging = await startRegistry()
+  workspace.onClose(staging.close)
+
+  const { ca, ...tls } = await createDevCertificates({ hosts: [ECR, ECR_API, KMS] })
+  const server = createServer(tls, (incoming, outgoing) => {
+    const { host } = incoming.headers
+    if (host === ECR_API) sendLogin(outgoing)
+    else forward(host === KMS ? kms.url : registry.url, incoming, outgoing)
+  })
+  workspace.onClose(() => closeServer(server))
+  let pushes = 0
+
+  return {
+    kms,
+    registry,
+    /** The variables that lead a function's calls here. */
+    env: {
+      ...AWS_ENV,
+      REGISTRY_PORT: String(await listenLocally(server)),
+      NODE_EXTRA_CA_CERTS: workspace.write('aws-ca.pem', ca),
+      NODE_OPTIONS: `--import=${REROUTE}`,
+    },
+
+    /** Pushes a new image to a repository of its own. */
+    async push({ isSigned }: { isSigned: boolean }): Promise<TaggedImage> {
+      const repository = `app-${pushes++}`
+      const target = { url: staging.url, repository }
+      const reference = `${ECR}/${repository}`
+      const descriptor = await pushImage(target, { text: repository, tag: '1' })
+      // Under a `.sig` tag, since Ratify does not read Sigstore bundles.
+      if (isSigned) await signImage(target, { descriptor, reference }, [signer], 'tag')
+      registry.repositories.set(repository, staging.repositories.get(repository)!)
+      return { tag: `${reference}:1`, digest: descriptor.digest }
+    },
+  }
+}
+
+function sendLogin(outgoing: ServerResponse): void {
+  const authorizationToken = btoa(`${LOGIN.username}:${LOGIN.password}`)
+  const expiresAt = Date.now() / 1000 + LOGIN_SECONDS
+  outgoing.end(JSON.stringify({ authorizationData: [{ authorizationToken, expiresAt }] }))
+}
+
+function forward(to: string, incoming: IncomingMessage, outgoing: ServerResponse): void {
+  const { method, url, headers } = incoming
+  const sent = request(`${to}${url}`, { method, headers }, (response) => {
+    response.pipe(outgoing.writeHead(response.statusCode ?? 502, response.headers))
+  })
+  incoming.pipe(sent.on('error', () => outgoing.destroy()))
+}

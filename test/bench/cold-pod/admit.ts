@@ -1,0 +1,59 @@
+import { randomUUID } from 'node:crypto'
+import { parseAllDocuments } from 'yaml'
+import { readPatch } from '#cli/commands/build/first-answer.ts'
+import type { HttpEvent } from '#functions/runtimes/lambda/handler.ts'
+import { podRequest } from '#shared/admission/image-review.ts'
+import { applyPatch } from '#shared/admission/patch.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { type CpuTimes, invokeCold, type LambdaFunction } from './instance.ts'
+
+/** The function of each phase, and the path of its webhook's URL. */
+export type Webhooks = Record<Phase, LambdaFunction & { path: string }>
+
+const NAMESPACE = 'shop'
+const OWNER = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'app', uid: '1', controller: true }
+
+/** Finds the path that a phase is called at, in the output of `countersign webhooks`. */
+export function findPath(configurations: string, phase: Phase): string {
+  return parseAllDocuments(configurations)
+    .flatMap((document) => document.toJS().webhooks ?? [])
+    .map(({ clientConfig }) => new URL(clientConfig.url).pathname)
+    .find((path) => path.includes(`/${phase}/`))!
+}
+
+/** Sends a ReplicaSet's Pod to a new instance of each function. Throws unless it is pinned and admitted. */
+export async function admitCold(
+  { mutate, validate }: Webhooks,
+  image: string,
+): Promise<Record<Phase, CpuTimes>> {
+  const pod = {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { generateName: 'app-', namespace: NAMESPACE, ownerReferences: [OWNER] },
+    spec: { containers: [{ name: 'app', image }] },
+  }
+  const mutated = await invokeCold(mutate, createEvent(mutate.path, pod))
+  const sealed = applyPatch(pod, readPatch(mutated.result))
+  const validated = await invokeCold(validate, createEvent(validate.path, sealed))
+  const { response } = JSON.parse(validated.result.body)
+  if (!response?.allowed || response.warnings)
+    throw new Error(`The Pod was not admitted: ${validated.result.body}`)
+  return { mutate: mutated.cpu, validate: validated.cpu }
+}
+
+export function createEvent(path: string, object: JsonObject): HttpEvent {
+  const request = podRequest({ images: [], annotations: {}, namespace: NAMESPACE }, randomUUID())
+  return {
+    version: '2.0',
+    rawPath: path,
+    rawQueryString: 'timeout=10s',
+    headers: { 'content-type': 'application/json' },
+    requestContext: { http: { method: 'POST', sourceIp: '127.0.0.1' } },
+    body: JSON.stringify({
+      apiVersion: 'admission.k8s.io/v1',
+      kind: 'AdmissionReview',
+      request: { ...request, object },
+    }),
+  }
+}
