@@ -57,7 +57,7 @@ export function mountPhases(services: Services, phases: Phases): App {
     logError(services.log, error, 'handling a request')
     return respond(INTERNAL_ERROR)
   })
-  return toApp(app)
+  return { ...toApp(app), getInstance: () => services.instance }
 }
 
 /** Loads the registry client and verifier on first use. */
@@ -171,6 +171,8 @@ function followBundles(options: FollowOptions): RefreshableApp {
   }
   return {
     refresh: async () => (await load()).refresh(),
+    refreshAhead: async (signal) => (await load()).refreshAhead(signal),
+    getInstance: () => refresher?.getInstance?.(),
     async fetch(request, bindings) {
       try {
         return await (refresher ?? (await load())).fetch(request, bindings)

@@ -16,8 +16,11 @@ export class Cache<T> {
     return this.#entries.size
   }
 
-  /** The live value of a key, or undefined. `now` is epoch milliseconds. */
-  get(key: string, now: number): T | undefined {
+  /**
+   * The live value of a key, or undefined. `now` is epoch milliseconds. A value that expires within
+   * `leadMs` is not returned, but stays for other callers.
+   */
+  get(key: string, now: number, leadMs = 0): T | undefined {
     const entry = this.#entries.get(key)
     if (entry === undefined) return undefined
     if (entry.expiresAt <= now) {
@@ -26,7 +29,7 @@ export class Cache<T> {
     }
     this.#entries.delete(key)
     this.#entries.set(key, entry)
-    return entry.value
+    return entry.expiresAt > now + leadMs ? entry.value : undefined
   }
 
   /** Keeps a value until `expiresAt` (epoch milliseconds). */

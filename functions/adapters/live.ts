@@ -22,7 +22,10 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
   const fetch = getFetch(platform)
   const allowedHosts = config.revocation?.allow ?? []
   const logins = createRegistryCredentials(config.registries, platform)
+  const keys = kmsKeysFrom(config, platform, createPinnedKms(kms, config.kms.pinned))
   return {
+    keys,
+    credentials: logins.credentials,
     ...(config.clusters.some(({ pullSecrets }) => pullSecrets) && {
       openPullSecrets: createLazyPullSecrets(config, platform, logins.credentials),
     }),
@@ -41,7 +44,7 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
     }),
     verifier: createVerifier({
       now,
-      kms: kmsKeysFrom(config, platform, createPinnedKms(kms, config.kms.pinned)),
+      kms: keys,
       revocation: { fetch, allowedHosts, awsSigner: createLazyAwsSigner(platform, now) },
     }),
   }

@@ -2,6 +2,7 @@ import type { Hono } from 'hono/tiny'
 import type { ClientCertificate } from '#functions/adapters/ports.ts'
 import type { WaitUntil } from '#functions/events/emit.ts'
 import type { Bytes } from '#shared/bytes.ts'
+import type { InstanceState } from '#shared/engine/instance.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 
 // Node implements `Request`, `Response` and their streams in JavaScript: loading them doubles a cold
@@ -72,6 +73,8 @@ export interface Reply {
 export interface App {
   /** Never rejects. */
   fetch(request: RequestLike, bindings: Bindings): Promise<Reply>
+  /** Returns the policies and ports with which a review would be answered now. */
+  getInstance?(): InstanceState | undefined
 }
 
 /** Adapts a Hono app whose handlers all use `respond`. The runtime omits the body for HEAD. */

@@ -6,6 +6,7 @@ import type { PolicyBundleConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { POLICY_BUNDLE_RETRY_MS } from '#shared/limits/policy-bundle.ts'
+import { getLeadMs } from '#shared/read-ahead.ts'
 import { type Accepted, acceptPayload, adoptPayload, checkExpiry, isNewer } from './accept.ts'
 import { CatchUp } from './catch-up.ts'
 import { openBundle } from './envelope.ts'
@@ -28,6 +29,11 @@ export interface FollowOptions {
 export interface RefreshableApp extends App {
   /** Fetches the policy bundle if that is due, for a server that has time between requests. */
   refresh(): Promise<BundleState>
+  /**
+   * Fetches the policy bundle for a ping, if it would become due before the next one. A failure is
+   * thrown, and neither counts in a metric nor keeps a review from trying.
+   */
+  refreshAhead(signal: AbortSignal): Promise<void>
 }
 
 export interface BundleState {
@@ -137,6 +143,21 @@ class PolicyRefresher implements RefreshableApp {
     }
   }
 
+  async refreshAhead(signal: AbortSignal): Promise<void> {
+    const started = this.#now()
+    if (!this.#schedule.isDue(started + getLeadMs(signal))) return
+    const where = describeSource(this.#settings.source)
+    const outcome = await this.#outcome(where, (limited) => this.#fetchNewer(limited), signal)
+    if ('error' in outcome) throw outcome.error
+    this.#confirmedAt = this.#now()
+    this.#schedule.end(started, this.#settings.refreshSeconds * 1000)
+    if (outcome.kind === 'swapped') this.#report(outcome, this.#confirmedAt)
+  }
+
+  getInstance() {
+    return this.#app().getInstance?.()
+  }
+
   /** The app for a request that arrives now. */
   #app(): App {
     return this.#inUse?.app ?? this.#embedded
@@ -186,9 +207,10 @@ class PolicyRefresher implements RefreshableApp {
   async #outcome(
     where: string,
     find: (signal: AbortSignal) => Promise<InUse | undefined>,
+    signal = new AbortController().signal,
   ): Promise<RefreshResult> {
     try {
-      const found = await readInTime(new AbortController().signal, where, find)
+      const found = await readInTime(signal, where, find)
       const isSwapped = found !== undefined && this.#swap(found)
       return { kind: isSwapped ? 'swapped' : 'current', accepted: this.#inUse?.accepted }
     } catch (thrown) {

@@ -2,6 +2,7 @@ import { type Bytes, concat, utf8 } from '../bytes.ts'
 import { Cache } from '../cache.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '../errors.ts'
 import type { HashPort, KmsKey, KmsPort } from '../ports.ts'
+import { getLeadMs } from '../read-ahead.ts'
 import type { KeyRing, MacKey } from './types.ts'
 
 /** A secret that seals are made with, bytes: as many as the MAC has. */
@@ -29,17 +30,23 @@ export function kmsKeyRing(options: { kms: KmsPort; key: KmsKey; hash: HashPort 
 
   async function derive(epoch: number, now: number, signal: AbortSignal): Promise<MacKey> {
     const kid = `h${epoch}`
-    const known = keys.get(kid, now)
+    const leadMs = getLeadMs(signal)
+    const known = keys.get(kid, now, leadMs)
     if (known !== undefined) return known
     const derived = macKey(await generateMac(kms, key, epoch, signal), hash)
-    keys.set(kid, derived, (epoch + 2) * HOUR_MS)
+    // A key that a ping derives before its hour lasts only until the next ping. Otherwise it would
+    // still seal for the whole of an hour that began after the KMS key was disabled.
+    const isEarly = leadMs > 0 && now < epoch * HOUR_MS
+    keys.set(kid, derived, isEarly ? now + leadMs : (epoch + 2) * HOUR_MS)
     return derived
   }
 
   return {
     async current(now, signal) {
       const epoch = Math.floor(now / HOUR_MS)
-      return { kid: `h${epoch}`, key: await derive(epoch, now, signal) }
+      const key = await derive(epoch, now, signal)
+      if (now + getLeadMs(signal) >= (epoch + 1) * HOUR_MS) await derive(epoch + 1, now, signal)
+      return { kid: `h${epoch}`, key }
     },
     async find(kid, now, signal) {
       const epoch = epochOf(kid)

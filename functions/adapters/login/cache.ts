@@ -2,6 +2,7 @@ import { Cache } from '#shared/cache.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
+import { getLeadMs } from '#shared/read-ahead.ts'
 import { isRefusedLogin } from './codes.ts'
 
 /**
@@ -43,18 +44,19 @@ export class CredentialCache {
     signal: AbortSignal,
     obtain: () => Promise<ExpiringCredential>,
   ): Promise<RegistryCredential> {
-    const known = this.#settled.get(key, this.#now())
+    const known = this.#settled.get(key, this.#now(), getLeadMs(signal))
     if (known instanceof AdmissionError) throw known
     if (known !== undefined) return known
     const calls = this.#inFlight.get(signal) ?? new Map<string, Promise<RegistryCredential>>()
     this.#inFlight.set(signal, calls)
-    const call = calls.get(key) ?? this.#obtain(key, obtain)
+    const call = calls.get(key) ?? this.#obtain(key, signal, obtain)
     calls.set(key, call)
     return call
   }
 
   async #obtain(
     key: string,
+    signal: AbortSignal,
     obtain: () => Promise<ExpiringCredential>,
   ): Promise<RegistryCredential> {
     const requestedAt = this.#now()
@@ -64,7 +66,8 @@ export class CredentialCache {
       this.#settled.set(key, credential, Math.min(expiresAt - RENEW_BEFORE_EXPIRY_MS, longest))
       return credential
     } catch (thrown) {
-      if (isRefusedLogin(thrown)) {
+      // A ping's refusal would replace a credential that still works.
+      if (isRefusedLogin(thrown) && getLeadMs(signal) === 0) {
         this.#settled.set(key, thrown, this.#now() + REFUSAL_TTL_MS)
       }
       throw thrown

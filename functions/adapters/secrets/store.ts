@@ -1,6 +1,7 @@
 import type { SecretsConfig, StoredVariable } from '#shared/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
+import { getLeadMs } from '#shared/read-ahead.ts'
 import { isCancelled, wait } from '#shared/timeout.ts'
 import type { AwsPlatform } from '../aws/client.ts'
 import { readSource } from './read.ts'
@@ -128,7 +129,7 @@ class CachedSource {
   #find(name: string, signal: AbortSignal, wasRefused: boolean): Snapshot | Promise<Snapshot> {
     const given = this.#given.get(signal)
     if (!wasRefused && given !== undefined && given.get(name)?.error === undefined) return given
-    if (!wasRefused && !this.#isDue(name)) {
+    if (!wasRefused && !this.#isDue(name, getLeadMs(signal))) {
       this.#given.set(signal, this.#snapshot)
       queueMicrotask(() => this.#given.delete(signal))
       return this.#snapshot
@@ -139,7 +140,7 @@ class CachedSource {
     return read
   }
 
-  #isDue(name: string): boolean {
+  #isDue(name: string, leadMs = 0): boolean {
     const now = this.#now()
     const known = this.#snapshot.get(name) ?? {}
     const { error } = known
@@ -150,7 +151,7 @@ class CachedSource {
     if (error !== undefined) return !wasJustAsked
     // While another request reads, a value that has only just become due still serves. An older
     // one does not: rotating a sealing secret relies on every instance having the new value by then.
-    const graceMs = wasJustAsked ? MIN_READ_INTERVAL_MS : 0
+    const graceMs = wasJustAsked ? MIN_READ_INTERVAL_MS : -leadMs
     return now - usable.readAt >= this.#options.secrets.refreshSeconds * 1000 + graceMs
   }
 
@@ -183,7 +184,7 @@ class CachedSource {
       })
       const wasLate = signal.aborted && this.#now() - readAt < MIN_FAILED_READ_MS
       // Other requests do not learn of it, so that the next one reads again.
-      if (wasLate || isCancelled(signal))
+      if (wasLate || isCancelled(signal) || getLeadMs(signal) > 0)
         return new Map(
           this.#variables.map((each) => [each.name, { ...failed(each), isGivenUp: true }]),
         )

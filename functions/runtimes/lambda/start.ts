@@ -22,8 +22,9 @@ export async function start(phases: Phases, live?: LiveLoader): Promise<Handler>
     // The function starts in any case, so that it can deny.
     logError(platform.log, thrown, 'starting')
   }
-  const handleHttp = toLambdaHandler(renewOnRequests(app, deployment.config, shared))
-  const instance = { app, deployment, platform: shared }
+  const renewing = renewOnRequests(app, deployment.config, shared)
+  const handleHttp = toLambdaHandler(renewing)
+  const instance = { app, renewing, deployment, platform: shared, phases }
   return async (event, context) =>
     isDirect(event)
       ? (await import('./direct.ts')).answerDirectly(instance, event, context)

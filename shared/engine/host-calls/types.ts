@@ -4,8 +4,9 @@ import type { HostCall } from '../../cel/types.ts'
 import type { ContextPorts } from '../../cluster/types.ts'
 import type { JsonValue } from '../../json.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import type { MemoryPort } from '../../ports.ts'
+import type { CredentialsPort, MemoryPort } from '../../ports.ts'
 import type { RegistryClient, SessionSettings } from '../../registry/types.ts'
+import type { KmsKeys } from '../../signature/keys/kms.ts'
 import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
 import type { Inconclusive } from './inconclusive.ts'
 import type { VerificationQuery } from './settled.ts'
@@ -14,6 +15,9 @@ import type { VerificationQuery } from './settled.ts'
 export interface Live {
   registry: RegistryClient
   verifier: Verifier
+  /** The verifier's keys and the registry client's logins, which a ping reads ahead. */
+  keys?: KmsKeys
+  credentials?: CredentialsPort
   /** A policy test's own answers to `image.GetMetadata`, in place of all registries. */
   imageData?: (image: string) => JsonValue
   /** Parsed payloads that are still in memory. Only on a server, whose reviews overlap. */

@@ -1,5 +1,6 @@
 import { Cache } from '../../cache.ts'
 import { type AdmissionError, toAdmissionError } from '../../errors.ts'
+import { getLeadMs } from '../../read-ahead.ts'
 import type { ServiceCall } from './kms-service.ts'
 
 /** A KMS public key, milliseconds: key material never changes in place; an alias or a disabled key may. */
@@ -52,7 +53,8 @@ export class KmsCache<T extends { expiresAt?: number }> {
     const known = this.#cache.get(at.id, now)
     if (known !== undefined) {
       if ('refusal' in known) throw known.refusal
-      if (now < Math.max(known.fetchedAt + maxAgeMs, known.outage?.retryAt ?? 0)) return known
+      const dueAt = known.fetchedAt + maxAgeMs - getLeadMs(signal)
+      if (now < Math.max(dueAt, known.outage?.retryAt ?? 0)) return known
     }
     const inFlight = this.#inFlight.get(signal) ?? new Map<string, Promise<Cached<T>>>()
     this.#inFlight.set(signal, inFlight)
@@ -68,7 +70,7 @@ export class KmsCache<T extends { expiresAt?: number }> {
    */
   noteRefusal(at: ServiceCall<T>, thrown: unknown): AdmissionError {
     const error = toAdmissionError(thrown, at.name)
-    if (error.code === 'KMS_REFUSED' || error.code === 'KEY_INVALID') {
+    if (isRefusal(error)) {
       this.#cache.set(at.id, { refusal: error }, this.#now() + KMS_REFUSAL_TTL_MS)
     }
     return error
@@ -88,6 +90,11 @@ export class KmsCache<T extends { expiresAt?: number }> {
       this.#cache.set(at.id, entry, entry.staleUntil)
       return entry
     } catch (thrown) {
+      if (getLeadMs(signal) > 0) {
+        // The next review asks for itself. It must not fall back on a key that has been refused.
+        if (isRefusal(toAdmissionError(thrown, at.name))) this.#cache.delete(at.id)
+        throw thrown
+      }
       const error = this.noteRefusal(at, thrown)
       const now = this.#now()
       // Another request may have been refused, or answered, while this one waited.
@@ -99,4 +106,8 @@ export class KmsCache<T extends { expiresAt?: number }> {
       return stale
     }
   }
+}
+
+function isRefusal({ code }: AdmissionError): boolean {
+  return code === 'KMS_REFUSED' || code === 'KEY_INVALID'
 }

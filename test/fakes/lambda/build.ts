@@ -16,11 +16,14 @@ export async function buildInProcess(
 ): Promise<FakeBuild> {
   const { deployment } = await readDeployment(configFile)
   const platform = { env, log() {}, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
-  const start = (kind: Kind) => createApp(deployment, platform, { [kind]: ALL_PHASES[kind] })
-  const apps = { mutate: start('mutate'), validate: start('validate') }
+  const start = (kind: Kind) => {
+    const phases = { [kind]: ALL_PHASES[kind] }
+    const app = createApp(deployment, platform, phases)
+    return { app, renewing: app, deployment, platform, phases }
+  }
+  const instances = { mutate: start('mutate'), validate: start('validate') }
   return {
     id: `build-${builds++}`,
-    invoke: (kind, event) =>
-      answerDirectly({ app: apps[kind], deployment, platform }, event as JsonObject, {}),
+    invoke: (kind, event) => answerDirectly(instances[kind], event as JsonObject, {}),
   }
 }

@@ -2,6 +2,7 @@ import { expect } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
+import { withSecrets } from '#functions/adapters/variables.ts'
 import { createApp } from '#functions/app.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
@@ -73,7 +74,7 @@ export async function startFunctions(world: World, setup: Setup) {
   expect(errors).toEqual([])
   const deployment = await createDeployment(config, policies)
   const logs: Record<string, unknown>[] = []
-  const platform: Platform = {
+  const platform = withSecrets<Platform>(config, {
     log: (line) => logs.push(line),
     hash: nodeHash,
     now: () => world.clock.now,
@@ -81,7 +82,7 @@ export async function startFunctions(world: World, setup: Setup) {
     metrics: true,
     ...setup.platform,
     env: { SEAL: btoa('s'.repeat(32)), ...setup.platform?.env },
-  }
+  })
   const app = createApp(deployment, platform, ALL_PHASES)
   const subject = { deployment, cluster: config.clusters[0]!, hash: nodeHash }
   const send = await connectDirectly(
@@ -106,5 +107,5 @@ export async function startFunctions(world: World, setup: Setup) {
       said: problems.map((each) => `${each.level} ${each.type}`),
     }
   }
-  return { app, subject, logs, send, check }
+  return { app, platform, subject, logs, send, check }
 }

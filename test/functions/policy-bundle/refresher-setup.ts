@@ -35,18 +35,15 @@ export async function instance(
   const deployment = await deploymentOf([forbids('built')], config)
   const lines: Record<string, unknown>[] = []
   const clock = { now: NOW }
-  const app = createApp(
-    deployment,
-    {
-      env: { SEAL },
-      log: (record) => lines.push(record),
-      hash: nodeHash,
-      maxBodyBytes: 1e6,
-      now: () => clock.now,
-      ...changes,
-    },
-    ALL_PHASES,
-  )
+  const platform: Platform = {
+    env: { SEAL },
+    log: (record) => lines.push(record),
+    hash: nodeHash,
+    maxBodyBytes: 1e6,
+    now: () => clock.now,
+    ...changes,
+  }
+  const app = createApp(deployment, platform, ALL_PHASES)
   const work: Promise<void>[] = []
   const transport: Partial<Bindings> = { waitUntil: (done) => work.push(done) }
   const ask = async (tag: string, path = 'validate?timeout=9s') => {
@@ -67,6 +64,7 @@ export async function instance(
   return {
     deployment,
     config,
+    platform,
     lines,
     clock,
     app,

@@ -1,0 +1,16 @@
+/** A request is known by its signal, as it is wherever its calls are shared. */
+const leads = new WeakMap<AbortSignal, number>()
+
+/**
+ * Marks the signal of a ping. With it, the caches of keys, logins and secrets also read what becomes
+ * due within `leadMs`, and do not remember a failure.
+ */
+export function readAhead(signal: AbortSignal, leadMs: number): AbortSignal {
+  leads.set(signal, leadMs)
+  return signal
+}
+
+/** Returns how far ahead this request reads, in milliseconds. It is 0 for a review. */
+export function getLeadMs(signal: AbortSignal): number {
+  return leads.get(signal) ?? 0
+}
