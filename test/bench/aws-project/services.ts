@@ -1,5 +1,6 @@
 import { type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { createServer } from 'node:https'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { startKms } from '#cli/emulators/kms/server.ts'
 import { kmsSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
@@ -15,8 +16,12 @@ export const REGION = AWS_ENV.AWS_REGION
 export const ECR = `111122223333.dkr.ecr.${REGION}.amazonaws.com`
 const ECR_API = `api.ecr.${REGION}.amazonaws.com`
 const KMS = `kms.${REGION}.amazonaws.com`
+const APIS = new Map<string | undefined, 'kms' | 'ecr'>([
+  [KMS, 'kms'],
+  [ECR_API, 'ecr'],
+])
 
-const LOGIN = { username: 'AWS', password: 'p'.repeat(1500) }
+export const LOGIN = { username: 'AWS', password: 'p'.repeat(1500) }
 const LOGIN_SECONDS = 12 * 3600
 
 /** The keys that the Terraform module creates for a new project. */
@@ -27,9 +32,9 @@ export type AwsServices = Awaited<ReturnType<typeof startAwsServices>>
 
 /**
  * Emulates KMS, ECR's API and an ECR registry, over TLS and under their real host names. So a project
- * needs no key that only a test would set.
+ * needs no key that only a test would set. The delays are added to each request to an API or the registry.
  */
-export async function startAwsServices(workspace: Workspace) {
+export async function startAwsServices(workspace: Workspace, delaysMs = { api: 0, registry: 0 }) {
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
   const kms = await startKms({ region: REGION })
   workspace.onClose(kms.close)
@@ -49,17 +54,24 @@ export async function startAwsServices(workspace: Workspace) {
   workspace.onClose(staging.close)
 
   const { ca, ...tls } = await createDevCertificates({ hosts: [ECR, ECR_API, KMS] })
-  const server = createServer(tls, (incoming, outgoing) => {
-    const { host } = incoming.headers
-    if (host === ECR_API) sendLogin(outgoing)
-    else forward(host === KMS ? kms.url : registry.url, incoming, outgoing)
+  const requests = { kms: 0, ecr: 0, registry: 0 }
+  const server = createServer(tls, async (incoming, outgoing) => {
+    const service = APIS.get(incoming.headers.host) ?? 'registry'
+    requests[service]++
+    await sleep(service === 'registry' ? delaysMs.registry : delaysMs.api)
+    if (service === 'ecr') sendLogin(outgoing)
+    else forward({ kms, registry }[service].url, incoming, outgoing)
   })
   workspace.onClose(() => closeServer(server))
   let pushes = 0
 
   return {
-    kms,
-    registry,
+    /** It answers for all three hosts. */
+    server,
+    /** The signing key, in PEM. */
+    publicKey: signer.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    /** Returns how many requests each service has had. Signing images makes none that count. */
+    countRequests: () => ({ ...requests }),
     /** The variables that lead a function's calls here. */
     env: {
       ...AWS_ENV,

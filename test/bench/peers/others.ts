@@ -21,8 +21,12 @@ export async function startBareNode(ground: Ground): Promise<Contender> {
 /**
  * Ratify behind our adapter, with the caches, policy, log and TLS of its Helm chart. Unlike the chart,
  * it asks no transparency log, exports no metrics, and reads a config file in place of CRDs.
+ * With `tlsEnv`, the variables that lead it to the registry, it reads that over TLS.
  */
-export async function startRatify(ground: Ground): Promise<Contender> {
+export async function startRatify(
+  ground: Ground,
+  tlsEnv?: Record<string, string>,
+): Promise<Contender> {
   const { workspace, tls, images } = ground
   const { name, file } = ratifyProgram()
   const trustPolicy = {
@@ -31,7 +35,8 @@ export async function startRatify(ground: Ground): Promise<Contender> {
     keys: [{ file: images.keyFile }],
     tLogVerify: false,
   }
-  const store = { name: 'oras', useHttp: true, cosignEnabled: true, cacheEnabled: true, ttl: 10 }
+  const useHttp = tlsEnv === undefined
+  const store = { name: 'oras', useHttp, cosignEnabled: true, cacheEnabled: true, ttl: 10 }
   const verifier = {
     name: 'cosign',
     artifactTypes: 'application/vnd.dev.cosign.artifact.sig.v1+json',
@@ -49,6 +54,7 @@ export async function startRatify(ground: Ground): Promise<Contender> {
   const certificates = path.dirname(workspace.write('ratify/tls/tls.key', tls.key))
   const port = await freePort()
   const pid = await serveLogged(workspace, port, [
+    ...['env', ...Object.entries(tlsEnv ?? {}).map((pair) => pair.join('='))],
     ...[file, 'serve', `--config=${config}`, `--http=127.0.0.1:${port}`],
     ...[`--cert-dir=${certificates}`, '--cache-enabled', '--cache-size=256', '--cache-ttl=10s'],
   ])

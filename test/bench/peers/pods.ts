@@ -66,6 +66,6 @@ export async function prove(
   checkPinned(contender, [signed], await createPod(api, contender, [signed]))
   if (contender.role === 'floor') return
   const answer = await createPod(api, contender, [signed, unsigned]).then(() => 'admitted', String)
-  if (!answer.includes('not signed by the team'))
+  if (!answer.includes('not signed by the '))
     throw new Error(`${contender.name} did not deny an unsigned image: ${answer}`)
 }

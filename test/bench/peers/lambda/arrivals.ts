@@ -12,12 +12,12 @@ export interface Arrival {
   rounds: number
 }
 
-export const ONE_POD: Arrival = { title: 'One Pod', replicas: [1], rounds: 5 }
-export const ROLLOUT: Arrival = { title: 'A rollout of 50 replicas', replicas: [50], rounds: 2 }
+export const ONE_POD: Arrival = { title: 'One Pod', replicas: [1], rounds: 15 }
+export const ROLLOUT: Arrival = { title: 'A rollout of 50 replicas', replicas: [50], rounds: 3 }
 export const DRAIN: Arrival = {
   title: 'A drained node, 100 Pods of 40 images',
   replicas: times(40, (i) => 2 + (i % 2)),
-  rounds: 1,
+  rounds: 2,
 }
 export const ARRIVALS = [ONE_POD, ROLLOUT, DRAIN]
 

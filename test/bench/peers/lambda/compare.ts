@@ -1,26 +1,28 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import type { Api } from '#test/cluster/parts/api.ts'
 import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { awsClient } from '#test/contract/runtimes/aws-client.ts'
 import type { Attempt } from '../contender.ts'
-import { pinned, type TaggedImage } from '../images.ts'
+import { pinned } from '../images.ts'
 import { send, times } from '../load.ts'
 import type { PeerOptions } from '../options.ts'
 import { startRatify } from '../others.ts'
 import { install, prove } from '../pods.ts'
 import { CLI, findOtherCli, nodeProgram } from '../programs.ts'
-import { ARRIVALS, type Arrival, batchesOf, DRAIN } from './arrivals.ts'
+import { printVerdicts } from '../report.ts'
+import { ARRIVALS, arrive, batchesOf, DRAIN } from './arrivals.ts'
 import { type Entrant, startFunctions } from './functions.ts'
-import { createListedCluster, syncList } from './list.ts'
+import { PING_INTERVAL_MS, passIdleHour } from './idle.ts'
+import { syncList } from './list.ts'
 import { compareListed } from './listed.ts'
 import { NAMES } from './listed-report.ts'
 import { measureArrival } from './measure.ts'
-import { FORMS, printTurns, TARIFF, type Turn } from './report.ts'
-import { DELAYS_MS, type Services, startServices } from './services.ts'
+import { judgeLonePod, MEMORY_MB, printPings, printRows, TARIFF, type Turn } from './report.ts'
+import { IMAGES, ROWS, type Row } from './rows.ts'
+import { DELAYS_MS, leadRatifyToEcr, type Services, startServices } from './services.ts'
 
 interface Field extends Services {
   api: Api
@@ -28,28 +30,22 @@ interface Field extends Services {
   scale: number
 }
 
-/** One arrival with its images, and the order in which the contenders get it. */
-interface Round {
-  arrival: Arrival
-  form: Turn['form']
-  images: readonly TaggedImage[]
-  order: readonly Entrant[]
-}
-
+const OWN_NAME = 'Countersign'
 /** About 50 for each instance: few on Lambda see the thousands that V8 needs to optimise all code. */
 const WARM_UP_PODS = 1000
 
 const LEGEND = `Every contender has admitted and pinned a signed image, and denied an unsigned one.
-A request takes ${DELAYS_MS.functions} ms more to the functions, ${DELAYS_MS.kms} to KMS, ${DELAYS_MS.registry} to the registry, and none to Ratify.
-  cold         no instance runs, though Ratify does; the images and their repositories are new
-  warm, new    instances run; the images and their repositories are new
-  warm, again  the same Pods right after: an instance that saw a tag has it in its cache
-  warm, later  the same Pods after over ${TAG_TTL_MS / 1000} s: that cache and Ratify's results have expired
+A request takes ${DELAYS_MS.functions} ms more to the functions, ${DELAYS_MS.api} to KMS and ECR's API, ${DELAYS_MS.registry} to the registry, and none to Ratify.
+  pinged    A ping has started one instance of each function, and one has come every ${PING_INTERVAL_MS / 60_000} minutes of an
+            idle hour. That is the best case, because AWS does not promise to reuse an instance.
+  cold      No instance runs, though Ratify does.
+  warm      Enough instances run, and they have admitted other Pods.
+  new       Nobody has seen the images or their repositories.
+  repeated  The same Pods came a moment ago.
 Time for all, instances started and requests are for one round. Billed time is in ms, with init phases.
-Prices are for 1 GB at $${TARIFF.gbSecond} a GB-second, $${TARIFF.millionInvocations} a million invocations and $${TARIFF.millionKmsRequests} a million KMS requests.
-The aim is half of Ratify's median for tags on warm instances. Missing it fails nothing.`
+Prices are for ${MEMORY_MB} MB at arm64's $${TARIFF.gbSecond} a GB-second, $${TARIFF.millionInvocations} a million invocations and $${TARIFF.millionKmsRequests} a million KMS requests.`
 
-/** Measures the built functions beside Ratify. Throws on a wrong verdict. Only `compareListed` has targets. */
+/** Measures the built functions beside Ratify. Throws on a wrong verdict, and returns false if a target is missed. */
 export async function compareLambda(
   { scale, beside }: PeerOptions,
   attempt: Attempt,
@@ -57,27 +53,29 @@ export async function compareLambda(
   const missing = ['etcd', 'kube-apiserver', 'kubectl'].filter(isMissing)
   if (missing.length > 0)
     throw new Error(`not in KUBEBUILDER_ASSETS or on the PATH: ${missing.join(', ')}`)
-  const listed = await createListedCluster()
-  const builds = [{ name: 'Countersign', cli: CLI, clusters: [listed.entry] }]
-  if (beside !== undefined)
-    builds.push({ name: NAMES.other, cli: findOtherCli(beside), clusters: [] })
+  const token = newToken()
+  const builds = [
+    { name: OWN_NAME, cli: CLI, listedTokenHash: await hashToken(token) },
+    ...(beside === undefined ? [] : [{ name: NAMES.other, cli: findOtherCli(beside) }]),
+  ]
   // The official build. That of conda-forge compiles Node's own modules at every start.
   const { file: node, version } = await nodeProgram('24')
   const client = await awsClient(node)
   const workspace = new Workspace()
   try {
     const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
-    const { kms, images } = await startServices(workspace)
-    const ground = { workspace, tls, images }
+    const { aws, images } = await startServices(workspace)
+    const ground = { workspace, tls, aws, images }
     const entrants: Entrant[] = []
     for (const build of builds)
-      entrants.push(await startFunctions(ground, kms, { ...build, node, client }))
-    const ratify = await attempt('Ratify', () => startRatify(ground))
+      entrants.push(await startFunctions(ground, { ...build, node, client }))
+    const ratifyEnv = await leadRatifyToEcr(workspace, aws)
+    const ratify = await attempt('Ratify', () => startRatify(ground, ratifyEnv))
     if (ratify !== undefined) entrants.push(ratify)
     const { api } = await startApiServer(workspace, tls, [])
     const known = (await images.signed(DRAIN.replicas.length)).map(pinned)
     // First, because sync refuses an API server that has the webhooks of another cluster.
-    await syncList({ api, workspace, listed, cli: CLI }, entrants[0]!.lambda!.config, known)
+    await syncList({ api, workspace, aws, token, cli: CLI }, entrants[0]!.lambda!.config, known)
     const [signed] = await images.signed(1)
     for (const entrant of entrants) {
       await install(api, entrant, signed!)
@@ -85,36 +83,26 @@ export async function compareLambda(
       await prove(api, entrant, pinned(signed!), pinned(await images.unsigned()))
     }
     console.log(`\nLambda functions under AWS's runtime client, on Node ${version}`)
-    const field = { api, kms, images, entrants, scale }
+    const field = { api, aws, images, entrants, scale }
     await warmUp(field)
-    // All warm turns come first, because a cold one ends the instances.
-    const warm = new Map<Arrival, Turn[]>()
-    for (const arrival of ARRIVALS) warm.set(arrival, await runWarm(field, arrival))
-    const isMet = await attempt('listed Pods', () => compareListed({ ...field, tls }, known))
+    // The warm rows and the listed Pods come first, because the other rows end the instances.
+    const isWarm = (row: Row) => row.instances === 'warm'
+    const turns: Turn[] = []
+    for (const row of ROWS.filter(isWarm)) turns.push(...(await runRow(field, row)))
+    const isListedMet = await attempt('listed Pods', () => compareListed({ ...field, tls }, known))
+    for (const row of ROWS.filter((each) => !isWarm(each)))
+      turns.push(...(await runRow(field, row)))
     console.log(`\n${LEGEND}`)
-    for (const [arrival, turns] of warm)
-      printTurns(arrival.title, [...(await runCold(field, arrival)), ...turns])
-    return isMet === true
+    for (const arrival of ARRIVALS) {
+      const rows = ROWS.filter((row) => row.arrival === arrival)
+      printRows(arrival.title, rows, turns)
+    }
+    printPings(turns, OWN_NAME)
+    console.log('\nThe target')
+    return printVerdicts([judgeLonePod(turns, OWN_NAME)]) && isListedMet === true
   } finally {
     await workspace.close()
   }
-}
-
-async function runWarm(field: Field, arrival: Arrival): Promise<Turn[]> {
-  const rounds = await newRounds(field, arrival)
-  const turns: Turn[] = []
-  for (const round of rounds) {
-    for (const entrant of round.order) {
-      turns.push(await takeTurn(field, entrant, round, 'warm, new'))
-      turns.push(await takeTurn(field, entrant, round, 'warm, again'))
-    }
-  }
-  await sleep(TAG_TTL_MS + 500)
-  for (const round of rounds) {
-    for (const entrant of round.order)
-      turns.push(await takeTurn(field, entrant, round, 'warm, later'))
-  }
-  return turns
 }
 
 /** Starts as many instances as the largest batch needs. */
@@ -137,34 +125,23 @@ async function warmUp({ api, images, entrants, scale }: Field): Promise<void> {
   for (const pool of pools) pool.takesTurns = false
 }
 
-async function runCold(field: Field, arrival: Arrival): Promise<Turn[]> {
+/** In each round, all entrants get the same Pods of new images, in an order that alternates. */
+async function runRow(field: Field, row: Row): Promise<Turn[]> {
+  const { arrival, instances } = row
+  const { isPinned, isRepeated } = IMAGES[row.images]
+  const rounds = Math.ceil(arrival.rounds * field.scale)
   const turns: Turn[] = []
-  for (const round of await newRounds(field, arrival)) {
-    for (const entrant of round.order) {
-      for (const pool of entrant.lambda?.pools ?? []) await pool.clear()
-      turns.push(await takeTurn(field, entrant, round, 'cold'))
+  for (let round = 0; round < rounds; round++) {
+    const fresh = await field.images.signed(arrival.replicas.length)
+    const images = isPinned ? fresh.map(pinned) : fresh
+    for (const entrant of round % 2 === 0 ? field.entrants : field.entrants.toReversed()) {
+      if (instances === 'cold') for (const pool of entrant.lambda?.pools ?? []) await pool.clear()
+      // The rounds spread over the time between two pings, in which a cache could expire.
+      const share = (round + 0.5) / rounds
+      const pings = instances === 'pinged' ? await passIdleHour(field, entrant, share) : undefined
+      if (isRepeated) await arrive(field.api, entrant, arrival, images)
+      turns.push({ row, pings, ...(await measureArrival(field, entrant, { arrival, images })) })
     }
   }
   return turns
-}
-
-async function newRounds({ images, entrants, scale }: Field, arrival: Arrival): Promise<Round[]> {
-  const rounds: Round[] = []
-  for (let i = 0; i < arrival.rounds * scale; i++) {
-    const order = i % 2 === 0 ? entrants : entrants.toReversed()
-    for (const form of FORMS) {
-      const fresh = await images.signed(arrival.replicas.length)
-      rounds.push({ arrival, form, order, images: form === 'tags' ? fresh : fresh.map(pinned) })
-    }
-  }
-  return rounds
-}
-
-async function takeTurn(
-  field: Field,
-  entrant: Entrant,
-  round: Round,
-  state: Turn['state'],
-): Promise<Turn> {
-  return { form: round.form, state, ...(await measureArrival(field, entrant, round)) }
 }

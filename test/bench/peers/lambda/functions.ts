@@ -1,84 +1,88 @@
 import { createServer } from 'node:https'
-import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { KmsEmulator } from '#cli/emulators/kms/server.ts'
+import { parseAllDocuments } from 'yaml'
+import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
-import { signedPolicy, trusting } from '#test/cluster/parts/policies.ts'
-import { AWS_ENV, succeeded } from '#test/cluster/parts/workspace.ts'
+import type { Workspace } from '#test/cluster/parts/workspace.ts'
 import { answer } from '#test/contract/runtimes/lambda.ts'
-import type { Ground, Webhooks } from '../contender.ts'
-import { writeProject } from '../countersign.ts'
+import { buildProject } from '../../aws-project/project.ts'
+import type { AwsServices } from '../../aws-project/services.ts'
+import type { Webhooks } from '../contender.ts'
+import { type Additions, listChanges } from './changes.ts'
 import { type Meter, Pool } from './pool.ts'
+import { MEMORY_MB } from './report.ts'
 import { DELAYS_MS } from './services.ts'
+
+/** The mutate and the validate function of one project. */
+export interface Functions {
+  meter: Meter
+  pools: readonly Pool[]
+  config: string
+  /** Closes the API server's connections to the Function URLs. */
+  closeConnections(): void
+}
 
 /** Webhooks, with their instances if they run on Lambda. */
 export interface Entrant extends Webhooks {
-  lambda?: { meter: Meter; pools: readonly Pool[]; config: string }
+  lambda?: Functions
 }
 
-interface Build {
+interface Ground {
+  workspace: Workspace
+  tls: DevCertificates
+  aws: AwsServices
+}
+
+interface Build extends Additions {
   name: string
-  /** The command that builds the functions. */
+  /** The command that writes the project and builds the functions. */
   cli: string
   node: string
   client: string
-  /** Further clusters that the functions answer. */
-  clusters: readonly object[]
-  /** By default there is one, which requires a signature. */
-  policies?: readonly object[]
 }
 
-export const nameKmsKey = (kms: KmsEmulator, alias: string) =>
-  `awskms://${new URL(kms.url).host}/alias/${alias}`
-
-/** The mutate and the validate function of one checkout behind a Function URL, with both keys in KMS. */
-export async function startFunctions(
-  ground: Ground,
-  kms: KmsEmulator,
-  { name, cli, node, client, clusters, policies }: Build,
-): Promise<Entrant> {
-  const { workspace, tls } = ground
-  const server = createServer({ key: tls.key, cert: tls.cert })
-  workspace.onClose(() => closeServer(server))
-  const port = await listenLocally(server)
-  // An API server does not send a review again whose idle connection was closed at that moment.
-  server.keepAliveTimeout = 0
-  const key = (alias: string) => ({ kms: nameKmsKey(kms, alias) })
-  // Instances that start together share this machine's cores, and a timeout would end the run.
-  const webhookConfiguration = { timeoutSeconds: 25 }
-  const signed = signedPolicy('signed', {
-    attestors: trusting(key('release')),
-    webhookConfiguration,
-  })
-  const { config, ...webhooks } = await writeProject(ground, {
-    node,
-    cli,
-    port,
-    clusters,
-    policies: policies ?? [signed],
-    settings: { outcomes: { key: key('seal') }, kms: { region: kms.region, endpoints: [kms.url] } },
-  })
-  const out = path.join(path.dirname(config), 'dist')
-  succeeded(await workspace.run(node, [cli, 'build', `--config=${config}`, `--out=${out}`]))
+/** Starts the functions of a new project, each behind a Function URL of its own. */
+export async function startFunctions(ground: Ground, build: Build): Promise<Entrant> {
+  const { workspace, tls, aws } = ground
+  const { name, cli, node, client } = build
+  const urls = { mutate: await startFunctionUrl(ground), validate: await startFunctionUrl(ground) }
+  const namespace = `countersign-${new URL(urls.mutate.url).port}`
+  const endpoint = { mutate: urls.mutate.url, validate: urls.validate.url }
+  const caFile = workspace.write('webhook-ca.pem', tls.ca)
+  const changes = listChanges({ endpoint, namespace, caFile }, build)
+  const project = await buildProject(workspace, cli, namespace, changes)
+  const webhooks = await project.generateWebhooks(`--base-name=${namespace}.example.com`)
 
   const meter = { instances: 0, invocations: 0, billedMs: 0 }
-  const poolOf = (phase: string) => {
-    const entry = path.join(out, 'lambda', phase, 'index.mjs')
-    const pool = new Pool({ entry, node, client, frontDoor: 'function-url', env: AWS_ENV }, meter)
+  const env = { ...aws.env, AWS_LAMBDA_FUNCTION_MEMORY_SIZE: String(MEMORY_MB) }
+  const pools = Object.entries(urls).map(([phase, { server }]) => {
+    const entry = project.findEntry(phase)
+    const pool = new Pool({ entry, node, client, frontDoor: 'function-url', env }, meter)
     workspace.onClose(() => pool.clear())
+    server.on('request', (request, response) => {
+      sleep(DELAYS_MS.functions)
+        .then(() => answer(request, response, pool.built, pool))
+        .catch(() => response.destroy())
+    })
     return pool
-  }
-  const [mutate, validate] = [poolOf('mutate'), poolOf('validate')]
-  server.on('request', (request, response) => {
-    const pool = /\/mutate\b/.test(request.url ?? '') ? mutate : validate
-    sleep(DELAYS_MS.functions)
-      .then(() => answer(request, response, pool.options, pool))
-      .catch(() => response.destroy())
   })
+  const closeConnections = () => {
+    for (const { server } of Object.values(urls)) server.closeAllConnections()
+  }
   return {
     name,
     role: 'countersign',
-    ...webhooks,
-    lambda: { meter, pools: [mutate, validate], config },
+    namespace,
+    configurations: parseAllDocuments(webhooks).map((document) => document.toJS()),
+    lambda: { meter, pools, config: project.config, closeConnections },
   }
+}
+
+async function startFunctionUrl({ workspace, tls }: Ground) {
+  const server = createServer({ key: tls.key, cert: tls.cert })
+  workspace.onClose(() => closeServer(server))
+  const url = `https://127.0.0.1:${await listenLocally(server)}`
+  // An API server does not send a review again whose idle connection was closed at that moment.
+  server.keepAliveTimeout = 0
+  return { server, url }
 }

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { batchesOf } from './arrivals.ts'
 import { judgeListed, judgeRestricted, judgeUnlisted, NAMES } from './listed-report.ts'
-import { figuresOf, type Measured, type Turn } from './report.ts'
+import { figuresOf, judgeLonePod, type Measured, NO_COUNTS, type Turn } from './report.ts'
+import { LONE_POD } from './rows.ts'
 
 test.each([
   [1, [1]],
@@ -12,30 +13,35 @@ test.each([
   expect(batchesOf(pods)).toEqual(batches)
 })
 
+function measured(name: string, ms: number, counts: Partial<Measured> = {}): Measured {
+  const role = name === 'Ratify' ? 'ratify' : 'countersign'
+  return { name, role, latenciesMs: [ms], elapsedMs: ms, ...NO_COUNTS, ...counts }
+}
+
 test('the price of a million Pods adds up billed time, invocations and KMS requests', () => {
-  const turn: Turn = {
-    form: 'tags',
-    state: 'cold',
-    name: 'Countersign',
-    role: 'countersign',
-    latenciesMs: [100, 40],
-    elapsedMs: 140,
-    instances: 2,
-    invocations: 4,
-    billedMs: 120,
-    registry: 6,
-    kms: 3,
-  }
+  const counts = { instances: 2, invocations: 4, billedMs: 120, registry: 6, kms: 3, ecr: 1 }
+  const turn = measured('Countersign', 140, { latenciesMs: [100, 40], ...counts })
   const figures = figuresOf([turn, turn])
-  expect(figures).toMatchObject({ p99: 100, instances: 2, registry: 6, kms: 3, billedMsPerPod: 60 })
-  expect(figures.dollarsPerMillion).toBeCloseTo(1 + 0.4 + 4.5)
+  expect(figures).toMatchObject({ ...counts, p99: 100, billedMsPerPod: 60 })
+  // AWS's price list for arm64 has $0.0000000133 for a millisecond at 1,024 MB.
+  expect(figures.dollarsPerMillion).toBeCloseTo(60 * 0.01333 * (1769 / 1024) + 0.4 + 4.5)
 })
 
-function measured(name: string, ms: number, counts: Partial<Measured> = {}): Measured {
-  const none = { instances: 0, invocations: 0, billedMs: 0, registry: 0, kms: 0 }
-  const role = name === 'Ratify' ? 'ratify' : 'countersign'
-  return { name, role, latenciesMs: [ms], elapsedMs: ms, ...none, ...counts }
-}
+const lone = (name: string, ms: number): Turn => ({ row: LONE_POD, ...measured(name, ms) })
+const cold = (name: string, ms: number): Turn => ({
+  ...lone(name, ms),
+  row: { ...LONE_POD, instances: 'cold' },
+})
+
+test.each([
+  ["may take half of Ratify's time", [lone('Ours', 200), lone('Ratify', 400)], true],
+  ['may take no more than that', [lone('Ours', 201), lone('Ratify', 400)], false],
+  ['is compared within its row', [lone('Ours', 150), cold('Ours', 700), lone('Ratify', 400)], true],
+  ['gains nothing from another checkout', [lone(NAMES.other, 100), lone('Ratify', 400)], false],
+  ['misses its target without Ratify', [lone('Ours', 100), cold('Ratify', 400)], false],
+])('a lone Pod %s', (_, turns, isMet) => {
+  expect(judgeLonePod(turns, 'Ours').isMet).toBe(isMet)
+})
 
 const others = [measured('Ratify', 20), measured(NAMES.bare, 10)]
 

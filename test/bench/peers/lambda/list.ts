@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import {
   PINNED_VERB,
@@ -11,24 +10,22 @@ import {
 } from '#shared/tools/webhook/replacements/names.ts'
 import type { Api } from '#test/cluster/parts/api.ts'
 import { succeeded, type Workspace } from '#test/cluster/parts/workspace.ts'
-import { onlyNamespace } from '../contender.ts'
+import type { AwsServices } from '../../aws-project/services.ts'
 import type { TaggedImage } from '../images.ts'
 import { times } from '../load.ts'
 import { createNamespace } from '../pods.ts'
-
-/** The name of the cluster with `replacements`, and of the only namespace that its webhooks cover. */
-export const LISTED = 'listed'
+import { LISTED } from './changes.ts'
 
 const RBAC = '/apis/rbac.authorization.k8s.io/v1'
 const ROLE = `${RBAC}/clusterroles/${VERIFIED_ROLE}`
 const IN_FORCE_MS = 20_000
 
-export type ListedCluster = Awaited<ReturnType<typeof createListedCluster>>
-
 interface Target {
   api: Api
   workspace: Workspace
-  listed: ListedCluster
+  aws: AwsServices
+  /** The token of the cluster `LISTED`. */
+  token: string
   /** The command that syncs. */
   cli: string
 }
@@ -38,25 +35,9 @@ interface Rule {
   resourceNames: string[]
 }
 
-/** A second cluster of the config on the same API server, so that the same instances answer with and without the list. */
-export async function createListedCluster() {
-  const token = newToken()
-  const entry: object = {
-    name: LISTED,
-    context: 'test',
-    tokens: [await hashToken(token)],
-    kubernetes: '1.34',
-    replacements: { validHours: 24 },
-    // Instances that start together share this machine's cores.
-    timeouts: { mutateSeconds: 25, validateSeconds: 25 },
-    webhooks: { namespaceSelector: onlyNamespace(LISTED), caFile: 'ca.pem' },
-  }
-  return { entry, token }
-}
-
 /** Stores a ReplicaSet for each image, and has `sync` write the webhooks and the list. */
 export async function syncList(
-  { api, workspace, listed, cli }: Target,
+  { api, workspace, aws, token, cli }: Target,
   config: string,
   images: readonly TaggedImage[],
 ): Promise<void> {
@@ -73,7 +54,8 @@ export async function syncList(
   await api('POST', `${RBAC}/clusterroles`, role)
   await api('POST', `${RBAC}/clusterrolebindings`, binding)
   const sync = [cli, 'sync', `--config=${config}`, `--cluster=${LISTED}`, '--token-file=-']
-  const { stdout } = succeeded(await workspace.run(process.execPath, sync, { input: listed.token }))
+  const options = { input: token, env: aws.env }
+  const { stdout } = succeeded(await workspace.run(process.execPath, sync, options))
   const { rules } = await readRole(api)
   const names = (rules ?? []).flatMap((rule) => rule.resourceNames).join()
   const count = images.filter(({ digest }) => names.includes(digest)).length

@@ -15,15 +15,18 @@ export interface Meter {
 
 /** The instances of one function. Each takes one event at a time, and an event that finds none idle starts another. */
 export class Pool {
-  readonly options: LambdaOptions
+  /** The function as it was built. */
+  readonly built: LambdaOptions
+  #options: LambdaOptions
   readonly #meter: Meter
   readonly #all: Lambda[] = []
   readonly #idle: Lambda[] = []
   /** For the warm-up, which has to reach every instance. */
   takesTurns = false
 
-  constructor(options: LambdaOptions, meter: Meter) {
-    this.options = options
+  constructor(built: LambdaOptions, meter: Meter) {
+    this.built = built
+    this.#options = built
     this.#meter = meter
   }
 
@@ -46,14 +49,15 @@ export class Pool {
     while (this.#all.length < count) this.#idle.push(await this.#add())
   }
 
-  /** Ends every instance. */
-  async clear(): Promise<void> {
+  /** Ends every instance. Those that start afterwards get these options. */
+  async clear(options = this.built): Promise<void> {
+    this.#options = options
     this.#idle.length = 0
     await Promise.all(this.#all.splice(0).map(({ close }) => close()))
   }
 
   async #add(): Promise<Lambda> {
-    const instance = await startLambda(this.options)
+    const instance = await startLambda(this.#options)
     this.#all.push(instance)
     this.#meter.instances++
     return instance

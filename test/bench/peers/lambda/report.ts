@@ -1,14 +1,23 @@
 import { median } from '../../measure.ts'
 import type { Role } from '../contender.ts'
-import { beside, p99 } from '../report.ts'
+import { beside, p99, type Verdict } from '../report.ts'
 import type { Meter } from './pool.ts'
-
-export const FORMS = ['tags', 'digests'] as const
-export const STATES = ['cold', 'warm, new', 'warm, again', 'warm, later'] as const
+import { LONE_POD, type Row } from './rows.ts'
 
 export interface Counts extends Meter {
   registry: number
   kms: number
+  /** Requests to ECR's API, which gives the registry's login. */
+  ecr: number
+}
+
+export const NO_COUNTS: Counts = {
+  instances: 0,
+  invocations: 0,
+  billedMs: 0,
+  registry: 0,
+  kms: 0,
+  ecr: 0,
 }
 
 /** What one contender did with one arrival of Pods. */
@@ -19,73 +28,105 @@ export interface Measured extends Counts {
   elapsedMs: number
 }
 
-export interface Turn extends Measured {
-  form: (typeof FORMS)[number]
-  state: (typeof STATES)[number]
+/** What the pings before an arrival cost: the one that starts the instances, and those of the hour. */
+export interface Pings {
+  first: Counts
+  hour: Counts
 }
 
-/** US dollars. The functions have 1 GB, as in the templates. */
-export const TARIFF = { gbSecond: 0.0000166667, millionInvocations: 0.2, millionKmsRequests: 3 }
-const AIM = 0.5
+export interface Turn extends Measured {
+  row: Row
+  pings?: Pings | undefined
+}
+
+/** The memory of each function of a new project. */
+export const MEMORY_MB = 1769
+/** US dollars in us-east-1. The templates choose arm64, so the GB-second has that rate. */
+export const TARIFF = { gbSecond: 0.0000133334, millionInvocations: 0.2, millionKmsRequests: 3 }
+/** The month of AWS's price lists. */
+const HOURS_PER_MONTH = 730
+/** The most that the median of `LONE_POD` may be, as a share of Ratify's. */
+const TARGET = 0.5
+
+/** The price in US dollars. ECR's requests are free. */
+export function priceOf({ billedMs, invocations, kms }: Counts): number {
+  const gbSeconds = (billedMs / 1000) * (MEMORY_MB / 1024)
+  const requests = invocations * TARIFF.millionInvocations + kms * TARIFF.millionKmsRequests
+  return gbSeconds * TARIFF.gbSecond + requests / 1e6
+}
+
+function average(all: readonly Counts[]): Counts {
+  const means = { ...NO_COUNTS }
+  for (const key of Object.keys(means) as (keyof Counts)[])
+    means[key] = all.reduce((sum, counts) => sum + counts[key], 0) / all.length
+  return means
+}
 
 /** Latencies are over all Pods, and counts are means for one turn. */
 export function figuresOf(turns: readonly Measured[]) {
   const latenciesMs = turns.flatMap((turn) => turn.latenciesMs)
-  const sum = (key: keyof Counts | 'elapsedMs') => turns.reduce((all, turn) => all + turn[key], 0)
-  const microDollars =
-    sum('billedMs') * 1000 * TARIFF.gbSecond +
-    sum('invocations') * TARIFF.millionInvocations +
-    sum('kms') * TARIFF.millionKmsRequests
+  const counts = average(turns)
+  const pods = latenciesMs.length / turns.length
   return {
+    ...counts,
     median: median(latenciesMs),
     p99: p99(latenciesMs),
-    elapsedMs: sum('elapsedMs') / turns.length,
-    instances: sum('instances') / turns.length,
-    invocations: sum('invocations') / turns.length,
-    registry: sum('registry') / turns.length,
-    kms: sum('kms') / turns.length,
-    billedMsPerPod: sum('billedMs') / latenciesMs.length,
-    dollarsPerMillion: microDollars / latenciesMs.length,
+    elapsedMs: turns.reduce((sum, turn) => sum + turn.elapsedMs, 0) / turns.length,
+    billedMsPerPod: counts.billedMs / pods,
+    dollarsPerMillion: (priceOf(counts) / pods) * 1e6,
   }
 }
 
-const HEADINGS = ['p99 ms', 'all ms', 'started', 'registry', 'KMS', 'billed/Pod', '$/M Pods']
+/** The target of a lone Pod, for the functions of this name. It is missed if a side did not run. */
+export function judgeLonePod(turns: readonly Turn[], name: string): Verdict {
+  const lone = turns.filter(({ row }) => row === LONE_POD)
+  const ratio =
+    figuresOf(lone.filter((turn) => turn.name === name)).median /
+    figuresOf(lone.filter(({ role }) => role === 'ratify')).median
+  const text = `a lone Pod after an idle hour, in the best case, at most ${TARGET} times Ratify's median: ×${ratio.toFixed(2)}`
+  return { text, isMet: ratio > 0 && ratio <= TARGET }
+}
 
 export function printLine(label: string, latency: string, cells: readonly string[]): void {
   const rest = cells.map((cell) => cell.padStart(11)).join('')
-  console.log(`  ${label.padEnd(44)}${latency.padStart(15)}${rest}`)
+  console.log(`  ${label.padEnd(48)}${latency.padStart(15)}${rest}`)
 }
 
-/** Prints the turns of one arrival. */
-export function printTurns(title: string, turns: readonly Turn[]): void {
+const COUNTED = ['registry', 'started', 'KMS', 'ECR API']
+
+function formatCounts({ registry, instances, kms, ecr }: Counts): string[] {
+  return [registry, instances, kms, ecr].map((count) => count.toFixed(1))
+}
+
+/** Prints these rows, which have the same arrival. */
+export function printRows(title: string, rows: readonly Row[], turns: readonly Turn[]): void {
   console.log(`\n${title}`)
-  printLine('', 'median ms', HEADINGS)
-  for (const form of FORMS) {
-    for (const state of STATES) {
-      const alike = turns.filter((turn) => turn.form === form && turn.state === state)
-      printAlike(`${form}, ${state}`, alike, form === 'tags' && state !== 'cold')
+  printLine('', 'median ms', ['p99 ms', 'all ms', ...COUNTED, 'billed/Pod', '$/M Pods'])
+  for (const row of rows) {
+    const label = `${row.instances}${row.instances === 'pinged' ? ' (best case)' : ''}, ${row.images}`
+    const alike = turns.filter((turn) => turn.row === row)
+    const ratify = figuresOf(alike.filter(({ role }) => role === 'ratify'))
+    for (const [name, role] of new Map(alike.map((turn) => [turn.name, turn.role]))) {
+      const own = figuresOf(alike.filter((turn) => turn.name === name))
+      const bill = [own.billedMsPerPod.toFixed(0), own.dollarsPerMillion.toFixed(2)]
+      printLine(label.padEnd(30) + name, beside(own.median, ratify.median, 0), [
+        own.p99.toFixed(0),
+        own.elapsedMs.toFixed(0),
+        ...(role === 'ratify' ? [own.registry.toFixed(1)] : [...formatCounts(own), ...bill]),
+      ])
     }
   }
 }
 
-function printAlike(label: string, turns: readonly Turn[], hasAim: boolean): void {
-  const ratify = figuresOf(turns.filter(({ role }) => role === 'ratify'))
-  for (const [name, role] of new Map(turns.map((turn) => [turn.name, turn.role]))) {
-    const own = figuresOf(turns.filter((turn) => turn.name === name))
-    const isOurs = role !== 'ratify'
-    const aim = own.median <= ratify.median * AIM ? 'aim met' : 'aim missed'
-    const bill = [
-      own.kms.toFixed(1),
-      own.billedMsPerPod.toFixed(0),
-      own.dollarsPerMillion.toFixed(2),
-    ]
-    printLine(label.padEnd(22) + name, beside(own.median, ratify.median, 0), [
-      own.p99.toFixed(0),
-      own.elapsedMs.toFixed(0),
-      isOurs ? own.instances.toFixed(1) : '',
-      own.registry.toFixed(1),
-      ...(isOurs ? bill : []),
-      ...(isOurs && hasAim && ratify.median > 0 ? [aim] : []),
-    ])
-  }
+/** Prints what the pings cost the functions of this name. No row of Pods includes that. */
+export function printPings(turns: readonly Turn[], name: string): void {
+  const pings = turns.flatMap((turn) => (turn.name === name && turn.pings) || [])
+  const first = average(pings.map((each) => each.first))
+  const hour = average(pings.map((each) => each.hour))
+  const format = (counts: Counts) => [counts.billedMs.toFixed(0), ...formatCounts(counts)]
+  console.log('\nThe pings of both functions')
+  printLine('', 'invocations', ['billed ms', ...COUNTED, '$/month'])
+  printLine('the first', first.invocations.toFixed(0), format(first))
+  const monthly = (priceOf(hour) * HOURS_PER_MONTH).toFixed(3)
+  printLine('those of the hour after it', hour.invocations.toFixed(0), [...format(hour), monthly])
 }

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { parse, parseAllDocuments } from 'yaml'
-import { renderPolicy } from '#cli/common/sample-policies/init.ts'
+import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
@@ -13,8 +13,9 @@ import { createPod, prove } from '../pods.ts'
 import { CLI, findOtherCli, nodeProgram } from '../programs.ts'
 import { printVerdicts } from '../report.ts'
 import { ONE_POD } from './arrivals.ts'
-import { nameKmsKey, startFunctions } from './functions.ts'
-import { createListedCluster, LISTED, syncList } from './list.ts'
+import { LISTED } from './changes.ts'
+import { startFunctions } from './functions.ts'
+import { syncList } from './list.ts'
 import { type Side, startWithoutWebhooks, takeTurns } from './listed.ts'
 import { judgeRestricted, NAMES, printMeasured } from './listed-report.ts'
 import { startServices } from './services.ts'
@@ -47,20 +48,24 @@ export async function compareRestricted(options: PeerOptions, library: string): 
     const shared = workspaces.at(-1)!
     const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
     const services = await startServices(shared)
-    const { kms, images } = services
+    const { aws, images } = services
     const rules = await migrateRestricted(shared, library)
-    const kmsKey = nameKmsKey(kms, 'release')
-    const starter = parse(renderPolicy({ kmsKey, action: 'Deny', keyName: 'the team' }))
-    const policies = [starter, ...rules]
     const known = (await images.signed(1)).map(pinned)
     const sides: Side[] = []
     for (const [at, { name, cli }] of builds.entries()) {
       const workspace = workspaces[at]!
-      const listed = await createListedCluster()
-      const build = { name, cli, node, client, policies, clusters: [listed.entry] }
-      const entrant = await startFunctions({ workspace, tls, images }, kms, build)
+      const token = newToken()
+      const build = {
+        name,
+        cli,
+        node,
+        client,
+        policies: rules,
+        listedTokenHash: await hashToken(token),
+      }
+      const entrant = await startFunctions({ workspace, tls, aws }, build)
       const { api } = await startApiServer(workspace, tls, [])
-      await syncList({ api, workspace, listed, cli }, entrant.lambda!.config, known)
+      await syncList({ api, workspace, aws, token, cli }, entrant.lambda!.config, known)
       const side = { ...entrant, api, namespace: LISTED, securityContext: RESTRICTED }
       await proveRules(side, known)
       await prove(api, side, known[0]!, pinned(await images.unsigned()))

@@ -1,0 +1,61 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createClock } from './clock.ts'
+import type { Entrant } from './functions.ts'
+import { startCounting } from './measure.ts'
+import type { Pool } from './pool.ts'
+import type { Pings } from './report.ts'
+import type { Services } from './services.ts'
+
+const PING = { countersign: 'ping' }
+export const PING_INTERVAL_MS = 300_000
+const IDLE_MS = 3_600_000
+/** The API server and Ratify need a moment to notice that a connection has been closed. */
+const CLOSING_MS = 50
+
+/**
+ * Replaces the entrant's instances by one of each function, which a ping starts and which gets only
+ * pings for an hour. Its clock then stands at this share of the way to the next ping. Ratify has no
+ * instances, so it only loses its connections to the registry.
+ */
+export async function passIdleHour(
+  services: Services,
+  entrant: Entrant,
+  share: number,
+): Promise<Pings | undefined> {
+  const pings = entrant.lambda && (await pingForAnHour(services, entrant, share))
+  services.aws.server.closeAllConnections()
+  entrant.lambda?.closeConnections()
+  await sleep(CLOSING_MS)
+  return pings
+}
+
+async function pingForAnHour(services: Services, entrant: Entrant, share: number): Promise<Pings> {
+  const { pools } = entrant.lambda!
+  const clocks = pools.map((pool) => createClock(pool.built))
+  const moveClocks = (ms: number) => {
+    for (const clock of clocks) clock.setAhead(ms)
+  }
+  for (const [at, pool] of pools.entries()) await pool.clear(clocks[at]!.options)
+  const readFirst = startCounting(services, entrant)
+  await ping(pools)
+  const first = readFirst()
+  const readHour = startCounting(services, entrant)
+  for (let ms = PING_INTERVAL_MS; ms <= IDLE_MS; ms += PING_INTERVAL_MS) {
+    // The instances are frozen, so they find their connections closed when they wake up.
+    services.aws.server.closeAllConnections()
+    moveClocks(ms)
+    await ping(pools)
+  }
+  moveClocks(IDLE_MS + Math.round(share * PING_INTERVAL_MS))
+  return { first, hour: readHour() }
+}
+
+/** The functions take turns, so that sharing cores does not add to their billed time. */
+async function ping(pools: readonly Pool[]): Promise<void> {
+  for (const pool of pools) {
+    const outcome = await pool.invoke(PING)
+    // Another checkout may be too old to know pings, and then names no failures.
+    const failures = outcome.status === 'error' ? [outcome.reason] : Object(outcome.result).failures
+    if (failures?.length > 0) throw new Error(`a ping failed: ${failures.join('; ')}`)
+  }
+}

@@ -1,0 +1,34 @@
+import { type Arrival, DRAIN, ONE_POD, ROLLOUT } from './arrivals.ts'
+
+/** How the Pods name their images, and whether the same Pods came a moment ago. */
+export const IMAGES = {
+  'new tag': { isPinned: false, isRepeated: false },
+  'new digest': { isPinned: true, isRepeated: false },
+  'repeated tag': { isPinned: false, isRepeated: true },
+  'repeated digest': { isPinned: true, isRepeated: true },
+}
+
+export interface Row {
+  arrival: Arrival
+  /** Their state when the Pods arrive. */
+  instances: 'pinged' | 'cold' | 'warm'
+  images: keyof typeof IMAGES
+}
+
+/** A lone Pod in a quiet fleet. It is the best case, because AWS does not promise to reuse the instance. */
+export const LONE_POD: Row = { arrival: ONE_POD, instances: 'pinged', images: 'new tag' }
+
+/** Most rows have tags, because `init` leaves those in workloads. Ratify does best with digests. */
+export const ROWS: readonly Row[] = [
+  LONE_POD,
+  { arrival: ONE_POD, instances: 'cold', images: 'new tag' },
+  { arrival: ONE_POD, instances: 'warm', images: 'new tag' },
+  { arrival: ONE_POD, instances: 'warm', images: 'repeated tag' },
+  { arrival: ONE_POD, instances: 'warm', images: 'repeated digest' },
+  { arrival: ROLLOUT, instances: 'pinged', images: 'new tag' },
+  { arrival: ROLLOUT, instances: 'warm', images: 'new tag' },
+  { arrival: ROLLOUT, instances: 'warm', images: 'new digest' },
+  { arrival: DRAIN, instances: 'pinged', images: 'new tag' },
+  { arrival: DRAIN, instances: 'warm', images: 'new tag' },
+  { arrival: DRAIN, instances: 'warm', images: 'repeated digest' },
+]
