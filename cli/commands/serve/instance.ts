@@ -18,6 +18,7 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { WorkerMetrics } from './metrics.ts'
+import { keepOptimizedCode } from './optimized-code.ts'
 import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 
 /** How often the server checks whether a policy bundle or the Vault token is due, milliseconds. */
@@ -87,6 +88,7 @@ async function prepare(
     serverBundles,
   })
   await app.prepare()
+  keepOptimizedCode()
   const run = (server: Omit<NodeServer, 'port'>): Omit<RunningServer, 'port'> => {
     const ticks = setInterval(() => void app.refresh(), TICK_MS)
     return {
