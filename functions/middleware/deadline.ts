@@ -8,7 +8,7 @@ import {
 } from '#shared/limits/review.ts'
 import { ANSWERED } from '#shared/timeout.ts'
 import type { AuthenticateVariables } from './authenticate.ts'
-import type { Env } from './http.ts'
+import { afterReply, type Env } from './http.ts'
 
 /** The part of the reserve in which aborted work may still report its result, milliseconds. */
 const DEADLINE_GRACE_MS = 100
@@ -48,7 +48,7 @@ export function deadline(
     try {
       await next()
     } finally {
-      started.stop()
+      afterReply(c.env, started.stop)
     }
   }
 }

@@ -54,6 +54,14 @@ export interface Bindings {
   notReady?: string | undefined
   /** Registers background work with the runtime. If absent, the work runs detached. */
   waitUntil?: WaitUntil | undefined
+  /** Runs work once the reply has been sent. A runtime that may be frozen by then does not set it. */
+  defer?: ((work: () => void) => void) | undefined
+}
+
+/** Runs work that the caller need not wait for: after the reply if the runtime can, or else now. */
+export function afterReply({ defer }: Bindings, work: () => void): void {
+  if (defer === undefined) work()
+  else defer(work)
 }
 
 /** The Hono environment of an app or middleware with these context variables. */

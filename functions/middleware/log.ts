@@ -14,7 +14,7 @@ import type { EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/typ
 import type { AdmissionError } from '#shared/errors.ts'
 import type { HashPort, LogPort } from '#shared/ports.ts'
 import type { DeadlineVariables } from './deadline.ts'
-import type { Env } from './http.ts'
+import { afterReply, type Env } from './http.ts'
 import { embeddedMetrics } from './metrics.ts'
 
 export interface LogOptions {
@@ -64,27 +64,29 @@ export function log(options: LogOptions, phase: ReviewPhase): MiddlewareHandler<
     const outcome = c.get('outcome')
     // The app's error handler has logged a handler that threw.
     if (outcome === undefined) return
-    const cluster = c.get('cluster')
-    const timeoutMs = c.get('deadline').timeMs
-    const trace = traceId(c.req.header('traceparent'))
     const time = now()
-    const ms = time - started + (c.env.waitedMs ?? 0)
-    options.log({
-      level: outcome.error === undefined ? 'info' : 'error',
-      event: 'decision',
-      ...toDecisionRecord(cluster, phase, outcome, hash),
-      trace,
-      deployment,
-      policySet: outcome.policySet,
-      timeoutMs,
-      ms,
-      ...(metrics && embeddedMetrics(outcome, time)),
+    afterReply(c.env, () => {
+      const cluster = c.get('cluster')
+      const timeoutMs = c.get('deadline').timeMs
+      const trace = traceId(c.req.header('traceparent'))
+      const ms = time - started + (c.env.waitedMs ?? 0)
+      options.log({
+        level: outcome.error === undefined ? 'info' : 'error',
+        event: 'decision',
+        ...toDecisionRecord(cluster, phase, outcome, hash),
+        trace,
+        deployment,
+        policySet: outcome.policySet,
+        timeoutMs,
+        ms,
+        ...(metrics && embeddedMetrics(outcome, time)),
+      })
+      const { request, decision } = outcome
+      if (events === undefined || request === undefined || decision === undefined) return
+      const about = { cluster: cluster.name, phase, mode: cluster.mode, trace, time, ms }
+      const leftMs = started + timeoutMs - time
+      events({ deployment, request, decision, ...about }, leftMs, c.env.waitUntil)
     })
-    const { request, decision } = outcome
-    if (events === undefined || request === undefined || decision === undefined) return
-    const about = { cluster: cluster.name, phase, mode: cluster.mode, trace, time, ms }
-    const leftMs = started + timeoutMs - time
-    events({ ...about, deployment, request, decision }, leftMs, c.env.waitUntil)
   }
 }
 

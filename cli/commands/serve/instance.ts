@@ -158,6 +158,7 @@ class ServerApp implements App {
     const reply = await this.#app.fetch(request, {
       ...bindings,
       waitUntil: this.#waitUntil,
+      defer: this.#defer,
       notReady: this.#notReady(),
     })
     // Sends the caller's next review over a new connection, which leads to another replica.
@@ -168,6 +169,8 @@ class ServerApp implements App {
 
   /** Waits for the events of finished reviews. */
   async flush(): Promise<void> {
+    // The last reviews emit their events in deferred work, which runs in order.
+    await new Promise<void>((resolve) => this.#defer(resolve))
     await Promise.all(this.#background)
     await Promise.all(this.#lastWork.map((work) => work()))
   }
@@ -175,6 +178,16 @@ class ServerApp implements App {
   readonly #waitUntil = (work: Promise<void>): void => {
     this.#background.add(work)
     void work.then(() => this.#background.delete(work))
+  }
+
+  readonly #defer = (work: () => void): void => {
+    setImmediate(() => {
+      try {
+        work()
+      } catch (thrown) {
+        logError(this.#platform.log, thrown, 'handling a request')
+      }
+    })
   }
 
   #notReady(): string | undefined {
