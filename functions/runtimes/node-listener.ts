@@ -43,7 +43,7 @@ async function handle(app: App, { method, url }: Request, { incoming, outgoing }
     certificate: () => getCertificate(socket),
   })
   // A `Response` would send the body through a web stream, which is slow on Node.
-  outgoing.writeHead(status, { ...headers, 'content-length': Buffer.byteLength(body) })
+  outgoing.writeHead(status, { 'content-length': Buffer.byteLength(body), ...headers })
   outgoing.end(body)
   return RESPONSE_ALREADY_SENT
 }

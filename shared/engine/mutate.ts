@@ -136,8 +136,9 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   const incoming = await openEarlierSeal(view.request, run)
   const key = startFetchingKey(matched, incoming, run)
   const callCache = new CallCache(incoming.facts, { isSealed: () => false })
-  const pinned = await pinTags(matched, view, incoming, { ...run, callCache })
-  const evaluation = await evaluatePolicies(matched, pinned, incoming, { ...run, callCache })
+  const runWithCache = { callCache, ...run }
+  const pinned = await pinTags(matched, view, incoming, runWithCache)
+  const evaluation = await evaluatePolicies(matched, pinned, incoming, runWithCache)
   const sealed = await sealFacts(evaluation, pinned, { incoming, key }, run)
   return respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
 }
@@ -190,7 +191,7 @@ async function pinTags(
   const keeping = await selectKeepingTags(matched.policies, view, run)
   const pins = planPins(matched, view, keeping, run.call)
   const resolved = await resolvePins(pins, run.resolver)
-  const mirrored = { ...run, applied: matched, view, pins }
+  const mirrored = { applied: matched, view, pins, ...run }
   const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }
   const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
   return { pins, view: patchView(view, patches), ...pinning }

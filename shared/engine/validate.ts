@@ -128,7 +128,7 @@ async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched
   const applied = await applyPolicies(selection.concerned, view, run)
   const { onMissing } = run.instance.options.outcomes
   const needsSeal = onMissing === 'deny' && selection.isNew && canCarrySeal(view.request)
-  return { ...selection, ...applied, needsSeal }
+  return { needsSeal, ...selection, ...applied }
 }
 
 async function openSeal(

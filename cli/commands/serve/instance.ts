@@ -156,10 +156,10 @@ class ServerApp implements App {
 
   async fetch(request: RequestLike, bindings: Bindings): Promise<Reply> {
     const reply = await this.#app.fetch(request, {
-      ...bindings,
       waitUntil: this.#waitUntil,
       defer: this.#defer,
       notReady: this.#notReady(),
+      ...bindings,
     })
     // Sends the caller's next review over a new connection, which leads to another replica.
     return this.isStopping
