@@ -80,6 +80,8 @@ params:
     mutateConcurrency: 50
     validateConcurrency: 50
     imageReviewConcurrency: 50
+    # Whether a ping every five minutes keeps one instance of each function warm, with its keys and logins.
+    keepWarm: "false"
     # Instances that are always warm; 0 is none.
     provisioned: 0
     # Days. One line per review.

@@ -73,6 +73,7 @@ function listParameters(stage) {
     mutateConcurrency: concurrency(50),
     validateConcurrency: concurrency(50),
     imageReviewConcurrency: concurrency(50),
+    keepWarm: oneOf('false', 'true'),
     provisioned: number(0, 0),
     logRetention: { ...oneOf(...RETENTION_DAYS), initial: 30 },
     tracing: oneOf('PassThrough', 'Active'),

@@ -3,6 +3,7 @@ const { describeAlarms } = require('./alarms.cjs')
 const { describeSchedules } = require('./controller.cjs')
 const { checkEnvironment, selectEnvironment } = require('./environment.cjs')
 const { checkFrontDoor, describeFrontDoor, describeTriggers } = require('./front-door.cjs')
+const { describePings, WITHOUT_RETRIES } = require('./keep-warm.cjs')
 const { findUnknown, resolveParameters, UNRESERVED } = require('./parameters.cjs')
 const { checkPermissions, describeRoles } = require('./roles.cjs')
 
@@ -43,18 +44,20 @@ function describeService({ build, given, stage, region, own }) {
   )
   if (errors.length > 0) return { errors }
   const roles = describeRoles(context)
+  const functions = Object.fromEntries(
+    built.map((each) => [each.key, describeFunction(each, context, roles.Resources)]),
+  )
   const isCold = ({ key }) => values.useAlias === 'always' && !getProvisioned(key, context)
   return {
     errors,
     warnings: listWarnings(context),
-    functions: Object.fromEntries(
-      built.map((each) => [each.key, describeFunction(each, context, roles.Resources)]),
-    ),
+    functions,
     resources: [
       roles,
       describeAlarms(context),
       describeFrontDoor(context),
       describeSchedules(context),
+      describePings(context, functions),
     ],
     coldAliases: called.filter(isCold).map(({ id }) => `${id}ProvConcLambdaAlias`),
   }
@@ -110,6 +113,7 @@ function describeFunction(each, context, roles) {
       : {
           ...(reservedConcurrency !== UNRESERVED && { reservedConcurrency }),
           ...describeTriggers(name, values),
+          ...(values.keepWarm === 'true' && WITHOUT_RETRIES),
         }),
     ...omitEmpty(own.functions?.[key]),
     ...(name !== 'controller' && {

@@ -8,6 +8,7 @@ import {
   formatDimensions,
   formatLine,
   formatParity,
+  formatPing,
   PARITY_FILE,
   useEveryFeature,
 } from '#test/infra/aws-parity.ts'
@@ -184,6 +185,29 @@ describe.skipIf(LACKS_TERRAFORM)('the Terraform module with an HTTP API and ever
         each.schedule_expression,
         each.target[0].input,
       ],
+      aws_cloudwatch_event_rule: ({ name, schedule_expression }) =>
+        schedule_expression
+          ? [
+              'ping',
+              schedule_expression,
+              ...deployed('aws_cloudwatch_event_target')
+                .filter(({ rule }) => rule === name)
+                .map(({ arn, input, retry_policy: [policy] }) =>
+                  formatPing(
+                    /function:([\w-]+):live$/.exec(arn)?.[1],
+                    input,
+                    policy.maximum_retry_attempts,
+                  ),
+                )
+                .sort(),
+            ]
+          : [],
+      aws_lambda_function_event_invoke_config: (each) => [
+        'retries',
+        each.function_name,
+        each.maximum_retry_attempts,
+        each.maximum_event_age_in_seconds || undefined,
+      ],
       aws_cloudwatch_log_metric_filter: ({ metric_transformation: [metric], ...each }) => [
         'filter',
         each.log_group_name,
@@ -210,7 +234,7 @@ describe.skipIf(LACKS_TERRAFORM)('the Terraform module with an HTTP API and ever
       deployed(type).map((each) => formatLine(...list(each))),
     )
     // Both domains have an alarm on their certificate.
-    await expect(formatParity([...new Set(lines)])).toMatchFileSnapshot(PARITY_FILE)
+    await expect(formatParity([...new Set(lines)].filter(Boolean))).toMatchFileSnapshot(PARITY_FILE)
   })
 
   // One plan shows both, because each takes seconds.

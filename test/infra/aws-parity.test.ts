@@ -6,6 +6,7 @@ import {
   formatDimensions,
   formatLine,
   formatParity,
+  formatPing,
   PARITY_FILE,
   useEveryFeature,
 } from './aws-parity.ts'
@@ -28,7 +29,7 @@ function listLines({ Resources }: Template): string[] {
     formatDimensions(
       Object.fromEntries(list.map(({ Name, Key, Value }) => [Name ?? Key, nameOf(Value)])),
     )
-  const values: Record<string, (each: Json) => unknown[]> = {
+  const values: Record<string, (each: Json) => unknown[] | undefined> = {
     'AWS::Lambda::Function': (each) => [
       'function',
       each.FunctionName,
@@ -47,6 +48,24 @@ function listLines({ Resources }: Template): string[] {
       each.ThrottlingBurstLimit,
     ],
     'AWS::Scheduler::Schedule': (each) => ['schedule', each.ScheduleExpression, each.Target.Input],
+    'AWS::Events::Rule': ({ ScheduleExpression, Targets }) =>
+      ScheduleExpression && [
+        'ping',
+        ScheduleExpression,
+        ...Targets.map(({ Arn, Input, RetryPolicy }: Json) =>
+          formatPing(
+            nameOf(Resources[Arn.Ref]?.Properties.FunctionName),
+            Input,
+            RetryPolicy.MaximumRetryAttempts,
+          ),
+        ).sort(),
+      ],
+    'AWS::Lambda::EventInvokeConfig': (each) => [
+      'retries',
+      nameOf(each.FunctionName),
+      each.MaximumRetryAttempts,
+      each.MaximumEventAgeInSeconds,
+    ],
     'AWS::Logs::MetricFilter': ({ MetricTransformations: [metric], ...each }) => [
       'filter',
       nameOf(each.LogGroupName),
@@ -70,8 +89,8 @@ function listLines({ Resources }: Template): string[] {
     ],
   }
   return Object.values(Resources).flatMap(({ Type, Properties }) => {
-    const list = values[Type]
-    return list === undefined ? [] : [formatLine(...list(Properties))]
+    const list = values[Type]?.(Properties)
+    return list === undefined ? [] : [formatLine(...list)]
   })
 }
 

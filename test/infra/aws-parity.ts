@@ -76,6 +76,11 @@ export function formatDimensions(dimensions: Readonly<Record<string, string>> | 
     .join()
 }
 
+/** Describes the target of a ping, which must be the function's alias. */
+export function formatPing(name: string | undefined, input: string, retries: number): string {
+  return `${name} gets ${input} with ${retries} retries`
+}
+
 export function formatParity(lines: readonly string[]): string {
   const spelled = lines.map((line) =>
     line.replace('throttle_rate', 'throttleRate').replace('-imageReview', '-image-review'),

@@ -128,6 +128,27 @@ describe('the service of a build', () => {
     },
   )
 
+  test.each<[Json, Json]>([
+    [{}, undefined],
+    [{ keepWarm: 'false', useAlias: 'always' }, undefined],
+    [{ keepWarm: 'true', useAlias: 'always' }, { Ref: 'MutateProvConcLambdaAlias' }],
+    [{ keepWarm: 'true', provisioned: '1' }, { Ref: 'MutateProvConcLambdaAlias' }],
+    [{ keepWarm: 'true' }, { 'Fn::GetAtt': ['MutateLambdaFunction', 'Arn'] }],
+  ])('pings only if it is asked to, and where clusters call: %j', async (given, target) => {
+    const { functions, resources } = await describeProject({ given })
+    const all = Object.assign({}, ...resources.map((each: Json) => each.Resources))
+    expect(all.PingRule?.Properties.Targets[0].Arn).toEqual(target)
+    expect(all.MutatePingPermission?.Properties).toEqual(
+      target && {
+        FunctionName: target,
+        Action: 'lambda:InvokeFunction',
+        Principal: 'events.amazonaws.com',
+        SourceArn: { 'Fn::GetAtt': ['PingRule', 'Arn'] },
+      },
+    )
+    expect(functions.mutate.maximumRetryAttempts).toBe(target && 0)
+  })
+
   test('reserves no executions for a function with -1, also beside provisioned ones', async () => {
     const given = { mutateConcurrency: '-1', provisioned: '2' }
     const { errors, functions } = await describeProject({ given })

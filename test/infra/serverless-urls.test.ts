@@ -29,7 +29,7 @@ const MOVED = 'useAlias=if-provisioned'
 /** The parameters of each packaging of one project from `init`. */
 const WAYS = {
   first: '',
-  changed: 'provisioned=2 memory=1769 validateTimeout=20 tracing=Active mutateConcurrency=9',
+  changed: 'provisioned=2 memory=2048 validateTimeout=20 tracing=Active mutateConcurrency=9',
   grown: 'bundles=grown',
   grownApi: 'bundles=grown frontDoor=http-api mtlsDomain=mtls.example.com provisioned=1',
   urls: MOVED,

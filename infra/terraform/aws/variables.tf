@@ -142,6 +142,13 @@ variable "reserved_concurrency" {
   }
 }
 
+variable "keep_warm" {
+  description = "Whether a ping every five minutes keeps one instance of `mutate`, `validate` and `image-review` warm, with its keys and logins."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
 variable "provisioned_concurrency" {
   description = "Instances of `mutate`, `validate` and `image-review` that are always warm."
   type        = number

@@ -59,11 +59,16 @@ export function testFunctionUrls(open: () => Promise<TerraformProject>): void {
     await expectEmptyPlan(project)
   })
 
-  test('lets anybody invoke the alias, but only through its URL', () => {
+  test('lets anybody invoke the alias, but only through its URL, and EventBridge for its rule', () => {
     const onAlias = { qualifier: 'live', principal: '*' }
     const permissions = listDeployed(project, 'aws_lambda_permission')
     expect(permissions.filter((each) => each.function_name.endsWith('mutate'))).toMatchObject([
       { ...onAlias, action: 'lambda:InvokeFunction', invoked_via_function_url: true },
+      {
+        qualifier: 'live',
+        principal: 'events.amazonaws.com',
+        source_arn: expect.stringMatching(/:rule\/countersign-prod-ping$/),
+      },
       { ...onAlias, action: 'lambda:InvokeFunctionUrl', function_url_auth_type: 'NONE' },
     ])
   })
@@ -103,7 +108,8 @@ export function testFunctionUrls(open: () => Promise<TerraformProject>): void {
       setInputs(project, {
         provisioned_concurrency: 2,
         reserved_concurrency: { mutate: -1 },
-        memory_size: 1769,
+        memory_size: 2048,
+        keep_warm: false,
         timeouts: { mutate: 30 },
         tracing: 'Active',
         vpc: { subnet_ids: ['subnet-1'], security_group_ids: ['sg-1'] },
@@ -129,14 +135,19 @@ export function testFunctionUrls(open: () => Promise<TerraformProject>): void {
         'aws_lambda_function_url.this.mutate': 'no-op',
         'aws_lambda_function_url.this.validate': 'no-op',
       })
-      expect(Object.values(listActions(changes, /^aws_lambda_/)).join()).not.toContain('delete')
+      const kept = listActions(changes, /^aws_lambda_(?!\w+\.ping)/)
+      expect(Object.values(kept).join()).not.toContain('delete')
+    })
+
+    test('removes the pings with all that they need', () => {
+      expect(Object.values(listActions(changes, /\.ping/))).toEqual(Array(7).fill('delete'))
     })
 
     test('moves the alias to the new code and settings', () => {
       const { before, after: mutate } = changes['aws_lambda_function.this.mutate']
       expect(mutate.source_code_hash).not.toBe(before.source_code_hash)
       expect(mutate).toMatchObject({
-        memory_size: 1769,
+        memory_size: 2048,
         timeout: 30,
         reserved_concurrent_executions: -1,
         vpc_config: [{ subnet_ids: ['subnet-1'] }],

@@ -6,6 +6,9 @@ import type { TargetSetup } from './types.ts'
 
 const STAGE = 'prod'
 
+/** Lambda gives a function CPU in proportion to its memory, and a review can use only one core. */
+export const FULL_CPU_MEMORY_MB = 1769
+
 /** The CDK stack creates these keys. */
 export const STACK_KEYS = {
   signing: `awskms:///alias/countersign-release-${STAGE}`,
@@ -29,6 +32,10 @@ params:
     frontDoor: ${frontDoor}
     # The URLs stay the same when \`provisioned\` changes.
     useAlias: always
+    # This many MB give a function a full vCPU.
+    memory: ${FULL_CPU_MEMORY_MB}
+    # A ping every five minutes keeps one instance of each function warm.
+    keepWarm: true
 `
 }
 

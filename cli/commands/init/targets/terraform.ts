@@ -1,6 +1,7 @@
 import type { Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
 import { DEPLOY } from '../package-json.ts'
+import { FULL_CPU_MEMORY_MB } from './aws.ts'
 import type { TargetSetup } from './types.ts'
 
 const MODULE = './node_modules/countersign/infra/terraform/aws'
@@ -53,6 +54,11 @@ module "countersign" {
   source = "${MODULE}"
 
   ${inputs}
+
+  # This many MB give a function a full vCPU.
+  memory_size = ${FULL_CPU_MEMORY_MB}
+  # A ping every five minutes keeps one instance of each function warm.
+  keep_warm = true
 }
 
 ${certificateArn === undefined ? '# `npm run deploy` records this output in the config.\n' : ''}output "${output}" {
