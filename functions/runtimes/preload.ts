@@ -22,8 +22,8 @@ type Chunk = [isWanted: boolean, load: () => Promise<unknown>]
  */
 export function preload(
   { config, policies }: Deployment,
-  phases: Phases,
   platform: Platform,
+  phases: Phases,
 ): Promise<unknown> {
   const { events, outcomes, policyBundle } = config
   const seals = phases.mutate !== undefined || phases.validate !== undefined

@@ -32,7 +32,7 @@ export async function warmUp(
   platform: Platform,
   phases: Phases,
 ): Promise<void> {
-  await preload(deployment, phases, platform)
+  await preload(deployment, platform, phases)
   for (const phase of ['mutate', 'validate'] as const) {
     if (phase in phases) await reviewEmptyPod(deployment, platform, phases, phase)
   }

@@ -3,21 +3,23 @@ import { withSecrets } from '#functions/adapters/variables.ts'
 import { createApp, type LiveLoader, type Phases } from '#functions/app.ts'
 import { renewOnRequests } from '#functions/vault-renewal.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { warmUp } from '../warm-up.ts'
+import { preload } from '../preload.ts'
 import { type HttpEvent, type InvocationContext, toLambdaHandler } from './handler.ts'
 import { deployment, platform } from './platform.ts'
 
 type Handler = (event: HttpEvent | JsonObject, context: InvocationContext) => Promise<object>
 
 /**
- * Returns a function's handler after warming it up. Lambda gives more CPU during initialization,
- * and initializes provisioned instances before any request arrives.
+ * Returns a function's handler after loading the code that it will need. Only a provisioned instance
+ * also warms that code up: a request waits for any other, and the warm-up takes longer than it saves.
  */
 export async function start(phases: Phases, live?: LiveLoader): Promise<Handler> {
   const shared = withSecrets(deployment.config, platform)
   const app = createApp(deployment, shared, phases, live)
   try {
-    await warmUp(deployment, platform, phases)
+    const isProvisioned = platform.env.AWS_LAMBDA_INITIALIZATION_TYPE === 'provisioned-concurrency'
+    const prepare = isProvisioned ? (await import('../warm-up.ts')).warmUp : preload
+    await prepare(deployment, platform, phases)
   } catch (thrown) {
     // The function starts in any case, so that it can deny.
     logError(platform.log, thrown, 'starting')
