@@ -1,6 +1,6 @@
 import { toHex, utf8 } from '../bytes.ts'
 import type { EngineCall } from '../engine/types.ts'
-import { type JsonValue, parseJson, stringifyJson } from '../json.ts'
+import { JsonDouble, type JsonValue, parseJson, stringifyJson } from '../json.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyId, policyKey } from '../policy/types.ts'
 import type { HashPort } from '../ports.ts'
 import type { AttestorDraft } from '../signature/types.ts'
@@ -19,7 +19,17 @@ export interface Deployment {
 /** The JSON text that is embedded in function bundles. */
 export function formatDeployment({ policies, ...rest }: Deployment): string {
   // JSON by construction; interfaces just have no index signature.
-  return stringifyJson({ ...rest, ...packPolicies(policies) } as unknown as JsonValue)
+  const text = stringifyJson({ ...rest, ...packPolicies(policies) } as unknown as JsonValue)
+  return needsExactParser(parseJson(text)) ? text : text.slice(0, -1) + PLAIN_END
+}
+
+/** How the text ends if `JSON.parse` loses nothing of it. That parser is much faster at a cold start. */
+const PLAIN_END = ',"plain":true}'
+
+/** Policies may hold integers beyond 2^53 and numbers such as `1.0`, which only `parseJson` keeps. */
+function needsExactParser(value: JsonValue): boolean {
+  if (typeof value === 'bigint' || value instanceof JsonDouble) return true
+  return typeof value === 'object' && value !== null && Object.values(value).some(needsExactParser)
 }
 
 /** Serialized policies. Trusted roots (7 KB each) and fields shared by variants are stored once. */
@@ -78,8 +88,8 @@ function toJson(value: unknown): string {
  * Parses the embedded Deployment. It comes from `formatDeployment`, so only presence is checked.
  */
 export function parseDeployment(text: string): Deployment {
-  // Policies may hold integers beyond 2^53, which only this parser keeps.
-  const parsed = parseJson(text) as unknown as Partial<Deployment & { roots: string[] }> | null
+  const value: unknown = text.endsWith(PLAIN_END) ? JSON.parse(text) : parseJson(text)
+  const parsed = value as Partial<Deployment & { roots: string[] }> | null
   if (!parsed?.config || !parsed.policies || !parsed.hash || !parsed.roots) {
     throw new TypeError('the bundle holds no deployment; `countersign build` makes bundles')
   }

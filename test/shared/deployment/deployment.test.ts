@@ -1,6 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { createDeployment } from '#shared/deployment/create.ts'
-import { formatDeployment, parseDeployment } from '#shared/deployment/deployment.ts'
+import {
+  type Deployment,
+  formatDeployment,
+  parseDeployment,
+} from '#shared/deployment/deployment.ts'
+import { JsonDouble } from '#shared/json.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 import {
   compiledPolicy,
@@ -80,6 +85,16 @@ describe('a deployment in a bundle', () => {
     const [base, ...others] = policies
     const alone = await createDeployment(config, [...others, base!])
     expect(parseDeployment(formatDeployment(alone))).toEqual(alone)
+  })
+
+  test.each([
+    ['an ordinary number', 1.5],
+    ['an integer beyond 2^53', 2n ** 53n + 1n],
+    ['a double without a fraction', new JsonDouble(1)],
+  ])('keeps %s', (_, value) => {
+    const config = { clusters: [{ values: [value] }] }
+    const deployment = { config, policies: [], hash: 'a' } as unknown as Deployment
+    expect(parseDeployment(formatDeployment(deployment))).toStrictEqual(deployment)
   })
 
   test.each(['null', '{}', '{"config":{},"policies":[],"hash":"a"}'])('is not %s', (text) => {
