@@ -1,11 +1,12 @@
 import { rm } from 'node:fs/promises'
 import path from 'node:path'
-import { type BuildOptions, build, type Metafile } from 'esbuild'
+import type { BuildOptions, Metafile } from 'esbuild'
 import { hashInstalledCode, packageRoot } from '#cli/common/package.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { hasVerifyingController } from '#shared/deployment/logins.ts'
 import { compileCached } from './cache.ts'
+import { findEagerFiles, findStartFiles, isOfAwsSdk } from './chunks.ts'
 import { DEPLOYMENT_MODULE, embedDeployment, PLACEHOLDER_PLUGIN } from './embed.ts'
 import {
   assertReplaceable,
@@ -14,7 +15,7 @@ import {
   removeBundle,
   replaceBundles,
 } from './folders.ts'
-import { findStartFiles, mergeEagerChunks } from './merge-chunks.ts'
+import { mergeChunks } from './merge-chunks.ts'
 import { describeRequirements, listFunctions } from './requirements/describe.ts'
 import { REQUIREMENTS_FILE, SERVING_FILE, UNCHECKED_FILE } from './requirements/types.ts'
 import { listControllerCas, listRegistryCas, listWorkerCas } from './targets/workers.ts'
@@ -60,8 +61,14 @@ const ENTRIES: Readonly<Record<BundleName, string>> = {
 }
 
 /** Nearly every first review needs these lazy modules, so they join a Lambda's start chunk. */
-const COMMON = ['functions/events/emit.ts', 'shared/engine/existing/controlled.ts']
-const VERIFYING = [...COMMON, 'functions/adapters/http/fetch.ts']
+const COMMON = [
+  'functions/adapters/http/fetch.ts',
+  'functions/events/emit.ts',
+  'functions/middleware/trial.ts',
+  'shared/engine/existing/controlled.ts',
+  'shared/engine/kept-tags.ts',
+]
+const VERIFYING = [...COMMON, 'shared/signature/keys/kms-aws.ts']
 
 const AHEAD: Readonly<Record<BundleName, readonly string[]>> = {
   'lambda/mutate': VERIFYING,
@@ -165,7 +172,7 @@ async function bundle(
   })
   // A Worker opens no files.
   const merged = isLambda
-    ? await mergeEagerChunks(compiled, outputs, { banner: BANNER, build, ahead: AHEAD[name] })
+    ? await mergeChunks(compiled, outputs, { banner: BANNER, ahead: AHEAD[name] })
     : compiled
   const code = merged.map(({ path: file, text }) => ({ name: path.basename(file), contents: text }))
   const { files, addedBytes } = await embedDeployment(code, deployment)
@@ -226,8 +233,6 @@ interface BundleSizes {
   totalBytes: number
 }
 
-const AWS_SDK = /node_modules\/@(?:aws|aws-sdk|smithy)\//
-
 /** Measures a function bundle. A merged chunk is included in the file it was merged into. */
 function measureSizes(
   files: NewBundle['files'],
@@ -243,10 +248,10 @@ function measureSizes(
     [...some].reduce((sum, file) => sum + (written.get(path.basename(file)) ?? 0), -deploymentBytes)
   const sdkBytes = Object.values(outputs)
     .flatMap(({ inputs }) => Object.entries(inputs))
-    .reduce((sum, [file, { bytesInOutput }]) => sum + (AWS_SDK.test(file) ? bytesInOutput : 0), 0)
+    .reduce((sum, [file, { bytesInOutput }]) => sum + (isOfAwsSdk(file) ? bytesInOutput : 0), 0)
   // esbuild also writes the chunks of imports in dead code, and they are uploaded like the others.
   const totalBytes = bytesOf(Object.keys(outputs).filter((file) => file.endsWith('.mjs')))
-  const eager = findStartFiles(outputs, [])
+  const eager = findEagerFiles(outputs)
   const start = findStartFiles(outputs, ahead)
   const aheadBytes = [...start]
     .filter((file) => !eager.has(file))

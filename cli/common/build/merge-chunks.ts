@@ -1,14 +1,11 @@
 import path from 'node:path'
-import type { BuildOptions, BuildResult, Metafile } from 'esbuild'
+import { build, type Metafile } from 'esbuild'
+import { requireBuiltins } from './builtins.ts'
 import type { Compiled } from './cache.ts'
-
-/** esbuild's `build`, with in-memory output. */
-type Build = (options: BuildOptions & { write: false }) => Promise<BuildResult<{ write: false }>>
+import { ENTRY, findSdkFiles, findStartFiles } from './chunks.ts'
 
 /** The esbuild namespace that serves the first pass's output from memory. */
 const WRITTEN = 'countersign-written'
-
-const ENTRY = 'index.mjs'
 
 /** A minified import at the top of a chunk: the names, if it has any, and the file. */
 const IMPORT = /\s*import(?:\{([^}]*)\}from)?"\.\/([^"]+)";/gy
@@ -22,111 +19,107 @@ const MODULES = '__modules'
 export interface MergeOptions {
   /** The line at the top of every input file. */
   banner: string
-  build: Build
-  /** Lazy modules to merge as well, by their source paths. */
+  /** Lazy modules to merge into the start as well, by their source paths. */
   ahead: readonly string[]
 }
 
+/** The code of each chunk, by its file name. */
+type Code = ReadonlyMap<string, string>
+
+/** Chunks to merge, by their file names. */
+interface Group {
+  /** Other chunks import these statically. The first gives the merged chunk its name. */
+  chunks: readonly string[]
+  /** `import()` loads these. */
+  modules: readonly string[]
+}
+
 /**
- * Merges the chunks that the entry imports statically into one, because resolving and opening a
- * file takes longer than parsing its code. The entry stays apart: it awaits lazy chunks, which
- * could not import from it meanwhile.
+ * Merges the chunks of a function's start into one, and those of the AWS SDK's core into another,
+ * because resolving and opening a file takes longer than parsing its code. The entry stays apart: it
+ * awaits lazy chunks, which could not import from it meanwhile.
  */
-export async function mergeEagerChunks(
+export async function mergeChunks(
   files: Compiled['files'],
   outputs: Metafile['outputs'],
-  { banner, build, ahead }: MergeOptions,
+  { banner, ahead }: MergeOptions,
 ): Promise<Compiled['files']> {
-  const paths = new Map(Object.keys(outputs).map((file) => [path.basename(file), file]))
-  const eager = [...findStartFiles(outputs, ahead)]
-    .map((file) => path.basename(file))
-    .filter((name) => name !== ENTRY)
-  const modules = eager.filter((name) => outputs[paths.get(name) ?? '']?.entryPoint !== undefined)
-  const merged = eager.find((name) => !modules.includes(name))
-  const inlineImport = (whole: string, name: string) =>
-    modules.includes(name) ? `Promise.resolve(${MODULES}[${modules.indexOf(name)}])` : whole
-  const code = new Map(
-    files.map((file) => [
-      path.basename(file.path),
-      file.text.replace(banner, '').replace(LAZY_IMPORT, inlineImport),
-    ]),
+  const isModule = (file: string) => outputs[file]?.entryPoint !== undefined
+  const toNames = (some: readonly string[]) =>
+    some.map((file) => path.basename(file)).filter((name) => name !== ENTRY)
+  let code: Code = new Map(
+    files
+      .filter((file) => file.path.endsWith('.mjs'))
+      .map((file) => [path.basename(file.path), file.text.replace(banner, '')]),
   )
-  // Short aliases: there are hundreds of exports, and the minifier does not rename them.
-  let count = 0
-  const aliases: Aliases = new Map(
-    eager.map((name) => {
-      const exports = modules.includes(name) ? [] : (outputs[paths.get(name) ?? '']?.exports ?? [])
-      return [name, new Map(exports.map((each) => [each, `_${(count++).toString(36)}`]))]
-    }),
-  )
-  const lines = [...aliases].map(([name, ofChunk]) => {
-    const at = modules.indexOf(name)
-    if (at >= 0) return `import * as m${at} from './${name}'; ${MODULES}[${at}] = m${at}`
-    const list = [...ofChunk].map(([exported, alias]) => `${exported} as ${alias}`)
-    return `export { ${list.join(', ')} } from './${name}'`
-  })
-  const bundled = await bundleWritten(build, lines.join('\n'), (name) => code.get(name))
-  const all = `export const ${MODULES}=[];${bundled}`
+  for (const group of [[...findStartFiles(outputs, ahead)], findSdkFiles(outputs)]) {
+    const chunks = toNames(group.filter((file) => !isModule(file)))
+    code = await mergeGroup(code, { chunks, modules: toNames(group.filter(isModule)) })
+  }
   return files.flatMap((file) => {
-    const name = path.basename(file.path)
-    if (!name.endsWith('.mjs')) return file
-    if (name !== merged && aliases.has(name)) return []
-    const rest = name === merged ? all : redirectImports(code.get(name) ?? '', aliases, merged)
-    return { path: file.path, text: banner + rest }
+    if (!file.path.endsWith('.mjs')) return file
+    const text = code.get(path.basename(file.path))
+    return text === undefined ? [] : { path: file.path, text: banner + requireBuiltins(text) }
   })
 }
 
-/** The entry, the modules of `ahead`, and all that these import statically. */
-export function findStartFiles(
-  outputs: Metafile['outputs'],
-  ahead: readonly string[],
-): ReadonlySet<string> {
-  const entry = Object.keys(outputs).filter((file) => path.basename(file) === ENTRY)
-  const others = Object.keys(outputs).filter((file) =>
-    ahead.includes(outputs[file]?.entryPoint ?? ''),
-  )
-  return findReachable([...entry, ...others], outputs, (kind) => kind !== 'dynamic-import')
+async function mergeGroup(code: Code, { chunks, modules }: Group): Promise<Code> {
+  const [merged] = chunks
+  if (merged === undefined) return code
+  const inlineImport = (whole: string, name: string) =>
+    modules.includes(name) ? `Promise.resolve(${MODULES}[${modules.indexOf(name)}])` : whole
+  const aliases: Aliases = new Map(chunks.map((name) => [name, new Map()]))
+  const members = new Map<string, string>()
+  const result = new Map<string, string>()
+  for (const [name, text] of code) {
+    const inlined = text.replace(LAZY_IMPORT, inlineImport)
+    const imported = inlined === text ? [] : [MODULES]
+    if (chunks.includes(name) || modules.includes(name)) members.set(name, inlined)
+    else result.set(name, redirectImports(inlined, aliases, merged, imported))
+  }
+  const lines = [
+    ...[...aliases].map(([name, ofChunk]) => {
+      const list = [...ofChunk].map(([exported, alias]) => `${exported} as ${alias}`)
+      return `export { ${list.join(', ')} } from './${name}'`
+    }),
+    ...modules.map((name, at) => `import * as m${at} from './${name}'; ${MODULES}[${at}] = m${at}`),
+  ]
+  const head = modules.length > 0 ? `export const ${MODULES}=[];` : ''
+  return result.set(merged, head + (await bundleWritten(lines.join('\n'), members)))
 }
 
 /** By chunk and export, the name under which the merged chunk exports it. */
-type Aliases = ReadonlyMap<string, ReadonlyMap<string, string>>
+type Aliases = ReadonlyMap<string, Map<string, string>>
 
-/** The code, importing from the merged chunk what it imported from those that were merged. */
-function redirectImports(code: string, aliases: Aliases, merged: string | undefined): string {
-  const names = code.includes(`${MODULES}[`) ? [MODULES] : []
+/**
+ * Makes the code import from the merged chunk what it imported from those that were merged. Only
+ * what is imported gets an alias, so the merged chunk exports nothing else.
+ */
+function redirectImports(
+  code: string,
+  aliases: Aliases,
+  merged: string,
+  imported: readonly string[],
+): string {
+  const names = [...imported]
   const rest = code.replace(IMPORT, (whole, list: string | undefined, from: string) => {
     const ofChunk = aliases.get(from)
     if (ofChunk === undefined) return whole
     for (const item of list?.split(',') ?? []) {
       const [exported = '', local = exported] = item.split(' as ')
+      // Aliases are short, since there are hundreds and the minifier does not rename them.
+      const count = [...aliases.values()].reduce((sum, { size }) => sum + size, 0)
+      if (!ofChunk.has(exported)) ofChunk.set(exported, `_${count.toString(36)}`)
       names.push(`${ofChunk.get(exported)} as ${local}`)
     }
     return ''
   })
-  // The entry has imported the merged chunk before any other runs.
-  return names.length > 0 ? `import{${names.join(',')}}from"./${merged}";${rest}` : rest
+  if (names.length > 0) return `import{${names.join(',')}}from"./${merged}";${rest}`
+  return rest === code ? code : `import"./${merged}";${rest}`
 }
 
-/** The outputs reachable from `start` through imports that `follow` accepts, including `start`. */
-function findReachable(
-  start: readonly string[],
-  outputs: Metafile['outputs'],
-  follow: (kind: string, file: string) => boolean,
-): ReadonlySet<string> {
-  const reached = new Set(start)
-  for (const file of reached) {
-    for (const found of outputs[file]?.imports ?? []) {
-      if (!found.external && follow(found.kind, found.path)) reached.add(found.path)
-    }
-  }
-  return reached
-}
-
-async function bundleWritten(
-  build: Build,
-  entry: string,
-  contentOf: (name: string) => string | undefined,
-): Promise<string> {
+/** Bundles the entry with the members that it imports. Imports of other chunks stay as they are. */
+async function bundleWritten(entry: string, members: Code): Promise<string> {
   const { outputFiles } = await build({
     stdin: { contents: entry, loader: 'js', resolveDir: '/' },
     bundle: true,
@@ -141,13 +134,13 @@ async function bundleWritten(
       {
         name: 'written',
         setup(hooks) {
-          hooks.onResolve({ filter: /^\.\// }, ({ path: to, kind }) =>
-            kind === 'dynamic-import'
-              ? { path: to, external: true }
-              : { path: to.slice(2), namespace: WRITTEN },
+          hooks.onResolve({ filter: /^\.\// }, ({ path: to }) =>
+            members.has(to.slice(2))
+              ? { path: to.slice(2), namespace: WRITTEN }
+              : { path: to, external: true },
           )
           hooks.onLoad({ filter: /.*/, namespace: WRITTEN }, ({ path: name }) => ({
-            contents: contentOf(name) ?? '',
+            contents: members.get(name) ?? '',
             loader: 'js',
           }))
         },
