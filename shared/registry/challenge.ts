@@ -67,7 +67,10 @@ export interface Demand {
 export function isSameDemand(one: Demand, other: Demand): boolean {
   const toKey = ({ challenges, scopes }: Demand) =>
     JSON.stringify([
-      challenges.map(({ scheme, params }) => [scheme, params.get('realm'), params.get('service')]),
+      challenges.map(({ scheme, params }) =>
+        // The realm of Basic is only a label, whereas that of Bearer names the token service.
+        scheme === 'basic' ? scheme : [scheme, params.get('realm'), params.get('service')],
+      ),
       scopes,
     ])
   return toKey(one) === toKey(other)

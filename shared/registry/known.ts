@@ -6,6 +6,10 @@ import { type Demand, isSameDemand } from './challenge.ts'
 /** What a registry has done for some repository. */
 type Observation = 'login' | 'no-login' | 'other-login' | 'referrers-api' | 'no-referrers-api'
 
+/** A private registry of ECR asks for the same login for every repository, so it need not be asked. */
+const ECR_HOST = /^\d{12}\.dkr[.-]ecr[.-]/
+const ECR_DEMAND: Demand = { challenges: [{ scheme: 'basic', params: new Map() }], scopes: [] }
+
 /**
  * How registries have answered this instance. It only decides what is asked early, and never what
  * an answer means. Nothing is expected of a registry that treats its repositories differently.
@@ -35,16 +39,17 @@ export class KnownRegistries {
   /** The login that the registry will probably ask for. */
   getDemand(host: string, credential: RegistryCredential | undefined): Demand | undefined {
     if (this.#has(host, 'no-login') || this.#has(host, 'other-login')) return undefined
-    return this.#demands.get(JSON.stringify([host, credential]), this.#now())
+    const noted = this.#demands.get(JSON.stringify([host, credential]), this.#now())
+    return noted ?? (credential?.kind === 'basic' && ECR_HOST.test(host) ? ECR_DEMAND : undefined)
   }
 
   forgetDemand(host: string, credential: RegistryCredential | undefined): void {
     this.#demands.delete(JSON.stringify([host, credential]))
   }
 
-  /** If false, no token for the registry is cached. */
+  /** If false, no token for the registry is cached, and no login is expected. */
   hasLogin(host: string): boolean {
-    return this.#has(host, 'login')
+    return this.#has(host, 'login') || ECR_HOST.test(host)
   }
 
   needsNoLogin(host: string): boolean {

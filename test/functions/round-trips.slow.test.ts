@@ -63,8 +63,8 @@ describe.each<[string, Scene, string[]]>([
     "ECR's login",
     { login: 'ecr' },
     [
-      'challenge ecr seal-key > tag > .sig referrers > blob key',
-      'challenge ecr seal-key > manifest .sig referrers > blob key',
+      'ecr seal-key > tag > .sig referrers > blob key',
+      'ecr seal-key > manifest .sig referrers > blob key',
       'manifest .sig > blob',
       'tag > .sig > blob',
       'tag > .sig > blob',

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { FetchPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { manifestUnknown, never } from '../setup.ts'
-import { basic } from './setup.ts'
+import { basic, basicHeader } from './setup.ts'
 
 const HOST = 'registry.example.com'
 const INDEX = 'application/vnd.oci.image.index.v1+json'
@@ -167,5 +167,57 @@ describe('another repository of a known registry', () => {
     const { session } = await afterFirst({ realm, refusal: 404 })
     const { descriptors } = await session.referrers({ host: HOST, repository: 'second' }, DIGEST)
     expect(descriptors).toHaveLength(1)
+  })
+})
+
+describe('a private registry of ECR', () => {
+  const ECR = '111122223333.dkr.ecr.eu-central-1.amazonaws.com'
+
+  /** Reads these tags in turn, each in another repository, and lists the calls and the results. */
+  async function read(host: string, credential: typeof basic | undefined, ...tags: string[]) {
+    const calls: string[] = []
+    const fetch: FetchPort = async (address, init) => {
+      const given = new Headers(init.headers).get('authorization')
+      calls.push(given ? 'authorized' : 'anonymous')
+      const challenge = { 'www-authenticate': `Basic realm="https://${host}/",service="ecr"` }
+      if (given !== basicHeader) return new Response(null, { status: 401, headers: challenge })
+      if (address.endsWith('gone')) return manifestUnknown()
+      const index = { schemaVersion: 2, mediaType: INDEX, manifests: [] }
+      return Response.json(index, { headers: { 'content-type': INDEX } })
+    }
+    const credentials = async () => credential
+    const client = createRegistryClient({ fetch, now: () => 0, random: () => 0, credentials })
+    for (const [index, tag] of tags.entries()) {
+      const reading = client.session(never()).manifest({ host, repository: `app-${index}` }, tag)
+      calls.push(
+        await reading.then(
+          (found) => (found ? 'found' : 'absent'),
+          ({ code }) => code,
+        ),
+      )
+    }
+    return calls.join(' ')
+  }
+
+  test.each([
+    ['gets its login with the first request', ECR, basic, ['v1'], 'authorized found'],
+    ['is the only one that does', HOST, basic, ['v1'], 'anonymous authorized found'],
+    [
+      'still gets it at once after a tag was missing',
+      ECR,
+      basic,
+      ['v1', 'gone', 'v1'],
+      'authorized found authorized anonymous absent authorized found',
+    ],
+    [
+      'refuses a wrong login only once',
+      ECR,
+      { ...basic, password: 'wrong' },
+      ['v1'],
+      'authorized anonymous REGISTRY_UNAUTHORIZED',
+    ],
+    ['cannot be read without a login', ECR, undefined, ['gone'], 'anonymous REGISTRY_UNAUTHORIZED'],
+  ])('%s', async (_, host, credential, tags, calls) => {
+    expect(await read(host, credential, ...tags)).toBe(calls)
   })
 })
