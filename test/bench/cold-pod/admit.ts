@@ -27,12 +27,7 @@ export async function admitCold(
   { mutate, validate }: Webhooks,
   image: string,
 ): Promise<Record<Phase, CpuTimes>> {
-  const pod = {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { generateName: 'app-', namespace: NAMESPACE, ownerReferences: [OWNER] },
-    spec: { containers: [{ name: 'app', image }] },
-  }
+  const pod = createPod(image)
   const mutated = await invokeCold(mutate, createEvent(mutate.path, pod))
   const sealed = applyPatch(pod, readPatch(mutated.result))
   const validated = await invokeCold(validate, createEvent(validate.path, sealed))
@@ -40,6 +35,47 @@ export async function admitCold(
   if (!response?.allowed || response.warnings)
     throw new Error(`The Pod was not admitted: ${validated.result.body}`)
   return { mutate: mutated.cpu, validate: validated.cpu }
+}
+
+/** Creates a Pod of the usual size, with what the API server adds before it calls a webhook. */
+function createPod(image: string): JsonObject {
+  const names = Array.from({ length: 10 }, (_, at) => `SETTING_${at}`)
+  const fields = names.map((name) => [
+    `k:{"name":"${name}"}`,
+    { '.': {}, 'f:name': {}, 'f:value': {} },
+  ])
+  const token = 'kube-api-access'
+  const container = {
+    name: 'app',
+    image,
+    imagePullPolicy: 'IfNotPresent',
+    env: names.map((name) => ({ name, value: 'on' })),
+    resources: { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: '256Mi' } },
+    volumeMounts: [{ name: token, mountPath: '/var/run/secrets/kubernetes.io/serviceaccount' }],
+  }
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {
+      generateName: 'app-',
+      namespace: NAMESPACE,
+      labels: { app: 'app', 'pod-template-hash': '1' },
+      ownerReferences: [OWNER],
+      managedFields: [{ manager: 'kube-controller-manager', fieldsV1: Object.fromEntries(fields) }],
+    },
+    spec: {
+      containers: [container],
+      volumes: [
+        { name: token, projected: { sources: [{ serviceAccountToken: { path: 'token' } }] } },
+      ],
+      tolerations: ['not-ready', 'unreachable'].map((taint) => ({
+        key: `node.kubernetes.io/${taint}`,
+        operator: 'Exists',
+        effect: 'NoExecute',
+        tolerationSeconds: 300,
+      })),
+    },
+  }
 }
 
 export function createEvent(path: string, object: JsonObject): HttpEvent {
