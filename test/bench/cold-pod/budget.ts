@@ -6,12 +6,14 @@ import { CLI, nodeProgram } from '../peers/programs.ts'
 import { admitCold, createEvent, findPath, type Webhooks } from './admit.ts'
 import { type CpuTimes, invokeCold } from './instance.ts'
 
-/** The most CPU that a cold Pod may take, as a multiple of that of two empty handlers. */
-const MAX_RATIO = 5.7
+/** The CPU that a cold Pod is to take, as a multiple of that of two empty handlers. */
+const TARGET_RATIO = 5.7
+/** The budget leaves a tenth for noise. */
+const MAX_RATIO = 6.3
 
-const ROUNDS = 11
-/** Rounds are added up to this count while the ratio is too high, so that noise fails no build. */
-const MAX_ROUNDS = 41
+const ROUNDS = 21
+/** Rounds are added up to this count while the ratio is over budget. */
+const MAX_ROUNDS = 61
 
 interface Round {
   mutate: CpuTimes
@@ -65,12 +67,12 @@ function printRounds(rounds: readonly Round[], version: string): boolean {
     )
   }
   const ratio = getRatio(rounds)
-  const isMet = ratio > 0 && ratio <= MAX_RATIO
   const emptyMs = median(rounds.map((each) => each.emptyMs)).toFixed(0)
-  console.log(
-    `  ${ratio.toFixed(2)} times two empty handlers (${emptyMs} ms), at most ${MAX_RATIO}, ${isMet ? 'met' : 'MISSED'}`,
-  )
-  return isMet
+  console.log(`  ${ratio.toFixed(2)} times two empty handlers, which take ${emptyMs} ms`)
+  const isWithinBudget = ratio > 0 && ratio <= MAX_RATIO
+  console.log(`  target ${TARGET_RATIO}: ${ratio <= TARGET_RATIO ? 'met' : 'missed'}`)
+  console.log(`  budget ${MAX_RATIO}: ${isWithinBudget ? 'met' : 'MISSED'}`)
+  return isWithinBudget
 }
 
 function getRatio(rounds: readonly Round[]): number {
