@@ -38,14 +38,12 @@ interface Project {
   policies: readonly object[]
   /** Further members of the config. */
   settings: object
-  /** Further clusters of the config, which get no webhooks here. */
-  clusters?: readonly object[]
 }
 
 /** Writes a config with its policies, and generates their webhooks for a namespace of their own. */
-export async function writeProject(
+async function writeProject(
   { workspace, images, tls }: Ground,
-  { node, cli, port, policies, settings, clusters = [] }: Project,
+  { node, cli, port, policies, settings }: Project,
 ) {
   const namespace = `countersign-${port}`
   const token = newToken()
@@ -63,7 +61,6 @@ export async function writeProject(
         kubernetes: '1.34',
         webhooks: { namespaceSelector: onlyNamespace(namespace) },
       },
-      ...clusters,
     ],
   })
   const ca = workspace.write(`${namespace}/ca.pem`, tls.ca)

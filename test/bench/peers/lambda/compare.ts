@@ -1,3 +1,4 @@
+import { FULL_CPU_MEMORY_MB } from '#cli/commands/init/targets/aws.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { Api } from '#test/cluster/parts/api.ts'
@@ -20,7 +21,7 @@ import { syncList } from './list.ts'
 import { compareListed } from './listed.ts'
 import { NAMES } from './listed-report.ts'
 import { measureArrival } from './measure.ts'
-import { judgeLonePod, MEMORY_MB, printPings, printRows, TARIFF, type Turn } from './report.ts'
+import { judgeLonePod, printPings, printRows, TARIFF, type Turn } from './report.ts'
 import { IMAGES, ROWS, type Row } from './rows.ts'
 import { DELAYS_MS, leadRatifyToEcr, type Services, startServices } from './services.ts'
 
@@ -43,7 +44,7 @@ A request takes ${DELAYS_MS.functions} ms more to the functions, ${DELAYS_MS.api
   new       Nobody has seen the images or their repositories.
   repeated  The same Pods came a moment ago.
 Time for all, instances started and requests are for one round. Billed time is in ms, with init phases.
-Prices are for ${MEMORY_MB} MB at arm64's $${TARIFF.gbSecond} a GB-second, $${TARIFF.millionInvocations} a million invocations and $${TARIFF.millionKmsRequests} a million KMS requests.`
+Prices are for ${FULL_CPU_MEMORY_MB} MB at arm64's $${TARIFF.gbSecond} a GB-second, $${TARIFF.millionInvocations} a million invocations and $${TARIFF.millionKmsRequests} a million KMS requests.`
 
 /** Measures the built functions beside Ratify. Throws on a wrong verdict, and returns false if a target is missed. */
 export async function compareLambda(

@@ -1,6 +1,7 @@
 import { createServer } from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseAllDocuments } from 'yaml'
+import { FULL_CPU_MEMORY_MB } from '#cli/commands/init/targets/aws.ts'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { Workspace } from '#test/cluster/parts/workspace.ts'
@@ -10,7 +11,6 @@ import type { AwsServices } from '../../aws-project/services.ts'
 import type { Webhooks } from '../contender.ts'
 import { type Additions, listChanges } from './changes.ts'
 import { type Meter, Pool } from './pool.ts'
-import { MEMORY_MB } from './report.ts'
 import { DELAYS_MS } from './services.ts'
 
 /** The mutate and the validate function of one project. */
@@ -54,7 +54,7 @@ export async function startFunctions(ground: Ground, build: Build): Promise<Entr
   const webhooks = await project.generateWebhooks(`--base-name=${namespace}.example.com`)
 
   const meter = { instances: 0, invocations: 0, billedMs: 0 }
-  const env = { ...aws.env, AWS_LAMBDA_FUNCTION_MEMORY_SIZE: String(MEMORY_MB) }
+  const env = { ...aws.env, AWS_LAMBDA_FUNCTION_MEMORY_SIZE: String(FULL_CPU_MEMORY_MB) }
   const pools = Object.entries(urls).map(([phase, { server }]) => {
     const entry = project.findEntry(phase)
     const pool = new Pool({ entry, node, client, frontDoor: 'function-url', env }, meter)

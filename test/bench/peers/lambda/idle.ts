@@ -6,7 +6,7 @@ import type { Pool } from './pool.ts'
 import type { Pings } from './report.ts'
 import type { Services } from './services.ts'
 
-const PING = { countersign: 'ping' }
+export const PING = { countersign: 'ping' }
 export const PING_INTERVAL_MS = 300_000
 const IDLE_MS = 3_600_000
 /** The API server and Ratify need a moment to notice that a connection has been closed. */

@@ -1,5 +1,7 @@
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { batchesOf } from './arrivals.ts'
+import { PING, PING_INTERVAL_MS } from './idle.ts'
 import { judgeListed, judgeRestricted, judgeUnlisted, NAMES } from './listed-report.ts'
 import { figuresOf, judgeLonePod, type Measured, NO_COUNTS, type Turn } from './report.ts'
 import { LONE_POD } from './rows.ts'
@@ -25,6 +27,13 @@ test('the price of a million Pods adds up billed time, invocations and KMS reque
   expect(figures).toMatchObject({ ...counts, p99: 100, billedMsPerPod: 60 })
   // AWS's price list for arm64 has $0.0000000133 for a millisecond at 1,024 MB.
   expect(figures.dollarsPerMillion).toBeCloseTo(60 * 0.01333 * (1769 / 1024) + 0.4 + 4.5)
+})
+
+test('the pings are those that the Terraform module schedules', () => {
+  const file = new URL('../../../../infra/terraform/aws/keep-warm.tf', import.meta.url)
+  const schedule = readFileSync(file, 'utf8')
+  expect(schedule).toContain(`"rate(${PING_INTERVAL_MS / 60_000} minutes)"`)
+  expect(schedule).toContain(`jsonencode({ countersign = "${PING.countersign}" })`)
 })
 
 const lone = (name: string, ms: number): Turn => ({ row: LONE_POD, ...measured(name, ms) })

@@ -1,3 +1,4 @@
+import { FULL_CPU_MEMORY_MB } from '#cli/commands/init/targets/aws.ts'
 import { median } from '../../measure.ts'
 import type { Role } from '../contender.ts'
 import { beside, p99, type Verdict } from '../report.ts'
@@ -39,8 +40,6 @@ export interface Turn extends Measured {
   pings?: Pings | undefined
 }
 
-/** The memory of each function of a new project. */
-export const MEMORY_MB = 1769
 /** US dollars in us-east-1. The templates choose arm64, so the GB-second has that rate. */
 export const TARIFF = { gbSecond: 0.0000133334, millionInvocations: 0.2, millionKmsRequests: 3 }
 /** The month of AWS's price lists. */
@@ -48,9 +47,9 @@ const HOURS_PER_MONTH = 730
 /** The most that the median of `LONE_POD` may be, as a share of Ratify's. */
 const TARGET = 0.5
 
-/** The price in US dollars. ECR's requests are free. */
+/** The price in US dollars, at the memory of a new project. ECR's requests are free. */
 export function priceOf({ billedMs, invocations, kms }: Counts): number {
-  const gbSeconds = (billedMs / 1000) * (MEMORY_MB / 1024)
+  const gbSeconds = (billedMs / 1000) * (FULL_CPU_MEMORY_MB / 1024)
   const requests = invocations * TARIFF.millionInvocations + kms * TARIFF.millionKmsRequests
   return gbSeconds * TARIFF.gbSecond + requests / 1e6
 }
