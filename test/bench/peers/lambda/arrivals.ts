@@ -12,7 +12,7 @@ export interface Arrival {
   rounds: number
 }
 
-export const ONE_POD: Arrival = { title: 'One Pod', replicas: [1], rounds: 11 }
+export const ONE_POD: Arrival = { title: 'One Pod', replicas: [1], rounds: 9 }
 export const ROLLOUT: Arrival = { title: 'A rollout of 50 replicas', replicas: [50], rounds: 3 }
 export const DRAIN: Arrival = {
   title: 'A drained node, 100 Pods of 40 images',

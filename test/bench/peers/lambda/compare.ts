@@ -22,7 +22,7 @@ import { compareListed } from './listed.ts'
 import { NAMES } from './listed-report.ts'
 import { measureArrival } from './measure.ts'
 import { judgeLonePod, printPings, printRows, TARIFF, type Turn } from './report.ts'
-import { IMAGES, ROWS, type Row } from './rows.ts'
+import { IMAGES, isPinged, ROWS, type Row } from './rows.ts'
 import { DELAYS_MS, leadRatifyToEcr, type Services, startServices } from './services.ts'
 
 interface Field extends Services {
@@ -37,8 +37,9 @@ const WARM_UP_PODS = 1000
 
 const LEGEND = `Every contender has admitted and pinned a signed image, and denied an unsigned one.
 A request takes ${DELAYS_MS.functions} ms more to the functions, ${DELAYS_MS.api} to KMS and ECR's API, ${DELAYS_MS.registry} to the registry, and none to Ratify.
-  pinged    A ping has started one instance of each function, and one has come every ${PING_INTERVAL_MS / 60_000} minutes of an
-            idle hour. That is the best case, because AWS does not promise to reuse an instance.
+  idle      A ping has started one instance of each function. It has admitted one other Pod, and then
+            had only a ping every ${PING_INTERVAL_MS / 60_000} minutes for an hour. AWS does not promise to reuse an instance.
+  unused    The same, but the instance has never had a Pod.
   cold      No instance runs, though Ratify does.
   warm      Enough instances run, and they have admitted other Pods.
   new       Nobody has seen the images or their repositories.
@@ -135,11 +136,13 @@ async function runRow(field: Field, row: Row): Promise<Turn[]> {
   for (let round = 0; round < rounds; round++) {
     const fresh = await field.images.signed(arrival.replicas.length)
     const images = isPinned ? fresh.map(pinned) : fresh
+    const earlier = instances === 'idle' ? await field.images.signed(1) : []
     for (const entrant of round % 2 === 0 ? field.entrants : field.entrants.toReversed()) {
       if (instances === 'cold') for (const pool of entrant.lambda?.pools ?? []) await pool.clear()
       // The rounds spread over the time between two pings, in which a cache could expire.
       const share = (round + 0.5) / rounds
-      const pings = instances === 'pinged' ? await passIdleHour(field, entrant, share) : undefined
+      const hour = { share, earlier }
+      const pings = isPinged(row) ? await passIdleHour(field, entrant, hour) : undefined
       if (isRepeated) await arrive(field.api, entrant, arrival, images)
       turns.push({ row, pings, ...(await measureArrival(field, entrant, { arrival, images })) })
     }

@@ -1,4 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Api } from '#test/cluster/parts/api.ts'
+import type { TaggedImage } from '../images.ts'
+import { send } from '../load.ts'
 import { createClock } from './clock.ts'
 import type { Entrant } from './functions.ts'
 import { startCounting } from './measure.ts'
@@ -12,37 +15,50 @@ const IDLE_MS = 3_600_000
 /** The API server and Ratify need a moment to notice that a connection has been closed. */
 const CLOSING_MS = 50
 
+interface IdleHour {
+  /** Before the hour, the instances admit a Pod of each of these images. */
+  earlier: readonly TaggedImage[]
+  /** The clock ends at this share of the way from the last ping to the next. */
+  share: number
+}
+
+type Field = Services & { api: Api }
+
 /**
  * Replaces the entrant's instances by one of each function, which a ping starts and which gets only
- * pings for an hour. Its clock then stands at this share of the way to the next ping. Ratify has no
- * instances, so it only loses its connections to the registry.
+ * pings for an hour. Ratify has no instances, so it only loses its connections to the registry.
  */
 export async function passIdleHour(
-  services: Services,
+  field: Field,
   entrant: Entrant,
-  share: number,
+  hour: IdleHour,
 ): Promise<Pings | undefined> {
-  const pings = entrant.lambda && (await pingForAnHour(services, entrant, share))
-  services.aws.server.closeAllConnections()
+  const pings = entrant.lambda && (await pingForAnHour(field, entrant, hour))
+  field.aws.server.closeAllConnections()
   entrant.lambda?.closeConnections()
   await sleep(CLOSING_MS)
   return pings
 }
 
-async function pingForAnHour(services: Services, entrant: Entrant, share: number): Promise<Pings> {
+async function pingForAnHour(
+  field: Field,
+  entrant: Entrant,
+  { earlier, share }: IdleHour,
+): Promise<Pings> {
   const { pools } = entrant.lambda!
   const clocks = pools.map((pool) => createClock(pool.built))
   const moveClocks = (ms: number) => {
     for (const clock of clocks) clock.setAhead(ms)
   }
   for (const [at, pool] of pools.entries()) await pool.clear(clocks[at]!.options)
-  const readFirst = startCounting(services, entrant)
+  const readFirst = startCounting(field, entrant)
   await ping(pools)
   const first = readFirst()
-  const readHour = startCounting(services, entrant)
+  for (const image of earlier) await send(field.api, entrant, [[image]], 1)
+  const readHour = startCounting(field, entrant)
   for (let ms = PING_INTERVAL_MS; ms <= IDLE_MS; ms += PING_INTERVAL_MS) {
     // The instances are frozen, so they find their connections closed when they wake up.
-    services.aws.server.closeAllConnections()
+    field.aws.server.closeAllConnections()
     moveClocks(ms)
     await ping(pools)
   }

@@ -3,7 +3,7 @@ import { median } from '../../measure.ts'
 import type { Role } from '../contender.ts'
 import { beside, p99, type Verdict } from '../report.ts'
 import type { Meter } from './pool.ts'
-import { LONE_POD, type Row } from './rows.ts'
+import { isPinged, LONE_POD, type Row } from './rows.ts'
 
 export interface Counts extends Meter {
   registry: number
@@ -102,7 +102,7 @@ export function printRows(title: string, rows: readonly Row[], turns: readonly T
   console.log(`\n${title}`)
   printLine('', 'median ms', ['p99 ms', 'all ms', ...COUNTED, 'billed/Pod', '$/M Pods'])
   for (const row of rows) {
-    const label = `${row.instances}${row.instances === 'pinged' ? ' (best case)' : ''}, ${row.images}`
+    const label = `${row.instances}${isPinged(row) ? ' (best case)' : ''}, ${row.images}`
     const alike = turns.filter((turn) => turn.row === row)
     const ratify = figuresOf(alike.filter(({ role }) => role === 'ratify'))
     for (const [name, role] of new Map(alike.map((turn) => [turn.name, turn.role]))) {

@@ -11,24 +11,30 @@ export const IMAGES = {
 export interface Row {
   arrival: Arrival
   /** Their state when the Pods arrive. */
-  instances: 'pinged' | 'cold' | 'warm'
+  instances: 'idle' | 'unused' | 'cold' | 'warm'
   images: keyof typeof IMAGES
 }
 
-/** A lone Pod in a quiet fleet. It is the best case, because AWS does not promise to reuse the instance. */
-export const LONE_POD: Row = { arrival: ONE_POD, instances: 'pinged', images: 'new tag' }
+/** Pings have kept these instances. That is the best case, because AWS does not promise to reuse one. */
+export function isPinged({ instances }: Row): boolean {
+  return instances === 'idle' || instances === 'unused'
+}
+
+/** A lone Pod in a quiet fleet. */
+export const LONE_POD: Row = { arrival: ONE_POD, instances: 'idle', images: 'new tag' }
 
 /** Most rows have tags, because `init` leaves those in workloads. Ratify does best with digests. */
 export const ROWS: readonly Row[] = [
   LONE_POD,
+  { arrival: ONE_POD, instances: 'unused', images: 'new tag' },
   { arrival: ONE_POD, instances: 'cold', images: 'new tag' },
   { arrival: ONE_POD, instances: 'warm', images: 'new tag' },
   { arrival: ONE_POD, instances: 'warm', images: 'repeated tag' },
   { arrival: ONE_POD, instances: 'warm', images: 'repeated digest' },
-  { arrival: ROLLOUT, instances: 'pinged', images: 'new tag' },
+  { arrival: ROLLOUT, instances: 'idle', images: 'new tag' },
   { arrival: ROLLOUT, instances: 'warm', images: 'new tag' },
   { arrival: ROLLOUT, instances: 'warm', images: 'new digest' },
-  { arrival: DRAIN, instances: 'pinged', images: 'new tag' },
+  { arrival: DRAIN, instances: 'idle', images: 'new tag' },
   { arrival: DRAIN, instances: 'warm', images: 'new tag' },
   { arrival: DRAIN, instances: 'warm', images: 'repeated digest' },
 ]
