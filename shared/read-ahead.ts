@@ -3,10 +3,10 @@ const leads = new WeakMap<AbortSignal, number>()
 
 /**
  * Marks the signal of a ping. With it, the caches of keys, logins and secrets also read what becomes
- * due within `leadMs`, and do not remember a failure.
+ * due within `leadMs`, and do not remember a failure. `withTimeout` passes the mark on.
  */
 export function readAhead(signal: AbortSignal, leadMs: number): AbortSignal {
-  leads.set(signal, leadMs)
+  if (leadMs > 0) leads.set(signal, leadMs)
   return signal
 }
 

@@ -1,4 +1,5 @@
 import { AdmissionError, type CallName } from './errors.ts'
+import { getLeadMs, readAhead } from './read-ahead.ts'
 
 /** The abort reason of a finished review: its calls are no longer needed, not timed out. */
 export const ANSWERED = 'the review is answered'
@@ -41,7 +42,7 @@ export async function withTimeout<T>(
   try {
     return await new Promise<T>((resolve, reject) => {
       fail = reject
-      run(controller.signal).then(resolve, reject)
+      run(readAhead(controller.signal, getLeadMs(outer))).then(resolve, reject)
     })
   } finally {
     clearTimeout(timer)

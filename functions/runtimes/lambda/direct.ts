@@ -9,7 +9,7 @@ export function answerDirectly(
   event: JsonObject,
   context: InvocationContext,
 ): Promise<object> {
-  if (event.countersign === 'ping') return answerPing(instance)
   const remainingMs = () => context.getRemainingTimeInMillis?.() ?? Number.POSITIVE_INFINITY
+  if (event.countersign === 'ping') return answerPing(instance, remainingMs)
   return answerQuestion(instance, event, { remainingMs })
 }

@@ -10,7 +10,7 @@ import { toAdmissionError } from '#shared/errors.ts'
 import { type CompiledPolicy, getDraft, isImagePolicy, policyKey } from '#shared/policy/types.ts'
 import { readAhead } from '#shared/read-ahead.ts'
 import { withTimeout } from '#shared/timeout.ts'
-import { reviewEmptyPod } from '../warm-up.ts'
+import { warmUp } from '../warm-up.ts'
 
 /** The next ping comes within this time, milliseconds: a schedule of five minutes is exact to a minute. */
 const NEXT_PING_MS = 360_000
@@ -20,6 +20,9 @@ const NEXT_PING_MS = 360_000
  * instance, and the alarm on validate's duration begins at 2,500.
  */
 const PING_TIMEOUT_MS = 2000
+
+/** A ping ends this long before Lambda would stop the function, milliseconds. */
+const ANSWER_MS = 250
 
 /** The parts of an instance that a ping prepares. */
 export interface PingedInstance {
@@ -37,11 +40,15 @@ const warmed = new WeakSet<PingedInstance>()
  * Reads the keys, logins, secrets and policy bundle that would become due before the next ping, so
  * that a Pod does not wait for them. It never rejects, because Lambda would count an error.
  */
-export async function answerPing(pinged: PingedInstance): Promise<{ failures: string[] }> {
+export async function answerPing(
+  pinged: PingedInstance,
+  remainingMs: () => number,
+): Promise<{ failures: string[] }> {
   const messages = new Set<string>()
   const note = (thrown: unknown) => void messages.add(toAdmissionError(thrown, 'the ping').message)
   await compileOnce(pinged).catch(note)
-  await withTimeout(new AbortController().signal, PING_TIMEOUT_MS, 'the ping', (signal) =>
+  const timeoutMs = Math.max(0, Math.min(PING_TIMEOUT_MS, remainingMs() - ANSWER_MS))
+  await withTimeout(new AbortController().signal, timeoutMs, 'the ping', (signal) =>
     readWhatIsDue(pinged, readAhead(signal, NEXT_PING_MS), note),
   ).catch(note)
   const failures = [...messages]
@@ -53,10 +60,7 @@ export async function answerPing(pinged: PingedInstance): Promise<{ failures: st
 async function compileOnce(pinged: PingedInstance): Promise<void> {
   if (warmed.has(pinged)) return
   warmed.add(pinged)
-  const { deployment, platform, phases } = pinged
-  for (const phase of ['mutate', 'validate'] as const) {
-    if (phase in phases) await reviewEmptyPod(deployment, platform, phases, phase)
-  }
+  await warmUp(pinged.deployment, pinged.platform, pinged.phases)
 }
 
 async function readWhatIsDue(

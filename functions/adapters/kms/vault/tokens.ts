@@ -1,3 +1,4 @@
+import { getLeadMs } from '#shared/read-ahead.ts'
 import { REFUSAL_TTL_MS } from '../../login/cache.ts'
 import { isRefusedLogin } from '../../login/codes.ts'
 import type { Lease } from './login.ts'
@@ -55,7 +56,7 @@ export class LoginTokens {
       return token
     } catch (error) {
       const now = this.#now()
-      if (refusal === undefined && isRefusedLogin(error)) {
+      if (refusal === undefined && isRefusedLogin(error) && getLeadMs(signal) === 0) {
         this.#refusal = { error, until: now + REFUSAL_TTL_MS }
       }
       if (this.#held !== undefined && now < this.#held.endsAt) return this.#held.token

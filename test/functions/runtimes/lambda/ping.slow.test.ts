@@ -6,11 +6,21 @@ import { answerDirectly } from '#functions/runtimes/lambda/direct.ts'
 import { renewOnRequests } from '#functions/vault-renewal.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort, KmsPort } from '#shared/ports.ts'
+import { GOOGLE_KEY } from '#test/fakes/cloud-keys.ts'
 import { startSecrets } from '#test/fakes/secrets.ts'
 import { allowTimeout } from '#test/fakes/timers.ts'
 import { startVault } from '#test/fakes/vault/server.ts'
 import { podWith, START } from '#test/fakes/world.ts'
-import { createKms, images, inKms, KMS, signed, useImages, world } from '../../check/fixtures.ts'
+import {
+  createKms,
+  images,
+  inKms,
+  KMS,
+  signed,
+  UUID,
+  useImages,
+  world,
+} from '../../check/fixtures.ts'
 import { type Setup, startFunctions } from '../../check/setup.ts'
 import { denied, instance, store, useStore } from '../../policy-bundle/refresher-setup.ts'
 
@@ -31,7 +41,7 @@ async function start(setup: Setup, phase: keyof Phases = 'mutate') {
   const { deployment } = started.subject
   const renewing = renewOnRequests(app, deployment.config, platform)
   const pinged = { app, renewing, deployment, platform, phases: { [phase]: ALL_PHASES[phase] } }
-  return { ...started, ping: () => answerDirectly(pinged, PING, {}) }
+  return { ...started, ping: (context = {}) => answerDirectly(pinged, PING, context) }
 }
 
 /** Starts functions whose two keys are in KMS and whose images are in ECR. */
@@ -225,6 +235,45 @@ describe('a ping', () => {
     expect(logs.filter(({ level }) => level !== 'info')).toEqual([])
     secrets.failure = undefined
     expect([...reads, await countReads(9, admit)]).toEqual([1, 1, 0, 1, 1])
+  })
+
+  test.each([
+    [
+      'hashivault://release',
+      { vault: { address: 'https://vault.example.com', aws: { role: 'a' } } },
+    ],
+    [
+      'azurekms://shop.vault.azure.net/release',
+      { azure: { tenantEnv: 'ID', clientIdEnv: 'ID', clientSecretEnv: 'SECRET' } },
+    ],
+    [GOOGLE_KEY, { google: { metadataServer: true } }],
+  ])('whose login for %s is refused does not keep a Pod from logging in', async (key, kms) => {
+    const urls: string[] = []
+    const refusal = { error: 'invalid_client', errors: ['permission denied'] }
+    const { ping, send } = await start({
+      policies: [inKms(key)],
+      config: { kms },
+      platform: {
+        env: { SECRET: 's', ID: UUID, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' },
+        async fetch(url, init) {
+          if (url.startsWith(world.registry.url)) return fetch(url, init)
+          urls.push(url)
+          return Response.json(refusal, { status: 403, headers: { 'metadata-flavor': 'Google' } })
+        },
+      },
+    })
+    expect(await ping()).not.toEqual(NO_FAILURES)
+    const asked = urls.splice(0)
+    await send(podWith([images.signed.pinned]))
+    expect([asked.length, new Set(urls)]).toEqual([1, new Set(asked)])
+  })
+
+  test('ends before a function with a short timeout is stopped', async () => {
+    const { ping, states } = await startOnAws()
+    states.GetPublicKey = 'hanging'
+    allowTimeout(750)
+    const failures = [expect.stringContaining('750 ms')]
+    expect(await ping({ getRemainingTimeInMillis: () => 1000 })).toEqual({ failures })
   })
 
   test("reads a key in Vault, and renews Vault's stored token", async () => {
