@@ -54,10 +54,11 @@ export async function startAwsServices(workspace: Workspace, delaysMs = { api: 0
   workspace.onClose(staging.close)
 
   const { ca, ...tls } = await createDevCertificates({ hosts: [ECR, ECR_API, KMS] })
-  const requests = { kms: 0, ecr: 0, registry: 0 }
+  const requests = { kms: 0, publicKeys: 0, ecr: 0, registry: 0 }
   const server = createServer(tls, async (incoming, outgoing) => {
     const service = APIS.get(incoming.headers.host) ?? 'registry'
     requests[service]++
+    if (incoming.headers['x-amz-target'] === 'TrentService.GetPublicKey') requests.publicKeys++
     await sleep(service === 'registry' ? delaysMs.registry : delaysMs.api)
     if (service === 'ecr') sendLogin(outgoing)
     else forward({ kms, registry }[service].url, incoming, outgoing)

@@ -45,7 +45,8 @@ A request takes ${DELAYS_MS.functions} ms more to the functions, ${DELAYS_MS.api
   new       Nobody has seen the images or their repositories.
   repeated  The same Pods came a moment ago.
 Time for all, instances started and requests are for one round. Billed time is in ms, with init phases.
-Prices are for ${FULL_CPU_MEMORY_MB} MB at arm64's $${TARIFF.gbSecond} a GB-second, $${TARIFF.millionInvocations} a million invocations and $${TARIFF.millionKmsRequests} a million KMS requests.`
+Prices are for ${FULL_CPU_MEMORY_MB} MB at arm64's $${TARIFF.gbSecond} a GB-second, $${TARIFF.millionInvocations} a million invocations,
+and at $${TARIFF.millionMacs} a million of KMS's GenerateMac and $${TARIFF.millionPublicKeys} a million of its GetPublicKey.`
 
 /** Measures the built functions beside Ratify. Throws on a wrong verdict, and returns false if a target is missed. */
 export async function compareLambda(

@@ -21,12 +21,20 @@ function measured(name: string, ms: number, counts: Partial<Measured> = {}): Mea
 }
 
 test('the price of a million Pods adds up billed time, invocations and KMS requests', () => {
-  const counts = { instances: 2, invocations: 4, billedMs: 120, registry: 6, kms: 3, ecr: 1 }
+  const counts = {
+    instances: 2,
+    invocations: 4,
+    billedMs: 120,
+    registry: 6,
+    kms: 3,
+    publicKeys: 1,
+    ecr: 1,
+  }
   const turn = measured('Countersign', 140, { latenciesMs: [100, 40], ...counts })
   const figures = figuresOf([turn, turn])
   expect(figures).toMatchObject({ ...counts, p99: 100, billedMsPerPod: 60 })
   // AWS's price list for arm64 has $0.0000000133 for a millisecond at 1,024 MB.
-  expect(figures.dollarsPerMillion).toBeCloseTo(60 * 0.01333 * (1769 / 1024) + 0.4 + 4.5)
+  expect(figures.dollarsPerMillion).toBeCloseTo(60 * 0.01333 * (1769 / 1024) + 0.4 + 3 + 7.5)
 })
 
 test('the pings are those that the Terraform module schedules', () => {

@@ -8,6 +8,8 @@ import { isPinged, LONE_POD, type Row } from './rows.ts'
 export interface Counts extends Meter {
   registry: number
   kms: number
+  /** Those of the KMS requests that read a signing key, which cost more. */
+  publicKeys: number
   /** Requests to ECR's API, which gives the registry's login. */
   ecr: number
 }
@@ -18,6 +20,7 @@ export const NO_COUNTS: Counts = {
   billedMs: 0,
   registry: 0,
   kms: 0,
+  publicKeys: 0,
   ecr: 0,
 }
 
@@ -41,16 +44,24 @@ export interface Turn extends Measured {
 }
 
 /** US dollars in us-east-1. The templates choose arm64, so the GB-second has that rate. */
-export const TARIFF = { gbSecond: 0.0000133334, millionInvocations: 0.2, millionKmsRequests: 3 }
+export const TARIFF = {
+  gbSecond: 0.0000133334,
+  millionInvocations: 0.2,
+  millionMacs: 3,
+  millionPublicKeys: 15,
+}
 /** The month of AWS's price lists. */
 const HOURS_PER_MONTH = 730
 /** The most that the median of `LONE_POD` may be, as a share of Ratify's. */
 const TARGET = 0.5
 
 /** The price in US dollars, at the memory of a new project. ECR's requests are free. */
-export function priceOf({ billedMs, invocations, kms }: Counts): number {
+export function priceOf({ billedMs, invocations, kms, publicKeys }: Counts): number {
   const gbSeconds = (billedMs / 1000) * (FULL_CPU_MEMORY_MB / 1024)
-  const requests = invocations * TARIFF.millionInvocations + kms * TARIFF.millionKmsRequests
+  const requests =
+    invocations * TARIFF.millionInvocations +
+    (kms - publicKeys) * TARIFF.millionMacs +
+    publicKeys * TARIFF.millionPublicKeys
   return gbSeconds * TARIFF.gbSecond + requests / 1e6
 }
 
