@@ -119,8 +119,11 @@ class CachedSource {
     const { error, last } = known
     if (error === undefined && last !== undefined) return last.value
     const usable = this.#getUsable(known)
-    if (error !== undefined && !known.isGivenUp) this.#logFailure(error, usable)
-    if (usable !== undefined) return usable.value
+    // A ping needs no value. It reports the failure itself, in a line that no alarm counts.
+    if (getLeadMs(signal) === 0) {
+      if (error !== undefined && !known.isGivenUp) this.#logFailure(error, usable)
+      if (usable !== undefined) return usable.value
+    }
     if (!(error instanceof SecretError)) throw error
     const message = `variable ${name} cannot be read from ${describeSource(this.#source)}: ${error.message}`
     throw new SecretError(error.failure, message)

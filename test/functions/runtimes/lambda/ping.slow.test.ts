@@ -232,7 +232,9 @@ describe('a ping', () => {
     const reads = [await countReads(0, ping), await countReads(4, ping), await countReads(8, admit)]
     secrets.failure = { status: 400, type: 'AccessDeniedException' }
     reads.push(await countReads(8.5, ping))
-    expect(logs.filter(({ level }) => level !== 'info')).toEqual([])
+    expect(logs.filter(({ level }) => level !== 'info')).toMatchObject([
+      { event: 'ping-failed', failures: [expect.stringContaining('variable SEAL cannot be read')] },
+    ])
     secrets.failure = undefined
     expect([...reads, await countReads(9, admit)]).toEqual([1, 1, 0, 1, 1])
   })
