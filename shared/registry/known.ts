@@ -7,7 +7,7 @@ import { type Demand, isSameDemand } from './challenge.ts'
 type Observation = 'login' | 'no-login' | 'other-login' | 'referrers-api' | 'no-referrers-api'
 
 /** A private registry of ECR asks for the same login for every repository, so it need not be asked. */
-const ECR_HOST = /^\d{12}\.dkr[.-]ecr[.-]/
+const ECR_HOST = /^\d{12}\.dkr[.-]ecr(?:-fips)?\.[a-z0-9-]+\.(?:amazonaws\.com(?:\.cn)?|on\.aws)$/
 const ECR_DEMAND: Demand = { challenges: [{ scheme: 'basic', params: new Map() }], scopes: [] }
 
 /**

@@ -203,6 +203,13 @@ describe('a private registry of ECR', () => {
     ['gets its login with the first request', ECR, basic, ['v1'], 'authorized found'],
     ['is the only one that does', HOST, basic, ['v1'], 'anonymous authorized found'],
     [
+      'is known by its whole name',
+      `${ECR}.example.com`,
+      basic,
+      ['v1'],
+      'anonymous authorized found',
+    ],
+    [
       'still gets it at once after a tag was missing',
       ECR,
       basic,
