@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { Agent } from 'node:https'
 import { connect } from 'node:net'
 import path from 'node:path'
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
@@ -322,6 +323,35 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     expect(answers.some(({ text }) => text.includes('TOO_MANY_REVIEWS'))).toBe(true)
     const next = await ask(server.origin, `${host}/web@sha256:${'0'.repeat(64)}`)
     expect(next.text).toContain('"allowed":true')
+  })
+
+  test('large Pods that arrive at one moment do not pile up in a heap of 256 MB', async () => {
+    await writeProject(folder, {
+      bundle: null,
+      members: { clusters },
+      policies: [forbids('latest')],
+    })
+    const heap = 'NODE_OPTIONS=--max-old-space-size=256'
+    const server = await startServe(workspace, [heap, ...BUILT, 'serve', ...FILES])
+    const agent = new Agent({ keepAlive: true, ca: TLS.ca })
+    onTestFinished(() => agent.destroy())
+    const sendAll = (tolerations: object[]) => {
+      const body = review({ object: { ...pod(), spec: { containers: [], tolerations } } })
+      const url = `${server.origin}/v1/prod/${TOKEN}/ivpol/validate`
+      return Promise.all(Array.from({ length: 80 }, () => call(url, { agent }, body)))
+    }
+    // With open connections, the paused server finds all the bodies in one turn of its event loop.
+    await sendAll([])
+    server.child.kill('SIGSTOP')
+    const answers = sendAll(Array(100_000).fill({}))
+    const countSent = () =>
+      Object.values(agent.sockets)
+        .flat()
+        .filter((each) => each!.bytesWritten > 100_000).length
+    await expect.poll(countSent, SOON).toBe(80)
+    server.child.kill('SIGCONT')
+    expect((await answers).map(({ status }) => status)).toEqual(Array(80).fill(200))
+    await expect.poll(() => server.logged('decision').length, SOON).toBe(160)
   })
 
   test('workers that cannot listen end the start with one message', async () => {

@@ -180,8 +180,9 @@ class ServerApp implements App {
     void work.then(() => this.#background.delete(work))
   }
 
+  /** The work runs before Node reads the next request, so finished reviews do not pile up in memory. */
   readonly #defer = (work: () => void): void => {
-    setImmediate(() => {
+    process.nextTick(() => {
       try {
         work()
       } catch (thrown) {
