@@ -33,6 +33,8 @@ export function kmsKeyRing(options: { kms: KmsPort; key: KmsKey; hash: HashPort 
     const leadMs = getLeadMs(signal)
     const known = keys.get(kid, now, leadMs)
     if (known !== undefined) return known
+    // A ping must not leave an early key in use that KMS no longer derives.
+    if (leadMs > 0) keys.delete(kid)
     const derived = macKey(await generateMac(kms, key, epoch, signal), hash)
     // A key that a ping derives before its hour lasts only until the next ping. Otherwise it would
     // still seal for the whole of an hour that began after the KMS key was disabled.

@@ -214,6 +214,18 @@ describe('a ping', () => {
     expect(takeCalls()).toContain('GenerateMac')
   })
 
+  test("drops the next hour's sealing key when KMS refuses it to the next ping", async () => {
+    const { ping, admit, states, takeCalls } = await startOnAws()
+    moveTo(59)
+    await ping()
+    states.GenerateMac = 'refusing'
+    moveTo(64)
+    await ping()
+    takeCalls()
+    await admit()
+    expect(takeCalls()).toContain('GenerateMac')
+  })
+
   test('reads a stored secret ahead, and a failure raises no alarm', async () => {
     const secrets = await startSecrets()
     onTestFinished(() => secrets.close())
