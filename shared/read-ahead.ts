@@ -1,4 +1,4 @@
-/** A request is known by its signal, as it is wherever its calls are shared. */
+/** Every cache gets the request's signal already, so the signal can tell it of a ping. */
 const leads = new WeakMap<AbortSignal, number>()
 
 /**

@@ -31,7 +31,7 @@ function describePings({ called, values }, functions) {
     Type: 'AWS::Events::Rule',
     Properties: {
       Description: 'Keeps one instance of each Countersign function warm',
-      // The functions expect this interval.
+      // Each ping reads ahead for this interval.
       ScheduleExpression: 'rate(5 minutes)',
       Targets: called.map((each) => ({
         Id: each.name,

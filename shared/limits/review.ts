@@ -8,7 +8,7 @@ export const MIN_CLUSTER_BODY_BYTES = 64 * KIB
 
 /**
  * Memory for the reviews that one instance has under way, bytes, unless its platform says
- * otherwise: a quarter of what the Lambda template gives a function.
+ * otherwise: a quarter of what the Lambda templates give a function by default.
  */
 export const MAX_REVIEW_MEMORY_BYTES = 256 * MIB
 

@@ -17,7 +17,7 @@ const ECR_DEMAND: Demand = { challenges: [{ scheme: 'basic', params: new Map() }
 export class KnownRegistries {
   readonly #now: () => number
   readonly #observed = new Cache<true>()
-  /** By credential too, so that none is sent where it has not been asked for before. */
+  /** By credential too, so that a credential is sent early only where it was asked for before. */
   readonly #demands = new Cache<Demand>(MAX_KEPT_TOKENS)
 
   constructor(now: () => number) {

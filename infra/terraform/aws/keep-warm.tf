@@ -2,7 +2,7 @@ locals {
   pinged = toset([for name in local.webhooks : name if var.keep_warm])
 }
 
-# A rule needs no role, unlike the controller's schedules. The functions expect this interval.
+# A rule needs no role, unlike the controller's schedules. Each ping reads ahead for this interval.
 resource "aws_cloudwatch_event_rule" "ping" {
   count = var.keep_warm ? 1 : 0
 

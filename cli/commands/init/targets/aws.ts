@@ -32,9 +32,9 @@ params:
     frontDoor: ${frontDoor}
     # The URLs stay the same when \`provisioned\` changes.
     useAlias: always
-    # This many MB give a function a full vCPU.
+    # With this much memory, in MB, Lambda gives a function a full vCPU.
     memory: ${FULL_CPU_MEMORY_MB}
-    # A ping every five minutes keeps one instance of each function warm.
+    # A ping every five minutes keeps one instance of each function warm, for under $1 a month.
     keepWarm: true
 `
 }

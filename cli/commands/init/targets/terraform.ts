@@ -55,9 +55,9 @@ module "countersign" {
 
   ${inputs}
 
-  # This many MB give a function a full vCPU.
+  # With this much memory, in MB, Lambda gives a function a full vCPU.
   memory_size = ${FULL_CPU_MEMORY_MB}
-  # A ping every five minutes keeps one instance of each function warm.
+  # A ping every five minutes keeps one instance of each function warm, for under $1 a month.
   keep_warm = true
 }
 
