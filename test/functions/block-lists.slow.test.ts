@@ -181,7 +181,7 @@ const anyScene = fc
   })
   .filter((scene) => !looksEmptyToAnyClient(scene))
 
-/** The cases that docs/reference/registries.md names under "What cannot be told". */
+/** The cases that docs/guides/verifying.md names under "What cannot be told". */
 function looksEmptyToAnyClient({ habits, login, faults }: Required<Scene>): boolean {
   const seemsOpen = faults.some(
     ({ on, answer }) => on.test('/v2/') && /empty (200|object)/.test(`${answer}`),
