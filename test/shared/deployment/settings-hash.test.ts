@@ -33,7 +33,7 @@ test('each key of the schema changes the hash, unless the reference lists it', (
     hashOf(Object.assign(parseConfig(minimal), nest(path, value)))
   const keys = listKeys(JSON.parse(readFileSync('infra/countersign.schema.json', 'utf8')))
   const nameOf = (path: string[]) => path.join('.').replaceAll('.0', '[]')
-  const [, section = ''] = readFileSync('docs/reference/status.md', 'utf8').split('## Settings')
+  const [, section = ''] = readFileSync('docs/reference/problems.md', 'utf8').split('## Settings')
   const rows = section.split('\n## ')[0]!.match(/^\|[^|]*/gm) ?? []
   const listed = [...rows.join().matchAll(/`([^`]+)`/g)].map(([, key]) => key!)
   const isBelow = (name: string, key: string) =>
