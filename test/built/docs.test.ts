@@ -17,11 +17,11 @@ import { startRelay } from './relay.ts'
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
   /^(countersign (init|migrate|lint|build|bundle|webhooks|test|simulate|scan(?!.*--render) .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
-/** These pages have tests of their own: below, in test/cluster/{getting-started,tokens}.test.ts and in test/examples. */
+/** These pages have tests of their own: below, in test/cluster/{audit,getting-started,tokens}.test.ts and in test/examples. */
 const WALK_THROUGHS = [
   'README.md',
   'docs/start/getting-started.md',
-  'docs/guides/rotate-token.md',
+  'docs/guides/rotating.md',
   'docs/guides/mutating.md',
 ]
 
@@ -33,7 +33,6 @@ const RUN_ELSEWHERE = [
   'Check that nothing is left',
   'Check the logins',
   'Choose for one workload',
-  'Count the images that need the old key',
   'Create two logins in each cluster',
   'Create two logins in each cluster',
   'Elsewhere, store a token',
@@ -42,7 +41,6 @@ const RUN_ELSEWHERE = [
   'Give a workload a digest',
   'Give a workload a digest',
   'Give the controller a login',
-  'List those images',
   'List what would be denied',
   'Pin a Deployment without a rollout',
   'Pin old tags with the next rollout',
@@ -57,8 +55,6 @@ const RUN_ELSEWHERE = [
   'See what would come back',
   'See what would come back',
   'Sign the images that you trust',
-  'Sign them with the new key',
-  'Stop trusting the old key',
   'Sync',
   'Try one run',
   'Turn it on',

@@ -452,7 +452,7 @@ describeCluster('audit', () => {
     })
 
     test('rotating a signing key', FULL_ONLY, async () => {
-      const run = open('rotate-key.md')
+      const run = open('rotating.md')
       const keys = {
         old: read(stage.workspace, 'team.pub'),
         new: await stage.registry.newKey('new'),

@@ -174,7 +174,7 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
 
   // The remaining tests deploy other tokens, so they come last.
   test('the guide rotates a token, and shows what each command prints', async () => {
-    const step = openGuide(fleet.project, 'rotate-token.md', {
+    const step = openGuide(fleet.project, 'rotating.md', {
       'prod-eu': 'one',
       'https://admission.example.com': fleet.functions.url,
     })
