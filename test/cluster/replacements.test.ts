@@ -86,13 +86,13 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
   test('the emergency step works during an outage, and only the setup undoes it', async () => {
     const pod = owned(pushed.web.pinned)
     await stage.functions.while(DOWN, async () => {
-      await follow(REVOKE, { page: 'operations.md' })
+      await follow(REVOKE)
       expect(await shop.tryPod(pod)).toContain('failed calling webhook')
     })
     await stage.project.countersign('sync')
-    await follow(REVOKE, { page: 'operations.md', index: 1, exitCode: 2 })
+    await follow(REVOKE, { index: 1, exitCode: 2 })
     expect(await shop.findNeeded(pod)).toEqual(BOTH)
-    await follow(REVOKE, { page: 'operations.md', index: 2 })
+    await follow(REVOKE, { index: 2 })
     expect(await shop.findNeeded(pod)).toEqual([])
   })
 

@@ -3,12 +3,12 @@ import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { stage } from '../suite.ts'
 import { shop } from './shop.ts'
 
-/** Runs a block of a guide, expects the output that the page shows, and waits until its roles are in force. */
+/** Runs a block of the outage guide, expects the output that it shows, and waits until its roles are in force. */
 export async function follow(
   heading: string,
-  { page = 'outage.md', index = 0, exitCode = 0, env = '' } = {},
+  { index = 0, exitCode = 0, env = '' } = {},
 ): Promise<void> {
-  const markdown = readPage(`docs/guides/${page}`).replaceAll(
+  const markdown = readPage('docs/guides/outage.md').replaceAll(
     'registry.example.com',
     stage.registry.host,
   )
