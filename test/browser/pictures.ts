@@ -1,19 +1,10 @@
 // Writes docs/images/: screenshots of the pages that the built command writes for examples/key, a
 // sample fleet and a sample log. Run it with `npm run generate:pictures`.
-import { execFile } from 'node:child_process'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { stringify } from 'yaml'
+import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { launchChromium } from './chromium.ts'
 import { startSampleFleet } from './sample-fleet.ts'
@@ -21,11 +12,19 @@ import { startSampleFleet } from './sample-fleet.ts'
 /** The README loads all the pictures, and every version stays in the repository. */
 const MAX_PICTURE_BYTES = 100_000
 
+const CLI = path.resolve('dist/cli/countersign.mjs')
+
 const COMMANDS = {
-  simulate: 'simulate -f admitted.yaml --registry images --offline --html simulate.html',
+  simulate: 'simulate -f denied.yaml --registry unsigned --offline --html simulate.html',
   scan: 'scan shop --registry images --library builtin:baseline -o html=scan.html',
   report: 'report decisions.log --html report.html',
   audit: 'audit --config fleet.yaml --html audit.html',
+}
+
+/** The README's captions rely on these. An audit says "Nothing to fix" only of a protected fleet. */
+const WANTED_TEXTS: Readonly<Record<string, RegExp>> = {
+  simulate: /denied the request: .*no signature found/,
+  audit: /Nothing to fix/,
 }
 
 /** One working day of decisions in two clusters, with some denials and audited failures. */
@@ -70,32 +69,37 @@ function writeSampleManifests(folder: string): void {
   }
 }
 
-const cwd = mkdtempSync(path.join(tmpdir(), 'countersign-pictures-'))
-cpSync('examples/key', cwd, { recursive: true })
-const env = { ...process.env, KUBECONFIG: path.join(cwd, 'kubeconfig') }
+/** Copies the example's images without their signatures, since it signs `api:dev` with another key. */
+function copyUnsigned(from: string, to: string): void {
+  cpSync(from, to, { recursive: true })
+  const file = path.join(to, 'registry.example.com/api/index.json')
+  const index = JSON.parse(readFileSync(file, 'utf8'))
+  const manifests = index.manifests.filter(
+    ({ annotations }: { annotations: Record<string, string> }) =>
+      !annotations['org.opencontainers.image.ref.name']?.endsWith('.sig'),
+  )
+  writeFileSync(file, JSON.stringify({ ...index, manifests }))
+}
+
 const browser = await launchChromium()
-const stopFleet = await startSampleFleet(cwd)
+const workspace = new Workspace()
+const cwd = workspace.folder
 try {
+  cpSync('examples/key', cwd, { recursive: true })
+  copyUnsigned(path.join(cwd, 'images'), path.join(cwd, 'unsigned'))
+  await startSampleFleet(workspace, CLI)
   writeFileSync(path.join(cwd, 'decisions.log'), sampleLog())
   writeSampleManifests(path.join(cwd, 'shop'))
   for (const [name, command] of Object.entries(COMMANDS)) {
-    const args = [path.resolve('dist/cli/countersign.mjs'), ...command.split(' ')]
     // Findings end a command with 1, so only a missing page is a failure.
-    const stderr = await new Promise((resolve) => {
-      execFile(process.execPath, args, { cwd, env }, (_error, _stdout, text) => resolve(text))
-    })
+    const { stderr } = await workspace.run(process.execPath, [CLI, ...command.split(' ')])
     const html = path.join(cwd, `${name}.html`)
     if (!existsSync(html)) throw new Error(`countersign ${command} wrote no page: ${stderr}`)
-    // The audit's findings start below its status table, so that page is zoomed out.
-    const scale = name === 'audit' ? 0.8 : 1
-    const viewport = { width: 1100 / scale, height: 656 / scale }
-    const page = await browser.newPage({ viewport, deviceScaleFactor: scale })
+    const page = await browser.newPage({ viewport: { width: 1100, height: 656 } })
     await page.goto(pathToFileURL(html).href)
-    if (name === 'audit')
-      await page
-        .locator('.row')
-        .first()
-        .evaluate((row) => row.setAttribute('open', ''))
+    const wanted = WANTED_TEXTS[name]
+    if (wanted !== undefined && !wanted.test(await page.innerText('body')))
+      throw new Error(`the page of countersign ${command} does not match ${wanted}`)
     if (name === 'scan') await page.locator('.cause > summary').first().click()
     const picture = `docs/images/${name}.png`
     await page.screenshot({ path: picture })
@@ -105,6 +109,5 @@ try {
   }
 } finally {
   await browser.close()
-  await stopFleet()
-  rmSync(cwd, { recursive: true })
+  await workspace.close()
 }
