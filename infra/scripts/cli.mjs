@@ -19,7 +19,7 @@ const CORE = ['#cli/commands/scan/command.ts', '#cli/commands/scan/run.ts']
 /** Likewise what a project adds to that, for all but the parts that a scan without one may load. */
 const PROJECT = '#cli/commands/scan/project/configured.ts'
 const WITHOUT_PROJECT =
-  /^(shared.(cel|schema|yaml|tools.(apiserver|scan))|cli.commands.scan)\b(?!.(kyverno|project))/
+  /^(shared.(cel|schema|yaml|tools.(apiserver|scan))|cli.(commands.scan|render|sources))\b(?!.(kyverno|project))/
 
 /** The bundled packages are CommonJS, and `require` Node's own modules. */
 const BANNER = `#!/usr/bin/env node

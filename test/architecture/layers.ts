@@ -15,7 +15,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
   'shared/tools/scan': '* < read attribution kyverno suppressions < cluster < judge < fix reports',
   'shared/tools/fleet': '* inspect audit rbac replacements reports signers < status sync',
   functions: 'adapters < events < middleware < check policy-bundle fleet < * < runtimes',
-  cli: 'files crypto http < config < signing < emulators < pages module < common < commands < *',
+  cli: 'files crypto http < config < signing < emulators < pages module < common < sources < render < commands < *',
 }
 
 /** Folders that only the command line and the controller run: no admission function imports them, not even their types. */

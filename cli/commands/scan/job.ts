@@ -2,12 +2,13 @@ import { badInput } from '#cli/common/errors.ts'
 import { refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { isStream, statIfThere } from '#cli/files/paths.ts'
+import type { RenderJob } from '#cli/render/job.ts'
+import type { SourceFile } from '#cli/sources/gather.ts'
+import { isStdin } from '#cli/sources/walk.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { REPORT_FORMATS, type ReportFormat } from '#shared/tools/scan/reports/formats.ts'
 import { type ScanFlags, toScanSettings } from './options.ts'
-import type { SourceFile } from './sources/gather.ts'
-import { isStdin } from './sources/walk.ts'
 
 /** How long a scan without a path waits for a pipe, in milliseconds. Most charts render faster. */
 const STDIN_WAIT_MS = 3000
@@ -18,11 +19,9 @@ interface ReportTargets {
 }
 
 /** A validated command line. */
-export interface ScanJob {
-  io: Io
+export interface ScanJob extends RenderJob {
   paths: readonly string[]
   flags: ScanFlags
-  settings: Omit<ScanInput, 'files'>
   targets: ReportTargets
 }
 

@@ -1,12 +1,13 @@
 import { badInput } from '#cli/common/errors.ts'
 import { parseOperation } from '#cli/common/flags.ts'
+import type { RenderFlags } from '#cli/render/job.ts'
+import { parseChartHosts } from '#cli/render/remote/hosts.ts'
 import { findContradiction } from '#shared/tools/apiserver/input/flags.ts'
 import { userNamed } from '#shared/tools/apiserver/input/user.ts'
 import type { ScanFile, ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanPorts } from '#shared/tools/scan/ports.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
-import { parseChartHosts } from './render/remote/hosts.ts'
 
 /** The options of `scan` that name a project and its registries. */
 export interface ScanProjectOptions {
@@ -33,33 +34,11 @@ export interface ScanProject {
 }
 
 /** The options of `scan`, as they were typed. */
-export interface ScanFlags {
+export interface ScanFlags extends RenderFlags {
   exclude?: string[]
-  skipKind?: string[]
-  render?: true
-  values?: string[]
-  release?: string[]
-  chartHost?: string[]
-  fix?: true
   dryRun?: true
   watch?: true
 
-  policies?: string[]
-  library?: string[]
-  only?: string[]
-  skip?: string[]
-  complete?: true
-  kubernetes?: string
-
-  images?: true
-  registry?: string
-  config?: string
-  cluster?: string
-  project: boolean
-
-  namespace?: string
-  user?: string
-  group?: string[]
   operation?: string
   old?: string[]
   controllers: boolean
@@ -68,7 +47,6 @@ export interface ScanFlags {
   outputFile?: string
   strict?: true
   failOnWarn?: true
-  baseline?: string
   writeBaseline?: string
   quiet?: true
   verbose?: true

@@ -14,13 +14,13 @@ import {
 } from '#cli/common/library/source.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isStrayFile, isToolFile } from '#cli/files/tool-files.ts'
+import { PassedOver } from '#cli/sources/omissions.ts'
 import { isDigest, sha256Digest } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import type { ScanProjectOptions } from '../options.ts'
-import { PassedOver } from '../sources/omissions.ts'
 
 type Options = Pick<ScanProjectOptions, 'registry' | 'images'> & { verbose?: boolean | undefined }
 

@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, readdirSync, symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { ToolRunner } from '#cli/commands/scan/render/tools.ts'
+import { ToolRunner } from '#cli/render/tools.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { listLoaders, repositoryWith } from './kustomizations.ts'
 import { K, PATCHED, UNKNOWN } from './kustomize-setup.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { mapTemplateLines } from '#cli/commands/scan/render/helm/lines.ts'
+import { mapTemplateLines } from '#cli/render/helm/lines.ts'
 
 // Each row gives, for each line of the output, its line in the template or 0.
 test.each<[string, string, string, number[]]>([

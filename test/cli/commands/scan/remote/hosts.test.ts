@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ChartHosts } from '#cli/commands/scan/render/remote/hosts.ts'
+import { ChartHosts } from '#cli/render/remote/hosts.ts'
 import { digestOf } from '#test/fakes/chart-repository.ts'
 import { ARCHIVE, archiveOf, createWorld, FETCHED, failure, type World } from './world.ts'
 

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished } from 'vitest'
-import { ChartStore, type RemoteChart } from '#cli/commands/scan/render/remote/store.ts'
+import { ChartStore, type RemoteChart } from '#cli/render/remote/store.ts'
 import { recorder } from '#test/cli/harness.ts'
 import { ChartRepository } from '#test/fakes/chart-repository.ts'
 import { scratch } from '../../simulate/scratch.ts'

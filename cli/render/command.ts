@@ -1,8 +1,8 @@
 import { quoteForShell } from '#cli/common/output/shell.ts'
+import type { SourceFile } from '#cli/sources/gather.ts'
 import { isRule, RULE_AND_POLICY_KINDS } from '#shared/tools/scan/cluster/kinds.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
-import type { ScanFlags } from '../options.ts'
-import type { SourceFile } from '../sources/gather.ts'
+import type { RenderFlags } from './job.ts'
 
 /** A folder's name must not become an option of the command. */
 export function quotePath(name: string): string {
@@ -10,7 +10,7 @@ export function quotePath(name: string): string {
 }
 
 /** The command that checks piped manifests against the policies of this scan. */
-export function formatPipedScan(flags: ScanFlags, files: readonly SourceFile[]): string {
+export function formatPipedScan(flags: RenderFlags, files: readonly SourceFile[]): string {
   const scanned = files.filter((file) => file.real && hasPolicy(file)).map(({ name }) => name)
   const options = {
     '--policies': [...(flags.policies ?? []), ...scanned],

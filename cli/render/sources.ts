@@ -1,12 +1,12 @@
 import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
-import type { ScanJob } from '../job.ts'
-import type { SourceFile, SourceGatherer } from '../sources/gather.ts'
+import type { SourceFile, SourceGatherer } from '#cli/sources/gather.ts'
+import type { RenderJob } from './job.ts'
 import type { RenderedSources } from './output.ts'
 
 /** Turns the files that were found into what would be applied. Plain files load no further code. */
 export async function renderSources(
-  job: ScanJob,
+  job: RenderJob,
   gatherer: SourceGatherer,
   { files, policies }: Record<'files' | 'policies', SourceFile[]>,
   { watch, minor }: { watch: DiskWatch | undefined; minor: number | undefined },

@@ -1,9 +1,9 @@
+import { toRenderSource } from '#cli/sources/charts.ts'
+import type { SourceGatherer } from '#cli/sources/gather.ts'
 import { placeInFile } from '#shared/tools/scan/rendered.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
-import type { ScanJob } from '../../job.ts'
-import { toRenderSource } from '../../sources/charts.ts'
-import type { SourceGatherer } from '../../sources/gather.ts'
 import { quotePath } from '../command.ts'
+import type { RenderJob } from '../job.ts'
 import { joinOutputs, type RenderedSources } from '../output.ts'
 import { type ChartOptions, readChartOptions } from './options.ts'
 import { toRenderedFile } from './output.ts'
@@ -12,12 +12,12 @@ import { toRootChart } from './roots.ts'
 
 /** The charts among the scanned files, with their own values and those of the command line. */
 export class ScannedCharts {
-  readonly #job: ScanJob
+  readonly #job: RenderJob
   readonly #pipedScan: string
   readonly #outputs = new WeakMap<RenderedChart, RenderedSources>()
   #charts: ChartOptions[]
 
-  constructor(job: ScanJob, { charts, omissions }: SourceGatherer, pipedScan: string) {
+  constructor(job: RenderJob, { charts, omissions }: SourceGatherer, pipedScan: string) {
     this.#job = job
     this.#pipedScan = pipedScan
     this.#charts = charts.list().flatMap((found) => {

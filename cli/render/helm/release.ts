@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
+import type { FoundChart } from '#cli/sources/charts.ts'
 import type { JsonObject } from '#shared/json.ts'
-import type { FoundChart } from '../../sources/charts.ts'
 import type { RemoteChart } from '../remote/store.ts'
 
 /** Values as a text, or as the name of a file in the chart. */

@@ -1,8 +1,8 @@
 import path from 'node:path'
+import type { SourceFile } from '#cli/sources/gather.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
-import type { SourceFile } from '../../sources/gather.ts'
 import type { Kustomization } from './guard.ts'
 import { type KustomizationTree, listFiles, type Root } from './tree.ts'
 

@@ -1,14 +1,14 @@
 import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import type { DiskPath } from '#cli/files/paths.ts'
+import type { SourceFile, SourceGatherer } from '#cli/sources/gather.ts'
 import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import { getReleaseKey } from '#shared/tools/scan/releases.ts'
-import type { ScanJob } from '../job.ts'
-import type { SourceFile, SourceGatherer } from '../sources/gather.ts'
 import { formatPipedScan } from './command.ts'
 import { ScannedCharts } from './helm/charts.ts'
 import { ChartRenderer } from './helm/render.ts'
+import type { RenderJob } from './job.ts'
 import { createHiddenFilter } from './kustomize/flux.ts'
 import { KustomizationRenderer } from './kustomize/render.ts'
 import { VariableSources } from './kustomize/substitute-from.ts'
@@ -26,7 +26,7 @@ interface Found extends Record<'files' | 'policies' | 'flux', readonly SourceFil
 
 /** Builds the kustomizations, then the charts and releases. Throws `CONFIG_INVALID`. */
 export async function renderRepository(
-  job: ScanJob,
+  job: RenderJob,
   gatherer: SourceGatherer,
   { files, policies, above, flux, watch, minor = TYPES_MINOR }: Found,
 ): Promise<RenderedSources> {

@@ -1,14 +1,14 @@
 import { findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
+import type { SourceFile, SourceGatherer } from '#cli/sources/gather.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { SkippedRelease } from '#shared/tools/scan/input.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
-import type { ScanFlags } from '../../options.ts'
-import type { SourceFile, SourceGatherer } from '../../sources/gather.ts'
 import { toRenderedFile } from '../helm/output.ts'
 import { type Release, toText } from '../helm/release.ts'
 import type { ChartRenderer, RenderedChart } from '../helm/render.ts'
 import { toRootChart } from '../helm/roots.ts'
+import type { RenderFlags } from '../job.ts'
 import { Refusal } from '../kustomize/files.ts'
 import type { KustomizationRenderer } from '../kustomize/render.ts'
 import type { RenderedSources } from '../output.ts'
@@ -20,7 +20,7 @@ import { listSubstitutedSecrets, toReleaseFile } from './trace.ts'
 import { findEffectsOfFile, findEffectsOfVariables } from './unknown-values.ts'
 
 export interface SourceSettings {
-  flags: ScanFlags
+  flags: RenderFlags
   gatherer: SourceGatherer
   /** By real path. */
   scanned: ReadonlyMap<string | undefined, SourceFile>

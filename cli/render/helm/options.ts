@@ -4,7 +4,7 @@ import { isChart, isInRepository } from '#cli/common/gitops/repository.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { type DiskPath, isWithin, toDiskPath } from '#cli/files/paths.ts'
-import { splitChartOption } from '../../sources/charts.ts'
+import { splitChartOption } from '#cli/sources/charts.ts'
 import { RELEASE_NAME, type RootChart } from './roots.ts'
 
 /** What the command line says about one chart. */

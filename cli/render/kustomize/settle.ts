@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
+import type { SourceFile } from '#cli/sources/gather.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
-import type { SourceFile } from '../../sources/gather.ts'
 import type { Unit } from './clusters.ts'
 import { type FluxKustomization, listFluxKustomizations } from './flux.ts'
 import { hasSubstituteFrom, type VariableSources } from './substitute-from.ts'

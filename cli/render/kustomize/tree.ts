@@ -7,9 +7,9 @@ import {
   toDiskPath,
   withSlashes,
 } from '#cli/files/paths.ts'
+import type { SourceFile } from '#cli/sources/gather.ts'
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
-import type { SourceFile } from '../../sources/gather.ts'
 import { type ArgoPath, applyOverrides } from './argo.ts'
 import { applyChanges, type FluxKustomization } from './flux.ts'
 import type { FluxPath } from './flux-paths.ts'

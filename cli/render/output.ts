@@ -1,6 +1,6 @@
+import type { SourceFile } from '#cli/sources/gather.ts'
 import type { ScanInput, Unrendered } from '#shared/tools/scan/input.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
-import type { SourceFile } from '../sources/gather.ts'
 
 /** What would be applied, and what could not be rendered. */
 export interface RenderedSources extends Pick<ScanInput, 'releases' | 'unlistedHosts'> {

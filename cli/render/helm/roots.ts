@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
+import type { FoundChart } from '#cli/sources/charts.ts'
 import { MIB } from '#shared/limits/units.ts'
-import type { FoundChart } from '../../sources/charts.ts'
 import { parseMetadata } from './metadata.ts'
 
 /** A real Chart.yaml has a few KiB. */
