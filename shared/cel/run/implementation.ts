@@ -8,8 +8,6 @@ import {
   isDouble,
   isInt,
   isMap,
-  mapEntries,
-  mapSize,
   Optional,
   Timestamp,
   TypeValue,
@@ -153,7 +151,6 @@ export const bytes = (v: CelValue): v is Uint8Array => v instanceof Uint8Array
 export const timestamp = (v: CelValue): v is Timestamp => v instanceof Timestamp
 export const duration = (v: CelValue): v is Duration => v instanceof Duration
 export const type = (v: CelValue): v is TypeValue => v instanceof TypeValue
-export const nil = (v: CelValue): v is null => v === null
 export const optional = (v: CelValue): v is Optional => v instanceof Optional
 export const list = (v: CelValue): v is CelValue[] => Array.isArray(v)
 export const map: Guard<CelMap | { [key: string]: CelValue }> = isMap
@@ -161,16 +158,6 @@ export const map: Guard<CelMap | { [key: string]: CelValue }> = isMap
 /** A list whose first element passes, or an empty one. */
 export function listOf<T extends CelValue>(element: Guard<T>): Guard<T[]> {
   return (v): v is T[] => Array.isArray(v) && (v.length === 0 || element(v[0] as CelValue))
-}
-
-/** A map whose first entry passes, or an empty one. */
-export function mapOf(key: Guard, value: Guard): Guard<CelMap | { [key: string]: CelValue }> {
-  return (v): v is CelMap | { [key: string]: CelValue } => {
-    if (!isMap(v)) return false
-    if (mapSize(v) === 0) return true
-    for (const [k, entry] of mapEntries(v)) return key(k) && value(entry)
-    return true
-  }
 }
 
 /** A value of one opaque class. */
