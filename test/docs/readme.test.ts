@@ -36,18 +36,38 @@ test('the quick start leaves out nothing that its commands print', () => {
   expect(shown.replace(/sha256:\w+…/g, '')).not.toContain('…')
 })
 
-test('each figure of the README stands in the section of the benchmarks that it links to', () => {
-  const numbersOf = (text: string): string[] => text.match(/\d+(?:[.,]\d+)*/g) ?? []
-  const anchorOf = (section: string) =>
-    section.split('\n')[0]!.toLowerCase().replaceAll("'", '').replaceAll(' ', '-')
-  const sections = readPage('docs/development/benchmarks.md').split(/^## /m)
-  const rows = [...readme.matchAll(/benchmarks\.md#([\w-]+)\) \| (.*)/g)]
-  expect(rows).not.toEqual([])
-  for (const [, anchor, result = ''] of rows) {
-    const measured = numbersOf(sections.find((each) => anchorOf(each) === anchor) ?? '')
-    expect(
-      numbersOf(result).filter((each) => !measured.includes(each)),
-      result,
-    ).toEqual([])
-  }
+const benchmarks = readPage('docs/development/benchmarks.md')
+
+/** The cells of the benchmarks' rows that start like this. */
+const rowsOf = (start: string) =>
+  benchmarks
+    .split('\n')
+    .filter((line) => new RegExp(`^\\| ${start}`).test(line))
+    .map((line) => line.split('|').slice(1, -1))
+const numbersOf = (text = ''): string[] => text.match(/\d+(?:[.,]\d+)*/g) ?? []
+const figuresIn = (start: string, column: number) =>
+  rowsOf(start).flatMap((cells) => numbersOf(cells.at(column)))
+const rangeOf = (figures: string[]) =>
+  [Math.min, Math.max].map((pick) => pick(...figures.map(Number)).toFixed(2))
+
+const [idle, ratify] = figuresIn('One \\| idle', 3)
+const [warmRollout, idleRollout] = ['warm', 'idle'].map((state) =>
+  figuresIn(`Rollout \\| ${state} \\| new tag`, 4),
+)
+const SERVE = '(Warm,|The same,|A new image|50 Pods)'
+
+test.each([
+  ['Admitting one Pod', [idle, figuresIn('One \\| cold', 3)[0], ratify]],
+  ['Admitting a rollout', [0, 1].flatMap((side) => [warmRollout![side], idleRollout![side]])],
+  [
+    'The cost of a million Pods',
+    [...rangeOf(figuresIn('\\w+ \\| warm', -1)), ...figuresIn('One \\| cold', -1)],
+  ],
+  ['Your own server', [1, 2].flatMap((column) => rangeOf(figuresIn(SERVE, column)))],
+  ['Scanning manifests', [2, 0].flatMap((column) => figuresIn('2,000 × 46', column))],
+  ['Agreement with public', figuresIn("Kyverno's library: results of ValidatingPolicy", 1)],
+])('the row "%s" of the README has the figures of the benchmarks', (title, figures) => {
+  const row = readme.split('\n').find((line) => line.startsWith(`| [${title}`))
+  expect(figures).not.toEqual([])
+  expect(numbersOf(row?.split(' | ')[1])).toEqual(figures)
 })
