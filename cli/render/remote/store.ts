@@ -54,7 +54,7 @@ type Wanted = { reference: string } | { range: string; filter: string }
 
 type Found = ChartDownload & { version: string }
 
-/** The remote charts of one scan. See docs/reference/remote-charts.md. */
+/** The remote charts of one scan. See docs/guides/scan-repository.md#fetch-remote-charts. */
 export class ChartStore {
   readonly #hosts: ChartHosts
   readonly #cache: ChartCache

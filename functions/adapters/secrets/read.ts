@@ -10,7 +10,7 @@ const NOT_FOUND = ['ResourceNotFoundException', 'ParameterNotFound', 'InvalidReq
 const MAX_PAUSE_MS = 400
 
 const RAISE_THROUGHPUT =
-  "; turn on Parameter Store's higher throughput, or move the values to Secrets Manager (docs/reference/deployment.md#read-quotas)"
+  "; turn on Parameter Store's higher throughput, or move the values to Secrets Manager (docs/guides/deploying.md#read-quotas)"
 
 interface ReadOptions {
   signal: AbortSignal

@@ -134,7 +134,7 @@ export interface CoverageGap {
   source?: string | undefined
 }
 
-/** Why a workload was not judged. docs/reference/scan-reports.md explains each reason. */
+/** Why a workload was not judged. docs/guides/scan.md#coverage explains each reason. */
 export type NotJudgedReason =
   | 'no-render'
   | 'remote-chart'

@@ -43,7 +43,7 @@ export async function compareCallers(
   return [...found.flat(), ...(known === undefined ? [{ kind: 'note' as const, message }] : [])]
 }
 
-const ROTATE = 'docs/guides/rotate-token.md'
+const ROTATE = 'docs/guides/rotating.md#cluster-tokens'
 
 async function compareKept(job: Job, read: ReadCluster, serving: Serving): Promise<Found[]> {
   const { cluster } = read.subject

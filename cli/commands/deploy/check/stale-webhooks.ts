@@ -27,7 +27,7 @@ import type { ReadCluster } from './clusters.ts'
 import type { Fault } from './faults.ts'
 
 // Until the next sync, the new version is called by the webhooks of the previous policies.
-// docs/reference/stale-webhooks.md says what it denies then.
+// docs/guides/upgrading.md#stalewebhooks says what it denies then.
 
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
 

@@ -79,7 +79,7 @@ interface Round {
 
 /**
  * Verifies a cluster's workloads, and writes what has passed into its verified list. The rules are
- * in docs/reference/replacements.md. It reports failures and never throws.
+ * in docs/guides/outage.md. It reports failures and never throws.
  */
 export async function refreshList(options: RefreshOptions): Promise<ListResult> {
   const store = new ListStore(options)
