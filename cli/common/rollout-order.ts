@@ -5,7 +5,7 @@ import { selectsByLabels } from '#shared/policy/url-hashes.ts'
 
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
 
-const STRICT_ORDER = `A webhook that names a policy which the functions lack denies everything (${GUIDE}):
+const STRICT_ORDER = `A webhook that names a policy which the functions lack denies everything (docs/guides/upgrading.md#stalewebhooks):
   policy added    deploy this, then apply the webhooks with \`countersign sync\`
   policy removed  run \`countersign sync\`, then deploy this
   policy renamed  deploy both names, sync with the new one alone, then deploy without the old one

@@ -219,7 +219,7 @@ the config's logins. It warns of one that fails or lacks it.
 Without staleWebhooks: evaluate, a webhook that names a policy which the functions lack denies
 everything. Where other policies are deployed, "names" says whether the webhooks of these files can
 be applied; with --applied, "applied" says whether these files can be deployed, and warns of stale
-webhooks. See docs/guides/clusters.md#changing-policies.
+webhooks. See docs/guides/upgrading.md#stalewebhooks.
 
 With --applied, "coverage" fails if the applied webhooks match fewer requests than those that
 \`countersign webhooks\` generates now (by rules, selectors, matchPolicy or match conditions). It

@@ -153,7 +153,7 @@ export function diagnosePolicySet(
   if (!other) return ok(check, `policy set ${target.policySet}, matching the local files`)
   const order = target.hasUrlHashes
     ? ''
-    : '. If a policy was removed, run `countersign sync` before you deploy (docs/guides/clusters.md#changing-policies)'
+    : '. If a policy was removed, run `countersign sync` before you deploy (docs/guides/upgrading.md#stalewebhooks)'
   return fail(check, other.message, `${other.fix}${order}`)
 }
 

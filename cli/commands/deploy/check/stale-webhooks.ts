@@ -27,7 +27,7 @@ import type { ReadCluster } from './clusters.ts'
 import type { Fault } from './faults.ts'
 
 // Until the next sync, the new version is called by the webhooks of the previous policies.
-// docs/guides/upgrading.md#stalewebhooks says what it denies then.
+// docs/guides/clusters.md#changing-policies says what it denies then.
 
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
 
@@ -83,7 +83,7 @@ export function checkAppliedWebhooks(
       'broken',
       listLost(subject, webhooks),
       (list) =>
-        `the webhooks name ${list}, which the new version lacks, so it would deny all that they send; run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (${GUIDE})`,
+        `the webhooks name ${list}, which the new version lacks, so it would deny all that they send; run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
     ),
     ...toFault(
       hasSameLabels && undecidable.every((each) => enforced.some(({ id }) => id === policyId(each)))
