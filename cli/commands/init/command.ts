@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { lstat, readdir } from 'node:fs/promises'
 import path from 'node:path'
-import { Command, Option } from 'commander'
+import { Option } from 'commander'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { getTokenLink, linkToken, saveToken } from '#cli/common/logins/token-files.ts'
@@ -35,14 +35,16 @@ import {
   TARGET_NAMES,
 } from './options.ts'
 import { setUpRegistries } from './registries.ts'
+import { readSigner } from './signer.ts'
+import { InitCommand, SIGNER_OPTIONS } from './signer-options.ts'
 import { planDeployment } from './steps.ts'
 import { STACK_KEYS } from './targets/aws.ts'
 import { CERTIFICATE } from './targets/server.ts'
 import { type NewFile, SECRET_MODE, writeNew } from './write.ts'
 
 /** `countersign init` creates a project that is ready for `dev` and `build`. */
-export function initCommand(cli: Cli): Command {
-  return new Command('init')
+export function initCommand(cli: Cli): InitCommand {
+  return new InitCommand('init')
     .description('Create a project with a config, a starter policy and next steps.')
     .argument('[folder]', 'the project folder; created if missing', '.')
     .addOption(
@@ -51,18 +53,20 @@ export function initCommand(cli: Cli): Command {
       ),
     )
     .option('--images <glob...>', 'the images that must be signed (default: all)')
+    .addSignerOptions()
+    .option('--registry-login <host...>', 'registries that need a user name and a password')
     .option('--cluster <name>', 'name of the first cluster', PLACEHOLDER_CLUSTER)
     .option('--endpoint <url>', 'URL that clusters will call (default: a placeholder)')
     .option(
       '--region <region>',
-      'region of the keys in AWS KMS (default: that of ECR in --images, or eu-central-1)',
+      'region of the keys in AWS KMS (default: that of ECR in --images, of --public-key, or eu-central-1)',
     )
     .option('--certificate-arn <arn>', 'ACM certificate of the endpoint, for aws and terraform')
     .option('--package <spec>', 'Countersign to pin: git+URL#COMMIT, or a .tgz (default: this one)')
     .addOption(
       new RenamedOption('--local-key', 'generate a local test key pair instead of using AWS KMS', {
         from: '--key',
-      }),
+      }).conflicts(SIGNER_OPTIONS),
     )
     .addOption(
       new Option('--example <name>', 'copy an example with signed images instead, to try offline')
@@ -76,6 +80,8 @@ export function initCommand(cli: Cli): Command {
           'certificateArn',
           'package',
           'key',
+          'registryLogin',
+          ...SIGNER_OPTIONS,
         ]),
     )
     .addOption(formatOption())
@@ -94,19 +100,21 @@ const EXAMPLE_ENDPOINT = 'https://admission.example.com'
 async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCode> {
   checkOptions(options)
   const { target } = options
+  const signer = await readSigner(options)
   const token = newToken()
   const isLocal = options.key || (target !== undefined && !isOnAws(target))
-  const keys = isLocal ? generateKeys() : undefined
+  const keys = isLocal && signer === undefined ? generateKeys() : undefined
   const project: Project = {
     cluster: options.cluster,
     tokenHash: await hashToken(token),
     endpoint: options.endpoint ?? EXAMPLE_ENDPOINT,
     region: resolveRegion(options),
-    registries: setUpRegistries(options),
+    registries: setUpRegistries(options, signer && 'kmsKey' in signer ? signer.kmsKey : undefined),
     kms: isOnAws(target)
       ? STACK_KEYS
       : { signing: SIGNING_KEY, ...(!isLocal && { sealing: SEALING_KEY }) },
     ...(keys && { publicKey: keys.publicKey }),
+    ...(signer && { signer }),
     ...(target === 'server' && { caFile: CERTIFICATE }),
   }
   const plan = target && (await planDeployment(target, project, options))
@@ -119,6 +127,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
         publicKey: keys?.publicKey,
         kmsKey: project.kms.signing,
         images: options.images,
+        ...signer,
       }),
     },
     ...(plan?.files ?? [{ name: guide, text: renderGuide(project) }]),
@@ -152,7 +161,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
     [
       ...formatFiles(io, folder, files),
       ...next,
-      ...(options.images || target ? project.registries.notes : []),
+      ...(options.images || options.registryLogin || target ? project.registries.notes : []),
       AUDIT_NOTE,
     ].join('\n'),
   )
@@ -233,7 +242,14 @@ The first cluster's token is saved to tokens/NAME.token. With --target, NAME.tok
 
 --images limits the policy to these globs, in which * also matches a slash. For ECR, Google's
 registries, ACR and GHCR it adds the provider to the config, and a step for any login to save. A
-registry that is not a public host is added to registries.allow.
+registry that is not a public host is added to registries.allow. For any other private registry,
+--registry-login adds a login to the config, and a step that saves its user name and password.
+
+If your images are signed already, name the signer, and no signing key is created. A signature by
+--public-key passes with or without an entry in a transparency log. A keyless signature needs an
+entry in Sigstore's public log. For GitHub Actions, the identity is
+https://github.com/OWNER/REPOSITORY/.github/workflows/FILE@refs/heads/BRANCH, and the issuer is
+https://token.actions.githubusercontent.com.
 
 With --target, the project is ready to deploy and can live in an existing repository: the steps are
 saved to ${STEPS_FILE}. Its package.json pins this Countersign: by the URL it was installed from,
@@ -247,6 +263,8 @@ or as a packed file.
 Examples:
   $ countersign init
   $ countersign init admission --target terraform --images 'registry.example.com/shop/*'
+  $ countersign init admission --target terraform --images 'registry.example.com/shop/*' \\
+      --public-key cosign.pub --registry-login registry.example.com
   $ countersign init --target aws --cluster prod-eu --region eu-west-1
   $ countersign init admission --target cloudflare --endpoint https://admission.example.com
   $ countersign init quick-start --example key

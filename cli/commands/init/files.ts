@@ -1,4 +1,4 @@
-import { SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
+import { SIGNING_KEY, type Signer } from '#cli/common/sample-policies/init.ts'
 
 /** The values substituted into the templates of a new project. */
 export interface Project {
@@ -14,6 +14,13 @@ export interface Project {
   kms: { signing: string; sealing?: string }
   /** The PEM public key of a local key pair; absent if images are signed with a KMS key. */
   publicKey?: string
+  /** The key or identity that already signs the team's images. With it, no signing key is created. */
+  signer?: Signer
+}
+
+/** Whether the project's signing key is a new one in AWS KMS. */
+export function needsKmsSigningKey({ publicKey, signer }: Project): boolean {
+  return publicKey === undefined && signer === undefined
 }
 
 /** A step for the user: a description, and shell commands to run in the project. */
@@ -22,7 +29,7 @@ export interface NextStep {
   commands: readonly string[]
 }
 
-/** What `--images` adds to a project. */
+/** What `--images` and `--registry-login` add to a project. */
 export interface RegistrySetup {
   /** The sections `registries` and `secrets` of the config, as YAML. */
   yaml: string
@@ -134,16 +141,25 @@ export function describeAddingClusters(cluster: string, program: string): NextSt
       }
 }
 
+/** A keyless signature is verified against Sigstore's trusted root, and the shipped copy ages. */
+export function describeTrust({ signer }: Project, program: string): NextStep[] {
+  if (signer === undefined || !('identity' in signer)) return []
+  const text = "Save Sigstore's current trusted root in the project, and commit it."
+  return [{ text, commands: [`${program} trust`] }]
+}
+
 /** Renders the next steps of a project without a target. */
-export function renderGuide({ cluster, publicKey, region, registries }: Project): string {
+export function renderGuide(project: Project): string {
+  const { cluster, registries } = project
   const config = `--config ${CONFIG_FILE}`
   const inline = ({ text, commands }: NextStep) =>
     [text, ...commands.map((command) => `\`${command}\``)].join(' ')
   const steps = [
     `Check the config and the policies: \`countersign lint ${config}\``,
     ...registries.steps.map(inline),
+    ...describeTrust(project, 'countersign').map(inline),
     `Run the webhooks locally: \`countersign dev ${config}\``,
-    publicKey === undefined ? renderKmsStep(region) : LOCAL_KEY_STEP,
+    renderKeyStep(project),
     inline(describeAddingClusters(cluster, 'countersign')),
     `Build the functions: \`countersign build ${config} --out dist\`. Deploy them (\`countersign init --target\` writes deployment templates), and set \`endpoint\` to their URL.`,
     `Register the webhooks: \`countersign sync ${config}\``,
@@ -165,14 +181,27 @@ const LOCAL_KEY_STEP = `Sign an image with the local test key: \`countersign sig
 
    Set \`${SEAL_VARIABLE}\` for the functions to the output of \`openssl rand -base64 32\`. In production, use keys in KMS.`
 
+function renderKeyStep({ signer, publicKey, region }: Project): string {
+  if (signer === undefined) return publicKey === undefined ? renderKmsStep(region) : LOCAL_KEY_STEP
+  return `Check that one of your signed images passes: \`countersign verify IMAGE\`. Then create the key for the seal in AWS KMS. The functions need \`kms:GenerateMac\` on it.
+
+   \`\`\`sh
+${renderSealingCommands(region)}
+   \`\`\``
+}
+
+function renderSealingCommands(region: string): string {
+  return `   aws kms create-key --region ${region} --key-spec HMAC_256 --key-usage GENERATE_VERIFY_MAC --query KeyMetadata.KeyId --output text
+   aws kms create-alias --region ${region} --alias-name alias/countersign-seal --target-key-id KEY_ID`
+}
+
 function renderKmsStep(region: string): string {
   return `Create two keys in AWS KMS, one to sign images and one for the seal.
 
    \`\`\`sh
    aws kms create-key --region ${region} --key-spec ECC_NIST_P256 --key-usage SIGN_VERIFY --query KeyMetadata.KeyId --output text
    aws kms create-alias --region ${region} --alias-name alias/image-signing --target-key-id KEY_ID
-   aws kms create-key --region ${region} --key-spec HMAC_256 --key-usage GENERATE_VERIFY_MAC --query KeyMetadata.KeyId --output text
-   aws kms create-alias --region ${region} --alias-name alias/countersign-seal --target-key-id KEY_ID
+${renderSealingCommands(region)}
    \`\`\`
 
    The functions need \`kms:GetPublicKey\` on the first key and \`kms:GenerateMac\` on the second. Signing needs \`kms:GetPublicKey\` and \`kms:Sign\` on the first: \`countersign sign --key ${SIGNING_KEY} --region ${region} IMAGE@DIGEST\`. With cosign 3, run \`AWS_REGION=${region} ${COSIGN_SIGN} --key ${SIGNING_KEY} IMAGE@DIGEST\`.`

@@ -5,7 +5,7 @@ import { ENDPOINT_URL } from '#cli/config/schema/endpoint.ts'
 import { AWS_REGION, getRejection } from '#cli/config/schema/values.ts'
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
 import type { Diagnostic } from '#shared/errors.ts'
-import { checkGlob, listRegistries } from './images.ts'
+import { checkGlob, findProvider, findRegistry, listRegistries } from './images.ts'
 
 export const TARGET_NAMES = ['aws', 'terraform', 'cloudflare', 'server'] as const
 
@@ -24,18 +24,34 @@ export interface InitOptions {
   certificateArn?: string
   package?: string
   key?: true
+  publicKey?: string
+  certificateIdentity?: string
+  certificateIdentityRegexp?: string
+  certificateOidcIssuer?: string
+  registryLogin?: string[]
   output: Format
 }
 
 const CERTIFICATE_ARN = /^arn:aws[a-z-]*:acm:([a-z0-9-]+):\d{12}:certificate\/[\w-]+$/
+const KEY_ARN = /^awskms:\/\/\/arn:aws[a-z-]*:kms:([a-z0-9-]+):/
 const DEFAULT_REGION = 'eu-central-1'
 
-/** Returns `--region`, or else the certificate's region, or else that of ECR, or else the default. */
-export function resolveRegion({ region, certificateArn = '', images }: InitOptions): string {
+export function resolveRegion(options: InitOptions): string {
+  return findRegion(options) ?? DEFAULT_REGION
+}
+
+/** Returns `--region`, or else the region of the certificate, of ECR or of the key, in that order. */
+export function findRegion(options: InitOptions): string | undefined {
+  const { region, certificateArn = '', images, publicKey = '' } = options
   const ecr = listRegistries(images)
     .map(findEcrApi)
     .find((api) => api?.service === 'ecr')
-  return region ?? CERTIFICATE_ARN.exec(certificateArn)?.[1] ?? ecr?.region ?? DEFAULT_REGION
+  return (
+    region ??
+    CERTIFICATE_ARN.exec(certificateArn)?.[1] ??
+    ecr?.region ??
+    KEY_ARN.exec(publicKey)?.[1]
+  )
 }
 
 /** Lambda's guide names these regions, or CloudFormation's schemas for them have no `AWS::Lambda::Url`. */
@@ -68,7 +84,11 @@ export function explainRegionRisk(options: InitOptions): string | undefined {
 
 /** Throws `CommandError` listing every option that is invalid in a config or for the target. */
 export function checkOptions(options: InitOptions): void {
-  throwIfAny('invalid value for', [...checkValues(options), ...checkImages(options)])
+  throwIfAny('invalid value for', [
+    ...checkValues(options),
+    ...checkImages(options),
+    ...checkLogins(options),
+  ])
   throwIfAny('missing or conflicting option', [
     ...checkTarget(options),
     ...checkCertificate(options),
@@ -102,6 +122,24 @@ function checkImages({ images = [] }: InitOptions): Diagnostic[] {
   return images.flatMap((glob) => {
     const message = checkGlob(glob)
     return message === undefined ? [] : [{ path: `--images ${JSON.stringify(glob)}`, message }]
+  })
+}
+
+function checkLogins({ registryLogin = [], images = ['*'] }: InitOptions): Diagnostic[] {
+  const named = images.map(findRegistry)
+  const explain = (host: string) => {
+    if (findRegistry(`${host}/*`) !== host)
+      return 'expected the host of a registry, such as registry.example.com, without a scheme or path'
+    if (findProvider(host) === 'amazon')
+      return "ECR's passwords expire, so the functions log in with AWS credentials. Name the registry in --images, and leave out this option"
+    return named.includes(host) || named.includes(undefined)
+      ? undefined
+      : `--images has no image of this registry. Name one of ${listRegistries(images).join(', ')}`
+  }
+  return registryLogin.flatMap((host) => {
+    const message = explain(host)
+    // A value that is not a host may hold a password, so it is not repeated.
+    return message === undefined ? [] : [{ path: '--registry-login', message }]
   })
 }
 

@@ -21,32 +21,59 @@ const LOGINS = {
   github: { keys: { tokenEnv: 'GHCR_TOKEN' }, holds: 'a token with the scope read:packages' },
 }
 
+const ECR_ACTIONS = 'ecr:GetAuthorizationToken, ecr:BatchGetImage and ecr:GetDownloadUrlForLayer'
+
 const GUIDE = 'node_modules/countersign/docs/reference/configuration.md#registry-credentials'
 
-/** Sets up the registries that the globs name: their providers, and the rights to reach them. */
-export function setUpRegistries(options: InitOptions): RegistrySetup {
-  const hosts = listRegistries(options.images)
+/**
+ * Sets up the registries that the options name: their logins, and the rights to reach them. The
+ * functions read a team's key in AWS KMS with the same AWS credentials as ECR.
+ */
+export function setUpRegistries(options: InitOptions, kmsKey: string | undefined): RegistrySetup {
+  const withPassword = [...new Set(options.registryLogin)]
+  const hosts = listRegistries(options.images).filter((host) => !withPassword.includes(host))
+  const keyRights = kmsKey === undefined ? [] : [`kms:GetPublicKey on ${kmsKey}`]
   const credentials: object[] = []
   const stored: Record<string, object> = {}
   const steps: NextStep[] = []
+  const saveLogin = (names: readonly string[], text: string) => {
+    for (const name of isOnAws(options.target) ? names : [])
+      stored[name] = { secretsManager: getSecretName(name) }
+    steps.push({ text, commands: names.map((name) => formatSave(options, name)) })
+  }
   for (const provider of new Set(hosts.flatMap((host) => findProvider(host) ?? []))) {
     const own = hosts.filter((host) => findProvider(host) === provider)
     if (provider === 'amazon') {
       credentials.push({ provider, hosts: own })
-      steps.push(...describeAmazonLogin(options, own))
+      steps.push(
+        ...describeAmazonLogin(
+          options,
+          [`${ECR_ACTIONS} on ${own.join(', ')}`, ...keyRights],
+          'ECR',
+        ),
+      )
       continue
     }
     const { keys, holds } = LOGINS[provider]
     const names = Object.values(keys)
     credentials.push({ provider, hosts: own, ...keys })
-    for (const name of isOnAws(options.target) ? names : [])
-      stored[name] = { secretsManager: getSecretName(name) }
-    steps.push({
-      text: `Save the login to ${own.join(', ')}. First set ${names.join(', ')} in your shell to ${holds}. If the images are public, delete that login from ${CONFIG_FILE} instead.`,
-      commands: names.map((name) => formatSave(options, name)),
-    })
+    saveLogin(
+      names,
+      `Save the login to ${own.join(', ')}. First set ${names.join(', ')} in your shell to ${holds}. If the images are public, delete that login from ${CONFIG_FILE} instead.`,
+    )
   }
-  const allow = hosts.filter(isPrivateHost)
+  if (keyRights.length > 0 && !hosts.some((host) => findProvider(host) === 'amazon'))
+    steps.push(...describeAmazonLogin(options, keyRights, 'KMS'))
+  for (const [index, host] of withPassword.entries()) {
+    const suffix = index === 0 ? '' : `_${index + 1}`
+    const [usernameEnv, passwordEnv] = [`REGISTRY_USERNAME${suffix}`, `REGISTRY_PASSWORD${suffix}`]
+    credentials.push({ host, usernameEnv, passwordEnv })
+    saveLogin(
+      [usernameEnv, passwordEnv],
+      `Save the login to ${host}. First set ${usernameEnv} and ${passwordEnv} in your shell to the login of an account that may read the images.`,
+    )
+  }
+  const allow = [...hosts, ...withPassword].filter(isPrivateHost)
   const registries = {
     ...(allow.length > 0 && { allow }),
     ...(credentials.length > 0 && { credentials }),
@@ -56,7 +83,7 @@ export function setUpRegistries(options: InitOptions): RegistrySetup {
     ...(Object.keys(stored).length > 0 && { secrets: { variables: stored } }),
   }
   const yaml = Object.keys(sections).length === 0 ? '' : stringify(sections)
-  return { yaml, steps, notes: listNotes(options, hosts) }
+  return { yaml, steps, notes: listNotes(options, hosts, allow) }
 }
 
 function getSecretName(variable: string): string {
@@ -73,9 +100,13 @@ function formatSave(options: InitOptions, name: string, from = name): string {
 }
 
 /** On Lambda, the roles follow from the config. */
-function describeAmazonLogin(options: InitOptions, hosts: readonly string[]): NextStep[] {
+function describeAmazonLogin(
+  options: InitOptions,
+  grants: readonly string[],
+  prefix: 'ECR' | 'KMS',
+): NextStep[] {
   if (isOnAws(options.target)) return []
-  const rights = `ecr:GetAuthorizationToken, ecr:BatchGetImage and ecr:GetDownloadUrlForLayer on ${hosts.join(', ')}`
+  const rights = grants.join(', and ')
   if (options.target !== 'cloudflare') {
     const text = `Give Countersign an AWS role with ${rights}. Without a role, add AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to ${SECRETS_FILE}.`
     return [{ text, commands: [] }]
@@ -84,19 +115,23 @@ function describeAmazonLogin(options: InitOptions, hosts: readonly string[]): Ne
   const parts = ['ACCESS_KEY_ID', 'SECRET_ACCESS_KEY']
   return [
     {
-      text: `A Worker has no IAM role, so save a key for it. First set ${parts.map((part) => `ECR_${part}`).join(' and ')} in your shell to the key of a user that has only ${rights}.`,
-      commands: parts.map((part) => formatSave(options, `AWS_${part}`, `ECR_${part}`)),
+      text: `A Worker has no IAM role, so save a key for it. First set ${parts.map((part) => `${prefix}_${part}`).join(' and ')} in your shell to the key of a user that has only ${rights}.`,
+      commands: parts.map((part) => formatSave(options, `AWS_${part}`, `${prefix}_${part}`)),
     },
   ]
 }
 
-function listNotes({ images, target }: InitOptions, hosts: readonly string[]): string[] {
+function listNotes(
+  { images, target, registryLogin }: InitOptions,
+  hosts: readonly string[],
+  privateHosts: readonly string[],
+): string[] {
   const unnamed = (images ?? ['*']).filter((glob) => findRegistry(glob) === undefined)
   const anonymous = [
     ...hosts.filter((host) => findProvider(host) === undefined),
-    ...unnamed.map((glob) => `the registries of '${glob}'`),
+    ...unnamed.map((glob) => `the ${registryLogin ? 'other ' : ''}registries of '${glob}'`),
   ]
-  const inside = hosts.filter(isPrivateHost).join(', ')
+  const inside = privateHosts.join(', ')
   const route =
     target === 'cloudflare'
       ? 'A Worker reaches only public addresses, so it needs a public mirror in registries.mirrors.'

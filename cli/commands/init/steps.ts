@@ -1,5 +1,6 @@
 import {
   describeAddingClusters,
+  describeTrust,
   GUIDE_INTRO,
   type NextStep,
   POLICY_FILE,
@@ -45,6 +46,7 @@ export async function planDeployment(
     },
     ...project.registries.steps,
     ...(setup.preparation ?? []),
+    ...describeTrust(project, COUNTERSIGN),
     describeAddingClusters(project.cluster, COUNTERSIGN),
     ...setup.steps,
     { text: 'Register the webhooks in the clusters.', commands: [`${COUNTERSIGN} sync`] },
@@ -81,7 +83,7 @@ export async function planDeployment(
 }
 
 function renderSteps(
-  { publicKey, kms, region, registries }: Project,
+  { publicKey, signer, kms, region, registries }: Project,
   parts: {
     steps: readonly NextStep[]
     redeploy: readonly string[]
@@ -101,6 +103,10 @@ function renderSteps(
       ? ''
       : `## Run the controller\n\n${parts.controller.text}\n\n${block(parts.controller.commands)}\n\n`
   const key = publicKey === undefined ? `${kms.signing} --region ${region}` : PRIVATE_KEY_FILE
+  const signing =
+    signer === undefined
+      ? `Sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.`
+      : `Check that one of your signed images passes \`${POLICY_FILE}\` with \`countersign verify IMAGE\`.`
   return `${GUIDE_INTRO} Git ignores the secrets, so keep ${parts.secrets.map((name) => `\`${name}\``).join(', ')} in your secret store.
 
 ## Deploy
@@ -111,7 +117,7 @@ ${[...steps, ...registries.notes].join('\n\n')}
 
 ## Enforce
 
-The policy starts with the action Audit. Sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
+The policy starts with the action Audit. ${signing}
 
 To deny unsigned images, set \`validationActions: [Deny]\` in that file. The what-if then lists what runs, or waits to run, and would be denied. Sign or exempt that, until it exits with 0:
 

@@ -30,10 +30,19 @@ export const WORKLOAD_MATCH = `  matchConstraints:
         object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
         != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)`
 
+export const GITHUB_ISSUER = 'https://token.actions.githubusercontent.com'
+
+type KeylessIdentity = { issuer: string } & ({ subject: string } | { subjectRegExp: string })
+
+/** Whose signatures a policy trusts: a PEM public key, a key in KMS, or a keyless identity. */
+export type Signer = { publicKey: string } | { kmsKey: string } | { identity: KeylessIdentity }
+
 interface PolicyOptions {
   /** A PEM public key. Without one, the policy uses `kmsKey`. */
   publicKey?: string | undefined
   kmsKey?: string
+  /** A keyless identity, which takes the place of a key. */
+  identity?: KeylessIdentity
   /** The globs of the images that must be signed. */
   images?: readonly string[] | undefined
   action?: 'Audit' | 'Deny'
@@ -46,18 +55,19 @@ interface PolicyOptions {
 export function renderPolicy({
   publicKey,
   kmsKey = SIGNING_KEY,
+  identity,
   images,
   action = 'Audit',
-  attestor = 'project',
-  keyName = 'the key of this project',
+  attestor = identity ? 'release' : 'project',
+  keyName = identity ? nameIdentity(identity) : 'the key of this project',
 }: PolicyOptions): string {
-  const key = publicKey === undefined ? `kms: ${kmsKey}` : `data: |\n${indent(publicKey, 12)}`
+  const cosign = identity ? renderKeyless(identity) : renderKey(publicKey, kmsKey)
   const globs = (images ?? ['*']).map((glob) => `    - glob: ${JSON.stringify(glob)}`)
   const hint =
     images === undefined
       ? 'To limit the policy to your registry, use ghcr.io/your-org/*.'
       : 'Every other image is admitted without a check.'
-  return `# Every ${images === undefined ? '' : 'matching '}image of a Pod or workload, in a container or a volume, must be signed with ${keyName}.
+  return `# Every ${images === undefined ? '' : 'matching '}image of a Pod or workload, in a container or a volume, must be signed ${identity ? 'by' : 'with'} ${keyName}.
 apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
@@ -78,11 +88,7 @@ ${indent(IMAGE_VOLUMES, 8)}
   attestors:
     - name: ${attestor}
       cosign:
-        key:
-          ${key}
-        ctlog:
-          # Check the key only, without a transparency log.
-          insecureIgnoreTlog: true
+${indent(cosign, 8)}
   variables:
     # images has a list for each kind of container, and one for the volumes.
     - name: unsigned
@@ -94,6 +100,27 @@ ${indent(IMAGE_VOLUMES, 8)}
       message: an image is not signed by ${keyName}
       messageExpression: '"not signed by ${keyName}: " + variables.unsigned.distinct().join(", ")'
 `
+}
+
+function renderKey(publicKey: string | undefined, kmsKey: string): string {
+  return `key:
+  ${publicKey === undefined ? `kms: ${kmsKey}` : `data: |\n${indent(publicKey, 4)}`}
+ctlog:
+  # Check the key only, without a transparency log.
+  insecureIgnoreTlog: true`
+}
+
+function renderKeyless(identity: KeylessIdentity): string {
+  const fields = Object.entries(identity).map(
+    ([name, value]) => `${name}: '${value.replaceAll("'", "''")}'`,
+  )
+  return `keyless:
+  identities:
+    - ${fields.join('\n      ')}`
+}
+
+function nameIdentity({ issuer }: KeylessIdentity): string {
+  return issuer === GITHUB_ISSUER ? 'a trusted workflow' : 'a trusted identity'
 }
 
 function indent(text: string, spaces: number): string {

@@ -1,4 +1,4 @@
-import type { Project } from '../files.ts'
+import { needsKmsSigningKey, type Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
 import { DEPLOY } from '../package-json.ts'
 import { createJsonFile } from '../templates.ts'
@@ -41,9 +41,10 @@ params:
 
 /** Sets up Lambda functions behind an HTTP API at the endpoint, or else behind Function URLs. */
 export async function setUpAws(
-  { region, publicKey, endpoint }: Project,
+  project: Project,
   { certificateArn }: InitOptions,
 ): Promise<TargetSetup> {
+  const { region, endpoint } = project
   const hasDomain = certificateArn !== undefined
   return {
     tools: ['aws-cdk', 'aws-cdk-lib', 'constructs', 'osls'],
@@ -57,7 +58,7 @@ export async function setUpAws(
           stage: STAGE,
           bundles: 'dist',
           bootstrap: false,
-          ...(publicKey === undefined && { signingKey: true }),
+          ...(needsKmsSigningKey(project) && { signingKey: true }),
           certificateArn,
         },
       }),

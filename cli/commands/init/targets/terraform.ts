@@ -1,4 +1,4 @@
-import type { Project } from '../files.ts'
+import { needsKmsSigningKey, type Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
 import { DEPLOY } from '../package-json.ts'
 import { FULL_CPU_MEMORY_MB } from './aws.ts'
@@ -35,19 +35,15 @@ export async function setUpTerraform(
   }
 }
 
-function renderMain(
-  { region, publicKey }: Project,
-  certificateArn: string | undefined,
-  output: string,
-): string {
-  const keys = publicKey === undefined ? '["sealing", "signing"]' : '["sealing"]'
+function renderMain(project: Project, certificateArn: string | undefined, output: string): string {
+  const keys = needsKmsSigningKey(project) ? '["sealing", "signing"]' : '["sealing"]'
   const inputs =
     certificateArn === undefined
       ? `front_door  = "function-url"\n  create_keys = ${keys}`
       : `certificate_arn = "${certificateArn}"\n  create_keys     = ${keys}`
   return `# Deploys the output of \`countersign build\`. The module's README.md lists its inputs.
 provider "aws" {
-  region = "${region}"
+  region = "${project.region}"
 }
 
 module "countersign" {

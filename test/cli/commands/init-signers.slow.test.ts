@@ -1,0 +1,289 @@
+import { execFileSync } from 'node:child_process'
+import { generateKeyPairSync } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { parseEnv } from 'node:util'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { parse } from 'yaml'
+import { describeRequirements } from '#cli/common/build/requirements/describe.ts'
+import { checkTarget } from '#cli/common/build/targets/check.ts'
+import { loadDeployment } from '#cli/common/deployment.ts'
+import { GITHUB_ISSUER } from '#cli/common/sample-policies/init.ts'
+import {
+  keylessSigner,
+  localSigner,
+  type Signer,
+  witnessed,
+} from '#cli/emulators/publish/evidence.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { signImage } from '#cli/emulators/publish/sign.ts'
+import { startRegistry } from '#cli/emulators/registry/server.ts'
+import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
+import { countersign } from '../harness.ts'
+import { saved } from './saved-project.ts'
+
+const sigstore = new LocalSigstore(Math.floor(Date.now() / 1000))
+const newPair = () => generateKeyPairSync('ec', { namedCurve: 'P-256' })
+const team = newPair()
+const PUBLIC_KEY = team.publicKey.export({ type: 'spki', format: 'pem' }).toString()
+const FILES = {
+  'cosign.pub': PUBLIC_KEY,
+  'windows.pub': `\r\n  ${PUBLIC_KEY.replaceAll('\n', '\r\n')}`,
+  'plain.key': team.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+  'cosign.key': PUBLIC_KEY.replaceAll('PUBLIC KEY', 'ENCRYPTED SIGSTORE PRIVATE KEY'),
+  'two.pub': PUBLIC_KEY.repeat(2),
+  'damaged.pub': '-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n',
+  'root.json': JSON.stringify(sigstore.trustedRoot()),
+}
+
+const WORKFLOWS = 'https://github.com/example/shop/.github/workflows'
+const RELEASE = `${WORKFLOWS}/release.yaml@refs/heads/main`
+const ISSUER = `--certificate-oidc-issuer ${GITHUB_ISSUER}`
+const ARN = 'arn:aws:kms:eu-west-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab'
+const ECR = '111122223333.dkr.ecr.eu-west-1.amazonaws.com'
+
+const BY_KEY = '--public-key @/cosign.pub'
+const BY_KMS = `--public-key awskms:///${ARN}`
+const BY_WORKFLOW = `--certificate-identity ${RELEASE} ${ISSUER}`
+const BY_TAGS = `--certificate-identity-regexp ^${WORKFLOWS.replaceAll('.', '\\.')}/[^@]+@refs/tags/(v|rc-).+$ ${ISSUER}`
+
+const PIN = '--package https://packages.example.com/countersign.tgz'
+const TARGETS = {
+  terraform: `--target terraform ${PIN}`,
+  aws: `--target aws ${PIN}`,
+  cloudflare: `--target cloudflare ${PIN}`,
+  server: `--target server ${PIN} --endpoint https://admission.shop.test`,
+  none: '-o text',
+}
+
+async function init(flags: string) {
+  const { run, at } = await saved(FILES)
+  const config = at('project/countersign.yaml')
+  return {
+    ...(await run(`init @/project ${flags}`)),
+    run,
+    config,
+    folder: at('project'),
+    read: (name: string) => readFileSync(at(`project/${name}`), 'utf8'),
+    load: async () => (await loadDeployment(config, () => undefined)).deployment,
+  }
+}
+
+async function pushSigned(url: string, signer: Signer | undefined): Promise<void> {
+  const target = { url, repository: 'shop/api' }
+  const descriptor = await pushImage(target, { text: 'api', tag: '1' })
+  if (signer) await signImage(target, { descriptor, reference: 'shop/api' }, [signer], 'dsse')
+}
+
+const byTeam = localSigner(team.privateKey)
+const signAs = (uri: string, issuer = GITHUB_ISSUER) =>
+  keylessSigner(sigstore, { leaf: { names: { uri: [uri] }, issuer } })
+const ON_TAG = `${WORKFLOWS}/build.yml@refs/tags/v1.2`
+
+describe("init with the team's signer", () => {
+  test.each<[string, string, Signer | undefined, string]>([
+    ['a key accepts its signature outside any log', BY_KEY, byTeam, 'verified'],
+    ['a key accepts its signature in a log', BY_KEY, witnessed(byTeam, sigstore), 'verified'],
+    ['a key may come from Windows', '--public-key @/windows.pub', byTeam, 'verified'],
+    ['a key rejects another key', BY_KEY, localSigner(newPair().privateKey), 'rejected'],
+    ['a key rejects an unsigned image', BY_KEY, undefined, 'rejected'],
+    ['a workflow accepts its signature', BY_WORKFLOW, signAs(RELEASE), 'verified'],
+    ['a workflow rejects another branch', BY_WORKFLOW, signAs(`${RELEASE}-test`), 'rejected'],
+    [
+      'a workflow rejects another workflow',
+      BY_WORKFLOW,
+      signAs(RELEASE.replace('release', 'test')),
+      'rejected',
+    ],
+    [
+      'a workflow rejects another issuer',
+      BY_WORKFLOW,
+      signAs(RELEASE, 'https://issuer.example.com'),
+      'rejected',
+    ],
+    ['a workflow rejects a key', BY_WORKFLOW, witnessed(byTeam, sigstore), 'rejected'],
+    ['a pattern accepts a tag', BY_TAGS, signAs(ON_TAG), 'verified'],
+    ['a pattern rejects a branch', BY_TAGS, signAs(RELEASE), 'rejected'],
+    [
+      'a pattern rejects another repository',
+      BY_TAGS,
+      signAs(ON_TAG.replace('shop', 'shop-fork')),
+      'rejected',
+    ],
+  ])('%s', async (_, flags, signer, verdict) => {
+    const registry = await startRegistry()
+    onTestFinished(() => registry.close())
+    await pushSigned(registry.url, signer)
+    const { run, config } = await init(
+      `${TARGETS.terraform} ${flags} --images ${registry.host}/shop/*`,
+    )
+    const { out, err } = await run(
+      `verify ${registry.host}/shop/api:1 --plain-http --config ${config} --trusted-root @/root.json -o json`,
+    )
+    expect(JSON.parse(out).verdict, out + err).toBe(verdict)
+  })
+
+  const signers = Object.entries({
+    'a key': BY_KEY,
+    'a KMS key': BY_KMS,
+    'a workflow': BY_WORKFLOW,
+  })
+  test.each(
+    Object.entries(TARGETS).flatMap((target) =>
+      signers.map((signer) => [target[0], signer[0], target[1], signer[1]]),
+    ),
+  )(
+    'the target %s with %s passes lint and creates no signing key',
+    async (target, _, targetFlags, signerFlags) => {
+      const { code, out, err, run, read, folder, config } = await init(
+        `${targetFlags} ${signerFlags}`,
+      )
+      expect(code, err).toBe(0)
+      // A server's certificate is made by a later step.
+      const linted = await run(
+        `lint ${target === 'server' ? '@/project/policies' : config} -o json`,
+      )
+      const findings: { path: string }[] = JSON.parse(linted.out).findings
+      // The shipped trusted root may be old, which the step `countersign trust` corrects.
+      expect(findings.filter(({ path }) => path !== 'trust')).toEqual([])
+      const names = readdirSync(folder, { withFileTypes: true })
+        .filter((each) => each.isFile())
+        .map(({ name }) => name)
+      const texts = [...names, ...names.map(read), read('policies/signed-images.yaml')].join('\n')
+      expect(out + texts).not.toMatch(
+        /image-signing|countersign-release|"signing|countersign sign /,
+      )
+      expect(texts.includes('countersign trust')).toBe(signerFlags === BY_WORKFLOW)
+    },
+  )
+
+  test.each([
+    [BY_KMS, ARN],
+    ['--public-key awskms:///alias/release --region eu-west-1', 'alias/release'],
+    [`--public-key awskms:///alias/release --images ${ECR}/*`, 'alias/release'],
+  ])("with %s, the roles may read that key, in the key's region", async (flags, key) => {
+    const deployment = await (await init(`${TARGETS.terraform} ${flags}`)).load()
+    const { region, functions } = describeRequirements(deployment)
+    const grants = functions.mutate?.permissions.filter(({ purpose }) => purpose === 'signing-keys')
+    expect([region, JSON.stringify(grants)]).toEqual(['eu-west-1', expect.stringContaining(key)])
+  })
+
+  test.each([
+    ['server', 'registry.example.com'],
+    ['cloudflare', 'registry.example.com'],
+    ['cloudflare', ECR],
+  ] as const)('on %s with images in %s, one step grants a KMS key', async (target, host) => {
+    const { out } = await init(`${TARGETS[target]} ${BY_KMS} --images ${host}/*`)
+    expect(out).toContain(`kms:GetPublicKey on awskms:///${ARN}`)
+    expect(out.match(/AWS_ACCESS_KEY_ID/g)).toHaveLength(1)
+  })
+})
+
+describe('init --registry-login', () => {
+  test.each([
+    ['the right password', 's3cr$t #1', 'verified'],
+    ['a wrong password', 'other', 'inconclusive'],
+  ])('saves %s where the config reads it', async (_, password, verdict) => {
+    const open = await startRegistry()
+    const locked = await startRegistry({
+      auth: { kind: 'basic', username: 'robot$shop', password: 's3cr$t #1' },
+    })
+    for (const registry of [open, locked]) onTestFinished(() => registry.close())
+    await pushSigned(open.url, byTeam)
+    for (const entry of open.repositories) locked.repositories.set(...entry)
+    const { out, read, folder, config } = await init(
+      `${TARGETS.cloudflare} ${BY_KEY} --images ${locked.host}/* --registry-login ${locked.host}`,
+    )
+    const script = out.match(/(?<=^ {4})printf .*/gm)!.join('\n')
+    const shell = { REGISTRY_USERNAME: 'robot$shop', REGISTRY_PASSWORD: password }
+    execFileSync('/bin/sh', ['-ec', script], { cwd: folder, env: shell })
+    const verified = await countersign(
+      ['verify', `${locked.host}/shop/api:1`, '--plain-http', '--config', config, '-o', 'json'],
+      { env: { ...parseEnv(read('secrets.env')), HOME: folder } },
+    )
+    expect(JSON.parse(verified.out).verdict, verified.err).toBe(verdict)
+    expect(out).not.toContain('without a login')
+  })
+
+  test.each(['terraform', 'aws'] as const)(
+    'on %s, each registry has secrets of its own',
+    async (target) => {
+      const hosts = ['registry.example.com', 'docker.io', 'shop.azurecr.io']
+      const globs = [...hosts, 'ghcr.io'].map((host) => `${host}/shop/*`)
+      const { load, read, config } = await init(
+        `${TARGETS[target]} --images ${globs.join(' ')} --registry-login ${hosts.join(' ')}`,
+      )
+      const deployment = await load()
+      await checkTarget(target, { deployment, whole: deployment.config }, config)
+      expect(deployment.config.registries.credentials).toMatchObject([
+        { kind: 'github' },
+        ...hosts.map((host) => ({ kind: 'basic', host })),
+      ])
+      expect(describeRequirements(deployment).functions.mutate?.variables).toEqual([])
+      const created = read('COUNTERSIGN.md').match(/(?<=create-secret .* --name )\S+/g)
+      expect(new Set(created).size).toBe(7)
+      expect(deployment.config.secrets?.variables.map(({ id }) => id).sort()).toEqual(
+        created?.sort(),
+      )
+    },
+  )
+
+  test.each(['server', 'none'] as const)(
+    'with the target %s, it allows a private host and saves the login to a file',
+    async (target) => {
+      const { read } = await init(`${TARGETS[target]} --registry-login harbor.internal:8443`)
+      expect(parse(read('countersign.yaml')).registries).toEqual({
+        allow: ['harbor.internal:8443'],
+        credentials: [
+          {
+            host: 'harbor.internal:8443',
+            usernameEnv: 'REGISTRY_USERNAME',
+            passwordEnv: 'REGISTRY_PASSWORD',
+          },
+        ],
+      })
+      expect(read(target === 'none' ? 'README.md' : 'COUNTERSIGN.md')).toMatch(
+        /REGISTRY_PASSWORD.* >> secrets.env/,
+      )
+    },
+  )
+})
+
+test.each([
+  ['--public-key @/plain.key', 'is a private key'],
+  ['--public-key @/cosign.key', 'cosign public-key --key'],
+  ['--public-key @/missing.pub', 'missing.pub'],
+  ['--public-key @/root.json', 'no PEM block'],
+  ['--public-key @/two.pub', '2 PEM blocks'],
+  ['--public-key @/damaged.pub', 'public key'],
+  ['--public-key awskms://alias/release', 'three slashes'],
+  ['--public-key awskms:///alias/release', 'or add --region'],
+  [`${TARGETS.cloudflare} --images ${ECR}/* --public-key awskms:///alias/release`, 'by its ARN'],
+  ['--public-key hashivault://release', 'cosign public-key --key hashivault://release'],
+  ['--public-key k8s://shop/cosign', 'Kubernetes Secrets are not read'],
+  ['--key @/cosign.pub', 'give it with --public-key'],
+  ['--key=awskms:///alias/release', 'give it with --public-key'],
+  [`${BY_KEY} --local-key`, 'cannot be used with'],
+  [`${BY_WORKFLOW} --key`, 'cannot be used with'],
+  [`${BY_KEY} ${BY_WORKFLOW}`, 'cannot be used with'],
+  [`${BY_WORKFLOW} --certificate-identity-regexp ^a$`, 'cannot be used with'],
+  [`${BY_KEY} --example key`, 'cannot be used with'],
+  [ISSUER, 'Add --certificate-identity'],
+  [`--certificate-identity ${RELEASE}`, `give ${GITHUB_ISSUER}`],
+  [`${BY_WORKFLOW}/`, `give ${GITHUB_ISSUER}`],
+  [`--certificate-identity ${WORKFLOWS}/* ${ISSUER}`, 'use --certificate-identity-regexp'],
+  [`--certificate-identity https://github.com/example/shop ${ISSUER}`, `such as ${RELEASE}`],
+  [`--certificate-identity ${WORKFLOWS}/release.yaml ${ISSUER}`, `such as ${RELEASE}`],
+  [`--certificate-identity-regexp ^https://github.com/example ${ISSUER}`, 'end it with $'],
+  [`--certificate-identity-regexp example/shop/.*$ ${ISSUER}`, 'Start it with ^'],
+  [`--certificate-identity-regexp ^${RELEASE}|tags/.*$ ${ISSUER}`, 'inside parentheses'],
+  [`--certificate-identity-regexp ^(?=a).*$ ${ISSUER}`, 'not RE2'],
+  ['--registry-login https://registry.example.com', 'without a scheme or path'],
+  ['--registry-login registry.example.com/shop', 'without a scheme or path'],
+  ['--registry-login robot:s3cret', 'expected the host of a registry'],
+  [`--registry-login ${ECR}`, 'Name the registry in --images'],
+  ['--images quay.io/shop/* --registry-login quay.example.com', 'Name one of quay.io'],
+])('init %s is refused, and says %j', async (flags, advice) => {
+  const { code, err, folder } = await init(flags)
+  expect([code, err, existsSync(folder)]).toEqual([2, expect.stringContaining(advice), false])
+  expect(err).not.toMatch(/s3cret|BEGIN .*PRIVATE/)
+})
