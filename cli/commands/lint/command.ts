@@ -163,6 +163,7 @@ unless --config is used with paths other than its policy folder.
 Warnings are about valid but suspicious things: globs and resources that match nothing, fields that
 do not exist or have no effect, gaps in what a policy covers, and mutations that break a pinned
 image. A field that Countersign enforces and Kyverno ignores gets a note, which fails nothing.
+So does each safer key that \`countersign init\` writes and that the config lacks.
 
 A folder with a config in it is checked as a project: the config, its policies, and its test files.
 Deployment templates and other files outside the policy folder are skipped.

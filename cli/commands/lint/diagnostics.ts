@@ -18,6 +18,7 @@ import {
   type PolicyError,
   policyId,
 } from '#shared/policy/types.ts'
+import { findAbsentKeys } from './absent-keys.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
@@ -31,8 +32,8 @@ export interface LintResult {
   policies: ReadonlySet<string>
   diagnostics: readonly LintDiagnostic[]
   /**
-   * These are no findings. A project must pass `--strict` before it has an endpoint, and with fields
-   * that only Kyverno ignores.
+   * These are no findings. A project must pass `--strict` before it has an endpoint, with fields
+   * that only Kyverno ignores, and with a config that an older version wrote.
    */
   notes: readonly Diagnostic[]
 }
@@ -81,9 +82,14 @@ export async function lintFiles(
     ),
   ]
   const policies = new Set(loaded.policies.map(policyId))
-  const placeholders =
-    config?.read && paths.length === 0 ? findPlaceholders(config.read.config) : []
-  const notes = [...placeholders, ...kyverno.notes.map(locatePolicyError).map(joinField)]
+  const configNotes =
+    named !== undefined && config?.read && paths.length === 0
+      ? [
+          ...findPlaceholders(config.read.config),
+          ...(await findAbsentKeys(named, config.read.config)),
+        ]
+      : []
+  const notes = [...configNotes, ...kyverno.notes.map(locatePolicyError).map(joinField)]
   return { files, policies, diagnostics: inOrder(diagnostics), notes }
 }
 

@@ -2,6 +2,7 @@ import { symlink } from 'node:fs/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import {
   CONFIG,
+  ONLY_ABSENT_KEYS,
   POD,
   POLICY,
   PROJECT,
@@ -34,7 +35,7 @@ describe('lint of a folder', () => {
     ['a large file', { ...PROJECT, 'dist/a.json': ' '.repeat(2 ** 21) }],
     ['installed packages', { ...PROJECT, 'node_modules/a/countersign.yaml': 'a: b' }],
   ])('knows %s', async (_, files) => {
-    expect(await lint(files)).toEqual({ code: 0, out: CLEAN, err: '' })
+    expect(await lint(files)).toEqual({ code: 0, out: CLEAN, err: ONLY_ABSENT_KEYS })
   })
 
   test.each<[string, SavedFiles, string]>([

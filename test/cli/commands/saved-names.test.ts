@@ -3,12 +3,21 @@ import { symlink } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { COMMAND_GROUPS } from '#cli/commands.ts'
 import { recorder } from '../harness.ts'
-import { CONFIG, POD, POLICY, PROJECT, SECOND, saved, TEST } from './saved-project.ts'
+import {
+  CONFIG,
+  ONLY_ABSENT_KEYS,
+  POD,
+  POLICY,
+  PROJECT,
+  SECOND,
+  saved,
+  TEST,
+} from './saved-project.ts'
 
 const LINT = 'lint --config @/countersign.yaml'
 /** These print every warning about the policies, and take long to succeed. */
 const WARNING_ALL = ['build', 'bundle', 'dev', 'serve --plain-http', 'controller --once']
-const CLEAN = { code: 0, out: '1 file, 1 policy: no errors, 0 warnings\n', err: '' }
+const CLEAN = { code: 0, out: '1 file, 1 policy: no errors, 0 warnings\n', err: ONLY_ABSENT_KEYS }
 
 describe('a file in the policy folder that is not read', () => {
   test.each([

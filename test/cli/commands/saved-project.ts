@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { onTestFinished } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { countersign, type Ran } from '../harness.ts'
 
 export const POLICY = `# Only our own images.
@@ -39,6 +39,9 @@ clusters:
     tokens:
       - "${'a'.repeat(64)}"
 `
+
+/** Matches what `lint` writes to standard error if it only has notes on the keys that `CONFIG` lacks. */
+export const ONLY_ABSENT_KEYS = expect.stringMatching(/^(note: .*upgrading\.md#\w+\n)*$/)
 
 export const POD = `apiVersion: v1
 kind: Pod
