@@ -48,8 +48,16 @@ export async function startRegistry(workspace: Workspace) {
   let server = await serve()
   let pushes = 0
 
+  async function sign({ pinned }: Image, key: string, format: PushOptions['format'] = 'tag') {
+    const offline = '--tlog-upload=false --use-signing-config=false'
+    await cosign(
+      `sign --yes --key=${key}.key ${offline} --new-bundle-format=${format === 'bundle'} ${pinned.replace(':1@', '@')}`,
+    )
+  }
+
   return {
     host,
+    sign,
 
     /** Starts a second registry with the same content, which no outage of the first one touches. Returns its host. */
     async startMirror(): Promise<string> {
@@ -68,13 +76,9 @@ export async function startRegistry(workspace: Workspace) {
     async push(repository: string, { key, format = 'tag' }: PushOptions = {}): Promise<Image> {
       const { digest } = await pushImage({ url, repository }, { text: `${pushes++}`, tag: '1' })
       const name = `${host}/${repository}`
-      if (key !== undefined) {
-        const offline = '--tlog-upload=false --use-signing-config=false'
-        await cosign(
-          `sign --yes --key=${key}.key ${offline} --new-bundle-format=${format === 'bundle'} ${name}@${digest}`,
-        )
-      }
-      return { tag: `${name}:1`, pinned: `${name}:1@${digest}` }
+      const image = { tag: `${name}:1`, pinned: `${name}:1@${digest}` }
+      if (key !== undefined) await sign(image, key, format)
+      return image
     },
 
     /** Deletes an image's manifest, as a lifecycle rule does once its tag has moved. */

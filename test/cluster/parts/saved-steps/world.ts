@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { startCloud } from '../aws/cloud.ts'
+import { type Cloud, startCloud } from '../aws/cloud.ts'
 import { type ControlPlane, startApiServer, startControlPlane } from '../control-plane.ts'
 import { startRegistry } from '../registry.ts'
 import { Workspace } from '../workspace.ts'
@@ -19,28 +19,34 @@ export async function startWorld(workspace: Workspace) {
   const registry = await startRegistry(workspace)
   const cloud = await startCloud(workspace, registry.host)
 
-  async function startCluster(name: string, start: typeof startApiServer): Promise<Cluster> {
-    const own = new Workspace()
-    workspace.onClose(() => own.close())
-    Object.assign(own.env, cloud.network)
-    const plane = await start(own, await createDevCertificates({ hosts: ['127.0.0.1'] }), [])
-    // A Pod needs this account, which only a controller would create.
-    await plane.send('POST', '/api/v1/namespaces/default/serviceaccounts', {
-      metadata: { name: 'default' },
-    })
-    const text = readFileSync(path.join(own.folder, '.kube/config'), 'utf8')
-    return {
-      ...plane,
-      name,
-      kubeconfig: own.write('named', text.replaceAll('"test"', `"${name}"`)),
-    }
-  }
-
   const [eu, us, staging] = await Promise.all([
-    startCluster('prod-eu', startApiServer),
-    startCluster('prod-us', startApiServer),
+    startCluster(workspace, cloud, 'prod-eu', startApiServer),
+    startCluster(workspace, cloud, 'prod-us', startApiServer),
     // The tokens of `clusters add --with` come from a controller.
-    startCluster('staging', startControlPlane),
+    startCluster(workspace, cloud, 'staging', startControlPlane),
   ])
   return { ...cloud, workspace, registry, eu, us, staging }
+}
+
+/** Starts a cluster whose API server reaches the hosts of this AWS account. */
+export async function startCluster(
+  workspace: Workspace,
+  cloud: Cloud,
+  name: string,
+  start: typeof startApiServer,
+): Promise<Cluster> {
+  const own = new Workspace()
+  workspace.onClose(() => own.close())
+  Object.assign(own.env, cloud.network)
+  const plane = await start(own, await createDevCertificates({ hosts: ['127.0.0.1'] }), [])
+  // A Pod needs this account, which only a controller would create.
+  await plane.send('POST', '/api/v1/namespaces/default/serviceaccounts', {
+    metadata: { name: 'default' },
+  })
+  const text = readFileSync(path.join(own.folder, '.kube/config'), 'utf8')
+  return {
+    ...plane,
+    name,
+    kubeconfig: own.write('named', text.replaceAll('"test"', `"${name}"`)),
+  }
 }
