@@ -1,3 +1,6 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import {
@@ -17,10 +20,11 @@ import { startRelay } from './relay.ts'
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
   /^(countersign (init|migrate|lint|build|bundle|webhooks|test|simulate|scan(?!.*--render) .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
-/** These pages have tests of their own: below, in test/cluster/{audit,getting-started,tokens}.test.ts and in test/examples. */
+/** These pages have tests of their own: below, in test/cluster/{audit,getting-started,signed-images,tokens}.test.ts and in test/examples. */
 const WALK_THROUGHS = [
   'README.md',
   'docs/start/getting-started.md',
+  'docs/start/signed-images.md',
   'docs/guides/rotating.md',
   'docs/guides/mutating.md',
 ]
@@ -94,6 +98,28 @@ test("the README's quick start passes one image and fails the other, offline", a
   await terminal.paste(blockUnder(readme, 'Quick start'))
   await terminal.paste(blockUnder(readme, 'Quick start', 1), 1)
 })
+
+test.each([
+  { signer: 'a key', index: 0 },
+  { signer: 'GitHub Actions', index: 1 },
+])(
+  'the project for $signer passes lint, and needs the login that the page stores',
+  async ({ index }) => {
+    const page = readPage('docs/start/signed-images.md')
+    const terminal = await offlineTerminal()
+    const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    writeFileSync(
+      path.join(terminal.folder, 'cosign.pub'),
+      publicKey.export({ type: 'spki', format: 'pem' }),
+    )
+    const init = blockUnder(page, 'Create the project', index)
+    await terminal.paste({ ...init, text: `${init.text}countersign lint admission` })
+    const steps = readFileSync(path.join(terminal.folder, 'admission/COUNTERSIGN.md'), 'utf8')
+    expect(steps.match(/printf .*\n/g)?.join('')).toBe(
+      blockUnder(page, "Store the registry's login", index).text,
+    )
+  },
+)
 
 test.each(pages.filter(({ blocks }) => blocks.some(isLocal)))(
   'the local commands of $page succeed and print what it shows',
