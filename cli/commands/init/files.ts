@@ -155,9 +155,9 @@ export function renderGuide(project: Project): string {
   const inline = ({ text, commands }: NextStep) =>
     [text, ...commands.map((command) => `\`${command}\``)].join(' ')
   const steps = [
+    ...describeTrust(project, 'countersign').map(inline),
     `Check the config and the policies: \`countersign lint ${config}\``,
     ...registries.steps.map(inline),
-    ...describeTrust(project, 'countersign').map(inline),
     `Run the webhooks locally: \`countersign dev ${config}\``,
     renderKeyStep(project),
     inline(describeAddingClusters(cluster, 'countersign')),

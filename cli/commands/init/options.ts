@@ -129,17 +129,25 @@ function checkLogins({ registryLogin = [], images = ['*'] }: InitOptions): Diagn
   const named = images.map(findRegistry)
   const explain = (host: string) => {
     if (findRegistry(`${host}/*`) !== host)
-      return 'expected the host of a registry, such as registry.example.com, without a scheme or path'
+      return 'expected the host of a registry as images name it, such as registry.example.com: in lower case, and without a scheme or path. Separate hosts by spaces'
     if (findProvider(host) === 'amazon')
       return "ECR's passwords expire, so the functions log in with AWS credentials. Name the registry in --images, and leave out this option"
     return named.includes(host) || named.includes(undefined)
       ? undefined
       : `--images has no image of this registry. Name one of ${listRegistries(images).join(', ')}`
   }
-  return registryLogin.flatMap((host) => {
+  return registryLogin.flatMap((host, index) => {
     const message = explain(host)
     // A value that is not a host may hold a password, so it is not repeated.
-    return message === undefined ? [] : [{ path: '--registry-login', message }]
+    return message === undefined
+      ? []
+      : [
+          {
+            path:
+              registryLogin.length > 1 ? `--registry-login, host ${index + 1}` : '--registry-login',
+            message,
+          },
+        ]
   })
 }
 

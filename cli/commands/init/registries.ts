@@ -70,7 +70,7 @@ export function setUpRegistries(options: InitOptions, kmsKey: string | undefined
     credentials.push({ host, usernameEnv, passwordEnv })
     saveLogin(
       [usernameEnv, passwordEnv],
-      `Save the login to ${host}. First set ${usernameEnv} and ${passwordEnv} in your shell to the login of an account that may read the images.`,
+      `Save the login to ${host}. First export ${usernameEnv} and ${passwordEnv} in your shell, with the login of an account that may read the images.${isOnAws(options.target) ? '' : ` ${SECRETS_FILE} cannot hold a value with a single quote.`}`,
     )
   }
   const allow = [...hosts, ...withPassword].filter(isPrivateHost)
@@ -94,9 +94,11 @@ function getSecretName(variable: string): string {
 function formatSave(options: InitOptions, name: string, from = name): string {
   // printf is built into the shell, so the value is in no list of processes.
   const value = `"\${${from}:?}"`
-  return isOnAws(options.target)
-    ? `printf %s ${value} | aws secretsmanager create-secret --region ${resolveRegion(options)} --name ${getSecretName(name)} --secret-string file:///dev/stdin`
-    : `printf "${name}='%s'\\n" ${value} >> ${SECRETS_FILE}`
+  if (isOnAws(options.target))
+    return `printf %s ${value} | aws secretsmanager create-secret --region ${resolveRegion(options)} --name ${getSecretName(name)} --secret-string file:///dev/stdin`
+  const append = `printf "${name}='%s'\\n" ${value} >> ${SECRETS_FILE}`
+  // Without a target, this command creates the file, which only its owner may read.
+  return options.target === undefined ? `(umask 077 && ${append})` : append
 }
 
 /** On Lambda, the roles follow from the config. */

@@ -1,4 +1,4 @@
-import { Command, Option, type ParseOptionsResult } from 'commander'
+import { Command, InvalidArgumentError, Option, type ParseOptionsResult } from 'commander'
 
 const KEYLESS_OPTIONS = [
   'certificateIdentity',
@@ -12,6 +12,14 @@ export const SIGNER_OPTIONS = ['publicKey', ...KEYLESS_OPTIONS]
 /** Matches the name of a key's file, or a reference to a key. */
 const KEY = /\.(pub|pem|key)$|^[a-z]+:\/\//
 
+/** Commander would keep only the last value, and the policy would then deny the other signer's images. */
+function takeOnce(value: string, earlier: string | undefined): string {
+  if (earlier === undefined) return value
+  throw new InvalidArgumentError(
+    'Give one signer, and add further attestors to the policy afterwards.',
+  )
+}
+
 /** The command `init`, whose options for a signer are named as in `cosign verify`, except for the key. */
 export class InitCommand extends Command {
   addSignerOptions(): this {
@@ -19,19 +27,28 @@ export class InitCommand extends Command {
       new Option(
         '--public-key <file|reference>',
         'trust your own cosign key: a PEM public key, or an awskms:// reference',
-      ).conflicts(KEYLESS_OPTIONS),
+      )
+        .conflicts(KEYLESS_OPTIONS)
+        .argParser(takeOnce),
     )
       .addOption(
         new Option(
           '--certificate-identity <name>',
           'keyless: trust this identity, such as a GitHub workflow, matched exactly',
-        ).conflicts('certificateIdentityRegexp'),
+        )
+          .conflicts('certificateIdentityRegexp')
+          .argParser(takeOnce),
       )
       .option(
         '--certificate-identity-regexp <regexp>',
         'keyless: trust the identities that match this RE2 pattern, written as ^…$',
+        takeOnce,
       )
-      .option('--certificate-oidc-issuer <url>', 'keyless: the OIDC issuer, matched exactly')
+      .option(
+        '--certificate-oidc-issuer <url>',
+        'keyless: the OIDC issuer, matched exactly',
+        takeOnce,
+      )
   }
 
   /** `--key` was released as the name of `--local-key`, so a key after it would be taken for the folder. */

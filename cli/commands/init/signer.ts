@@ -10,6 +10,8 @@ import { findRegion, type InitOptions, isOnAws } from './options.ts'
 
 const REFERENCE = /^[a-z][a-z0-9+.-]*:\/\//i
 const GITHUB_REPOSITORY = /^https:\/\/github\.com\/([\w.-]+\/[\w.-]+)/
+/** A pattern that begins with one owner or a choice of owners, and then requires the slash. */
+const GITHUB_OWNER = /^\^https:\/\/github\.com\/(?:[\w-]+|\([\w-]+(?:\|[\w-]+)*\))\/(?![*?{])/
 const GITHUB_WORKFLOW =
   /^https:\/\/github\.com\/[\w.-]+\/[\w.-]+\/\.github\/workflows\/[^@]+@(refs\/.+|[0-9a-f]{40})$/
 
@@ -74,11 +76,9 @@ function readIdentity(subject: string, options: InitOptions): Signer {
     )
   }
   if (issuer === GITHUB_ISSUER && !GITHUB_WORKFLOW.test(subject)) {
-    const repository = GITHUB_REPOSITORY.exec(subject)?.[1] ?? 'OWNER/REPOSITORY'
-    const workflows = `https://github.com/${repository}/.github/workflows`
     throw refuse(
       '--certificate-identity',
-      `GitHub Actions signs as a workflow on a branch or tag, such as ${workflows}/release.yaml@refs/heads/main. To trust all workflows of the repository on main, use --certificate-identity-regexp '^${workflows.replaceAll('.', '\\.')}/[^@]+@refs/heads/main$'`,
+      `GitHub Actions signs as a workflow on a branch or tag, such as ${locateWorkflows(subject)}/release.yaml@refs/heads/main. ${suggestPattern(subject)}`,
     )
   }
   return { identity: { issuer, subject } }
@@ -87,26 +87,53 @@ function readIdentity(subject: string, options: InitOptions): Signer {
 async function readIdentityPattern(subjectRegExp: string, options: InitOptions): Promise<Signer> {
   const option = '--certificate-identity-regexp'
   const identity = { issuer: readIssuer(options), subjectRegExp }
+  const isGitHub = identity.issuer === GITHUB_ISSUER
+  const unescaped = subjectRegExp.replaceAll(/\\([./-])/g, '$1')
+  const advice = isGitHub ? `. ${suggestPattern(unescaped.replace(/^\^/, ''))}` : ''
   if (!isAnchored(subjectRegExp)) {
     throw refuse(
       option,
-      "this pattern also matches a part of somebody else's identity. Start it with ^, end it with $, and put any | inside parentheses",
+      `the pattern has to describe the whole identity. Start it with ^, end it with $, and put any | inside parentheses${advice}`,
     )
   }
   await checkValue(option, () => createIdentityMatcher([identity]))
+  if (
+    isGitHub
+      ? !GITHUB_OWNER.test(unescaped)
+      : !/[a-z0-9]/i.test(unescaped.replaceAll(/\\.|\[.*?\]/g, ''))
+  ) {
+    const what = isGitHub ? 'the owner of your repositories' : 'your domain or account'
+    throw refuse(option, `this pattern would trust strangers. Spell out ${what}${advice}`)
+  }
+  if (isGitHub && !/workflows|[*+]/.test(unescaped))
+    throw refuse(
+      option,
+      `GitHub Actions signs as a workflow, and this pattern matches none${advice}`,
+    )
   return { identity }
 }
 
-/** Whether each alternative of a regular expression starts with ^ and ends with $. */
+function locateWorkflows(identity: string): string {
+  const repository = GITHUB_REPOSITORY.exec(identity)?.[1] ?? 'OWNER/REPOSITORY'
+  return `https://github.com/${repository}/.github/workflows`
+}
+
+function suggestPattern(identity: string): string {
+  const workflows = locateWorkflows(identity).replaceAll('.', '\\.')
+  return `To trust all workflows of the repository on main, use --certificate-identity-regexp '^${workflows}/[^@]+@refs/heads/main$'`
+}
+
+/** Whether a regular expression starts with ^, ends with $, and has no | outside parentheses. */
 function isAnchored(pattern: string): boolean {
   const group = /\([^()]*\)/
   let outermost = pattern.replaceAll(/\\./g, 'x').replaceAll(/\[[^\]]*\]/g, 'x')
   while (group.test(outermost)) outermost = outermost.replace(group, 'x')
-  return outermost.split('|').every((each) => each.startsWith('^') && each.endsWith('$'))
+  return /^\^[^|]*\$$/.test(outermost)
 }
 
 function readIssuer({ certificateOidcIssuer: issuer = '' }: InitOptions): string {
-  const isMistyped = issuer !== GITHUB_ISSUER && issuer.replace(/\/+$/, '') === GITHUB_ISSUER
+  const corrected = issuer.replace(/\/+$/, '').replace(/^http:/, 'https:')
+  const isMistyped = issuer !== GITHUB_ISSUER && corrected === GITHUB_ISSUER
   if (/^https?:\/\/[^\s*]+$/.test(issuer) && !isMistyped) return issuer
   throw refuse(
     '--certificate-oidc-issuer',

@@ -242,7 +242,9 @@ describe('init --registry-login', () => {
         ],
       })
       expect(read(target === 'none' ? 'README.md' : 'COUNTERSIGN.md')).toMatch(
-        /REGISTRY_PASSWORD.* >> secrets.env/,
+        target === 'none'
+          ? /umask 077 && printf "REGISTRY_PASSWORD/
+          : /REGISTRY_PASSWORD.* >> secrets.env/,
       )
     },
   )
@@ -277,6 +279,30 @@ test.each([
   [`--certificate-identity-regexp example/shop/.*$ ${ISSUER}`, 'Start it with ^'],
   [`--certificate-identity-regexp ^${RELEASE}|tags/.*$ ${ISSUER}`, 'inside parentheses'],
   [`--certificate-identity-regexp ^(?=a).*$ ${ISSUER}`, 'not RE2'],
+  [
+    `--certificate-identity-regexp ^https://github.com/example/shop/ ${ISSUER}`,
+    'example/shop/\\.github/workflows/[^@]+@',
+  ],
+  [`--certificate-identity-regexp ^.*$ ${ISSUER}`, 'would trust strangers'],
+  [`--certificate-identity-regexp ^https://github.com/.*$ ${ISSUER}`, 'would trust strangers'],
+  [
+    `--certificate-identity-regexp ^https://github.com/example.*$ ${ISSUER}`,
+    'would trust strangers',
+  ],
+  [
+    `--certificate-identity-regexp ^https://github.com/example/*.*$ ${ISSUER}`,
+    'would trust strangers',
+  ],
+  [`--certificate-identity-regexp ^${RELEASE}$|^.*$ ${ISSUER}`, 'inside parentheses'],
+  [
+    '--certificate-identity-regexp ^\\S+$ --certificate-oidc-issuer https://id.example.com',
+    'would trust strangers',
+  ],
+  [`--certificate-identity-regexp ^https://github.com/example/shop/$ ${ISSUER}`, 'matches none'],
+  [`--certificate-identity ${RELEASE} ${ISSUER.replace('https', 'http')}`, `give ${GITHUB_ISSUER}`],
+  [`${BY_KEY} ${BY_KEY}`, 'Give one signer'],
+  [`${BY_WORKFLOW} --certificate-identity ${RELEASE}`, 'Give one signer'],
+  ['--registry-login quay.io Quay.io', 'host 2'],
   ['--registry-login https://registry.example.com', 'without a scheme or path'],
   ['--registry-login registry.example.com/shop', 'without a scheme or path'],
   ['--registry-login robot:s3cret', 'expected the host of a registry'],

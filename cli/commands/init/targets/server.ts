@@ -37,7 +37,7 @@ export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
     ],
     steps: [
       {
-        text: `Start the server on ${host}${forward}, and continue in a second terminal. Once the webhooks are registered, Pods are blocked while it is down. So for production, name an image in ${VALUES_FILE} and run \`${DEPLOY}\` instead, which installs the Helm chart, or use the systemd unit. See ${PACKAGE}/docs/guides/server.md.`,
+        text: `Start the server on ${host}${forward}, and continue in a second terminal. Once a policy denies, Pods are blocked while the server is down. So for production, name an image in ${VALUES_FILE} and run \`${DEPLOY}\` instead, which installs the Helm chart, or use the systemd unit. See ${PACKAGE}/docs/guides/server.md.`,
         commands: [serve],
       },
     ],
