@@ -97,11 +97,8 @@ async function readIdentityPattern(subjectRegExp: string, options: InitOptions):
     )
   }
   await checkValue(option, () => createIdentityMatcher([identity]))
-  if (
-    isGitHub
-      ? !GITHUB_OWNER.test(unescaped)
-      : !/[a-z0-9]/i.test(unescaped.replaceAll(/\\.|\[.*?\]/g, ''))
-  ) {
+  const namesOwner = isGitHub ? GITHUB_OWNER.test(unescaped) : hasLiteralText(unescaped)
+  if (!namesOwner) {
     const what = isGitHub ? 'the owner of your repositories' : 'your domain or account'
     throw refuse(option, `this pattern would trust strangers. Spell out ${what}${advice}`)
   }
@@ -111,6 +108,11 @@ async function readIdentityPattern(subjectRegExp: string, options: InitOptions):
       `GitHub Actions signs as a workflow, and this pattern matches none${advice}`,
     )
   return { identity }
+}
+
+/** Whether a regular expression has a letter or digit outside its escapes and character classes. */
+function hasLiteralText(pattern: string): boolean {
+  return /[a-z0-9]/i.test(pattern.replaceAll(/\\.|\[.*?\]/g, ''))
 }
 
 function locateWorkflows(identity: string): string {
