@@ -6,13 +6,13 @@ import { podRequest } from '#shared/admission/image-review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { OWNER } from '../peers/pods.ts'
 import { type CpuTimes, invokeCold, type LambdaFunction } from './instance.ts'
 
 /** The function of each phase, and the path of its webhook's URL. */
 export type Webhooks = Record<Phase, LambdaFunction & { path: string }>
 
 const NAMESPACE = 'shop'
-const OWNER = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'app', uid: '1', controller: true }
 
 /** Finds the path that a phase is called at, in the output of `countersign webhooks`. */
 export function findPath(configurations: string, phase: Phase): string {

@@ -5,7 +5,13 @@ import type { TaggedImage } from './images.ts'
 
 const IN_FORCE_MS = 20_000
 
-const OWNER = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'app', uid: '1', controller: true }
+export const OWNER = {
+  apiVersion: 'apps/v1',
+  kind: 'ReplicaSet',
+  name: 'app',
+  uid: '1',
+  controller: true,
+}
 
 /** Creates a ReplicaSet's Pod of these images as a dry run, and returns it as JSON. Throws a denial. */
 export function createPod(
