@@ -70,7 +70,7 @@ export function setUpRegistries(options: InitOptions, kmsKey: string | undefined
     credentials.push({ host, usernameEnv, passwordEnv })
     saveLogin(
       [usernameEnv, passwordEnv],
-      `Save the login to ${host}. First export ${usernameEnv} and ${passwordEnv} in your shell, with the login of an account that may read the images.${isOnAws(options.target) ? '' : ` ${SECRETS_FILE} cannot hold a value with a single quote.`}`,
+      `Save the login to ${host}. First export ${usernameEnv} and ${passwordEnv} in your shell, with the login of an account that may read the images.`,
     )
   }
   const allow = [...hosts, ...withPassword].filter(isPrivateHost)
@@ -96,7 +96,9 @@ function formatSave(options: InitOptions, name: string, from = name): string {
   const value = `"\${${from}:?}"`
   if (isOnAws(options.target))
     return `printf %s ${value} | aws secretsmanager create-secret --region ${resolveRegion(options)} --name ${getSecretName(name)} --secret-string file:///dev/stdin`
-  const append = `printf "${name}='%s'\\n" ${value} >> ${SECRETS_FILE}`
+  // sed writes NAME='value', with each single quote as '"'"'. The value can have several lines.
+  const quote = `sed "s/'/'\\"'\\"'/g; 1s/^/${name}='/; \\$s/\\$/'/"`
+  const append = `printf '%s\\n' ${value} | ${quote} >> ${SECRETS_FILE}`
   // Without a target, this command creates the file, which only its owner may read.
   return options.target === undefined ? `(umask 077 && ${append})` : append
 }

@@ -8,6 +8,7 @@ import { describeRequirements } from '#cli/common/build/requirements/describe.ts
 import { checkTarget } from '#cli/common/build/targets/check.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { GITHUB_ISSUER } from '#cli/common/sample-policies/init.ts'
+import { readVariableFile } from '#cli/common/variable-files.ts'
 import {
   keylessSigner,
   localSigner,
@@ -204,6 +205,27 @@ describe('init --registry-login', () => {
     expect(out).not.toContain('without a login')
   })
 
+  test.each([
+    "it's",
+    "'",
+    "''a''",
+    `"'"`,
+    `'"'"'`,
+    "'$HOME `echo a` \\n & # %s",
+    "two'\nOTHER='lines\n",
+  ])('saves the password %j so that deploy and a shell read it back', async (password) => {
+    const { out, folder } = await init(`${TARGETS.server} --registry-login quay.io`)
+    const shell = (script: string, env = {}) =>
+      execFileSync('/bin/sh', ['-ec', script], { cwd: folder, env }).toString()
+    const login = { REGISTRY_USERNAME: "o'neill", REGISTRY_PASSWORD: password }
+    shell(out.match(/(?<=^ {4})printf .*/gm)!.join('\n'), login)
+    expect(await readVariableFile(folder, 'secrets.env')).toEqual({
+      ...login,
+      COUNTERSIGN_SEAL: expect.any(String),
+    })
+    expect(shell('. ./secrets.env; printf %s "$REGISTRY_PASSWORD"')).toBe(password)
+  })
+
   test.each(['terraform', 'aws'] as const)(
     'on %s, each registry has secrets of its own',
     async (target) => {
@@ -243,7 +265,7 @@ describe('init --registry-login', () => {
       })
       expect(read(target === 'none' ? 'README.md' : 'COUNTERSIGN.md')).toMatch(
         target === 'none'
-          ? /umask 077 && printf "REGISTRY_PASSWORD/
+          ? /umask 077 && printf .*REGISTRY_PASSWORD/
           : /REGISTRY_PASSWORD.* >> secrets.env/,
       )
     },
