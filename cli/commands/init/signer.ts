@@ -10,8 +10,14 @@ import { findRegion, type InitOptions, isOnAws } from './options.ts'
 
 const REFERENCE = /^[a-z][a-z0-9+.-]*:\/\//i
 const GITHUB_REPOSITORY = /^https:\/\/github\.com\/([\w.-]+\/[\w.-]+)/
-/** A pattern that begins with one owner or a choice of owners, and then requires the slash. */
-const GITHUB_OWNER = /^\^https:\/\/github\.com\/(?:[\w-]+|\([\w-]+(?:\|[\w-]+)*\))\/(?![*?{])/
+/** Issuers at which anybody can get an account, and how their identities begin before the owner. */
+const PUBLIC_ISSUERS = new Map([
+  [GITHUB_ISSUER, 'https://github.com/'],
+  ['https://gitlab.com', 'https://gitlab.com/'],
+  ['https://agent.buildkite.com', 'https://buildkite.com/'],
+])
+/** Matches a pattern that begins with one owner or a choice of owners, and then requires the slash. */
+const OWNER = /^(?:[\w-][\w.-]*|\([\w-][\w.-]*(?:\|[\w-][\w.-]*)*\))\/(?![*?{])/
 const GITHUB_WORKFLOW =
   /^https:\/\/github\.com\/[\w.-]+\/[\w.-]+\/\.github\/workflows\/[^@]+@(refs\/.+|[0-9a-f]{40})$/
 
@@ -97,9 +103,12 @@ async function readIdentityPattern(subjectRegExp: string, options: InitOptions):
     )
   }
   await checkValue(option, () => createIdentityMatcher([identity]))
-  const namesOwner = isGitHub ? GITHUB_OWNER.test(unescaped) : hasLiteralText(unescaped)
-  if (!namesOwner) {
-    const what = isGitHub ? 'the owner of your repositories' : 'your domain or account'
+  const site = PUBLIC_ISSUERS.get(identity.issuer)
+  if (site === undefined ? !hasLiteralText(unescaped) : !namesOwner(unescaped, site)) {
+    const what =
+      site === undefined
+        ? 'your domain or account'
+        : `the owner of your repositories, as in ^${site.replaceAll('.', '\\.')}OWNER/`
     throw refuse(option, `this pattern would trust strangers. Spell out ${what}${advice}`)
   }
   if (isGitHub && !/workflows|[*+]/.test(unescaped))
@@ -108,6 +117,11 @@ async function readIdentityPattern(subjectRegExp: string, options: InitOptions):
       `GitHub Actions signs as a workflow, and this pattern matches none${advice}`,
     )
   return { identity }
+}
+
+function namesOwner(pattern: string, site: string): boolean {
+  const start = `^${site}`
+  return pattern.startsWith(start) && OWNER.test(pattern.slice(start.length))
 }
 
 /** Whether a regular expression has a letter or digit outside its escapes and character classes. */

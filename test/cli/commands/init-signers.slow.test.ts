@@ -39,6 +39,8 @@ const FILES = {
 const WORKFLOWS = 'https://github.com/example/shop/.github/workflows'
 const RELEASE = `${WORKFLOWS}/release.yaml@refs/heads/main`
 const ISSUER = `--certificate-oidc-issuer ${GITHUB_ISSUER}`
+const GITLAB = '--certificate-oidc-issuer https://gitlab.com'
+const BUILDKITE = '--certificate-oidc-issuer https://agent.buildkite.com'
 const ARN = 'arn:aws:kms:eu-west-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab'
 const ECR = '111122223333.dkr.ecr.eu-west-1.amazonaws.com'
 
@@ -273,6 +275,16 @@ describe('init --registry-login', () => {
 })
 
 test.each([
+  `^https://gitlab\\.com/shop/.*$ ${GITLAB}`,
+  `^https://gitlab\\.com/(shop\\.io|shop-labs)/api//.*$ ${GITLAB}`,
+  `^https://buildkite\\.com/shop/.*$ ${BUILDKITE}`,
+  '^https://gitlab\\.shop\\.test/.*$ --certificate-oidc-issuer https://gitlab.shop.test',
+])('init accepts the pattern %s, which names an owner or a private site', async (flags) => {
+  const { code, err } = await init(`--certificate-identity-regexp ${flags}`)
+  expect(code, err).toBe(0)
+})
+
+test.each([
   ['--public-key @/plain.key', 'is a private key'],
   ['--public-key @/cosign.key', 'cosign public-key --key'],
   ['--public-key @/missing.pub', 'missing.pub'],
@@ -315,6 +327,11 @@ test.each([
     `--certificate-identity-regexp ^https://github.com/example/*.*$ ${ISSUER}`,
     'would trust strangers',
   ],
+  [`--certificate-identity-regexp ^https://gitlab\\.com/.*$ ${GITLAB}`, 'gitlab\\.com/OWNER/'],
+  [`--certificate-identity-regexp ^https://gitlab\\.com/shop.*$ ${GITLAB}`, 'trust strangers'],
+  [`--certificate-identity-regexp ^https://gitlab\\.com/.+/api//.*$ ${GITLAB}`, 'trust strangers'],
+  [`--certificate-identity-regexp ^https://.*$ ${GITLAB}`, 'trust strangers'],
+  [`--certificate-identity-regexp ^https://buildkite\\.com/.*$ ${BUILDKITE}`, 'trust strangers'],
   [`--certificate-identity-regexp ^${RELEASE}$|^.*$ ${ISSUER}`, 'inside parentheses'],
   [
     '--certificate-identity-regexp ^\\S+$ --certificate-oidc-issuer https://id.example.com',
