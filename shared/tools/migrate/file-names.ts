@@ -20,9 +20,12 @@ interface Named<T> {
 
 /** Rules may have any text for a name, and policies of several sources may share one. */
 export class FileNames {
-  /** `images` is the folder of the tests' layouts. */
+  /** The file names that are taken. `images` is reserved for the tests' folder of image layouts. */
   readonly #stems = new Set(['images'])
-  /** The full names of all documents so far, by the whole words that are left of them after the cut. */
+  /**
+   * The full names of all documents so far, grouped by the whole words that fit the length limit.
+   * The names of one group would collide if they were simply truncated.
+   */
   readonly #rivals = new Map<string, string[]>()
 
   /** Gives each plan a name that no other document of this `kind` has, whatever their order. */
@@ -43,7 +46,7 @@ export class FileNames {
       [...new Set(entries.map(({ rivals }) => rivals))].map((each) => [each, shortenApart(each)]),
     )
     const named: Named<T>[] = []
-    // A name that lost no word comes first, so that a shortened one cannot take it away.
+    // Untruncated names are assigned first, so that a shortened name cannot displace one.
     const inTurn = sortBySource(entries).sort((a, b) => Number(a.isCut) - Number(b.isCut))
     for (const { plan, index, prefix, base, isCut, rivals, place } of inTurn) {
       const distinct = isCut ? apart.get(rivals)?.[place] : undefined
@@ -61,7 +64,10 @@ export class FileNames {
   }
 }
 
-/** Sorts as kubectl lists the originals. What comes from one original keeps its order. */
+/**
+ * Sorts by source object, in the order in which kubectl lists objects. Items from the same source
+ * keep their order.
+ */
 export function sortBySource<T extends { origin: Origin }>(list: readonly T[]): T[] {
   const compareBy = (a: T, b: T, ...path: string[]) =>
     compareTexts(
@@ -86,7 +92,7 @@ function toSlug(name: string, maxChars = MAX_NAME_CHARS): string {
   return plain.replaceAll(/^-|-$/g, '') || 'policy'
 }
 
-/** The slug without a word that was cut in two, since a letter or two tell a reader nothing. */
+/** Returns the slug, truncated at a word boundary, since part of a word is hard to read. */
 function toWholeWords(name: string): string {
   const longer = toSlug(name, MAX_NAME_CHARS + 1)
   return longer.length > MAX_NAME_CHARS ? toSlug(longer.replace(/-[^-]*$/, '')) : longer

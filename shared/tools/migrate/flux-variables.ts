@@ -2,7 +2,10 @@ import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { isExported, type Origin } from './notes.ts'
 
-/** Flux also changes the escaped `$${name}`, so that matches too. Kyverno's `${{ … }}` does not. */
+/**
+ * Matches a Flux variable, and also the escaped form `$${name}`, which Flux rewrites too. It does
+ * not match Kyverno's `${{ … }}`.
+ */
 const VARIABLE = /\$\{#?([A-Za-z_]\w*)/
 
 const OPT_OUT = 'kustomize.toolkit.fluxcd.io/substitute'
@@ -21,7 +24,7 @@ export function findFluxVariable(value: unknown, at: Origin): FluxVariable | und
   const optsOut = ['labels', 'annotations'].some(
     (field) => textAt(metadata, field, OPT_OUT) === 'disabled',
   )
-  // What the API server stores has been substituted already.
+  // Flux has already substituted the variables of an object that was exported from a cluster.
   return isExported(at) || optsOut || !VARIABLE.test(JSON.stringify(value) ?? '')
     ? undefined
     : locate(value, at)
@@ -40,7 +43,7 @@ function locate(value: unknown, at: Origin): FluxVariable | undefined {
   return undefined
 }
 
-/** A wildcard pattern for all that a name can become once its variables have values. */
+/** Returns a wildcard pattern that matches the name whatever values its variables get. */
 export function toWildcards(name: string): string {
   return name.replace(/\$\{.*\}/s, '*')
 }
@@ -49,7 +52,7 @@ export function describeFluxVariable({ name }: FluxVariable): string {
   return `this has the Flux variable \${${name}}, whose value is not known`
 }
 
-/** Omits the part at `at` if its value has a variable. Returns true if it did. */
+/** Reports the part at `at` as omitted if it has a Flux variable, and then returns true. */
 export function reportFluxVariable(value: unknown, at: Origin): boolean {
   const found = findFluxVariable(value, at)
   if (found === undefined) return false
@@ -58,7 +61,10 @@ export function reportFluxVariable(value: unknown, at: Origin): boolean {
   return true
 }
 
-/** The fields of an object that decide what it does. Each rule of a policy is checked by itself. */
+/**
+ * Returns the fields that affect an object's behavior, to be searched for Flux variables. It leaves
+ * out a policy's rules, which are searched one by one.
+ */
 export function getDecidingFields({ object: { value } }: Origin): object {
   const keep = (field: string, isKept: (key: string) => boolean, holder: unknown = value) => {
     const map = valueAt(holder, field)

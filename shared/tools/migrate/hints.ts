@@ -14,7 +14,7 @@ const UNREAD_SETTINGS =
 /** The first 1.x release of Kyverno whose `verifyImages` uses a Pod's pull secrets. */
 const FIRST_MINOR_WITH_PULL_SECRETS = 18
 
-/** What the user has to know about all policies of a run, which no line of the input shows. */
+/** Lists the hints that concern the whole migration, and so belong to no line of the input. */
 export function listHints(
   origins: readonly Origin[],
   { policies, rules }: Pick<Migration, 'policies' | 'rules'>,

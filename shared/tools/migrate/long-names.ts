@@ -1,7 +1,7 @@
 /** Leaves room for a number within the 63 characters of a label. */
 export const MAX_NAME_CHARS = 58
 
-/** The start that a long name keeps, so that related policies stay together in a list. */
+/** How many leading characters a shortened name keeps, so that related policies sort together. */
 export const MIN_PREFIX_CHARS = 20
 
 /** The words of a name in lower case, where a capital letter also starts a word. */
@@ -11,8 +11,8 @@ export function toWords(name: string): string[] {
 }
 
 /**
- * Shortens names so that each keeps the words in which it parts from the others. The result is
- * undefined for a name that has no such word, because the others start with all of it.
+ * Shortens names so that each keeps the words that distinguish it from the others. The result is
+ * undefined for a name that has no such word, because it is a prefix of the others.
  */
 export function shortenApart(names: readonly string[]): (string | undefined)[] {
   const all = names.map(toWords)

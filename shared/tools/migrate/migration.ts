@@ -60,7 +60,7 @@ export interface Migration {
   files: [string, string][]
 }
 
-/** What the caller reads for the translation, because that takes files or Node's cryptography. */
+/** The inputs that the caller has to load, because that needs files or Node's cryptography. */
 export interface MigrationContext extends Pick<MigrationSettings, 'trustRoots' | 'secret'> {
   /** Each written policy is loaded with these options, to show that it compiles. */
   load: LoadOptions
@@ -211,7 +211,8 @@ function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] 
   const apiVersion = textAt(value, 'apiVersion') ?? ''
   const at = origin.at('kind')
   if (isLegacyException(value) || findBackgroundPolicy(value)) return []
-  // The policies of policy-controller depend on these two.
+  // policy-controller's policies depend on TrustRoots and on this ConfigMap, so a Flux variable in
+  // either is reported.
   if (kind === 'TrustRoot' || textAt(value, 'metadata', 'name') === 'config-policy-controller')
     reportFluxVariable(getDecidingFields(origin), origin)
   if (kind === 'PolicyException') {

@@ -119,7 +119,7 @@ export function filled<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length > 0 ? list : undefined
 }
 
-/** The first words of each file of `policies/`, by which a later run knows it. */
+/** The first words of each file in `policies/`, by which a later run recognizes its output. */
 export const HEADER_START = 'Migrated from '
 
 /** The comments at the top of a file. */

@@ -3,7 +3,10 @@ import { migratableKind } from '#shared/policy/document/foreign.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { Origin } from './notes.ts'
 
-/** Notes the policies that the input has twice, as a chart's output and its sources. */
+/**
+ * Adds a note to each policy that occurs twice in the input, for example in a chart's sources and
+ * in its rendered output.
+ */
 export function noteTwins(origins: readonly Origin[]): Origin[] {
   const policies = origins.filter(({ object }) => migratableKind(object.value))
   const identify = ({ object: { value } }: Origin) =>

@@ -11,7 +11,7 @@ export interface KyvernoCondition {
   key: unknown
   operator: string
   value: unknown
-  /** Null for a part that is no condition. */
+  /** The condition as the policy has it, or null for a malformed part of the block. */
   written: unknown
   origin: Origin
 }

@@ -4,7 +4,7 @@ import { findFluxVariable } from '../flux-variables.ts'
 import type { Origin } from '../notes.ts'
 import type { MigrationOptions } from '../plan.ts'
 
-/** Since this 1.x release, an empty `--exceptionNamespace` stands for no namespace, not for all. */
+/** Since this 1.x release, an empty `--exceptionNamespace` means no namespace instead of all. */
 const FIRST_MINOR_THAT_NEEDS_NAMESPACE = 13
 
 /** Since 1.17.2, `--exceptionNamespace` also limits the exceptions of `policies.kyverno.io`. */
@@ -13,9 +13,9 @@ const FIRST_MINOR_THAT_LIMITS_CEL_EXCEPTIONS = 17
 /** Kyverno stores every exception, but its flags decide which of them it applies. */
 export type ExceptionUse =
   | { is: 'applied' }
-  /** The command line does not say which flags Kyverno has. */
+  /** The user has not told `migrate` which flags Kyverno runs with. */
   | { is: 'unknown' }
-  /** Kyverno reads one namespace, and the exception's file names none. */
+  /** Kyverno applies the exceptions of one namespace only, and this exception has no namespace. */
   | { is: 'without-namespace' }
   | { is: 'ignored'; reason: string }
 
@@ -40,10 +40,13 @@ export function findExceptionUse({ object }: Origin, options: MigrationOptions):
   return { is: 'ignored', reason: `${since}it reads only those of the namespace ${read}` }
 }
 
-/** Without the flags an exception counts, since leaving it out could deny what runs today. */
+/**
+ * True if Kyverno applies the exception, or may do so because its flags are unknown. Leaving such
+ * an exception out could deny workloads that run today.
+ */
 export function mayApply(exception: Origin, options: MigrationOptions): boolean {
   const namespace = textAt(exception.object.value, 'metadata', 'namespace')
-  // A Flux variable may stand for the namespace that Kyverno reads.
+  // The Flux variable may expand to the namespace whose exceptions Kyverno applies.
   if (options.exceptionNamespace && findFluxVariable(namespace, exception)) return true
   return ['applied', 'unknown'].includes(findExceptionUse(exception, options).is)
 }

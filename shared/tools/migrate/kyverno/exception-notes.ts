@@ -61,7 +61,7 @@ export function adviseOnCelException(exception: Origin, options: MigrationOption
   }
 }
 
-/** The rules of the input, by the name that an exception has for their policy. */
+/** Groups the input's rules by policy. The key is the name by which exceptions refer to it. */
 function groupRulesByPolicy(all: readonly Origin[], options: MigrationOptions) {
   const policies = new Map<string, unknown[]>()
   for (const root of all) {

@@ -18,7 +18,7 @@ export function describeFate(options: MigrationOptions): string {
     : `it stays with Kyverno, which runs it up to 1.${LAST_MINOR}`
 }
 
-/** Says once for all rules how long Kyverno can keep those that are left behind. */
+/** Returns hints on how long Kyverno still runs the untranslated rules, once for all of them. */
 export function listSupportHints(rules: readonly CountedRule[], options: MigrationOptions) {
   const legacy = rules.filter(({ apiVersion }) => apiVersion.startsWith('kyverno.io/'))
   const left = legacy.filter(({ policies }) => policies.length === 0)
@@ -44,7 +44,7 @@ export function mutatesRequests(rule: unknown): boolean {
   return ['patchStrategicMerge', 'patchesJson6902', 'foreach'].some(has) && !has('targets')
 }
 
-/** What takes the place of a `mutate` or `generate` rule of this policy. */
+/** Returns advice on which kind of policy replaces a `mutate` or `generate` rule. */
 export function adviseOnRewriting(type: 'mutate' | 'generate', rule: unknown, policy: unknown) {
   const prefix = textAt(policy, 'kind') === 'Policy' ? 'Namespaced' : ''
   if (type === 'generate') return `rewrite it as a ${prefix}GeneratingPolicy for Kyverno`

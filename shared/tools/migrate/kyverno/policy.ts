@@ -20,7 +20,10 @@ export interface Parent {
   settings: MigrationSettings
 }
 
-/** Reads what the rules of a policy share. Undefined after it has reported why none is translated. */
+/**
+ * Reads the settings that the rules of a policy share. If a problem keeps all the rules from being
+ * translated, reports it and returns undefined.
+ */
 export function readParent(root: Origin, settings: MigrationSettings): Parent | undefined {
   if (reportFluxVariable(getDecidingFields(root), root)) return undefined
   const { value } = root.object
@@ -39,7 +42,8 @@ export function readParent(root: Origin, settings: MigrationSettings): Parent | 
 /** One plan for each entry of `verifyImages`; two where its action depends on the namespace. */
 export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPlan[] {
   const listed = valueAt(root.object.value, 'spec', 'rules')
-  // In a file, a policy without rules is more likely a patch or a typing error.
+  // A policy without rules is only noted if it comes from a cluster. In a hand-written file it is
+  // more likely a patch or a typo.
   if (!listed && isExported(root)) {
     const name = textAt(root.object.value, 'metadata', 'name')
     return root.at('spec').report('note', `${name} has no rules, so it does nothing`) ?? []
@@ -106,7 +110,10 @@ function isTranslatable(rule: KyvernoRule, at: Origin): boolean {
 /** Up to this 1.x release, `verifyImages` ignores image volumes. */
 const LAST_MINOR_WITHOUT_VOLUMES = 19
 
-/** A later release runs no such rule, so there is no behaviour to match, and the safer one is taken. */
+/**
+ * Decides whether the policy also verifies image volumes. Kyverno releases after 1.19 do not run
+ * `verifyImages` rules, so there is no behavior to match, and verifying the volumes is safer.
+ */
 function decideVolumes(
   { kyvernoVersion }: MigrationSettings,
   at: Origin,

@@ -15,7 +15,10 @@ export const RULE_TYPES = [
 
 export type RuleType = (typeof RULE_TYPES)[number]
 
-/** A rule, and what became of it. A policy that needs Kyverno and has no rules counts as one. */
+/**
+ * A rule and the policies that were written for it. A policy that has no rules and needs Kyverno,
+ * such as a CleanupPolicy, counts as one rule.
+ */
 export interface CountedRule {
   /** The `apiVersion` and `kind` of the policy. */
   apiVersion: string
@@ -38,9 +41,12 @@ export function listWrittenRules(root: Origin): { rule: unknown; at: Origin }[] 
   return rules.map((rule, index) => ({ rule, at: root.at('spec', 'rules', index) }))
 }
 
-/** A cluster stores empty objects for the types that a rule does not have. */
+/**
+ * Returns a rule's type. Empty fields do not decide it, because a cluster stores empty objects for
+ * the types that a rule does not have.
+ */
 export function getRuleType(rule: unknown): RuleType {
-  // The signatures of manifests have attestors too.
+  // `validate.manifests` has attestors too, and must not be mistaken for `verifyImages`.
   const isOwn = valueAt(rule, 'verifyImages') !== undefined || isBlank(valueAt(rule, 'validate'))
   if (isOwn && verifiesImages(rule)) return 'verifyImages'
   const written = (['mutate', 'generate'] as const).find((type) => !isBlank(valueAt(rule, type)))
@@ -62,7 +68,10 @@ export function verifiesImages(rule: unknown): boolean {
   return !(Array.isArray(list) && list.length === 0)
 }
 
-/** Every rule of the input. `written` are the policies, each with the place that it was made from. */
+/**
+ * Lists every rule of the input with the policies that were written for it. `written` has each
+ * policy's name and the place in the input that it was translated from.
+ */
 export function countRules(
   origins: readonly Origin[],
   written: readonly { name: string; origin: Origin }[],

@@ -122,7 +122,7 @@ const verification = object({
   useCache: unread,
 })
 
-/** What rules of every type may have. */
+/** The fields that a rule of any type may have. */
 export const ruleFields = {
   name: required(nonBlank),
   match: required(match),

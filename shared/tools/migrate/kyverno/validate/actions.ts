@@ -20,14 +20,16 @@ export function isEnforcedByDefault({ validate }: ValidateRule, spec: KyvernoSpe
 }
 
 /**
- * Where a rule denies. Kyverno first picks the rules to enforce, and then asks each one that failed
- * for its action. The two steps rank the overrides of the spec differently, and both have to agree.
+ * Returns a formula for the requests on which the rule is enforced. Kyverno first picks the rules
+ * to enforce, and then looks up the action of each rule that failed. The two steps rank the spec's
+ * overrides differently, and a request is denied only if both say Enforce.
  */
 export function translateActions(rule: ValidateRule, spec: KyvernoSpec, scope: Scope, at: Origin) {
   const { failureAction, failureActionOverrides: own = [] } = rule.validate
   const ofSpec = spec.validationFailureActionOverrides ?? []
   const specAt = at.root('spec', 'validationFailureActionOverrides')
-  // A policy with match conditions has a webhook of its own, for which Kyverno picks no rules.
+  // A policy with match conditions has a webhook of its own, in which Kyverno does not pick rules
+  // by their action. Such a policy can be translated only if it has a single action.
   const actions = spec.rules.map((each) =>
     isEnforce(textAt(each, 'validate', 'failureAction') ?? spec.validationFailureAction),
   )

@@ -15,15 +15,15 @@ import type { Named } from './plan.ts'
 import { bindRepeated, type Scope } from './scope.ts'
 import { type Source, translateFilters, translatePreconditions } from './source.ts'
 
-// A policy with a match condition gets a webhook of its own, and the API server calls each webhook
-// for every request that it matches. So the conditions of a rule become a variable where they can.
+// A policy with a match condition gets a webhook of its own, which costs the API server one more
+// call per request. So a rule's conditions become policy variables wherever possible.
 
-/** How a policy keeps to the requests that its rule is for. */
+/** The parts that restrict a policy to the requests which its Kyverno rule applies to. */
 export interface Application {
   matchConditions: Named[]
-  /** Makes the expression of a validation true for the other requests. */
+  /** Wraps a validation's expression so that it passes where the rule does not apply. */
   guard: (expression: string) => string
-  /** What a reader should know of the variables that hold the conditions, by their CEL. */
+  /** The YAML comments for the variables that hold the conditions, keyed by their CEL. */
   comments: ReadonlyMap<string, string>
 }
 
@@ -37,8 +37,9 @@ interface Scopes {
 }
 
 /**
- * Of these, the API server should send no more than a rule is for. Secrets would leave the cluster,
- * and without endpoints no Service follows its Pods during an outage.
+ * Rules for these kinds always get match conditions, so that the API server sends only the requests
+ * that the rule applies to. Otherwise other Secrets would leave the cluster, and an outage would
+ * block the endpoint updates of every Service.
  */
 const SPARED_KINDS = { '': 'Endpoints Secret', 'discovery.k8s.io': 'EndpointSlice' }
 
@@ -48,8 +49,8 @@ const ABOUT_PUBLIC = 'By default, Kyverno skips kube-public.'
 const ABOUT_USER = 'The rule is for this user.'
 
 /**
- * Translates `match`, `exclude`, the preconditions and Kyverno's default filters. `where` is the
- * part of the requests that gets the policy's action.
+ * Translates `match`, `exclude`, the preconditions and Kyverno's default filters. `where` selects
+ * the requests that get this policy's action, for a rule whose action depends on the namespace.
  *
  * @example
  * exclude: { any: [{ resources: { namespaces: [lab] } }] }
@@ -78,9 +79,13 @@ export function translateApplication(
   return toVariables(source, scope, parts, listParts(source, scope, where))
 }
 
-/** `inline` has the same parts as `parts`, written without variables. */
+/**
+ * Puts the conditions into policy variables, and returns a guard that reads them. `inline` has the
+ * same conditions as `parts`, written without variables.
+ */
 function toVariables(source: Source, scope: Scope, inline: Parts, parts: Parts): Application {
-  // An audit and a scan know no user. They can decide the other parts if the user is asked for last.
+  // Audits and scans do not know the user. Conditions on the user therefore come last, so that the
+  // other terms can decide the result without them.
   const aboutUser = Object.entries(inline).filter(([, each]) => /\buserInfo\b/.test(toCel(each)))
   const others = Object.entries(parts).filter(([name]) => aboutUser.every(([key]) => key !== name))
   const comments = new Map<string, string>()
@@ -120,7 +125,10 @@ function needsMatchConditions({ rule }: Source, { targets }: Scope): boolean {
   return isSpared || hasAnnotations
 }
 
-/** An error in `celPreconditions` denies, and `||` would drop it for an object that passes. */
+/**
+ * Guards an expression with the `celPreconditions`. It uses `?:` because an error in them must
+ * deny, and `||` would ignore the error for an object that passes.
+ */
 function addCelPreconditions(source: Source, scope: Scope): Application['guard'] {
   const all = copyCelPreconditions(source, scope).map(({ expression }) => expression)
   if (all.length === 0) return (expression) => expression
@@ -129,7 +137,10 @@ function addCelPreconditions(source: Source, scope: Scope): Application['guard']
   return (expression) => `${variable} ?\n${enclose(expression)} : true`
 }
 
-/** The user's own CEL is not formatted, since it may have comments and strings of several lines. */
+/**
+ * Puts the user's own CEL in parentheses. It is not reformatted, since it may have comments and
+ * multi-line strings.
+ */
 function enclose(cel: string): string {
   return cel.includes('//') ? `(${cel}\n)` : `(${cel})`
 }

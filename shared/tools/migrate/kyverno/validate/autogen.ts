@@ -19,7 +19,7 @@ export function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origi
   const excluded = listKinds({ exclude: rule.exclude })
   if (!hasPod(listKinds({ match: rule.match })) || (excluded.length > 0 && !hasPod(excluded)))
     return []
-  // At admission, Kyverno asks only the validate rules that have the same action.
+  // At admission, Kyverno decides on autogen from only the validate rules with the same action.
   const isEnforced = (each: unknown) =>
     isEnforce(textAt(each, 'validate', 'failureAction') ?? spec.validationFailureAction)
   const alike = spec.rules.filter(
@@ -29,7 +29,7 @@ export function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origi
     spec.rules.flatMap(listKinds).some((each) => parseKind(each).kind === kind)
   if (kinds.length === 0 && findKinds(policy, alike).some(isSent))
     refuse('autogen that only a rule of another type or action turns off')
-  // It looks for the kind in the annotation, and neither trims that nor reads `all`.
+  // Kyverno looks for the exact kind in the annotation. It neither trims spaces nor expands `all`.
   const requested = textAt(policy, 'metadata', 'annotations', AUTOGEN)?.split(',')
   const ignored = kinds.filter((kind) => requested?.includes(kind) === false)
   if (ignored.length > 0) {
@@ -39,11 +39,11 @@ export function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origi
   return kinds.filter((kind) => !ignored.includes(kind))
 }
 
-/** The controllers of a policy with these rules. Any of them can turn autogen off. */
+/** Lists the controller kinds that autogen covers. A single rule can turn it off for the policy. */
 function findKinds(policy: unknown, rules: readonly unknown[]): string[] {
   const lists = listDescriptions(rules).map(readKinds)
   const isMixed = lists.some((kinds) => kinds.length > 1 && hasPod(kinds))
-  // Only a kind without its version turns it on.
+  // Only a kind that is written without a version turns autogen on.
   const isNeeded = lists.flat().some((kind) => WORKLOAD_KINDS.includes(kind))
   const mutations = rules.flatMap((rule) =>
     [valueAt(rule, 'mutate'), valueAt(rule, 'mutate', 'foreach')].flat(),

@@ -8,7 +8,8 @@ import { refuse } from './untranslatable.ts'
 import { fromRoot, printValue } from './values.ts'
 
 /**
- * The parts of a policy that a `cel` rule has itself. They are empty for any other rule.
+ * Copies the variables, validations and audit annotations of a `cel` rule. The lists are empty for
+ * any other rule.
  *
  * @example
  * expression: "!has(object.spec.hostPID)"
@@ -44,7 +45,7 @@ export function copyCelPreconditions(source: Source, scope: Scope) {
   // Kyverno denies for an error in one of these, whatever the failurePolicy is.
   if (ignoresErrors && preconditions?.length)
     refuse('celPreconditions under failurePolicy: Ignore', at.at('celPreconditions'))
-  // Kyverno denies for an error in `preconditions` before it looks at these.
+  // Kyverno denies for an error in `preconditions` before it evaluates the `celPreconditions`.
   if (preconditions?.length && translatePreconditions(source, scope).isDecided !== true)
     refuse(
       'celPreconditions beside a precondition whose variable can be missing',
@@ -57,7 +58,10 @@ function copyNamed(list: Cel['variables'] = [], scope: Scope) {
   return list.map(({ name, expression }) => ({ name, expression: rewrite(expression, scope) }))
 }
 
-/** Autogen replaces these paths as text. In CEL, `object` is null on DELETE. */
+/**
+ * Points `object.spec` and `object.metadata` at the Pod template, by replacing text as autogen
+ * does. It does not use `scope.pod`, because in a `cel` rule `object` is null on DELETE.
+ */
 function rewrite(expression: string, { targets, names }: Scope): string {
   if (!targets.some(({ templateType }) => templateType)) return expression.trim()
   return expression.trim().replaceAll(/\b(object|oldObject)(?=\.(spec|metadata))/g, (root) => {

@@ -15,31 +15,36 @@ import { substitute, useAll } from './variables.ts'
 
 /** One thing that a rule checks. */
 export interface Check {
-  /** False where the rule fails because of it. */
+  /** True if the request passes this check. */
   holds: Formula
   /** The field that it is about. */
   path?: string
-  /** What follows the rule's message, or stands in its place. */
+  /** Messages that are appended to the rule's message, or are used alone if it has none. */
   messages?: readonly string[]
 }
 
-/** What a rule, or one element of its `foreach`, makes of a request. */
+/** The formulas that give the result of a rule, or of one element of its `foreach`. */
 export interface Verdict {
   checks: readonly Check[]
-  /** A part ends in an error. An earlier part may fail first, and then the rule fails. */
+  /**
+   * True if any part ends in an error. The rule's result is still `fail` if an earlier part fails.
+   */
   hasError: Formula
   /** The variables that may have no value. */
   fallible: readonly string[]
-  /** The result is `fail`, and the result is `error`. They are costly to tell apart in a loop. */
+  /**
+   * `fails` is true if the rule's result is `fail`, and `errs` if it is `error`. They are built on
+   * demand, because telling the two apart in a loop is costly.
+   */
   fails: () => Formula
   errs: () => Formula
   /** Kyverno reports some failures of the pattern as errors. */
   mayMisreport?: boolean
-  /** The rest of the verdict is Kyverno's only for an object for which this holds. */
+  /** The check of the inferred types. The other formulas match Kyverno only if it holds. */
   types?: { holds: Formula; message: string }
 }
 
-/** A verdict in which an error comes before every check. */
+/** Builds a verdict in which an error takes precedence over every failed check. */
 export function toVerdict(
   checks: readonly Check[],
   hasError: Formula = false,
@@ -80,8 +85,8 @@ export interface Patterns {
 }
 
 /**
- * Translates the patterns of a rule or a `foreach`. `judge` gives the formula for what they apply to,
- * from that for one value. For a Service,
+ * Translates the patterns of a rule or a `foreach`. `judge` applies the test of one value to the
+ * pattern's subject, which is the object or an element. For a Service,
  *
  *     pattern:
  *       spec:
@@ -168,7 +173,10 @@ function toLeaves(texts: readonly string[], values: readonly Value[]): Map<strin
   )
 }
 
-/** A pattern that fails while the key of one of these anchors was in no map is an error in Kyverno. */
+/**
+ * True if Kyverno may report a failure of this pattern as an error. It does so if the pattern fails
+ * and the key of a conditional or existence anchor was not found in any map.
+ */
 function mayMisreport(pattern: unknown): boolean {
   const keys = isRecord(pattern) ? listKeys(pattern) : []
   return keys.some(

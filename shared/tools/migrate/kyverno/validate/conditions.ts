@@ -12,7 +12,10 @@ import { refuse, within } from './untranslatable.ts'
 import type { Value } from './values.ts'
 import { substitute } from './variables.ts'
 
-/** The three results of conditions. They end in an error where a variable has no value. */
+/**
+ * Formulas for whether conditions are true, false or decided at all. They are undecided if a
+ * variable has no value, which is an error in Kyverno.
+ */
 export interface Outcome {
   isTrue: Formula
   isFalse: Formula
@@ -26,8 +29,8 @@ export interface Outcome {
 }
 
 /**
- * Translates `preconditions` or the conditions of `deny`. Those of an exception lead to no denial if
- * they hold, and pass false as `denyingResult`. In a `deny`,
+ * Translates `preconditions` or the conditions of `deny`. For an exception's conditions, pass false
+ * as `denyingResult`, because there a true result exempts the request. In a `deny`,
  *
  *     all:
  *       - key: "{{ request.object.metadata.annotations.host || '' }}"

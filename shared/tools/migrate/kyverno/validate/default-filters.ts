@@ -10,8 +10,8 @@ import type { ValidateRule } from './shapes.ts'
 import type { Target } from './targets.ts'
 import { printValue } from './values.ts'
 
-// Kyverno's chart keeps some requests from every rule, with `resourceFilters` and `excludeGroups`.
-// A migrated policy that denied them would stop the cluster.
+// Kyverno's Helm chart exempts some requests from every rule, with `resourceFilters` and
+// `excludeGroups`. A migrated policy that denied those requests would break the cluster.
 
 /** The kinds that the filters skip in any group, with their subresources. */
 const FILTERED_KINDS = [
@@ -25,7 +25,7 @@ const FILTERED_KINDS = [
   'TokenReview',
 ]
 
-/** Kyverno goes on writing these for as long as it has a rule left. */
+/** Kyverno's own kinds, which it keeps writing for as long as it runs any rule. */
 const KYVERNO_KINDS = ['ClusterEphemeralReport', 'EphemeralReport', 'UpdateRequest']
 
 /** What the Node authorizer lets a kubelet write, by group, apart from Pods themselves. */
@@ -73,7 +73,10 @@ export function isAmong(targets: readonly Target[], kinds: Readonly<Record<strin
   )
 }
 
-/** True if a rule is written for kubelets. It would never apply if they were skipped. */
+/**
+ * True if a rule names the kubelets' user or group. Such a rule does not get the filter that skips
+ * kubelets, or it would never apply.
+ */
 function namesKubelets({ match, preconditions, celPreconditions }: ValidateRule): boolean {
   return /system:node(s\b|:)/.test(JSON.stringify([match, preconditions, celPreconditions]))
 }
@@ -83,7 +86,10 @@ function namesPublic({ match, preconditions, celPreconditions, validate }: Valid
   return JSON.stringify(parts).includes('kube-public')
 }
 
-/** What a rule names itself, although the default filters keep that from it. */
+/**
+ * Lists the kinds, group and namespace that a rule names although Kyverno's default filters skip
+ * them.
+ */
 export function listNamedFilters(rule: ValidateRule, targets: readonly Target[]): string[] {
   const names = targets.flatMap(({ kind, subresource }) => {
     if (kind === 'Pod' && subresource === 'binding') return 'Pod/binding'

@@ -79,7 +79,7 @@ export function formatException(plan: ExceptionPlan): string {
   return `${formatHeader(title, origin)}${body}`
 }
 
-/** Keys that say how the original was applied, or that only it understands. */
+/** The labels and annotations of the tools that applied the original, which are not copied. */
 const NOT_COPIED =
   /^(kubectl\.kubernetes\.io|(meta\.)?helm\.sh|argocd\.argoproj\.io|\w+\.toolkit\.fluxcd\.io)\/|^app\.kubernetes\.io\/managed-by$/
 

@@ -18,7 +18,7 @@ import { exceptionShape, readPart, type ValidateRule } from './shapes.ts'
 import type { Target } from './targets.ts'
 import { refuse, Untranslatable } from './untranslatable.ts'
 
-/** Where an exception of the input exempts from a rule. */
+/** An exception of the input, with a formula for the requests that it exempts from one rule. */
 export interface Exemption {
   origin: Origin
   applies: Formula
@@ -63,7 +63,10 @@ function listPatterns(exception: Origin, id: string): string[] {
     )
 }
 
-/** The exceptions to a rule. Without one of them it would deny more, so it needs them all. */
+/**
+ * Translates the exceptions to a rule. If one cannot be translated, the whole rule is left out,
+ * because without that exception it would deny more than it does in Kyverno.
+ */
 export function translateExceptions(rule: ValidateRule, parent: Parent, outer: Scope, at: Origin) {
   const [own, ofControllers, ofCronJobs] = listCopies(rule.name)
   const getName = ({ templateType, kind }: Target) =>

@@ -13,7 +13,8 @@ import { refuse } from './untranslatable.ts'
 export function isExistingViolation(source: Source, scope: Scope): Formula {
   const { rule, parent, at } = source
   const { cel, podSecurity, allowExistingViolations = true } = rule.validate
-  // Kyverno cannot evaluate preconditions for the old object, and then takes it as not matched.
+  // Kyverno cannot evaluate preconditions for the old object and treats it as not matched, so a
+  // rule with preconditions never allows an existing violation.
   const isAllowed = allowExistingViolations && !cel && !rule.preconditions
   const isUpdate =
     isAllowed && isEnforcedByDefault(rule, parent.spec) && isOperation(scope, 'UPDATE')
@@ -36,8 +37,9 @@ export function isExistingViolation(source: Source, scope: Scope): Formula {
 }
 
 /**
- * Kyverno loads a context variable once, when it is first read. If the new object failed before
- * that, the variable has the old object's value, and otherwise the new one's.
+ * True if a context variable could hold a value of either object. Kyverno loads it once, on first
+ * use. If the new object fails before that, the variable is loaded from the old object, and
+ * otherwise from the new one.
  */
 function mayLoadLate({ context = [], validate }: ValidateRule): boolean {
   const alternatives = valueAt(validate.deny?.conditions, 'any')

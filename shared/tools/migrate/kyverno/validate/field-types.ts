@@ -13,11 +13,11 @@ export type JsonType = (typeof JSON_TYPES)[number]
  */
 export type StringForm = 'word' | 'name' | 'quantity'
 
-/** What the API server guarantees about a value. The less it may be, the shorter its CEL is. */
+/** What the API server guarantees about a value. A narrower type needs fewer tests in CEL. */
 export interface FieldType {
   types: readonly JsonType[]
   form?: StringForm | undefined
-  /** Every valid parent has it. */
+  /** True if the field is present in every valid parent object. */
   isRequired?: boolean
   /** Undefined for a field that this type does not have. */
   getField?: (name: string) => FieldType | undefined
@@ -26,7 +26,10 @@ export interface FieldType {
   keyForm?: StringForm | undefined
   /** It is a verb, an API group or a resource in the rule of a role. */
   isRbacGrant?: boolean
-  /** Without a schema, takes the types that a use asks for, and those that the value can have there. */
+  /**
+   * Present for a value without a schema. Records the types that a use of the value expects, given
+   * the types that are still `possible` at that point.
+   */
   expect?: (expected: readonly JsonType[], possible: readonly JsonType[]) => void
 }
 
@@ -97,7 +100,7 @@ const LEAVES: Readonly<Record<string, FieldType>> = {
 
 const RBAC_GRANTS = listOf({ ...TEXT, isRbacGrant: true })
 
-/** What validation checks beyond the Go type of a field. */
+/** The fields that the API server's validation restricts more than their Go types do. */
 const VALIDATED: Readonly<Record<string, FieldType>> = {
   'Container.name': required(NAME),
   'Container.image': required(TEXT),

@@ -24,10 +24,13 @@ import {
 } from './values.ts'
 import { query, withContext } from './variables.ts'
 
-/** Gives the formula for what a pattern applies to. */
+/** Applies the test of one value to a pattern's subject, which is the object or an element. */
 type Judge = (admits: Use) => Formula
 
-/** Outside of an element, a pattern is for the whole object. Autogen leaves it as it is. */
+/**
+ * Applies a pattern to the whole object, as Kyverno does outside an element's scope. Autogen does
+ * not redirect such a pattern to the Pod template.
+ */
 function judgeObject(scope: Scope): Judge {
   return (admits) => branch(isOperation(scope, 'DELETE'), true, () => admits(scope.object))
 }
@@ -155,7 +158,7 @@ function isLast(list: Data, holds: Use): Formula {
   )
 }
 
-/** The first element that `decides` also `holds`. */
+/** Returns a formula that is true if the first element to satisfy `decides` satisfies `holds`. */
 function isFirst(list: Data, decides: Use, holds: Use): Formula {
   return withItem(list, (item, name) => {
     const body = `${toCel(decides(item))},\n${toCel(holds(item))}`

@@ -33,7 +33,7 @@ import {
 /** One of JMESPath's functions. An argument of another type than it takes is an error. */
 type Translation = (given: readonly [Value, Value], use: Use, error: Formula) => Formula
 
-/** By name and number of arguments. */
+/** The supported JMESPath functions, keyed by name and number of arguments. */
 const FUNCTIONS: Readonly<Record<string, Translation>> = {
   'length/1': ([value], use, error) => {
     const types = ['string', 'list', 'map'] as const
@@ -76,7 +76,7 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
     byType(value, (own, type) => use(type === 'list' ? own : fromItems([own]))),
   'to_string/1': ([value], use) => useAsText(value, use),
   'not_null/2': ([first, second], use) => unlessNull(first, use, () => use(second)),
-  // The result can be searched, but has no index, so its order does not matter.
+  // The result can only be searched, not indexed, so it need not really be sorted.
   'sort/1': ([value], use, error) =>
     ifExpected(
       value,
@@ -132,7 +132,10 @@ function changeCase(method: string): Translation {
   return ([value], use, error) => ifExpected(value, 'string', (text) => use(change(text)), error)
 }
 
-/** These functions take a number too, which Kyverno rounds or refuses by its representation. */
+/**
+ * Translates a function that matches a value against a pattern. Numbers are not translated, because
+ * Kyverno rounds or rejects a number depending on its Go type.
+ */
 function matchText(matches: (text: Value, pattern: string) => Formula): Translation {
   return ([pattern, value], use, error) => {
     const written = getText(pattern) ?? refuse('a pattern that is a variable')
@@ -143,7 +146,7 @@ function matchText(matches: (text: Value, pattern: string) => Formula): Translat
   }
 }
 
-/** Uses a string as it is, and anything else as its JSON. */
+/** Calls `use` with the value as a string: a string unchanged, and anything else as JSON. */
 export function useAsText(value: Value, use: Use): Formula {
   // CEL's `string` takes both types of an IntOrString.
   if (value.kind === 'data' && value.type.types.join() === 'string,int')
@@ -164,7 +167,8 @@ export function isEqual(a: Value, b: Value): Formula {
   return byType(a, (left, leftType) =>
     byType(b, (right, rightType) => {
       if (isNumber(leftType) && isNumber(rightType)) {
-        // Kyverno holds such a number as an integer or as a float, and the two are never equal.
+        // Kyverno may hold a field's number as an integer or as a float, and never finds those
+        // equal.
         if (isField(left) !== isField(right)) refuse('comparing a field with a number in JMESPath')
         return relateNumbers(left, '==', right)
       }
@@ -173,7 +177,7 @@ export function isEqual(a: Value, b: Value): Formula {
   )
 }
 
-/** What is false in JMESPath, beside null. */
+/** The values that JMESPath treats as false, apart from null. */
 export const EMPTY: Partial<Record<JsonType, unknown>> = {
   string: '',
   bool: false,

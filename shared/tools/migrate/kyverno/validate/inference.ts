@@ -7,12 +7,13 @@ import type { Scope } from './scope.ts'
 import { Untranslatable } from './untranslatable.ts'
 import type { Data } from './values.ts'
 
-/** Fewer tests of types are easier to read where they are than in a validation of their own. */
+/** With fewer type tests than this, they read better inline than in a separate validation. */
 const MIN_TYPE_TESTS = 3
 
 /**
- * Translates a rule for the types that its fields evidently have, if that takes tests of types out of
- * its checks. The verdict then has `types`, which denies an object with other types. For a custom kind,
+ * Translates a rule with the field types that follow from how it uses them, if that removes enough
+ * type tests from its checks. The verdict then has `types`, a check that denies an object with
+ * other types. For a custom kind,
  *
  *     foreach:
  *       - list: request.object.spec.hosts
@@ -52,11 +53,13 @@ export function withInferredTypes(
   return { ...verdict, types: { holds: inferred.check(scope.object), message } }
 }
 
-/** Returns the verdict for the inferred types, or undefined if the rule has none for those. */
+/**
+ * Returns the verdict for the inferred types, or undefined if they make the rule untranslatable.
+ */
 function infer(inferred: InferredType, scope: Scope, translate: (scope: Scope) => Verdict) {
   try {
     let verdict: Verdict
-    // One type can reveal the next, as that of a list does for its items.
+    // Each pass can infer more: once a field is known to be a list, its items can be inferred.
     do {
       const object: Data = { ...scope.object, type: inferred.refine(scope.object.type) }
       verdict = translate({ ...scope, object, pod: object })

@@ -20,7 +20,7 @@ export class InferredType {
   refine(type: FieldType): FieldType {
     const types = this.#types ?? type.types
     const expect: FieldType['expect'] = (expected, possible) => {
-      // Behind a test of its type, the use of a value says nothing about the other types.
+      // A use that is guarded by a type test does not rule out the value's other types.
       if (types.some((each) => each !== 'null' && !possible.includes(each))) return
       this.#expected = (this.#expected ?? types).filter((each) => expected.includes(each))
     }
@@ -42,7 +42,10 @@ export class InferredType {
     }
   }
 
-  /** Takes the recorded uses as types, unless they contradict each other. True if that is news. */
+  /**
+   * Adopts the types that the recorded uses expect, unless they contradict each other. Returns true
+   * if any type changed.
+   */
   settle(): boolean {
     const expected = this.#expected ?? []
     const isNew = expected.length > 0 && expected.length !== this.#types?.length

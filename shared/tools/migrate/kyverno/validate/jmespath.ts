@@ -26,8 +26,9 @@ import {
 export type Node = ReturnType<typeof compile>
 
 /**
- * How a translation goes on after an expression. Unlike JMESPath itself, Kyverno tells a key that a
- * map lacks from null: that is an error, except where an operator or a function reads it as null.
+ * The callbacks that continue a translation after an expression, one for each kind of result.
+ * Unlike standard JMESPath, Kyverno distinguishes a missing key from null. A missing key is an
+ * error, except where an operator or a function reads it as null.
  */
 export interface Next {
   value: Use<Input>
@@ -35,7 +36,7 @@ export interface Next {
   error: Formula
 }
 
-/** Kyverno's variables, and `request` among them. Only their fields can be used. */
+/** The root of Kyverno's variables, or `request`. A rule can read its fields, but not all of it. */
 export interface Context {
   kind: 'context'
   name: string
@@ -59,7 +60,7 @@ export function parse(expression: string, written = expression): Node {
   }
 }
 
-/** Goes on with a value, and with null for a missing key. */
+/** Returns a `Next` that calls `use` with the value, or with null if a key is missing. */
 export function orNull(use: Use, error: Formula): Next {
   return { value: (input) => use(toValue(input)), missing: () => use(NULL), error }
 }
@@ -72,8 +73,7 @@ export function toValue(input: Input): Value {
 export type Bindings = ReadonlyMap<string, Value>
 
 /**
- * Translates an expression: the formula goes on with `next` for each result that it can have. For a
- * Pod,
+ * Translates an expression, calling `next` for each result that it can have. For a Pod,
  *
  *     length(request.object.spec.containers[?ends_with(image, ':latest')])
  *
@@ -162,7 +162,10 @@ const NAMES: Readonly<Record<string, string>> = {
   ExpressionReference: '&',
 }
 
-/** As `unlessNull`. A value of any type needs no test of its own if `use` has the same result for null. */
+/**
+ * Like `unlessNull`, but omits the null test for an untyped value if `use` already returns
+ * `otherwise` for null.
+ */
 function skipNull(value: Value, use: Use, otherwise: Formula): Formula {
   const isAlike = listTypes(value).length === JSON_TYPES.length && isSame(use(NULL), otherwise)
   return isAlike ? use(value) : unlessNull(value, use, otherwise)
@@ -180,13 +183,14 @@ function alternatives(nodes: readonly Node[], input: Input, next: Next, bound: B
   if (others.length === 0) return run(next.value, next.error)
   const rest = alternatives(others, input, next, bound)
   if (typeof rest !== 'boolean') {
-    // A formula for the rest would be repeated for each way in which this one can be false.
+    // Branching once on the whole operand avoids repeating `rest` for each way it can be falsy.
     const ifTruthy = (value: Value) =>
       branch(isTruthy(value), () => skipNull(value, next.value, false), false)
     return branch(run(isTruthy, true), () => run(ifTruthy, next.error), rest)
   }
   return run((value) => {
-    // Mostly the default has the effect of an empty value, which then needs no test.
+    // If an empty value gives the same result as the default, as it usually does, the test for
+    // emptiness can be left out.
     const isAlike = listTypes(value).every(
       (type) => EMPTY[type] === undefined || next.value(constant(EMPTY[type])) === rest,
     )
@@ -200,7 +204,8 @@ function compareValues(left: Value, name: string, right: Value): Formula {
   const operator = ORDER[name]
   if (operator === undefined)
     return name === 'EQ' ? isEqual(left, right) : not(isEqual(left, right))
-  // Kyverno compares a number of the object only in some of its representations.
+  // Whether Kyverno can order a field's number depends on its Go type, so only computed integers
+  // and constants are translated.
   const isCounted = (value: Value) => listTypes(value).join() === 'int' && !isField(value)
   if (!isCounted(left) || !isCounted(right)) return refuse(`${operator} on a field in JMESPath`)
   return relateNumbers(left, operator, right)
@@ -221,7 +226,10 @@ function index(value: Value, position: number, use: Use): Formula {
   return ifExpected(value, 'list', item, () => use(NULL))
 }
 
-/** Before `[]` and `[?…]`, an error counts as null too. */
+/**
+ * Evaluates the left side of `[]` or `[?…]`, and calls `use` if it is a list. Anything else gives
+ * null, and so does an error.
+ */
 function ifList(node: Node, input: Input, next: Next, bound: Bindings, use: Use): Formula {
   const none = next.value(NULL)
   const ifItIs = (value: Value) => ifExpected(value, 'list', use, none)
@@ -247,7 +255,7 @@ function select(nodes: readonly Node[], input: Value, next: Next, bound: Binding
   )
 }
 
-/** What `right` gives for each item that meets the condition, without nulls. */
+/** Translates a projection: `right` of each item that meets the condition, without nulls. */
 function project(
   list: Value,
   { right, condition }: { right: Node; condition?: Node },
@@ -268,7 +276,8 @@ function project(
     return or(errs, meets && and(meets, result()))
   }
   const toCounted = () => {
-    // The null for a field that a multi-select lacks is in no CEL list.
+    // A multi-select has null for a missing field, and its CEL list does not. So the CEL list can
+    // be used only if the projection drops nulls.
     const source = forItem(NULL, () => true, false) === false ? toList(list) : undefined
     return source && filter(source, (item) => forItem(item, () => true, false))
   }

@@ -38,7 +38,10 @@ export function isSelected(object: Value, selector: SourceSelector, at: Origin):
   )
 }
 
-/** Kyverno selects an object without a namespace like one whose namespace has no labels. */
+/**
+ * True if the selector matches an empty set of labels. Kyverno treats an object without a namespace
+ * as if its namespace had no labels.
+ */
 export function selectsNoLabels(selector: SourceSelector, at: Origin): boolean {
   return isSelected(constant({}), selector, at) === true
 }

@@ -22,7 +22,7 @@ import {
   type Value,
 } from './values.ts'
 
-/** True if an item of the list holds. */
+/** Returns a formula that is true if `holds` is true for some item of the list. */
 export function some(list: Value, holds: Use): Formula {
   if (list.kind === 'sequence') return list.some(holds)
   if (list.kind === 'data') return withItem(list, (item, name) => exists(list, name, holds(item)))
@@ -58,7 +58,7 @@ export function exists(list: Data, item: string, body: Formula): Formula {
   return { op: 'exists', subject: list.reference, write: list.write, item, body }
 }
 
-/** True if an entry of the map holds. */
+/** Returns a formula that is true if `holds` is true for some entry of the map. */
 export function someEntry(map: Value, holds: (key: Value, value: Value) => Formula): Formula {
   if (map.kind !== 'data') {
     const entries = Object.entries(map.kind === 'constant' && isRecord(map.value) ? map.value : {})
@@ -94,7 +94,8 @@ export function flatten(list: Value): Sequence {
   const isNested = some(list, (item) => listTypes(item).includes('list')) !== false
   if (!isNested && list.kind === 'sequence') return list
   const inItem = (item: Value, holds: Use) => {
-    // A list within a list is rare, and only the name tells whether a field is a list.
+    // Nested lists are rare, so a list's item is assumed not to be a list. A field is assumed to be
+    // a list if its name suggests that.
     if (item.kind === 'data' && item.label === '') expectType(item, ...NO_LIST)
     else if (hasListName(item)) expectType(item, 'list')
     return byType(item, (own, type) => (type === 'list' ? some(own, holds) : holds(own)))
@@ -104,7 +105,7 @@ export function flatten(list: Value): Sequence {
   return { kind: 'sequence', some: (holds) => some(list, holds), toList: () => toList(list) }
 }
 
-/** Uses the length of a string, a list or a map. */
+/** Calls `use` with the length of a string, a list or a map. */
 export function countItems(value: Value, use: Use): Formula {
   if (value.kind === 'constant') {
     const json = value.value
@@ -124,7 +125,10 @@ export function countItems(value: Value, use: Use): Formula {
   )
 }
 
-/** These fields of a map as one list, such as all containers. Undefined if one may be no list. */
+/**
+ * Joins these fields of a map into one list, such as all containers. Returns undefined unless each
+ * field is known to be a list.
+ */
 export function concatenate(map: Value, names: readonly string[]): Data | undefined {
   if (map.kind !== 'data' || map.type.types.join() !== 'map') return undefined
   const fields = names.map((name) => selectField(map, name))

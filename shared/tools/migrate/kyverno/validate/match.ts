@@ -22,7 +22,8 @@ export interface MatchOptions {
 }
 
 /**
- * The request fits a `match` or an `exclude`. In a policy that gets only Services,
+ * Returns a formula that is true if the request fits a `match` or an `exclude`. In a policy that
+ * gets only Services,
  *
  *     resources:
  *       kinds: [Service]
@@ -65,13 +66,18 @@ function translateFilter(filter: KyvernoFilter, scope: Scope, at: Origin, option
   )
 }
 
-/** Autogen replaces `Pod` by the controllers, and in the copy for CronJobs every other kind too. */
+/**
+ * True if the kinds select a controller that autogen added. Autogen replaces `Pod` with the
+ * controllers, and in the rule's copy for CronJobs it replaces every other kind too.
+ */
 function selectsController(selectors: readonly KindSelector[], target: Target): Formula {
   if (target.kind === 'CronJob' || selectors.some(({ kind }) => kind === 'Pod')) return true
   return or(...selectors.map((selector) => selects(selector, target)))
 }
 
-/** What the target leaves open is read from the request. */
+/**
+ * Tests a selector against a target. Parts that are `*` in the target are read from the request.
+ */
 function selects(selector: KindSelector, target: Target): Formula {
   const parts = (['group', 'version', 'kind'] as const).map((part) =>
     target[part] === '*'
@@ -109,7 +115,10 @@ function isKind(kind: string): Formula {
   return fromCel(fitsCel('request.kind.kind', [kind]))
 }
 
-/** True for a Namespace, to which `namespaces` applies by its name. */
+/**
+ * Returns a formula that is true if the object is a Namespace. Kyverno matches `namespaces` against
+ * a Namespace's own name.
+ */
 export function isForNamespace(scope: Scope, at: Origin): Formula {
   return byTarget(
     scope,

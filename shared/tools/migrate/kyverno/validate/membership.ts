@@ -50,7 +50,10 @@ export function isAmong(key: Value, operator: string, value: Value, ofResult: St
   )
 }
 
-/** The strings of a text that is JSON. Undefined for other JSON, with which no operator holds. */
+/**
+ * Parses a string value as Kyverno does: a JSON list of strings gives its items, and text that is
+ * not JSON gives itself. Returns undefined for other JSON, for which every operator is false.
+ */
 function parseMembers(text: string): string[] | undefined {
   let json: unknown
   try {
@@ -74,7 +77,7 @@ function isRange(text: string): boolean {
   return RANGE.exec(text)?.[2] === ''
 }
 
-/** A single key, and a value that is a pattern, a range or a list in JSON. */
+/** Tests a single key against a string value, which is a pattern, a range or a JSON list. */
 function isInText(key: Value, type: JsonType, operator: string, text: string): Formula {
   const isOlder = !/^(any|all)/.test(operator)
   const parsed = parseMembers(text)
@@ -89,7 +92,7 @@ function isInText(key: Value, type: JsonType, operator: string, text: string): F
   return members !== undefined && not(isIn)
 }
 
-/** A key that is a list. `text` is the value if that is a string. */
+/** Tests a key that is a list. `text` is the value if that is a string. */
 function areAmong(
   keys: Value,
   operator: string,
@@ -121,7 +124,7 @@ function areAmong(
   return operator === 'anyin' ? isAny : not(isAny)
 }
 
-/** The older operators compare the strings of two lists without wildcards. */
+/** Translates `In` and `NotIn` for two lists, whose strings they compare without wildcards. */
 function areListed(keys: Value, operator: string, value: Value): Formula {
   const hasOnlyStrings = (list: Value) =>
     listTypes(list).join() === 'list' &&
@@ -159,7 +162,7 @@ function fitsSome(item: Value, members: Value, strictness: Strictness): Formula 
 
 function toText(json: unknown): string {
   if (json === null) return '<nil>'
-  // Go writes such a number as 1e+06 or as 1000000, by how Kyverno happens to hold it.
+  // Go prints a large number as 1e+06 or as 1000000, depending on its type inside Kyverno.
   if (typeof json === 'object' || (typeof json !== 'string' && Math.abs(Number(json)) >= 1e6))
     refuse(`${toLiteral(json)} as a member of a list`)
   return String(json)

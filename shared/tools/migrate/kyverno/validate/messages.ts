@@ -39,7 +39,7 @@ export function translateMessage(written: string, scope: Scope, at: Origin): Mes
   )
   if (parts.every(({ cel }) => cel === undefined)) return { message }
   const joined = parts.map(({ text, cel }) => cel ?? quoted(text)).join(' + ')
-  // A field has no type, and a messageExpression needs one.
+  // A field has the type `dyn`, and a messageExpression must have the type `string`.
   return { messageExpression: parts.every(({ cel }) => cel) ? `string(${joined})` : joined }
 }
 
@@ -52,7 +52,7 @@ function translateVariable(expression: string, scope: Scope): string {
   const texts = values.flatMap((each) =>
     each.kind === 'constant' && typeof each.value !== 'object' ? String(each.value) : [],
   )
-  // The default of `a || b` is evaluated first, and the empty values of `a` after it.
+  // For `a || b`, the default `b` is collected before the empty values of `a`, so it is first.
   const fallback = quoted(texts[0] ?? '')
   const written = values.flatMap((each) =>
     each.kind === 'constant' ? [] : printText(each, fallback),

@@ -13,7 +13,10 @@ import {
 import { OPERATIONS, type Operation, type Target } from './targets.ts'
 import { Untranslatable } from './untranslatable.ts'
 
-/** The targets and operations for which the rule can fail. No others need the functions. */
+/**
+ * Finds the targets and operations for which the rule can fail. Other requests need not be sent to
+ * the webhook.
+ */
 export function findRequests(source: Source, all: readonly Target[]): Requests {
   const version = source.parent.settings.kyvernoVersion
   const scopeOf = (targets: readonly Target[], operation: Operation) =>
@@ -34,8 +37,9 @@ export function findRequests(source: Source, all: readonly Target[]): Requests {
 }
 
 /**
- * Gives the deletion of Pods a policy of its own. That needs a match condition, and so a webhook
- * of its own, which a new Pod should not have to call. `suffix` ends the name of each policy.
+ * Splits the deletion of Pods off into a separate policy. It needs a match condition, and so a
+ * separate webhook, which the creation of a Pod should not have to call. `suffix` is appended to
+ * each policy's name.
  */
 export function splitOffDeletions(all: Requests): { requests: Requests; suffix: string }[] {
   const { targets, operations } = all

@@ -60,7 +60,7 @@ export function applyOperator(
 ): Formula {
   if (/^(any|all)?(not)?in$/i.test(operator))
     return isAmong(key, operator.toLowerCase(), value, strictness)
-  // Kyverno reads the other operators in any case.
+  // Kyverno needs the exact spelling of these operators, and ignores case for the others.
   const isOrder = /^(Greater|Less)Than(OrEquals)?$/.test(operator)
   const order = isOrder ? ORDER[operator.toLowerCase().replace(/s$/, '')] : undefined
   if (order === undefined && !/^(not)?equals?$/i.test(operator)) refuse(`the operator ${operator}`)
@@ -74,7 +74,8 @@ export function applyOperator(
       )
       const asText = areTexts && !order ? equalsAsText(ownKey, ownValue, ofEquality) : undefined
       if (asText !== undefined) return isNegated ? not(asText) : asText
-      // Comparing two strings of the request reads each of them many times.
+      // The CEL that compares two strings of the request repeats each of them many times, so they
+      // become variables.
       const [a, b] = [
         { value: areTexts ? toVariable(ownKey) : ownKey, type: keyType },
         { value: areTexts ? toVariable(ownValue) : ownValue, type: valueType },
@@ -96,7 +97,7 @@ function asDurations(a: Typed, operator: string, b: Typed, otherwise: () => Form
   const [text, other] = a.type === 'string' ? [a, b] : [b, a]
   if (text.type !== 'string') return otherwise()
   if (other.type === 'string') {
-    // Durations that are quantities too have the same order.
+    // Two quantities compare the same way if read as durations, so that branch is left out.
     const areAmounts = isAlwaysQuantity(a.value) && isAlwaysQuantity(b.value)
     const are = !areAmounts && areBoth(hasUnit, a.value, b.value)
     return branch(are, () => compareDurations(a.value, operator, b.value), otherwise)
@@ -121,7 +122,7 @@ function equals(key: Typed, value: Typed, strictness: Strictness): Formula {
     if (value.type !== 'string') return isNumber(value.type) && relateNumbers(a, '==', b)
     const text = getText(b) ?? refuseType('comparing a number with a variable that may be a string')
     if (/^[-+]?\d{1,15}$/.test(text)) return relateNumbers(a, '==', constant(Number(text)))
-    // Kyverno holds a number as an integer or as a float, and only the latter equals such a text.
+    // Kyverno may hold the number as an integer or a float, and only a float equals a decimal text.
     return isDecimal(b) === true && refuse(`comparing a number with the text ${text}`)
   }
   if (key.type !== value.type) return false
@@ -180,7 +181,7 @@ function isInOrder(key: Typed, operator: string, value: Typed): Formula {
   if (isText(value) && b.kind !== 'constant')
     return refuseType(`${operator} with a value that is a variable and may be a string`)
   const number = toNumber(value)
-  // Beside a duration, Kyverno cuts a number to whole seconds.
+  // Kyverno truncates a number to whole seconds when it compares it with a duration.
   const isSeconds = isText(value) && hasUnit(b) === true
   if (!isText(key)) {
     if (number === undefined) return false
@@ -196,7 +197,7 @@ function isInOrder(key: Typed, operator: string, value: Typed): Formula {
       (x, y) => `${isSeconds ? `dyn(int(double(${x})))` : `double(${x})`} ${operator} ${y}`,
     )
   const asRest = () =>
-    // What is a decimal is a quantity too.
+    // Every decimal is also a quantity, so a decimal key was already compared as a quantity.
     number === undefined || (isText(value) && isQuantity(b) === true)
       ? isText(value) && asVersions(a, operator, b)
       : branch(isDecimal(a), () => asNumbers(number), false)
@@ -205,7 +206,7 @@ function isInOrder(key: Typed, operator: string, value: Typed): Formula {
   )
 }
 
-/** A number, or the number or the seconds that a constant text stands for. */
+/** Returns a number unchanged, and converts a constant string to a number or to seconds. */
 function toNumber({ value, type }: Typed): Value | undefined {
   if (type !== 'string') return value
   if (hasUnit(value) !== true)

@@ -1,7 +1,7 @@
 import { CONTAINER_LISTS } from '#shared/admission/workloads.ts'
 import { isRecord } from '#shared/json.ts'
 
-/** `condition` is `(key)`, `global` is `<(key)`, and so on. */
+/** Kyverno's anchors by their prefix: `(key)` is `condition`, `<(key)` is `global`, and so on. */
 const ANCHORS = {
   '': 'condition',
   '<': 'global',
@@ -44,7 +44,7 @@ export function canSkip(pattern: unknown): boolean {
   return hasAnchor(pattern, 'condition', 'global')
 }
 
-/** The keys of a map, with the lists of containers that have the same pattern in one group. */
+/** Groups the container lists that have the same pattern. Every other key is a group of its own. */
 export function groupKeys(keys: readonly PatternKey[]): PatternKey[][] {
   const isContainers = ({ anchor, name, pattern }: PatternKey) =>
     CONTAINER_LISTS.some((each) => each === name) &&
@@ -72,7 +72,10 @@ export interface PatternPart {
   path: readonly string[]
 }
 
-/** Patterns that together ask the same as this one. Keys that depend on each other stay together. */
+/**
+ * Splits a pattern into one pattern for each field, which together are equivalent to it. Keys that
+ * depend on each other through an anchor stay together.
+ */
 export function splitPattern(pattern: unknown, path: readonly string[] = []): PatternPart[] {
   const [item] = Array.isArray(pattern) ? pattern : []
   if (canSkip(pattern)) return [{ pattern, path }]

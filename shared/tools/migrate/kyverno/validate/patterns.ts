@@ -25,7 +25,10 @@ import {
   type Value,
 } from './values.ts'
 
-/** A pattern passes, is skipped because of an anchor, or fails. It admits unless it fails. */
+/**
+ * Which result of a pattern a formula tests for. A pattern passes, fails, or is skipped because of
+ * an anchor. `admits` means that it passes or is skipped.
+ */
 export type Question = 'admits' | 'passes' | 'skips'
 
 export interface PatternPlace {
@@ -33,21 +36,25 @@ export interface PatternPlace {
   leaves: ReadonlyMap<string, Leaf>
   isAnyPattern: boolean
   isInElement: boolean
-  /** Below a conditional or global anchor, a stricter check would skip the pattern more often. */
+  /**
+   * True below a conditional or global anchor. Comparisons must be exact there, because a stricter
+   * one would skip the pattern more often, and so admit more.
+   */
   isCondition: boolean
   /** An error in the expression denies. */
   errorsDeny: boolean
-  /** Takes a difference from Kyverno that the user has to know of. */
+  /** Reports a difference from Kyverno's behavior to the user. */
   note: (message: string) => void
   /** The keys from the top of the pattern, with `[]` for an item. */
   path: readonly string[]
 }
 
-/** Kyverno's pattern is `*`, which asks only for a value, unless its key has an anchor. */
+/** Under a key without an anchor, the pattern `*` only requires a value that is not null. */
 const ANYTHING = '*'
 
 /**
- * Answers the question for one value and one pattern. Whether a Pod is admitted by
+ * Returns the formula that answers `question` for one value and one pattern. Whether a Pod is
+ * admitted by
  *
  *     spec:
  *       containers:
@@ -64,7 +71,7 @@ export function matchPattern(
   place: PatternPlace,
 ): Formula {
   if (question === 'skips' && !canSkip(pattern)) return false
-  // The alternatives of an `anyPattern` may be there for different types.
+  // The alternatives of an `anyPattern` may expect different types, so no type is inferred there.
   const ifIs = place.isAnyPattern ? ifType : ifExpected
   if (isRecord(pattern))
     return ifIs(value, 'map', (map) => matchMap(map, listKeys(pattern), question, place), false)
@@ -73,7 +80,7 @@ export function matchPattern(
   return matchItems(value, pattern, place)
 }
 
-/** A leaf of a pattern is for each item of a list, and for any other value itself. */
+/** Matches a leaf of a pattern against each item of a list, or else against the value itself. */
 function matchItems(value: Value, pattern: unknown, place: PatternPlace): Formula {
   const match = (item: Value) => matchLeaf(item, pattern, place)
   const isSingle = value.kind === 'data' && isUntyped(value.type) && !hasListName(value)
@@ -101,7 +108,8 @@ function matchLeaf(value: Value, pattern: unknown, place: PatternPlace): Formula
     matchesLeaf(own, { ...leaf, isDecimal: isAnyPattern, isInElement, strictness })
   if (value.kind !== 'data' || !isUntyped(value.type) || isCondition || !errorsDeny)
     return match(value)
-  // A pattern such as `?*` admits every number and boolean, and `string` fails for what it denies.
+  // A pattern such as `?*` admits every number and boolean, so one test of `string(value)` covers
+  // all types. For null, lists and maps, `string` ends in an error, which denies.
   const isForAnyText =
     (['int', 'double', 'bool'] as const).every((type) => match(narrow(value, type)) === true) &&
     match(NULL) === false

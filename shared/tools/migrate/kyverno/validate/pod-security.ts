@@ -13,7 +13,7 @@ import type { Target } from './targets.ts'
 import { refuse } from './untranslatable.ts'
 import { printValue } from './values.ts'
 
-/** Before this version, the standards also ask Windows Pods for the settings of Linux. */
+/** Before this version, the Pod Security Standards require Linux settings of Windows Pods too. */
 const OLDEST_MINOR = 25
 
 /** The sysctls that the library allows, by the version of the standards that added them. */
@@ -59,7 +59,7 @@ export function translatePodSecurity(written: PodSecurity, scope: Scope, at: Ori
 
 type PartialControl = Pick<Control, 'rule' | 'remedy' | 'conditions' | 'check'>
 
-/** What the library allows, and this version of the standards does not yet. */
+/** Returns extra checks for what the built-in library allows and this older version forbids. */
 function listOlderControls(minor: number): PartialControl[] {
   const sysctls = ADDED_SYSCTLS.filter(([since]) => since > minor)
     .flatMap(([, names]) => names.split(' '))
@@ -84,7 +84,7 @@ function listOlderControls(minor: number): PartialControl[] {
   ]
 }
 
-/** An expression of the library, with its variables defined in this policy. */
+/** Defines the library variables that an expression reads, and returns it with their new names. */
 function define(cel: string, scope: Scope): string {
   return cel.replaceAll(/\bvariables\.(\w+)/g, (_, name: string) => {
     const isPod = scope.targets.every(({ kind }) => kind === 'Pod')
@@ -104,7 +104,7 @@ function define(cel: string, scope: Scope): string {
   })
 }
 
-/** The library has each expression on one line. */
+/** Wraps a long expression of the library, which has each expression on one line. */
 function breakLines(cel: string): string {
   if (cel.length <= LINE_CHARS) return cel
   return cel

@@ -13,7 +13,7 @@ const EVERY_UPDATE: Named = {
 }
 
 interface Candidates {
-  /** What the translation has named. Some of it is no longer read once the CEL is shortened. */
+  /** The variables that the translation defined. Some are unused once the CEL is shortened. */
   defined: ReadonlyMap<string, string>
   /** The variables of a `cel` rule. */
   copied: readonly Named[]
@@ -42,7 +42,8 @@ export function listVariables(
       comment: Object.hasOwn(COMMENTS, name) ? COMMENTS[name] : comments.get(expression),
     })
   }
-  // Kyverno judges every update, and the engine does so only for some policies.
+  // Kyverno evaluates every update. Countersign passes an update that changes no checked field,
+  // unless the policy reads `oldObject`, so a variable that reads it may have to be added.
   const judging = [...kept, ...parts.validations]
   const isSpared =
     reads(judging, 'object') && !reads([...judging, ...parts.matchConditions], 'oldObject')

@@ -38,7 +38,7 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
       }))
     } catch (error) {
       if (!(error instanceof Untranslatable)) throw error
-      // What would have been noted about its policy no longer matters.
+      // No policy is written for this rule, so its earlier notes no longer apply.
       at.notes.length = 0
       const name = textAt(written, 'name') ?? String(index + 1)
       ;(error.origin ?? at).report('omitted', `rule ${name}: ${error.message}`)
@@ -48,7 +48,7 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
   return { plans, origins }
 }
 
-/** The policy's name and the rule's. Where they are too long, each loses its last words. */
+/** Joins the policy's name and the rule's. If that is too long, each loses its last words. */
 function joinNames({ name, spec }: Parent, rule: string): string {
   const toWords = (text: string) => text.replaceAll(/(?<=[a-z])(?=[A-Z])/g, '-')
   const cut = (text: string, most: number) =>

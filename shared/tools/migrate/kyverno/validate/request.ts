@@ -16,7 +16,10 @@ const KIND = withFields(
   { group: required(WORD), version: required(WORD), kind: required(WORD) },
 )
 
-/** Kyverno takes what follows the length of `system:serviceaccount:`, whoever the user is. */
+/**
+ * Kyverno cuts as many characters as `system:serviceaccount:` has off the username, even if the
+ * user is not a service account.
+ */
 const ACCOUNT =
   "(request.userInfo.username.size() > 22 ? request.userInfo.username.substring(22) : '').split(':')"
 
@@ -64,7 +67,7 @@ function readRequest(field: string, scope: Scope, next: Next, isBare: boolean): 
     case 'namespace':
       return unlessEmpty(getNamespace(scope), isNamespaced(scope))
     case 'name': {
-      // Neither a review nor the deletion of a collection names an object.
+      // `request.name` is empty for a review, such as a TokenReview, and for deleting a collection.
       const type = scope.object.type.getField?.('metadata')?.getField?.('name') ?? required(TEXT)
       const isSet = type.isRequired === true && isOperation(scope, 'DELETE') === false
       return unlessEmpty(fromRoot(isSet ? 'request.name' : member('name'), type, names), isSet)

@@ -102,7 +102,7 @@ function addNotes({ rule, parent, at, hoisted }: Source, requests: Requests, enf
     at.report('note', 'this reads the namespace, which needs clusters[].api in the config')
 }
 
-/** `where` is the part of the requests that gets this action. */
+/** Translates the CEL of one policy. `where` selects the requests that get its action. */
 function translateExpressions(source: Source, inline: Scope, isDeny: boolean, where: Formula) {
   const { rule } = source
   const defined = new Map((rule.validate.cel?.variables ?? []).map(({ name }) => [name, '']))
@@ -132,7 +132,10 @@ function translateExpressions(source: Source, inline: Scope, isDeny: boolean, wh
   return { ...parts, variables }
 }
 
-/** Kyverno evaluates the preconditions before it looks for an exception. */
+/**
+ * Translates a rule's exceptions. Kyverno evaluates the preconditions first, so an exception does
+ * not exempt a request for which they end in an error.
+ */
 function listExemptions(source: Source, inline: Scope): ValidatingPlan['exemptions'] {
   const { rule, parent, at, ignoresErrors } = source
   const isReached = ignoresErrors || translatePreconditions(source, inline).isDecided

@@ -36,16 +36,18 @@ export interface Leaf {
   pattern: Value
   /** Kyverno reads every number of an `anyPattern` as a decimal. */
   isDecimal?: boolean
-  /** It holds a whole number in the element of a `foreach` as an integer or as a decimal. */
+  /**
+   * True in a `foreach` element, where Kyverno may hold a whole number as an integer or a float.
+   */
   isInElement?: boolean
-  /** Set where a value that does not match can only be denied. */
+  /** Set where a mismatch can only lead to a denial, so a stricter comparison is safe. */
   strictness?: Strictness | undefined
 }
 
 export const RANGE = /^([-+]?\d+(?:\.\d+)?[A-Za-z]*)(!?)-([-+]?\d+(?:\.\d+)?[A-Za-z]*)$/
 
 /**
- * A value that is no list matches a leaf of a pattern. For a Service's port,
+ * Returns a formula that is true if a scalar matches a leaf of a pattern. For a Service's port,
  *
  *     port: 1024-49151 | 443
  *
@@ -77,7 +79,10 @@ export function matchesLeaf(value: Value, leaf: Leaf): Formula {
   )
 }
 
-/** Compares a value with a variable that is a name. Returns undefined if that has to be exact. */
+/**
+ * Compares a value as plain text with a variable that holds a name. Returns undefined if Kyverno's
+ * full comparison is needed.
+ */
 function matchesName(value: Value, type: JsonType, { pattern, operator, strictness }: Leaf) {
   if (operator || strictness === undefined) return undefined
   if (type === 'bool' || isAlwaysQuantity(pattern)) return undefined
@@ -86,10 +91,13 @@ function matchesName(value: Value, type: JsonType, { pattern, operator, strictne
   return equalsAsText(type === 'string' ? value : numberToText(value), pattern, strictness)
 }
 
-/** False for a name, also within a text that has no other special character than a last `*`. */
+/**
+ * True if a variable could put pattern operators, such as `|` or `!`, into the text. A name cannot,
+ * alone or within a text whose only special character is a final `*`.
+ */
 function mayHaveOperators({ type, parts }: Data): boolean {
   if (type.form !== undefined || parts === undefined) return type.form === undefined
-  // The letter stands for a name, and the bar for a value that may be anything.
+  // In the outline, `a` replaces a name, and `|` replaces a value that may contain anything.
   const outline = parts.map(
     (each) => getText(each) ?? (each.kind === 'data' && each.type.form ? 'a' : '|'),
   )
@@ -160,7 +168,7 @@ function compareWith(value: Value, type: JsonType, written: string, operand: Val
     return ifFits(() => byBoolean(value, (each) => fitsPattern(constant(String(each)), operand)))
   const asAmounts = (text: Value, otherwise: () => Formula) =>
     branch(
-      // Durations that are quantities too have the same order.
+      // Two quantities compare the same way if read as durations, so that branch is left out.
       !(isAlwaysQuantity(text) && isAlwaysQuantity(operand)) && areBoth(isDuration, text, operand),
       () => compareDurations(text, operator, operand),
       () =>

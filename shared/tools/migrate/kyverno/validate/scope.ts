@@ -30,12 +30,15 @@ export type Variable = (use: Use, error: Formula) => Formula
 export interface Scope extends Requests, Subject {
   names: Names
   old: Subject
-  /** The object before an update is judged as if it were created, and has an empty `oldObject`. */
+  /**
+   * True when the old object of an update is evaluated. It is treated as a creation, with an empty
+   * `oldObject`.
+   */
   isOld: boolean
   /** The element of each `foreach` around this place. */
   elements: readonly Value[]
   variables: ReadonlyMap<string, Variable>
-  /** An error in the expression denies, so it may take the place of a test of types. */
+  /** True if an error in the expression denies the request, so type tests can be left out. */
   errorsDeny?: boolean
 }
 
@@ -58,7 +61,10 @@ export function createScope(requests: Requests, names: Names): Scope {
   }
 }
 
-/** The scope in which Kyverno looks for an existing violation. It matches that object by its own kind. */
+/**
+ * Returns the scope in which Kyverno evaluates the old object to find an existing violation. It
+ * matches that object by its own kind, such as Scale, and not by the request's subresource.
+ */
 export function toOldScope(scope: Scope): Scope {
   return {
     ...scope,
@@ -88,7 +94,10 @@ export function toPod(object: Data, type: FieldType): Data {
   return fromRoot(object.names.define('pod', selectPod(printValue(object))), type, object.names)
 }
 
-/** A match condition has no variables, so a loop over one item names what it reads several times. */
+/**
+ * Binds repeated subexpressions to a name with `[value].all(name, …)`, because a match condition
+ * cannot use variables.
+ */
 export function bindRepeated(condition: string): string {
   const bind = (body: string, name: string, cel: string) => {
     const parts = body.split(parenthesize(cel))
@@ -113,7 +122,9 @@ export function isOperation({ operations }: Requests, ...among: readonly Operati
   return others.length < listed.length ? not(or(...others.map(is))) : or(...listed.map(is))
 }
 
-/** Uses the operation as each constant that it may be. */
+/**
+ * Calls `use` with each possible operation as a constant, and branches on the request's operation.
+ */
 export function byOperation(requests: Requests, use: Use): Formula {
   const groups = groupByResult(requests.operations, (operation) => use(constant(operation)))
   const [last, ...others] = groups.reverse()
@@ -123,7 +134,10 @@ export function byOperation(requests: Requests, use: Use): Formula {
   )
 }
 
-/** Whether Kyverno has the behavior that it got in a 1.x release. `before` says the older one. */
+/**
+ * True if Kyverno is at least 1.`minor`. If its version is unknown, throws an error in which
+ * `before` describes the older behavior.
+ */
 export function isSince({ version }: Requests, minor: number, before: string): boolean {
   if (version !== undefined) return version.minor >= minor
   throw new Untranslatable(`set --kyverno-version, since before 1.${minor} Kyverno ${before}`)

@@ -44,8 +44,9 @@ function keepNamespaced(targets: readonly Target[]): Target[] {
 }
 
 /**
- * The namespace selector that the API server can evaluate in place of an expression, and the targets
- * that are left with it. The API server passes whatever has no namespace, and tests a Namespace itself.
+ * Finds a namespace selector that the API server can evaluate in place of a CEL expression, and the
+ * targets that remain with it. Unlike Kyverno, the API server lets every cluster-scoped object
+ * through a selector, except a Namespace, which it tests by its own labels.
  */
 export function hoistSelector({ match }: ValidateRule, targets: readonly Target[], at: Origin) {
   const [only, ...more] = getFilters(match, at).filters

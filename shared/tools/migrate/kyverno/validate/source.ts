@@ -15,7 +15,7 @@ import { refuse } from './untranslatable.ts'
 import type { Use } from './values.ts'
 import { withContext } from './variables.ts'
 
-/** A rule with what it shares with the other rules of its policy. Each part is translated for a scope. */
+/** A validate rule, with the settings of its policy that the translation needs. */
 export interface Source {
   rule: ValidateRule
   parent: Parent
@@ -29,7 +29,7 @@ export function createRuleScope({ rule }: Source, requests: Requests, names: Nam
   return withContext(createScope(requests, names), rule.context)
 }
 
-/** The request is matched, and is not excluded. */
+/** Returns two formulas: that the request fits `match`, and that it does not fit `exclude`. */
 export function translateFilters({ rule, at, hoisted }: Source, scope: Scope) {
   const match = translateMatch(rule.match, scope, at.at('match'), { hoisted })
   const isExcluded = match && translateMatch(rule.exclude ?? {}, scope, at.at('exclude'))
@@ -40,7 +40,7 @@ export function translatePreconditions({ rule, at }: Source, scope: Scope): Outc
   return translateConditions(rule.preconditions, scope, at.at('preconditions'))
 }
 
-/** Translates a rule's checks for the types that its fields have, or evidently should have. */
+/** Translates a rule's checks, and infers the types of fields without a schema where that helps. */
 export function translateVerdict(source: Source, scope: Scope): Verdict {
   return withInferredTypes(scope, source.at, (typed, at) =>
     translateForAnyTypes({ ...source, at }, typed),

@@ -3,8 +3,9 @@ import { or } from './cel/logic.ts'
 import { fitsPattern, hasOwnWildcard, isAlwaysQuantity, isQuantity, matchesRegex } from './texts.ts'
 import { compare, constant, type Data, type Value } from './values.ts'
 
-// Kyverno reads wildcards and amounts into the values of an object, which takes long CEL to repeat.
-// The comparisons in this file are plain. Where they differ, they give the result that denies.
+// Kyverno also interprets wildcards, quantities and durations in the object's own values, which
+// would take long CEL to reproduce. This file uses simpler comparisons. Where their result could
+// differ from Kyverno's, they err towards denying the request.
 
 /** Says in which direction a comparison may differ from Kyverno's. */
 export interface Strictness {
@@ -26,14 +27,17 @@ export function invert(strictness: Strictness): Strictness {
   return { ...strictness, denyingResult: !strictness.denyingResult }
 }
 
-/** Lists the values of the request within a string that can hold `*` or `?`. */
+/** Lists the parts of a string that come from the request and may contain `*` or `?`. */
 function listFreeTexts(text: Value): Data[] {
   if (text.kind !== 'data') return []
   if (text.parts) return text.parts.flatMap(listFreeTexts)
   return text.type.form === undefined ? [text] : []
 }
 
-/** Completes `fits`, a comparison that ignores the wildcards which Kyverno would read in `texts`. */
+/**
+ * Adjusts `fits`, a comparison that ignores the wildcards which Kyverno would read in `texts`. If a
+ * match leads to a denial, any text with a wildcard counts as a match.
+ */
 export function allowForWildcards(
   fits: Formula,
   texts: readonly Value[],
@@ -54,7 +58,8 @@ export function isListed(text: Value, members: readonly string[], strictness: St
       hasOwnWildcard(text) && or(...members.map((member) => fitsPattern(constant(member), text)))
     return allowForWildcards(or(fits, coversMember), [text], strictness)
   }
-  // To deny every wildcard would stop the many roles that grant the subresource `scale` of all kinds.
+  // Many roles grant `*/scale`. Denying every wildcard would block them, so only the wildcards that
+  // RBAC itself would match with a member count.
   strictness.note(NOTES.rbac)
   const wildcards = [
     '*',
@@ -63,7 +68,10 @@ export function isListed(text: Value, members: readonly string[], strictness: St
   return or(fits, ...wildcards.map((each) => compare(text, '==', constant(each))))
 }
 
-/** Compares two strings of the request as text. Returns undefined where that would admit more. */
+/**
+ * Compares two strings of the request as plain text. Returns undefined if that could admit a
+ * request which Kyverno denies.
+ */
 export function equalsAsText(a: Value, b: Value, strictness: Strictness): Formula | undefined {
   if (a.kind !== 'data' || b.kind !== 'data' || strictness.denyingResult) return undefined
   if (isAlwaysQuantity(a) || isAlwaysQuantity(b) || hasOwnWildcard(b)) return undefined

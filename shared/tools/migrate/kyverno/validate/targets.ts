@@ -35,7 +35,7 @@ export interface Target extends KindSelector {
   resources: readonly string[]
   /** Undefined if that is not known. */
   isNamespaced: boolean | undefined
-  /** Only the `scope` of its rule makes it namespaced. */
+  /** True if the kind may be cluster-scoped, so its resource rule needs `scope: Namespaced`. */
   needsScope?: true
   operations: readonly Operation[]
   type: FieldType
@@ -60,7 +60,7 @@ export function parseKind(written: string): KindSelector {
 
 const WRITES = ['CREATE', 'UPDATE', 'DELETE'] as const
 
-/** Kubernetes takes any segment of a path as the name of these. */
+/** The API groups whose objects may have any path segment as a name, not only a DNS name. */
 const FREELY_NAMED = /^(rbac\.authorization|certificates|events)\.k8s\.io$|^policy$/
 
 /** The resources that an entry of `kinds` stands for. `definitions` are the CRDs of the input. */
@@ -143,7 +143,10 @@ function isSameResource(a: BuiltInResource, b: BuiltInResource): boolean {
   return a.group === b.group && a.version === b.version && a.resource === b.resource
 }
 
-/** A CustomResourceDefinition with only what `findTargets` reads, since a cluster has thousands. */
+/**
+ * Strips a CustomResourceDefinition down to what `findTargets` reads, to save memory on a cluster
+ * that has thousands.
+ */
 export function reduceDefinition(definition: unknown): Record<string, unknown> {
   const [group, names, scope, versions] = ['group', 'names', 'scope', 'versions'].map((field) =>
     valueAt(definition, 'spec', field),
@@ -180,7 +183,9 @@ export function listControllers(kinds: readonly string[]): Target[] {
     .map((target) => ({ ...target, templateType }))
 }
 
-/** Whatever is for Pods is also for `kubectl debug`. */
+/**
+ * Lists `pods/ephemeralcontainers`, since Kyverno applies a rule for Pods to `kubectl debug` too.
+ */
 export function listDebugTargets(targets: readonly Target[]): Target[] {
   const isForPods = targets.some(
     ({ group, version, kind, subresource }) =>

@@ -14,7 +14,7 @@ import {
   type Value,
 } from './values.ts'
 
-// Tests of strings as Kyverno makes them. Every value in this file is a string.
+// This file translates Kyverno's string comparisons. Every `Value` in it is a string.
 
 /** Go's durations. `0` needs no unit. */
 const DURATION = '^[-+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)([nuµμm]?s|[mh]))+)$'
@@ -47,7 +47,9 @@ export function isAlwaysQuantity(text: Value): boolean {
   return isQuantity(text) === true
 }
 
-/** A manifest may have a number for a quantity, of which the API server makes a string. */
+/**
+ * Wraps a quantity in `string()`. The API server stores a string, but a manifest may have a number.
+ */
 export function asString(text: Value): Value {
   const mayBeNumber = text.kind === 'data' && text.type.form === 'quantity'
   return mayBeNumber ? derive(text, { ...TEXT, form: 'name' }, (cel) => `string(${cel})`) : text
@@ -69,7 +71,7 @@ export function compareQuantities(a: Value, operator: string, b: Value): Formula
   )
 }
 
-/** Both are of one kind, such as durations. The second is asked first, being mostly a constant. */
+/** True if both values satisfy `is`. `b` is tested first, because it is usually a constant. */
 export function areBoth(is: (text: Value) => Formula, a: Value, b: Value): Formula {
   const second = is(b)
   return second && and(is(a), second)
@@ -85,7 +87,7 @@ export function hasOwnWildcard(text: Value): boolean {
 export function fitsPattern(text: Value, pattern: Value): Formula {
   if (!hasOwnWildcard(pattern)) return compare(text, '==', pattern)
   const parts = splitAtWildcards(pattern)
-  // Each letter stands for a text without wildcards.
+  // In the outline, `a` replaces each part that has no wildcard.
   const outline = parts.map((part) => (hasOwnWildcard(part) ? getText(part) : 'a')).join('')
   if (outline === '*') return true
   if (getText(text) === '' && parts.some((part) => (getText(part) ?? '*') !== '*')) return false

@@ -10,8 +10,9 @@ import { type Source, translatePreconditions, translateVerdict } from './source.
 import { refuse } from './untranslatable.ts'
 
 /**
- * First what ends in an error in Kyverno, and then each check. `hasExcuse` says that the policy has
- * the variable `existingViolation`, which excuses no error.
+ * Lists a policy's validations: first those for the cases that are errors in Kyverno, and then one
+ * for each check. `hasExcuse` is true if the policy has the variable `existingViolation`, which
+ * excuses a failed check but not an error.
  */
 export function listValidations(source: Source, scope: Scope, hasExcuse: boolean): Validation[] {
   const { rule, at, ignoresErrors } = source

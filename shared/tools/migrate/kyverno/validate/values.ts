@@ -8,7 +8,7 @@ import { isLiteral, print, printReference, splitComparison } from './cel/print.t
 import { ANY, type FieldType, type JsonType } from './field-types.ts'
 import { refuse } from './untranslatable.ts'
 
-/** What a variable or a field stands for while a rule is translated. */
+/** The symbolic value of a variable or a field while a rule is translated. */
 export type Value = Constant | Data | Sequence
 
 export interface Constant {
@@ -26,9 +26,9 @@ export interface Data {
   names: Names
   /** The name of the field, after which a loop names its variable. */
   label: string
-  /** For a string of the rule with variables in it, its texts and their values. */
+  /** For a string of the rule that has variables, its literal pieces and the variables' values. */
   parts?: readonly Value[]
-  /** A length of which it is only known that it is not 0. */
+  /** True for a length that is known to be above 0, but whose exact value cannot be computed. */
   isPositive?: true
 }
 
@@ -38,13 +38,13 @@ export interface Sequence {
   some: (holds: Use) => Formula
   /** The same items as a CEL list, if there is a simple one. */
   toList?: (() => Data | undefined) | undefined
-  /** A CEL list that has as many items. */
+  /** Returns a CEL list of the same length, for counting. */
   toCounted?: (() => Data | undefined) | undefined
-  /** The items of its items, if there is a shorter way to them than through `some`. */
+  /** The flattened list, if it has shorter CEL than nested calls of `some` would give. */
   flattened?: Sequence | undefined
 }
 
-/** The rest of a translation, for one of the values that something may have. */
+/** A callback that continues the translation with one possible value, and returns the formula. */
 export type Use<T = Value> = (value: T) => Formula
 
 export function constant(value: unknown): Constant {
@@ -148,24 +148,24 @@ export function expectType(value: Value, ...types: readonly JsonType[]): void {
   if (value.kind === 'data') value.type.expect?.(types, value.type.types)
 }
 
-/** As `ifType`, where the rule makes sense only for a value of that type. */
+/** Like `ifType`, and also records for type inference that the rule expects this type. */
 export function ifExpected(value: Value, type: JsonType, use: Use, otherwise: Lazy): Formula {
   expectType(value, type)
   return ifType(value, type, use, otherwise)
 }
 
-/** Uses a value if it has the type. */
+/** Returns a formula that is `use(value)` if the value has the type, and `otherwise` if not. */
 export function ifType(value: Value, type: JsonType, use: Use, otherwise: Lazy): Formula {
   return branch(hasType(value, type), () => use(narrow(value, type)), otherwise)
 }
 
-/** Uses a value unless it is null. */
+/** Returns a formula that is `otherwise` if the value is null, and `use(value)` if not. */
 export function unlessNull(value: Value, use: Use, otherwise: Lazy): Formula {
   const others = listTypes(value).filter((type) => type !== 'null')
   return branch(hasType(value, 'null'), otherwise, () => use(narrow(value, ...others)))
 }
 
-/** Uses a value once for each type that it may have. */
+/** Calls `use` once for each type that the value may have, and branches on the actual type. */
 export function byType(value: Value, use: (value: Value, type: JsonType) => Formula): Formula {
   const groups = groupByResult(listTypes(value), (type) => use(narrow(value, type), type))
   const unite = (isNegated: boolean) =>
@@ -179,7 +179,10 @@ export function byType(value: Value, use: (value: Value, type: JsonType) => Form
   return print(negated).length < print(plain).length ? negated : plain
 }
 
-/** True for comparisons of the value with literals, which no value of another type equals. */
+/**
+ * True if the formula only tests the value for equality with literals. That is false for any other
+ * type, so no type test is needed.
+ */
 function isEquality(formula: Formula, value: Value): boolean {
   if (typeof formula === 'boolean' || value.kind !== 'data') return false
   if (formula.op === 'or') return formula.of.every((each) => isEquality(each, value))
@@ -187,7 +190,7 @@ function isEquality(formula: Formula, value: Value): boolean {
   return left === printValue(value) && operator === '==' && isLiteral(right)
 }
 
-/** Uses a boolean as the constant that it is. */
+/** Calls `use` with true and with false, and branches on the value. */
 export function byBoolean(value: Value, use: Use<boolean>): Formula {
   if (value.kind === 'constant') return use(value.value === true)
   const [ifTrue, ifFalse] = [use(true), use(false)]
@@ -196,7 +199,7 @@ export function byBoolean(value: Value, use: Use<boolean>): Formula {
     : branch(compare(value, '==', constant(true)), ifTrue, ifFalse)
 }
 
-/** Uses the result of a formula as a value. */
+/** Calls `use` with the constants true and false, and branches on the formula. */
 export function useAsBoolean(holds: Formula, use: Use): Formula {
   return branch(
     holds,
@@ -215,7 +218,7 @@ export const BLANKS: Readonly<Record<JsonType, string>> = {
   null: 'null',
 }
 
-/** Uses a field of a map, if it is there. */
+/** Returns a formula that is `use(field)` if the map has the field, and `otherwise` if not. */
 export function ifField(map: Value, name: string, use: Use, otherwise: Lazy): Formula {
   if (map.kind !== 'data') {
     const fields = map.kind === 'constant' && isRecord(map.value) ? map.value : {}
@@ -230,7 +233,7 @@ export function ifField(map: Value, name: string, use: Use, otherwise: Lazy): Fo
   return branch(isThere, () => use(field), otherwise)
 }
 
-/** True for a value that the request has as it is. */
+/** True for a value that is read directly from the request, and not computed. */
 export function isField(value: Value): boolean {
   return value.kind === 'data' && !value.isPositive && value.write('') === ''
 }

@@ -21,10 +21,13 @@ import {
   type Value,
 } from './values.ts'
 
-/** A variable without another one in it, as Kyverno finds them. */
+/** Matches an innermost `{{ variable }}`, as Kyverno does. */
 const VARIABLE = /\{\{((?:\{[^{}]*\}|[^{}])*)\}\}/
 
-/** Uses a value of a rule with its `{{ variables }}` replaced. One that is missing is an error. */
+/**
+ * Replaces the `{{ variables }}` in a value of a rule, and calls `use` with the result. A missing
+ * variable gives `error`.
+ */
 export function substitute(written: unknown, scope: Scope, use: Use, error: Formula): Formula {
   if (!hasVariables(written)) return use(constant(written ?? null))
   if (Array.isArray(written)) {
@@ -47,7 +50,7 @@ export function substitute(written: unknown, scope: Scope, use: Use, error: Form
   return useAll(parts, readText, (texts) => use(concatenateTexts(texts, scope)))
 }
 
-/** Reads the items one after the other, and uses all their values. */
+/** Reads the items one after the other, and calls `use` with all their values. */
 export function useAll<T>(
   items: readonly T[],
   read: (item: T, then: Use) => Formula,
@@ -61,7 +64,10 @@ export function useAll<T>(
 
 type Part = { text: string } | { expression: string }
 
-/** The texts and the expressions of a string. A quoted variable stays within its expression. */
+/**
+ * Splits a string into literal text and `{{ expressions }}`. A quoted variable that is nested in an
+ * expression stays part of that expression.
+ */
 export function splitVariables(written: string): Part[] {
   if (written.includes('$(')) refuse('a reference with $(…)')
   if (written.includes('\\{{')) refuse('an escaped variable')
@@ -99,8 +105,8 @@ function concatenateTexts(texts: readonly Value[], { names }: Scope): Value {
 }
 
 /**
- * Translates an expression about Kyverno's variables. On DELETE, `request.object` is the old object
- * only between braces, and otherwise null.
+ * Translates a JMESPath expression over Kyverno's variables. `isBare` means that it is not inside
+ * `{{ }}`. On DELETE, `request.object` is then null, while inside braces it is the old object.
  */
 export function query(expression: string, scope: Scope, next: Next, isBare = false): Formula {
   const inner: string[] = []
@@ -116,7 +122,8 @@ export function query(expression: string, scope: Scope, next: Next, isBare = fal
     ),
     ...named.map(([, variable]) => variable),
   ]
-  // Autogen replaces these paths as text, so they get a name that no request has.
+  // Autogen redirects these paths to the Pod template by replacing text. They are renamed here to a
+  // field that no request has, so that reading that field can give the template.
   const node = parse(
     outer.replaceAll(/(?<=request\.)(object|oldObject)(?=\.(spec|metadata))/g, '"$1 as pod"'),
     expression,
@@ -150,7 +157,7 @@ function readQuoted(expression: string, scope: Scope, use: Use, error: Formula):
   return substitute(`{{${expression}}}`, scope, asText, error)
 }
 
-/** The scope with the entries of a `context`. As in Kyverno, only one that is used is read. */
+/** Adds the entries of a `context` to the scope. As in Kyverno, an unused entry is never read. */
 export function withContext(scope: Scope, [entry, ...rest]: readonly ContextEntry[] = []): Scope {
   if (entry === undefined) return scope
   const variable: Variable = (use, error) => readEntry(entry, scope, use, error)

@@ -39,7 +39,10 @@ function chainJunction({ op, of }: Junction): Formula {
   return join(op, rest)
 }
 
-/** The formula with optional steps from `field` on, if it then gives `ifAbsent` without the field. */
+/**
+ * Rewrites a formula with optional selection (`.?`) from `field` on, so that it needs no `has`
+ * guard. Returns undefined if no such rewrite evaluates to `ifAbsent` when the field is absent.
+ */
 function dropGuard(field: Reference, formula: Formula, ifAbsent: boolean): Formula | undefined {
   const optionalFrom = field.steps.length - 1
   const readings = listReadings(formula, field)
@@ -53,10 +56,11 @@ function dropGuard(field: Reference, formula: Formula, ifAbsent: boolean): Formu
       return isPlain ? { ...each.subject, optionalFrom, fallback } : each.subject
     })
   const blanks = [undefined, ...(plain?.subject.blanks ?? [])]
-  // A default that fails would read as if Kubernetes had it.
+  // A compared literal is used as the default only to make the test pass. A default that fails
+  // would look like a Kubernetes default that the policy forbids.
   const passing = plain && ifAbsent ? listCompared(plain) : []
   return [
-    // Often the first reading decides, and the others come only after it.
+    // Often only the first read needs a default, because it short-circuits the others.
     ...blanks.map((fallback) => rewrite(readings.slice(0, 1), fallback)),
     ...[...blanks, ...passing].map((fallback) => rewrite(readings, fallback)),
   ].find((each) => decideWithout(each, field) === ifAbsent)
@@ -66,7 +70,9 @@ function isOptional(reading: Reading): boolean {
   return reading.op === 'has' || reading.subject.fallback !== undefined
 }
 
-/** The literal that a test compares its subject with, and the next number. */
+/**
+ * Lists candidate defaults: the literal that a test compares with and, for an integer, that plus 1.
+ */
 function listCompared(reading: Reading): string[] {
   const { left, right = '' } = splitComparison(print(reading)) ?? {}
   if (left !== printReference(reading.subject) || !isLiteral(right)) return []
@@ -80,7 +86,10 @@ function isBelow({ root, steps }: Reference, field: Reference): boolean {
   return root === field.root && field.steps.every((step, index) => steps[index] === step)
 }
 
-/** What reads `field` or a value below it. The body of a loop does not run for an absent list. */
+/**
+ * Lists the parts of a formula that read `field` or a value below it. Loop bodies are left out,
+ * since they do not run for an absent list.
+ */
 function listReadings(formula: Formula, field: Reference): Reading[] {
   const found: Reading[] = []
   replaceReadings(formula, field, (each) => {
@@ -103,7 +112,10 @@ function replaceReadings(
   return mapChoice(formula, replace)
 }
 
-/** The result where `field` is absent, read from left to right. Undefined if more decides it. */
+/**
+ * Evaluates a formula from left to right for an object without `field`. Returns undefined if the
+ * result also depends on something else.
+ */
 function decideWithout(formula: Formula, field: Reference): boolean | undefined {
   if (typeof formula === 'boolean') return formula
   if ('subject' in formula) {

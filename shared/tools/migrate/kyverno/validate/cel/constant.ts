@@ -9,8 +9,8 @@ import { quoted } from '../../../expression.ts'
 let environment: Environment | undefined
 
 /**
- * The value of CEL that has no variables, so that a test is written once for constants and for
- * fields. Undefined if it has variables, or ends in an error.
+ * Evaluates CEL that has no variables, so that the same code can translate a test of a constant and
+ * a test of a field. Returns undefined if the CEL has variables or ends in an error.
  */
 export function evaluate(cel: string): unknown {
   environment ??= createEnvironment({ profile: 'kyverno', variables: {} })

@@ -1,4 +1,4 @@
-/** The way to a value of the request: a CEL expression, and the fields below it. */
+/** The path to a value in the request: a root CEL expression, and the field names below it. */
 export interface Reference {
   root: string
   steps: readonly string[]
@@ -11,9 +11,9 @@ export interface Reference {
 }
 
 /**
- * A condition that is kept as a tree until it is written, so that it can be negated and shortened.
- * A test of a field comes after the test that the field is there. So a formula ends in an error only
- * where `Scope.errorsDeny` allows that for a wrong type.
+ * A condition that is kept as a tree until it is printed, so that it can be negated and shortened.
+ * Each test of a field follows a test that the field exists. So a formula can end in an error only
+ * for a value of the wrong type, and only where `Scope.errorsDeny` allows that.
  */
 export type Formula = boolean | Junction | Choice | Presence | Test | Loop
 

@@ -72,7 +72,7 @@ export function fromCel(cel: string): Formula {
   return { op: 'test', subject: { root: cel, steps: [] }, write: (text) => text, isNegated: false }
 }
 
-/** Gives each member its formula, and gathers those that get the same. */
+/** Groups the members for which `get` returns the same formula. */
 export function groupByResult<T>(all: readonly T[], get: (member: T) => Formula) {
   const groups: { result: Formula; members: T[] }[] = []
   for (const member of all) {

@@ -4,7 +4,7 @@ import { parenthesize } from './print.ts'
 const TAKEN =
   /^(as|bool|break|const|continue|double|else|exception|false|for|function|http|if|image|import|in|int|json|let|list|loop|map|namespace|null|object|package|pod|request|resource|return|string|subject|time|true|type|var|variable|void|while)$/
 
-/** A policy may have these beside the ones that are defined here. */
+/** The variable names that are reserved, because other code may add them to a policy. */
 const OWN_VARIABLES = ['existingViolation', 'everyUpdate']
 
 /** Names the loop variables and the `spec.variables` of one policy. */
@@ -13,7 +13,7 @@ export class Names {
   readonly #isOld: boolean
   readonly #loops: string[]
 
-  /** Without `variables`, as for a match condition, every expression is written in its place. */
+  /** Without `variables`, as in a match condition, every expression is inlined. */
   constructor(variables?: Map<string, string>, isOld = false, loops: string[] = []) {
     this.#variables = variables
     this.#isOld = isOld
@@ -25,12 +25,15 @@ export class Names {
     return new Names(this.#variables, true, this.#loops)
   }
 
-  /** Returns CEL that stands for the expression. */
+  /** Defines a variable for an expression and returns `variables.name`, or else the expression. */
   define(preferred: string, cel: string): string {
     return this.defineIfPossible(preferred, cel) ?? parenthesize(cel)
   }
 
-  /** Returns the variable for an expression, unless that reads the variable of a loop. */
+  /**
+   * Like `define`, but returns undefined if the expression cannot become a variable, because this
+   * scope has no variables or the expression reads a loop variable.
+   */
   defineIfPossible(preferred: string, cel: string): string | undefined {
     const variables = this.#variables
     const isLocal = this.#loops.some((item) => new RegExp(`(?<![.?])\\b${item}\\b`).test(cel))
@@ -44,12 +47,12 @@ export class Names {
     return `variables.${name}`
   }
 
-  /** As `define`, for a literal, which has one name for the object and the old object. */
+  /** Like `define`, for a literal. The object and the old object share its variable. */
   defineShared(preferred: string, literal: string): string {
     return new Names(this.#variables).define(preferred, literal)
   }
 
-  /** Runs `build` with the name for the variable of a loop, which no loop around it has. */
+  /** Calls `build` with a name for a loop variable that no enclosing loop uses. */
   withLoop<T>(preferred: string, build: (name: string) => T): T {
     const isUsable = /^[a-z]+$/.test(preferred) && !TAKEN.test(preferred)
     const name = findFree(isUsable ? preferred : 'item', this.#loops)
@@ -69,14 +72,14 @@ export function findFree(base: string, taken: readonly string[]): string {
   return name
 }
 
-/** `container` for `initContainers`. */
+/** Derives a loop variable's name from its list, such as `container` from `initContainers`. */
 export function nameItem(list: string): string {
   const word = list.replace(/^.*[a-z](?=[A-Z])/, '').toLowerCase()
   if (!/..[^su]s$/.test(word)) return 'item'
   return word.replace(/ies$/, 'y').replace(/(?<=ss)es$|s$/, '')
 }
 
-/** `appName` for the key `example.com/app-name`. */
+/** Derives a CEL identifier from a key, such as `appName` from `example.com/app-name`. */
 export function toIdentifier(key: string): string {
   const name = key
     .replace(/.*\//, '')

@@ -2,7 +2,10 @@ import { and, indented, LINE_CHARS, not, or, quoted } from '../../../expression.
 import { refuse } from '../untranslatable.ts'
 import type { Formula, Junction, Loop, Presence, Reference } from './formula.ts'
 
-/** Each variable with a default doubles a formula. Nobody could read a longer one. */
+/**
+ * Each variable with a default doubles a formula's length. A longer formula is refused as
+ * unreadable.
+ */
 const MAX_FORMULA_CHARS = 40_000
 
 const printed = new WeakMap<object, string>()
@@ -74,7 +77,7 @@ function printPresence({ subject, isNegated }: Presence): string {
   return isNegated ? not(text) : text
 }
 
-/** The other reserved words of CEL may name a field. */
+/** True if the name can follow a dot. CEL allows that for all reserved words but these four. */
 function isIdentifier(name: string): boolean {
   return /^[A-Za-z_]\w*$/.test(name) && !['true', 'false', 'null', 'in'].includes(name)
 }
@@ -94,7 +97,7 @@ function negate(text: string): string {
   return text.startsWith('!') && !blankInner(text).includes(' ') ? text.slice(1) : not(text)
 }
 
-/** The parts of CEL that is one comparison. */
+/** Splits CEL into operands and operator. Returns undefined unless it is a single comparison. */
 export function splitComparison(text: string) {
   const outer = blankInner(text)
   const [left = '', operator, , ...more] = outer.split(/ ([=!]=|[<>]=?) /)
@@ -104,7 +107,9 @@ export function splitComparison(text: string) {
   return { left: text.slice(0, left.length), operator, right }
 }
 
-/** CEL that can stand before a dot. */
+/**
+ * Adds parentheses if they are needed to select a field of the expression or call a method on it.
+ */
 export function parenthesize(text: string): string {
   return /\s/.test(blankInner(text)) ? `(${text})` : text
 }
@@ -120,7 +125,7 @@ function blankInner(text: string): string {
   return rest
 }
 
-/** The literals of one CEL list have one type. */
+/** The patterns for string and integer literals, which one CEL list must not mix. */
 const LITERALS = [/^(r?'[^']*'|"([^"\\]|\\.)*")$/, /^-?\d+$/]
 
 export function isLiteral(text: string): boolean {

@@ -4,7 +4,7 @@ import { branch, isSame, join, listOperands, not } from './logic.ts'
 import { print, printReference } from './print.ts'
 import { ensureTypes } from './typed.ts'
 
-/** What is known to be true or false, by its CEL. */
+/** The tests whose results are already known, keyed by their CEL. */
 type Facts = ReadonlyMap<string, boolean>
 
 /** The CEL of a formula, without the tests that its earlier tests decide. */
@@ -17,7 +17,7 @@ export function toValidation(formula: Formula): string {
   return ensureTypes(toCel(dropMapTests(simplify(formula))))
 }
 
-/** Counts the tests of types that `toValidation` would write, at a part of its cost. */
+/** Counts the type tests that `toValidation` would write, at a fraction of its cost. */
 export function countTypeTests(formula: Formula): number {
   return print(dropMapTests(simplify(formula))).split('type(').length - 1
 }
@@ -80,7 +80,10 @@ function reduceJunction({ op, of }: Junction, facts: Facts): Formula {
   return join(op, kept)
 }
 
-/** In `type(a) == map && has(a.b)`, the second test is false or an error for every other type. */
+/**
+ * Drops the first test from `type(a) == map && has(a.b)`. For any other type, `has` is false or an
+ * error, and both deny.
+ */
 function dropMapTests(formula: Formula): Formula {
   if (typeof formula === 'boolean') return formula
   if (formula.op === 'all' || formula.op === 'exists')

@@ -7,8 +7,9 @@ const VARIABLES = ['object', 'oldObject', 'request', 'namespaceObject', 'variabl
 let environment: Environment | undefined
 
 /**
- * A whole expression that also Kyverno and the API server accept. They guess the type of the items
- * in `orValue([])` from their first use, and only `dyn` keeps them from guessing wrong.
+ * Returns the expression in a form that the type checkers of Kyverno and the API server accept too.
+ * They infer the item type of `orValue([])` from its first use, so `dyn` is added where they would
+ * infer it wrongly.
  */
 export function ensureTypes(cel: string): string {
   const loose = cel.replaceAll(/\.orValue\((\[\]|\{\})\)/g, '.orValue(dyn($1))')
