@@ -78,7 +78,10 @@ export interface ChainPorts {
 }
 
 export interface ChainResult {
-  /** `undecided`: nothing refused the request, but a webhook could not be called, or see `notModelled`. */
+  /**
+   * `undecided` means that nothing refused the request, but a webhook could not be called or
+   * `notModelled` is set.
+   */
   verdict: 'admitted' | 'refused' | 'undecided'
   /** Why the request was not followed to its end: the version has a field or rule that the model lacks. */
   notModelled?: string

@@ -2,8 +2,9 @@ import type { Operation } from '../../admission/types.ts'
 import type { ChainContext } from './context.ts'
 import type { StepReport } from './trace.ts'
 
-// Countersign's webhooks may ask RBAC whether a Pod is verified. The model answers like any other
-// check, and only explains it in other words.
+// The match conditions of Countersign's webhooks may ask RBAC whether a Pod is on the verified
+// list. The model evaluates that like any other authorization check, and only words its explanation
+// differently.
 
 /** The ClusterRole that lists verified Pods. */
 export const VERIFIED_ROLE = 'countersign-verified'
@@ -17,7 +18,10 @@ export const NOT_LISTED = 'countersign.dev/not-listed'
 /** The name of the match condition that skips owned objects which pass the ValidatingPolicies. */
 export const NOT_PASSING = 'countersign.dev/not-passing'
 
-/** A term of both conditions, which names `managedFields` only to leave them out. */
+/**
+ * A term of both match conditions. It mentions `managedFields` only to ignore them, so it does not
+ * count as reading them.
+ */
 export const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
 
 /**
@@ -27,7 +31,7 @@ export const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
 export const FIELDS_TIME =
   "[object.metadata.?managedFields.orValue([])].map(f, size(f) == 0 ? 'unknown' : string(f[size(f) - 1].?time.orValue('unknown')))[0]"
 
-/** Says why a webhook is skipped whose match condition of this name is false. */
+/** Explains why a webhook is skipped when the named match condition is false. */
 export function describeSkip(
   condition: string,
   operation: Operation,
@@ -48,7 +52,11 @@ export function describeListed(operation: Operation): Pick<StepReport, 'reason' 
   return { reason, mismatch: { kind: 'listed' } }
 }
 
-/** For a check that was not allowed. Only the list's own role and binding are meant to allow it. */
+/**
+ * Records the assumption that no Pod is on the verified list, after an authorization check was not
+ * allowed. Nothing is assumed if the input has the list's role and binding, since no other role is
+ * meant to allow that check.
+ */
 export function assumeUnlisted(context: ChainContext): void {
   const has = (resource: string, name: string) =>
     context.cluster.get({ group: 'rbac.authorization.k8s.io', resource }, '', name) !== undefined

@@ -173,8 +173,8 @@ const CONTROLS: readonly Control[] = [
       'role-is-not-aggregated': '!has(dyn(object).aggregationRule)',
     },
     check: {
-      // A role without rules has null in their place. A refresh needs a wildcard in a group that no
-      // API server serves.
+      // The API server stores null for a role without rules. The group of the verified list is
+      // exempt, because refreshing the list needs wildcards there and no API server serves it.
       expression: `(dyn(object).?rules.orValue(null) == null ? [] : object.rules).all(r, r.?apiGroups.orValue([]) == ['${VERIFIED_GROUP}'] || ${[
         'apiGroups',
         'resources',
@@ -243,8 +243,9 @@ const CONTROLS: readonly Control[] = [
 ]
 
 /**
- * The Pod with which `sync` and `status` test the webhooks cannot meet a cluster's own params, and
- * policies come before validating webhooks. A dry run stores nothing.
+ * Exempts the dry-run Pod with which `sync` and `status` test the webhooks. It cannot satisfy a
+ * cluster's own params, so a policy would deny it before it reached the validating webhook. The
+ * exemption is safe because a dry run stores nothing.
  */
 const NOT_THE_PROBE = {
   'not-the-dry-run-of-countersign': `request.?name.orValue('') != '${DRY_RUN_POD}' || !request.?dryRun.orValue(false)`,

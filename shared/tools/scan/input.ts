@@ -9,11 +9,11 @@ export interface ScanFile {
   text: string
   /** Present if a release applies the file, or if a tool printed it under `rendered.from.name`. */
   rendered?: Rendering | undefined
-  /** Without one, the objects are sent as kubectl sends them. */
+  /** The Flux or Argo CD object that applies the file. By default, kubectl is assumed. */
   applier?: Applier | undefined
 }
 
-/** What makes Flux or Argo CD apply a file, with the settings that decide how. */
+/** The kind of Flux or Argo CD object that applies a file, with the settings that affect how. */
 export type Applier =
   | { kind: 'Kustomization' }
   | { kind: 'HelmRelease'; isServerSide: boolean }
@@ -39,7 +39,10 @@ export interface Unrendered {
   from: RenderSource
   /** Why it was not rendered, and the command to run. */
   message: string
-  /** What a baseline lists for it, one gap each. An empty name stands for a cause without one. */
+  /**
+   * Lists the `source` of each coverage gap that a baseline records for this failure. A cause that
+   * has no name is listed as an empty string.
+   */
   listSources?: () => string[]
 }
 
@@ -49,8 +52,8 @@ export interface SkippedRelease {
   /** Why, and what to do. It does not name the release, so that many can share one notice. */
   message: string
   /**
-   * The chart, repository or folder, without a version, a login or an absolute path. A baseline
-   * knows what was not judged by the object that names it, the reason and this.
+   * The chart, repository or folder, without a version, credentials or an absolute path. A baseline
+   * identifies a coverage gap by this source, the reason and the object that refers to the source.
    */
   source?: string | undefined
 }
@@ -75,9 +78,9 @@ export interface ScanManifest {
   original?: JsonObject | undefined
   /** The object's name if its source is rendered by itself, and the name of that apply. */
   withoutRelease?: { name: string; namespace: string; apply: string | undefined } | undefined
-  /** The name of its apply without the cluster, if that name has one. */
+  /** `renderedFrom.name` without the cluster, if it names one. Older baselines use this form. */
   withoutCluster?: string | undefined
-  /** The values of Secrets that went into its apply, with the names of their variables. */
+  /** The values from Secrets that were substituted in rendering, with their variables' names. */
   secrets?: ReadonlyMap<string, string> | undefined
   /** Present if a release installs the object. Flux substitutes nothing in it. */
   unknownValues?: UnknownValues | undefined
@@ -105,7 +108,7 @@ export interface ScanInput {
   releases?: ReadonlyMap<string, readonly SkippedRelease[]> | undefined
   /** The values for `--chart-host` that charts needed, and that were not given. */
   unlistedHosts?: readonly string[] | undefined
-  /** The files from which a tool that the scan does not run makes objects, by name. */
+  /** The files, by name, that only a tool which the scan does not run can render. */
   skippedFiles?: ReadonlyMap<string, SkippedRelease> | undefined
   /** Policies and other cluster objects. They are not scanned. */
   policies?: readonly ScanFile[] | undefined
@@ -132,7 +135,7 @@ export interface ScanInput {
   isComplete?: boolean | undefined
   /** False leaves out the Pods and other objects that controllers make of a workload. */
   hasControllers?: boolean | undefined
-  /** Known findings, which are suppressed, and what is known not to be judged. */
+  /** The baseline file. It lists known findings, which are suppressed, and known coverage gaps. */
   baseline?: ScanFile | undefined
   /**
    * If true, a policy that refuses a workload is still evaluated on its Pods, and an object with

@@ -123,7 +123,7 @@ export interface ScannedObject {
   skipped: readonly SkippedPolicy[]
   /** Why this workload, or each source of this release, counts as not judged. */
   notJudged?: readonly NotJudgedReason[] | undefined
-  /** What a baseline records of that. */
+  /** The coverage gaps that a baseline records for this object. */
   gaps?: readonly CoverageGap[] | undefined
 }
 

@@ -45,8 +45,8 @@ export function mapScalars(value: unknown, replace: (scalar: unknown) => unknown
 }
 
 /**
- * Picks the requests that a webhook or policy acted on or that are listed as verified, else those
- * that matched one, else the submitted ones.
+ * Picks the requests that a webhook or policy acted on, or that are on the verified list. If there
+ * are none, picks those that matched a webhook or policy, and failing that the submitted ones.
  */
 export function pickMostRelevant(simulations: readonly Simulation[]): Simulation[] {
   const beyond = (...quiet: StepOutcome[]) =>

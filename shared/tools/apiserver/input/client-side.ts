@@ -19,7 +19,10 @@ export function describeTooLarge(manifest: JsonObject, namespace: string): strin
   return `${stringAt(manifest, 'kind')} ${getName(manifest)} is not sent with client-side "kubectl apply", which would fail: ${cause}. Use "kubectl apply --server-side", or ServerSideApply=true in Argo CD`
 }
 
-/** The cause alone, without the object's name and the advice. */
+/**
+ * Explains why the last-applied annotation makes an object too large for client-side apply, or
+ * returns undefined if it does not. The text has neither the object's name nor advice.
+ */
 export function explainTooLarge(manifest: JsonObject, namespace: string): string | undefined {
   // The annotations count twice, since the copy has them too.
   if (2 * estimateBytes(manifest) < MAX_ANNOTATIONS_BYTES) return undefined

@@ -46,7 +46,10 @@ export function isKyvernoDocument({ object }: InputObject): boolean {
   )
 }
 
-/** As `isKyvernoDocument`, but also with a misspelt kind or group, which the policy loader refuses. */
+/**
+ * Like `isKyvernoDocument`, but also true if the kind or group is misspelt. The policy loader
+ * refuses such a document.
+ */
 export function resemblesKyvernoDocument({ object }: InputObject): boolean {
   return isTypo(stringAt(object, 'kind'), stringAt(object, 'apiVersion').split('/')[0])
 }

@@ -31,7 +31,7 @@ export function eachObject(file: string, text: string): Reading<WrittenObject> {
   return limitErrors(readObjects(file, text, () => true))
 }
 
-/** Like `eachObject`, but also gives what has no kind, such as the values of a chart. */
+/** Like `eachObject`, but also yields documents without a kind, such as a chart's values. */
 export function eachValue(file: string, text: string): Reading {
   return limitErrors(readFile(file, text, () => true))
 }

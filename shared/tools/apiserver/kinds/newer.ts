@@ -73,7 +73,10 @@ export function isNewerField(path: string, { gvk, custom }: ServedKind, minor: n
   )
 }
 
-/** What a newer version validates or completes in a prepared object by rules of its own. */
+/**
+ * Names the part of a request that a newer Kubernetes version validates or defaults by a rule that
+ * the model lacks. Returns undefined if there is none.
+ */
 export function findNewerRule(
   { resource, object, oldObject }: RequestAttributes,
   minor: number,

@@ -133,8 +133,9 @@ function listPatch(name: string, versions: Versions<JsonValue[]>, list: TypeSche
 }
 
 /**
- * An item that somebody else has removed is sent whole, and still with the deletions of what it has
- * lost since the last apply. The API server has nothing to merge them into, and stores them as values.
+ * Adds the patch's deletions to a value that is sent whole because somebody else removed it from
+ * the cluster. kubectl still sends the deletions since the last apply. The API server has nothing
+ * to merge them into, and stores them as values.
  */
 function withDeletions(
   value: JsonValue,

@@ -30,7 +30,10 @@ interface Settled extends Unmatched {
 
 export type PolicySelection = PolicyInvocation | Settled
 
-/** Policies never apply to these or to reviews, so they cannot block their own repair or a login. */
+/**
+ * Admission policies never apply to these resources or to reviews such as TokenReview, so that a
+ * broken policy cannot block its own repair or a login.
+ */
 const EXEMPT: ReadonlySet<string> = new Set([
   'validatingadmissionpolicies.admissionregistration.k8s.io',
   'validatingadmissionpolicybindings.admissionregistration.k8s.io',

@@ -63,8 +63,9 @@ export function readBody(routed: RoutedRequest): JsonObject {
 }
 
 /**
- * Throws `NotModelled` for a field that the cluster's version has and the built-in types lack. A
- * status that the request cannot write is left out instead, so that a dump can be sent.
+ * Throws `NotModelled` for a field that the cluster's version has and the built-in types lack. If
+ * such fields are only in a status that the request cannot write, drops the status instead, so that
+ * the output of `kubectl get` can be sent.
  */
 export function withoutNewerFields(
   written: JsonObject,
@@ -85,7 +86,7 @@ function listUnknownFields(written: JsonObject, kind: ServedKind): string[] {
   try {
     return kind.decode(written).unknownFields
   } catch (thrown) {
-    // The request's own decoding reports it.
+    // The error is reported later, when the request itself is decoded.
     if (thrown instanceof DecodeError) return []
     throw thrown
   }

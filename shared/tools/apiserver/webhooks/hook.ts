@@ -18,7 +18,7 @@ export interface Hook {
   step: Pick<StepReport, 'stage' | 'name' | 'parent' | 'place'>
   criteria: MatchCriteria
   conditions: ReturnType<typeof compileConditions> | undefined
-  /** A condition has `FIELDS_TIME`. */
+  /** True if one of the webhook's match conditions contains the expression `FIELDS_TIME`. */
   readsFieldsTime: boolean
   url: string
   isService: boolean

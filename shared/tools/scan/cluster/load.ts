@@ -214,9 +214,10 @@ function isHeld(each: GivenObject, { skipKinds }: ScanInput): boolean {
 }
 
 /**
- * The scanned files are searched by kind alone, which also finds custom resources such as Talos'
- * ServiceAccount, and Flux's sources are given only for rendering. Without its CRD, such an object
- * is no part of the cluster.
+ * Returns a test for custom resources that have no CRD in the input and must be kept out of the
+ * simulated cluster. Some are picked up from the scanned files only because their kind has a
+ * built-in name, such as Talos' ServiceAccount. Others are Flux sources, which are given only for
+ * rendering.
  */
 function createNamesakeTest(all: readonly InputObject[]): (each: GivenObject) => boolean {
   const defined = new Set(

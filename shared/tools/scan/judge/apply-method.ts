@@ -22,7 +22,7 @@ interface Method {
   type: 'server-side' | 'client-side' | 'plain'
   /** True if unknown fields are dropped, and not refused. */
   isLenient: boolean
-  /** True if the object is sent as Go encodes its type. */
+  /** True if the controller decodes the object into its Go type and sends that, encoded again. */
   isEncoded?: boolean
   /** True if the controller makes a name from `generateName`. */
   isNamed?: boolean
@@ -43,8 +43,8 @@ const CONTROLLERS = {
 const UNENCODED_KINDS = ['Role', 'ClusterRole', 'CustomResourceDefinition', 'APIService']
 
 /**
- * The request as its controller sends it. What only the way of sending refuses is kept beside the
- * request, so that the policies still judge the object.
+ * Adapts a request to the way in which Flux or Argo CD would send it. Errors that are due only to
+ * the apply method go into the request's `refusals`, so that the policies are still evaluated.
  */
 export function sendAs(
   applier: Applier,
@@ -132,7 +132,11 @@ function findRefusals(
   return refusals
 }
 
-/** Stand-ins are equal where their values may differ. Their object is unknown already. */
+/**
+ * True if a key of one of the list's items is a stand-in for a placeholder. Stand-ins can be equal
+ * even if the real values differ, so they must not be reported as duplicates. The object's verdict
+ * is already unknown.
+ */
 function hasStandInKey(
   list: FieldSteps,
   keys: readonly string[],

@@ -31,13 +31,19 @@ type Judged = Omit<ScannedObject, 'verdict'>
 interface Gap extends CoverageGap {
   /** Absent where a finding, an error or another notice says it already. */
   message?: string
-  /** The unknown finding that stands for it. */
+  /** The finding with the status `unknown` that reports this gap. */
   finding?: ScanFinding | undefined
-  /** True if the user has accepted it in another way, or it fails the scan anyway. No baseline lists it. */
+  /**
+   * True if the user has accepted the gap in another way, or if it fails the scan anyway. A
+   * baseline does not list such a gap.
+   */
   isSettled?: boolean | undefined
 }
 
-/** The source of the gap of a release that has output, so that accepting it accepts no failed rendering. */
+/**
+ * The `source` of a gap in a release that did render. It is distinct, so that a baseline which
+ * accepts this gap does not also accept a failure to render the release.
+ */
 const PART_OF_OUTPUT = 'part of its output'
 
 const NO_RENDER: SkippedRelease = {
@@ -100,7 +106,9 @@ export class CoverageCounter {
       this.#count('skipped-kind')
   }
 
-  /** Returns an object that stands for all that a tool would make of the file. */
+  /**
+   * Returns one report object in place of all the objects that a tool would render from the file.
+   */
   addSkippedFile(file: string, skipped: SkippedRelease): Judged {
     const identity = { apiVersion: '', kind: 'File', name: file, namespace: '' }
     const bare = { ...identity, place: placeInFile(file), findings: [], passed: [], skipped: [] }
@@ -153,8 +161,8 @@ export class CoverageCounter {
   }
 
   /**
-   * Lets a baseline accept that the API server's validation is undecided, as for an encrypted Secret.
-   * No comment or exception can, and the policies still judge the object.
+   * Records undecided API server validation, as of an encrypted Secret, as a gap that a baseline
+   * can accept. Comments and exceptions cannot suppress it. The policies are still evaluated.
    */
   #addUnvalidated(object: Judged, { asked }: JudgedManifest): Judged {
     if (!object.findings.some(isUndecidedValidation)) return object
@@ -170,7 +178,10 @@ export class CoverageCounter {
     return { ...object, findings, gaps }
   }
 
-  /** Each source of a release counts as a workload, but a workload counts once, by its first gap. */
+  /**
+   * Adds gaps to an object, and counts the first `workloads` of them as workloads that were not
+   * judged. A release counts once for each source, and a workload once, under its first gap.
+   */
   #addGaps(object: Judged, all: readonly Gap[], workloads = all.length): Judged {
     const notJudged = all.slice(0, workloads).map(({ reason }) => reason)
     for (const reason of notJudged) this.#count(reason)
@@ -187,7 +198,7 @@ export class CoverageCounter {
     return { ...object, findings, notJudged, ...(gaps.length > 0 && { gaps }) }
   }
 
-  /** Gives a gap its notice. Returns true if the baseline lists it. */
+  /** Adds the notice for a gap. Returns true if the baseline lists the gap. */
   #report(object: Judged, { reason, source, message, isSettled }: Gap): boolean {
     const isListed = isSettled
       ? undefined
@@ -278,7 +289,7 @@ function hasPods(object: JsonObject): boolean {
   return isBuiltInWorkload(object) || findCustomPods(object) !== undefined
 }
 
-/** True for a workload, and for what installs others. */
+/** True for a workload, and for an object that installs other objects, such as a HelmRelease. */
 export function leadsToPods(object: JsonObject): boolean {
   const installs = isRelease(object) || isFluxKustomization(object) || findOtherInstaller(object)
   return Boolean(installs) || hasPods(object)

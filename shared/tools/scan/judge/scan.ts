@@ -122,8 +122,8 @@ async function toRequests(
 }
 
 /**
- * Sends the requests to the API server's model, which keeps the object of the likely one. If that
- * never reaches the policies, `retry` can give the requests that they judge in its place.
+ * Sends the requests to the API server model, and stores the object of the likely request. If that
+ * request never reaches the policies, `retry` may return other requests to evaluate instead.
  */
 async function submit(
   manifest: ScanManifest,

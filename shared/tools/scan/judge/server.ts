@@ -154,7 +154,8 @@ export class ScanServer {
     const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
     const result = await this.#chain.admit(sent, ports, withCatalog(this.#without(sent), assumed))
     this.#assumeNamespace(sent)
-    // An invalid object has its finding, often about the same field.
+    // An invalid object already has a finding, often about the same field, so the errors of the
+    // apply method are left out.
     const refusals = (served.findings.length === 0 && request.refusals) || []
     if (result.notModelled !== undefined) {
       const findings = [createFinding(SERVER_LABEL, 'unknown', 'validation', result.notModelled)]

@@ -8,8 +8,9 @@ import type { ScanRequest } from './server.ts'
 import type { FollowedFinding } from './verdicts.ts'
 
 /**
- * The manifest as a client without strict validation would get it stored. Whoever accepts an unknown
- * field means to run that object. Undefined if it has no such field, or cannot be decoded at all.
+ * Returns the manifest without its unknown fields, as it is stored without strict validation. That
+ * is the object which runs if the user accepts the finding about an unknown field. Returns
+ * undefined if there is no such field, or if the manifest cannot be decoded.
  */
 export function withoutUnknownFields(
   { object }: ScanManifest,
@@ -27,7 +28,10 @@ export function withoutUnknownFields(
   }
 }
 
-/** The decoder's paths do not escape the dots of a key, so a key that is the whole rest comes first. */
+/**
+ * Removes the field at a path that the decoder reported. Such a path does not escape the dots in a
+ * key, so the whole remaining path is first tried as a single key.
+ */
 function remove(value: JsonValue, path: string): JsonValue {
   const within = (inner: JsonValue, step: string) =>
     path.startsWith(step) ? remove(inner, path.slice(step.length)) : inner
@@ -41,7 +45,10 @@ function remove(value: JsonValue, path: string): JsonValue {
   )
 }
 
-/** Puts the findings about the manifest as written first. The second request may have repeated some. */
+/**
+ * Puts the findings about the manifest as written first. The request without the unknown fields may
+ * have produced some of them again, and those duplicates are dropped.
+ */
 export function withRefusals(
   findings: readonly FollowedFinding[],
   refusals: readonly UnplacedFinding[],

@@ -34,7 +34,7 @@ export interface MatchedPolicy {
 /** A policy after the one evaluation that a cluster gives it. */
 export interface Evaluated extends MatchedPolicy {
   result: Watched<Finding>
-  /** With the object as this policy has seen it. */
+  /** The examination whose request has the object as this policy saw it. */
   exam: Examination
 }
 

@@ -4,7 +4,10 @@ import type { ImageCoverage } from '../ports.ts'
 import type { Examination } from './checks.ts'
 import type { Outcomes } from './types.ts'
 
-/** Adds which images each image policy covers. A policy passes an object even if it matches none. */
+/**
+ * Records which images each image policy covers. The outcome alone does not say, because a policy
+ * also passes an object if it matches none of its images.
+ */
 export async function withCoverage(
   outcomes: Outcomes,
   policies: readonly PreparedPolicy[],
@@ -16,7 +19,8 @@ export async function withCoverage(
   }
   for (const prepared of policies) {
     const outcome = outcomes.get(prepared.policy)
-    // An exception is a decision about the images, which is reported as such.
+    // A policy that an exception skipped still covers its images, since the exception is reported
+    // separately.
     if (!outcome || ('skipped' in outcome && outcome.leftOutBy !== 'exception')) continue
     const { value: coverage } = await callCache.watch(async (): Promise<ImageCoverage> => {
       const matched = list(prepared)
@@ -28,7 +32,9 @@ export async function withCoverage(
   return outcomes
 }
 
-/** As written, without the tag and digest, which pinning and upgrades change. */
+/**
+ * Returns the image as written, but without its tag and digest, which pinning and upgrades change.
+ */
 function toRepository(image: string): string {
   return image.replace(/@[^/]*$/, '').replace(/:[^/:]*$/, '')
 }

@@ -30,7 +30,10 @@ interface Steps extends Selection {
 /** The evidence that each policy might have verified with more input. */
 type OpenEvidence = Map<PreparedPolicy, readonly UnknownReason[]>
 
-/** Runs the engine's validate steps one policy at a time, so that a guess affects only its reader. */
+/**
+ * Runs the engine's validate steps one policy at a time, so that a value which the scan has to
+ * guess affects only the policy that reads it.
+ */
 export async function examine(
   sent: Examination,
   { concerned, skipped, isNew, keepsTags, whySkipped, check }: Steps,
@@ -127,7 +130,10 @@ function requiredChecks(
   })
 }
 
-/** Gives the checks the engine's excuse for their finding, and its remarks. */
+/**
+ * Updates the checks with the engine's remarks on their finding, and with its reason to tolerate
+ * the failure, such as that the stored object fails too.
+ */
 async function excuse(
   checks: readonly PolicyCheck[],
   finding: Finding,

@@ -6,8 +6,9 @@ import { createView } from '../../../policy/request-view.ts'
 import type { FailingField, FieldSteps } from '../report.ts'
 
 /**
- * Finds the fields that hold these images: in containers, or anywhere for a policy's extractors.
- * A tag that stays as written was judged with its digest.
+ * Finds the fields that hold these images: in containers, or anywhere for a policy's extractors. An
+ * image whose tag is not pinned was evaluated with its digest, so it is also looked up without the
+ * digest.
  */
 export function findImageFields(
   judged: readonly string[],

@@ -11,8 +11,9 @@ import type { PolicyCheck, PolicyOutcome } from './types.ts'
 import { describeMissingNamespace } from './unknown.ts'
 
 /**
- * Applies the namespace selector, match conditions and exceptions. Returns an outcome if they
- * decide, with the engine's finding if that is certain.
+ * Applies the namespace selector, match conditions and exceptions. Returns the matched policy if it
+ * has to be evaluated. Otherwise returns its outcome, with the engine's finding unless that rests
+ * on a guess.
  */
 export async function matchPolicy(
   prepared: PreparedPolicy,

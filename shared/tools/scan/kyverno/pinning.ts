@@ -63,7 +63,10 @@ export async function pinRequest(
   }
 }
 
-/** The view with the digests of the tags that stay as written, and the policies that do not get it. */
+/**
+ * Adds digests to the tags that mutate leaves unpinned, for evaluation only. Returns that view, and
+ * the policies (`demanding`) that must see the request as it was sent instead.
+ */
 export async function pinKeptTags(matched: readonly MatchedPolicy[], exam: Examination) {
   const { view, callCache } = exam
   const applied = {
@@ -78,7 +81,7 @@ export async function pinKeptTags(matched: readonly MatchedPolicy[], exam: Exami
   return { view: callCache.viewOf(withPatches(view.request, patches), view), demanding }
 }
 
-/** Notes in the run why a tag has a placeholder, or no digest at all. */
+/** Resolves tags to digests, and records in `run` why a tag got a placeholder or no digest. */
 async function resolveTags(pins: readonly Pin[], view: RequestView, run: ScanRun) {
   const tags = pins.filter(({ image }) => hasDigest(view, image) === false)
   const standIns = new Map<string, string>()

@@ -75,14 +75,17 @@ async function examineImages(exam: Examination): Promise<Outcomes> {
   return withCoverage(outcomes, selection.concerned, exam)
 }
 
-/** Without the stored object, an update may change anything. */
+/**
+ * Drops `oldObject` if the stored object is unknown, since the update may then change any field.
+ */
 function getAttributes({ request, isOldKnown }: JudgedRequest): RequestAttributes {
   return isOldKnown === false ? { ...request, oldObject: null } : request
 }
 
 /**
- * Makes the call of a webhook with the object in its version. `fixed` is the outcome of all its
- * policies if the cluster does not call it, or needs a conversion webhook to.
+ * Prepares a call to a webhook, with the object converted to the webhook's API version. If the
+ * cluster would not call the webhook, or would need a conversion webhook first, `fixed` is the
+ * outcome of all its policies.
  */
 export function startCall(
   run: ScanRun,

@@ -46,7 +46,7 @@ export interface ScanRun extends EngineRun {
   settings: KyvernoSettings
   /** The request's images that have a placeholder digest, and why the real one is unknown. */
   unresolved: Map<string, string>
-  /** Its images that their registry does not have, with the message of mutate. */
+  /** The request's images that are not in their registry, each with mutate's error message. */
   missing: Map<string, string>
 }
 

@@ -2,10 +2,10 @@ import { toBase64, utf8 } from '../../../bytes.ts'
 import type { ScanFile } from '../input.ts'
 import type { ScanFinding, ScanReport } from '../report.ts'
 
-/** Hiding a shorter text would leave no message readable. */
+/** Shorter values are not masked, because they occur so often that no message would be readable. */
 const MIN_CHARS = 4
 
-/** A shorter value is often a part of an ordinary word, so it is hidden only as a whole one. */
+/** A shorter value is often part of an ordinary word, so it is masked only as a whole word. */
 const DISTINCT_CHARS = 8
 
 export function isBoolean(text: string): boolean {
@@ -31,11 +31,12 @@ export function createHider(values: Iterable<string>, mask = '***'): (text: stri
   return (text) => text.replaceAll(any, () => mask)
 }
 
-/** Takes the values that rendering has read from Secrets out of what a report quotes. */
+/** Masks the values that rendering has read from Secrets, wherever the report quotes them. */
 export function hideSecrets(report: ScanReport, files: readonly ScanFile[]): ScanReport {
   const holders = files.flatMap(({ rendered }) => (rendered?.secrets?.length ? rendered : []))
   if (holders.length === 0) return report
-  // A variable can reach any finding, through a release or the params of a policy.
+  // A substituted variable can reach any finding, through a release or a policy's params, so these
+  // values are masked in all findings.
   const shared = holders.flatMap(({ from, secrets = [] }) => (from.release ? [] : secrets))
   const hideShared = createHider(shared)
   const hideAll = createHider(holders.flatMap(({ secrets = [] }) => secrets))

@@ -32,7 +32,10 @@ export interface BaselineEntry
   renderedFrom?: string[] | undefined
 }
 
-/** Something that was not judged. A later version may have written a reason that this one lacks. */
+/**
+ * A coverage gap in a baseline. `reason` is any string, because a later version of Countersign may
+ * have written a reason that this version does not know.
+ */
 export interface GapEntry extends Pick<BaselineEntry, 'renderedFrom'> {
   reason: string
   source?: string | undefined

@@ -19,7 +19,7 @@ export class KnownGaps {
     this.#listed = listed
   }
 
-  /** Uses up the entry of a gap. False if there is none left. */
+  /** Marks the baseline's entry for a gap as used. Returns false if there is no unused entry. */
   take(owner: GapOwner, { reason, source }: CoverageGap): boolean {
     const entry = this.#listUnused(owner).find(
       (each) => each.reason === reason && each.source === source,
@@ -28,12 +28,17 @@ export class KnownGaps {
     return entry !== undefined
   }
 
-  /** Keeps the entries of an object from being stale, because this scan cannot tell. */
+  /**
+   * Marks all entries of an object as used, so that none is reported as stale. This is for an
+   * object of which the scan cannot tell whether it still has those gaps.
+   */
   keep(owner: GapOwner): void {
     for (const entry of this.#listUnused(owner)) this.#use(entry, owner)
   }
 
-  /** Entries outside the scope of this scan are not stale. */
+  /**
+   * Lists the entries whose gaps no longer exist. Entries outside this scan's scope are ignored.
+   */
   listStale(baseline: string, { files, renderings, isJudged }: SuppressionScope): ScanNotice[] {
     const overlays = new Set(renderings.map(getOverlay))
     const isStale = (entry: GapEntry) => {

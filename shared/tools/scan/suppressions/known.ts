@@ -37,8 +37,8 @@ export function createBaselineSuppressions(
         .map((each) => known.get(`${toObjectKey(each)} in ${toFileKey(object.place.file)}`))
         .find(Boolean)
       if (findings === undefined) return undefined
-      // Several overlays can render one source, and an entry counts in each one that it names.
-      // A baseline from before `notJudged` could not tell clusters apart, so it counts in all.
+      // Several overlays can render one source, and an entry applies in each overlay that it names.
+      // An older baseline, without `notJudged`, names no clusters, so its entries apply in all.
       const names = [renderedFrom?.name, withoutRelease?.apply, gaps ? undefined : withoutCluster]
       const isOwn = (name: string) => names.includes(name)
       const own =

@@ -85,7 +85,7 @@ export type SuppressionTarget = Pick<
 
 export type GapOwner = SuppressionTarget & Pick<ScannedObject, 'renderedFrom'>
 
-/** The suppression of all that a baseline lists. */
+/** The suppression for every finding and gap that a baseline lists. */
 export const BY_BASELINE: Suppression = { by: 'baseline', reason: 'listed in the baseline' }
 
 /** The scan that suppressions are applied to. */

@@ -96,7 +96,7 @@ export function podAmounts(pod: JsonObject, side: 'requests' | 'limits'): Amount
   for (const container of initContainers) {
     for (const [name, amount] of of(container)) {
       const beside = sidecars.get(name)
-      // The order of the terms decides the notation of their sum.
+      // A sum of quantities takes its notation from its terms, so their order matters.
       const terms = isSidecar(container) ? [beside, amount] : [amount, beside]
       const together = terms.filter((each) => each !== undefined).reduce(plus)
       if (isSidecar(container)) sidecars.set(name, together)

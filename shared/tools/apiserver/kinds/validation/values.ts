@@ -113,8 +113,8 @@ export function cidrErrors(text: string): string[] {
 const STRICT_ADDRESSES_SINCE = 36
 
 /**
- * Refuses the spellings of a valid IP address or CIDR that programs read differently. An update
- * may keep those that are `stored`.
+ * Returns a rule that refuses ambiguous spellings of an IP address or CIDR, which programs parse
+ * differently. An update may keep the values in `stored`.
  */
 export function getSpellingRule(minor: number, stored: readonly string[] = []): TextRule {
   return (text) =>

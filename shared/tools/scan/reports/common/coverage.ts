@@ -34,7 +34,9 @@ export function formatCoverage(coverage: ScanCoverage | undefined): string {
   return `Workloads: ${numberText(judged)} judged, ${numberText(notJudged)} not judged${why}.`
 }
 
-/** Ends with the option, so that no punctuation is copied with it. */
+/**
+ * Suggests `--chart-host`. The text ends with the option, so that no full stop is copied with it.
+ */
 export function formatUnlistedHosts(coverage: ScanCoverage | undefined): string | false {
   const hosts = coverage?.unlistedHosts?.join()
   if (!hosts) return false

@@ -6,8 +6,8 @@ export interface MergedFinding extends ScanFinding {
 }
 
 /**
- * Keeps only the first of the findings that several kustomizations or charts render alike from one
- * source, because they are one thing to fix. The counts of the result are still those of the scan.
+ * Merges the identical findings that several kustomizations or charts produce from one source file,
+ * because one fix removes them all. The report's counts are left unchanged.
  */
 export function mergeRepeats(report: ScanReport): ScanReport {
   if (!report.objects.some(({ renderedFrom }) => renderedFrom)) return report
@@ -16,7 +16,8 @@ export function mergeRepeats(report: ScanReport): ScanReport {
   const objects = report.objects.map((object) => {
     const { renderedFrom } = object
     if (renderedFrom === undefined) return object
-    // Each release of a chart has its own values, and so is fixed by itself.
+    // Each release of a chart has its own values and is fixed separately, so releases are not
+    // merged.
     const own = renderedFrom.type === 'chart' && renderedFrom.release ? renderedFrom.name : ''
     const findings = object.findings.flatMap((finding): MergedFinding[] => {
       const identity = own + identify(object, finding)

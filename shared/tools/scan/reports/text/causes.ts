@@ -18,7 +18,7 @@ export function* renderUndecided(causes: readonly Cause[], printer: Printer): Ge
       const names = formatUnrendered(found.map(({ object }) => object))
       yield formatEntry(printer, 'unknown', `not rendered: ${names}`)
       if (message) yield INDENT + wrapMessage(printer, message)
-      // Several clusters may apply one kustomization.
+      // Several clusters may apply one kustomization, so duplicate lines are dropped below.
       const lines = items.map(
         (item) =>
           INDENT +

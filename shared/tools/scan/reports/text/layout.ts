@@ -16,7 +16,7 @@ export interface Layout {
 /** The height of a terminal window on a laptop, in lines. */
 const SCREEN_LINES = 50
 
-/** With more causes than these, the worst would scroll off the screen. */
+/** The longest layout. With more causes than it shows, the worst would scroll off the screen. */
 export const FULL_LAYOUT: Layout = {
   hasWarningExcerpts: true,
   items: MAX_FOLDED_ITEMS,
@@ -46,7 +46,7 @@ export function fitLayout(
 function fitsScreen(pieces: Iterable<string>, columns: number): boolean {
   let height = 0
   for (const piece of pieces) {
-    // A place is never broken, so the terminal wraps a long one.
+    // The report never wraps a file location, so a long one takes several rows of the terminal.
     for (const line of piece.split('\n')) height += Math.ceil(line.length / columns) || 1
     if (height > SCREEN_LINES) return false
   }

@@ -47,7 +47,8 @@ export function* renderNotices(
     const max = type === 'unsupported-policy' ? layout.policies : layout.items
     const [shown] = printer.fold(groups, max)
     yield* shown.map(render)
-    // One message can stand for hundreds of files or workloads, so the places are counted.
+    // One message can apply to hundreds of files or workloads, so the count of what is hidden is of
+    // notices, not of distinct messages.
     const hidden = groups.slice(shown.length).flat()
     const [, rest] = printer.fold(hidden, 0, `more ${NOTICE_NOUNS[type]}`)
     if (rest) yield INDENT + rest
@@ -55,7 +56,10 @@ export function* renderNotices(
   yield ''
 }
 
-/** Such a notice says what the scan left out or wrote, and their number does not grow with the input. */
+/**
+ * True for a notice about what the scan as a whole left out or wrote. The number of such notices
+ * does not grow with the input, so all are shown.
+ */
 function isAboutScan({ type, place }: ScanNotice): boolean {
   return place === undefined && (type === 'info' || type === 'not-judged')
 }

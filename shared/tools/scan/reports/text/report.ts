@@ -40,9 +40,9 @@ export function renderText(report: ScanReport, settings: ReportSettings): Iterab
   return toChunks(settings.detail === 'quiet' ? renderQuiet(report) : renderFull(report, settings))
 }
 
-/** What is worked out once, however many layouts are tried. */
+/** The data of a report that is computed once and reused for each layout that is tried. */
 interface Content {
-  /** With the findings that overlays share merged, unless verbose. */
+  /** The report to print. Unless it is verbose, findings that several overlays share are merged. */
   shown: ScanReport
   causes: readonly Cause[]
   summary: ScanSummary
@@ -88,7 +88,7 @@ function* renderSections(content: Content, printer: Printer, layout: Layout): Ge
   yield* renderErrors(shown, printer)
   yield* renderControls(summary.controls, printer, layout)
   const failed = causes.filter(({ status }) => status === 'fail' || status === 'warn')
-  // A single excerpt is its own summary, unless its control would then be missing.
+  // A single finding with an excerpt needs no summary of causes, unless the report lists controls.
   const isSingle = layout.hasWarningExcerpts && summary.findings.fail + summary.findings.warn === 1
   if (!isSingle || summary.controls.length > 0) yield* renderCauses(failed, printer, layout)
   yield* figures

@@ -31,7 +31,10 @@ const MAX_RESTART_RULES = 20
 const MAX_EXIT_CODES = 255
 const RESTART_POLICIES = ['Always', 'Never', 'OnFailure']
 
-/** In the order in which the API server visits them, which its errors show. */
+/**
+ * Lists the containers in the order in which the API server visits them, so that errors come in the
+ * same order.
+ */
 export function getContainers(spec: ObjectField): ObjectField[] {
   return ['initContainers', 'containers', 'ephemeralContainers'].flatMap(
     (list) => spec.at(list).items,
