@@ -1,9 +1,9 @@
-/** Every cache gets the request's signal already, so the signal can tell it of a ping. */
+/** The lead time of each ping. The key is its signal, which every cache already receives. */
 const leads = new WeakMap<AbortSignal, number>()
 
 /**
- * Marks the signal of a ping. With it, the caches of keys, logins and secrets also read what becomes
- * due within `leadMs`, and do not remember a failure. `withTimeout` passes the mark on.
+ * Marks a signal as that of a ping. The caches of keys, logins and secrets then also reload entries
+ * that expire within `leadMs`, and do not cache failures. `withTimeout` passes the mark on.
  */
 export function readAhead(signal: AbortSignal, leadMs: number): AbortSignal {
   if (leadMs > 0) leads.set(signal, leadMs)

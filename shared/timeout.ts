@@ -59,8 +59,9 @@ class Listeners extends Set<() => void> {
 const listeners = new WeakMap<AbortSignal, Listeners>()
 
 /**
- * Calls `listener` when the signal aborts, unless what it returns is called first. Node warns when a
- * signal has more than ten listeners, and a review makes more calls at once, so these count as one.
+ * Calls `listener` when the signal aborts, and returns a function that unsubscribes it. All
+ * listeners share one event listener, because Node warns when a signal has more than ten, and a
+ * review makes more calls than that at once.
  */
 export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   const all = listeners.get(signal) ?? new Listeners()
@@ -73,7 +74,10 @@ export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   }
 }
 
-/** A signal that follows this one, for work that hands it to code with listeners or state of its own. */
+/**
+ * Returns a new signal that aborts with this one, so that the listeners and state that other code
+ * attaches to it do not pile up on the original.
+ */
 export function withOwnListeners(signal: AbortSignal): AbortSignal {
   return AbortSignal.any([signal])
 }

@@ -4,8 +4,9 @@ import { unescapePointer } from './pointer.ts'
 import type { AdmissionRequest } from './types.ts'
 
 /**
- * Stands for the only command of kubectl that changes an image and names no manager. It must not
- * pass for `kubectl apply --server-side`, whose manager is `kubectl`.
+ * Our name for the field manager of `kubectl rollout undo`, the only kubectl command that changes
+ * an image without naming a manager. The API server records it as `kubectl`, which would confuse it
+ * with `kubectl apply --server-side`.
  */
 export const ROLLOUT_UNDO = 'kubectl-rollout-undo'
 

@@ -35,7 +35,7 @@ export interface Faulted {
   fault?: CelFault | undefined
 }
 
-/** Returns the fault of an error that a failed outside call has caused. */
+/** Wraps the error of a failed external call as a CEL fault. */
 export function toHostFault(error: AdmissionError): CelFault {
   return { kind: 'host', answer: { kind: 'error', message: error.message, causes: [error] } }
 }

@@ -16,8 +16,9 @@ export interface Changes {
 }
 
 /**
- * Compares two versions for one cluster of `after`, and returns undefined if admission stays the same.
- * An edited policy could deny more, whatever the edit. `before` is undefined if it is not known.
+ * Compares two versions for the cluster `name`, and returns undefined if admission stays the same.
+ * Any edit of a policy counts as one that could deny more. `before` is undefined if the running
+ * version is not known.
  */
 export function findChanges(
   before: Description | undefined,
@@ -48,7 +49,8 @@ export function findChanges(
   ].filter((each) => typeof each === 'string')
   const policies = new Set(stricter.map(({ id }) => id))
   if (reasons.length > 0) return { reasons, couldDenyMore: true, policies, hasOtherMutations }
-  // Policies depend on each other: one pins the tags that another reads, or verifies for it.
+  // Other changes are reported too, because policies depend on each other: one policy may pin the
+  // tags that another reads, or verify the images that another requires to be verified.
   const other = [
     format(listPolicies(before, old)) !== format(listPolicies(after, next)) &&
       'changes policies or exceptions',
@@ -95,7 +97,7 @@ function isMutating({ effect }: DescribedPolicy): boolean {
   return effect === 'mutate'
 }
 
-/** Sources that run without a build have no hash, and that is no difference. */
+/** True if the code differs. Unbuilt sources have no build hash, which counts as no difference. */
 function isOtherCode(before: Description, after: Description): boolean {
   return before.version !== after.version || differs(before.build, after.build)
 }
@@ -128,7 +130,10 @@ function format(policies: readonly DescribedPolicy[]): string {
   return JSON.stringify(rows.sort())
 }
 
-/** The fingerprints of variables are comparable only under one sealing key, which is a setting. */
+/**
+ * Describes a change of the pinned keys or of a variable's value, or returns false. Call it only if
+ * the settings are equal, since the variables' fingerprints depend on the sealing key.
+ */
 function describeValues(before: Description, after: Description): string | false {
   if (differs(before.pinnedKeys, after.pinnedKeys)) return 'pins other public keys'
   const { variables = {} } = after

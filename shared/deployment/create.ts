@@ -49,7 +49,10 @@ export async function hashDeployment(
   return { ...content, hash }
 }
 
-/** Rejects a list that leaves a cluster with no policy at admission. A project that only audits has none anyway. */
+/**
+ * Rejects a cluster that lists only background policies, since it would admit everything. A project
+ * with no admission policies at all is allowed, because it is only used for audits.
+ */
 function onlyBackground(
   { policies: listed = [] }: ClusterConfig,
   index: number,

@@ -10,9 +10,9 @@ import type { ClusterConfig, Config } from './config.ts'
 export interface Deployment {
   config: Config
   policies: readonly CompiledPolicy[]
-  /** The policies that only an audit judges by. Absent if there are none. */
+  /** The policies that are evaluated only in an audit. Absent if there are none. */
   background?: readonly CompiledPolicy[]
-  /** SHA-256 hex of all that. It identifies the deployment in log lines. */
+  /** The SHA-256 hex of the fields above. It identifies the deployment in log lines. */
   hash: string
 }
 
@@ -23,7 +23,10 @@ export function formatDeployment({ policies, ...rest }: Deployment): string {
   return needsExactParser(parseJson(text)) ? text : text.slice(0, -1) + PLAIN_END
 }
 
-/** How the text ends if `JSON.parse` loses nothing of it. That parser is much faster at a cold start. */
+/**
+ * A serialized deployment ends with this if `JSON.parse` can read it without loss. That parser is
+ * much faster at a cold start than `parseJson`.
+ */
 const PLAIN_END = ',"plain":true}'
 
 /** Policies may hold integers beyond 2^53 and numbers such as `1.0`, which only `parseJson` keeps. */

@@ -51,12 +51,18 @@ export interface DescribedPolicy {
   effect: 'deny' | 'mutate' | 'audit'
   /** A hash of the policy and its variants, without the exceptions. */
   hash: string
-  /** If it selects namespaces by labels: a hash of what its webhook has to send. */
+  /**
+   * A hash of the requests that the policy's webhook must send. Set only for a policy that selects
+   * namespaces by labels.
+   */
   labelWebhook?: string | undefined
   exemptions: readonly Exemption[]
 }
 
-/** One image or value of an exception, so that an exception which only grows loses none. */
+/**
+ * One image or value of an exception. They are compared one by one, so that adding to an exception
+ * does not look like removing the old exception.
+ */
 export interface Exemption {
   exception: string
   hash: string
@@ -105,7 +111,8 @@ function describePolicy(
 ): DescribedPolicy {
   const id = policyId(policy)
   const own = all.filter((each) => policyId(each) === id)
-  // A policy's own hash covers its exceptions, and its source is only a file and a line.
+  // The policy's own hash is left out because it covers the exceptions, and its source because that
+  // is only a file name and a line number.
   const variants = own.map(({ hash: _, exceptions: __, source: ___, ...content }) => content)
   const validating = policy.validationActions.includes('Deny') ? 'deny' : 'audit'
   return {

@@ -2,11 +2,11 @@ import { toHex, utf8 } from '../bytes.ts'
 import type { HashPort } from '../ports.ts'
 import type { Config, PinnedKeys } from './config.ts'
 
-/** The API server drops a Pod's warnings past 4,096 characters. */
+/** The hashes are sent in a warning, and the API server drops warnings past 4,096 characters. */
 const MAX_HASHES = 60
 const TOO_MANY = 'many'
 
-/** `KEY.VALUE` for each version of a key: a hash of where it is, and one of its public key. */
+/** Returns `PLACE.VALUE` for each key version: hashes of its location and of its public key. */
 function listHashes({ keys, cloud = [] }: PinnedKeys, hash: HashPort): string[] {
   const hashOf = (value: unknown, chars: number) =>
     toHex(hash.sha256(utf8(JSON.stringify(value)))).slice(0, chars)
@@ -24,7 +24,10 @@ export function describePinnedKeys({ kms }: Config, hash: HashPort): string | un
   return hashes.length > MAX_HASHES ? TOO_MANY : hashes.join(',') || undefined
 }
 
-/** True if functions with this report have each of these keys, or ask its service for it. */
+/**
+ * True if, for each key in `live`, the functions that sent `reported` have either pinned the same
+ * public key, or have not pinned that key and so fetch it from the key service.
+ */
 export function agreesWithPinned(reported: string, live: PinnedKeys, hash: HashPort): boolean {
   if (reported === TOO_MANY) return false
   const pinned = reported.split(',')

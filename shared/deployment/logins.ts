@@ -31,6 +31,6 @@ export function listLogins(
   })
 }
 
-/** What to do about a Vault token that ends. */
+/** The advice for a Vault token that will expire. */
 export const PERIODIC_TOKEN_ADVICE =
   'replace it with one from `vault token create -orphan -period=768h -policy=POLICY`, or use kms.vault.kubernetes or kms.vault.aws'

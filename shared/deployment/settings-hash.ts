@@ -5,7 +5,7 @@ import type { ClusterConfig, Config } from './config.ts'
 
 /** The keys that `hashSettings` leaves out. Every other key is compared, a new one too. */
 const UNCOMPARED: ReadonlySet<string> = new Set([
-  // These show in the policy set and the mode, which the functions report too.
+  // These are covered by the policy set's hash and the mode, which the functions report too.
   ...[
     'policies',
     'ignoreOtherKinds',
@@ -29,9 +29,9 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
   'deployCheck',
   // The controller is another function, which answers no request.
   'clusters.controller',
-  // Each login has its own copy of these.
+  // These are copied into each login to the cluster, and are compared there.
   ...['clusters.server', 'clusters.caFile', 'clusters.eks'],
-  // The contents of these files are compared, wherever they are.
+  // The contents of these files are compared instead of their paths.
   ...['clusters.api.caFile', 'clusters.events.caFile', 'clusters.pullSecrets.caFile'],
   ...['registries.tls.caFile', 'policyBundle.key.file'],
   // A build or a policy bundle adds this.
@@ -46,7 +46,7 @@ export function hashSettings(config: Config, cluster: ClusterConfig, hash: HashP
 /** The keys that `hashAdmissionSettings` leaves out. Every other key counts, a new one too. */
 const WITHOUT_ADMISSION: ReadonlySet<string> = new Set([
   ...UNCOMPARED,
-  // These say who may call, which `deploy` compares one by one.
+  // These say who may call the functions, and `deploy` compares them separately.
   ...['clusters.tokens', 'clusters.bearer', 'clusters.mtls', 'clusters.cidrs', 'clusters.notAfter'],
   // These say how a decision is reported.
   ...['events', 'metrics', 'clusters.events'],
@@ -64,12 +64,13 @@ export function hashAdmissionSettings(
 /** The keys that `hashFormerVerdictSettings` leaves out. Stored lists depend on them. */
 const FORMERLY_WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   ...UNCOMPARED,
-  // These say who may call, and how much.
+  // These say who may call the functions, and within which limits.
   ...['clusters.tokens', 'clusters.bearer', 'clusters.mtls', 'clusters.cidrs'],
   ...['clusters.limits', 'clusters.timeouts', 'clusters.imageReview'],
   // These say how a verdict is handed on or reported, and where policies and secrets are kept.
   ...['outcomes', 'events', 'metrics', 'clusters.events', 'policyBundle', 'secrets'],
-  // A listed image has a digest, and no policy of a list reads the cluster.
+  // An image on the verified list already has a digest, and the policies that the list covers do
+  // not read from the cluster.
   ...['clusters.pin', 'registries.tagCacheSeconds', 'clusters.api'],
   // Not every command reads these files, and what a registry sends is checked by its digest.
   ...['registries.tls', 'clusters.pullSecrets.ca'],
@@ -79,11 +80,12 @@ const FORMERLY_WITHOUT_VERDICT: ReadonlySet<string> = new Set([
 const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   ...FORMERLY_WITHOUT_VERDICT,
   // These say how a signature or a key is reached, so people change them during an outage. If a
-  // change refuses a registry or a login, the next refresh finds that out for each entry.
+  // change blocks a registry or breaks a login, the next refresh notices when it verifies again.
   ...['registries', 'clusters.pullSecrets'],
   ...['kms.preferRegion', 'kms.verifyRemotely', 'kms.additionalKeys', 'kms.azure', 'kms.google'],
   ...['kms.vault.tokenEnv', 'kms.vault.kubernetes', 'kms.vault.aws'],
-  // No policy of a list calls a service, and a stale webhook is no reason to distrust a verdict.
+  // The policies that a verified list covers call no HTTP service, and a stale webhook is no reason
+  // to distrust a verdict.
   ...['http', 'staleWebhooks'],
 ])
 
@@ -119,8 +121,9 @@ function selectCompared(value: unknown, prefix: string, leftOut: ReadonlySet<str
 }
 
 /**
- * A hash of who may call as this cluster, and of the main settings of what is admitted. Functions
- * report it as `config`. Earlier builds of the same version know only this one, so it must not change.
+ * A hash of the cluster's caller credentials and its main admission settings. Functions report it
+ * as `config`. Its inputs must not change, since earlier builds of the same version report no other
+ * hash of the settings.
  */
 export function hashAccess(config: Config, cluster: ClusterConfig, hash: HashPort): string {
   const { tokens, bearer, cidrs, mtls, notAfter, pin, limits, imageReview, api } = cluster

@@ -19,7 +19,7 @@ export interface Trusted {
 
 type Entry = [name: string, content: unknown]
 
-/** Lists all that lets a caller or an image in, and that an operator may have to take back. */
+/** Lists the keys, tokens and exceptions that a deployment accepts and an operator may revoke. */
 export function listTrusted(
   { config, policies }: Pick<Deployment, 'config' | 'policies'>,
   hash: HashPort,
@@ -75,7 +75,10 @@ function listCredentials({ name, tokens, bearer = [], mtls }: ClusterConfig): En
   ]
 }
 
-/** An attestor's own hash would also change with each newer trusted root. */
+/**
+ * Lists the keys or identities that an attestor trusts. The attestor's hash is unsuitable, because
+ * it also changes with each newer trusted root.
+ */
 function listSigners(attestor: PolicyAttestor): readonly unknown[] {
   switch (attestor.kind) {
     case 'cosign-key':
@@ -91,7 +94,10 @@ function listSigners(attestor: PolicyAttestor): readonly unknown[] {
   }
 }
 
-/** One entry for each cluster, image and value, so that an exception that only grows revokes nothing. */
+/**
+ * Lists one entry for each cluster and each exempt image or value, so that adding to an exception
+ * does not count as a revocation.
+ */
 function listExemptions(
   policy: CompiledPolicy,
   { name, matchConditions, images, allowedValues, expiresAt }: CompiledException,

@@ -1,10 +1,13 @@
-/** With this header, Cloudflare runs another version of a Worker's deployment, if it knows that one yet. */
+/**
+ * This header asks Cloudflare to run a particular version of a Worker. It has no effect until
+ * Cloudflare knows that version as part of the Worker's deployment.
+ */
 export const VERSION_OVERRIDE_HEADER = 'cloudflare-workers-version-overrides'
 
 /** The Worker sets this header if it is the version that the request has asked for. */
 export const VERSION_HEADER = 'countersign-version'
 
-/** `deploy` posts its questions to this path. Without the version's check key, the path does not exist. */
+/** `deploy` posts its checks here. The path exists only for requests with the check key. */
 export const CHECK_PATH = '/v1/check'
 
 /** The plain variable that holds the check key. `deploy` makes a new key for each version that it uploads. */

@@ -16,11 +16,14 @@ const MAX_POD_TEMPLATES = 64
 
 /** A custom workload as the Pods of its templates. */
 export interface CustomWorkload {
-  /** The call that selects, for the Pods, the policies whose autogen names the workload. */
+  /**
+   * The call with which the Pods are evaluated. It selects the policies whose autogen names the
+   * workload.
+   */
   call: EngineCall
   /** By the path of their template. */
   pods: ReadonlyMap<string, AdmissionRequest>
-  /** The errors of those policies if the workload cannot be judged. It has no Pods then. */
+  /** The errors of those policies if the workload cannot be evaluated. `pods` is then empty. */
   refused: readonly Finding[]
 }
 
@@ -98,7 +101,7 @@ async function judgeInScope(
 
 function placeFinding(found: Finding, path: string): Finding {
   const { status, message, summary } = found
-  // The summary of an error replaces its message.
+  // A denial shows an error's summary instead of its message, so the summary needs the path too.
   const placed = status === 'error' && summary ? atTemplate(summary, path) : summary
   return { ...found, message: atTemplate(message, path), summary: placed }
 }
@@ -123,7 +126,10 @@ async function refuse(
   return [...applied.findings, ...errors]
 }
 
-/** One finding for all templates. A template that is excused, exempt or in an outage never hides another. */
+/**
+ * Combines the findings of all templates into the most severe one, so that a template that is
+ * excused, exempt or affected by an outage never hides the failure of another.
+ */
 function combine(findings: readonly Finding[]): Finding[] {
   const deciding =
     findings.find((each) => isBad(each) && !each.excuse && !isOnlyOutage(each)) ??

@@ -59,17 +59,17 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   exempted?: ReadonlyMap<string, string>
   /** Why exceptions that might have applied could not be judged; never empty. */
   unjudged?: readonly string[]
-  /** Says of each exception that would have applied when it ended; never empty. */
+  /** For each expired exception that would have applied, a text with its expiry; never empty. */
   ended?: readonly string[]
   /** The names of those exceptions. */
   endedExceptions?: readonly string[]
   /** The errors of outside calls that the message of an error reports. */
   causes?: readonly AdmissionError[]
-  /** What is wrong with each image that has a part in a failure or an error. */
+  /** What is wrong with each image that contributed to the failure or error. */
   failures?: readonly ImageFailure[] | undefined
   /** Those failures in a few words. They follow the message of a failure, and replace that of an error. */
   summary?: string | undefined
-  /** Set where the status and `causes` do not tell all. Read it through `listFailureCauses`. */
+  /** Set if the causes cannot be derived from `status` and `causes`. Use `listFailureCauses`. */
   failureCauses?: readonly FailureCause[] | undefined
   /** The verifications made for the images. */
   learned?: readonly Learned[]
@@ -80,9 +80,12 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   mutated?: true
   /** It would change its own result too. */
   mutatesAgain?: true
-  /** What it would do to a pinned image, as the middle of a sentence. */
+  /** How the MutatingPolicy would break a pinned image, as a phrase that follows its name. */
   breaksPin?: string
-  /** The warning that it has taken an image out of policies that do not deny. */
+  /**
+   * A warning that the MutatingPolicy has rewritten an image so that non-denying image policies no
+   * longer verify it.
+   */
   unverified?: string
   /** With the CRD of the object's kind, a MutatingPolicy would have got further. */
   needsDefinition?: boolean
@@ -247,7 +250,7 @@ function failed(
   const found = errorFinding(prepared, result)
   const outages = learned.map(({ query, settled }) => {
     const error = unreadOf(settled)
-    // The message already starts with an image that is not found.
+    // A "not found" error needs no prefix, since the message already starts with it.
     const isNew = error && found.causes?.includes(error) && error.code !== 'REGISTRY_NOT_FOUND'
     return isNew ? describeCause(error, query.image) : ''
   })

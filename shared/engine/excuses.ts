@@ -5,8 +5,9 @@ import type { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
 
 /**
- * Marks the failures that do not deny: those that the old object had too, if an update brings no
- * new image, and those of a node's mirror Pod, which then shows in `kubectl get pods` and in an audit.
+ * Marks the failures that do not deny. An update without a new image is excused for failures that
+ * the old object had too. A node's mirror Pod is always excused, so that its static Pod stays
+ * visible in `kubectl get pods` and in an audit.
  */
 export async function excuseFailures(
   findings: readonly Finding[],
@@ -14,7 +15,7 @@ export async function excuseFailures(
   { call, instance, resolver }: EngineRun,
 ): Promise<readonly Finding[]> {
   if (findings.every(isPass)) return findings
-  // A custom workload's template is judged as a Pod, but mirrors none.
+  // A custom workload's template is evaluated as a Pod, but is never a real mirror Pod.
   if (isMirrorPod(view.request) && call.workload === undefined)
     return findings.map((each) => (isPass(each) ? each : { ...each, excuse: 'mirror-pod' }))
   if (isNew) return findings

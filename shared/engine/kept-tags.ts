@@ -49,9 +49,10 @@ function readSealedDigests(facts: FactSet, isWanted = (_: Fact) => true): Map<st
 }
 
 /**
- * Selects the policies whose tags were left as written by a mutate function with other policies, as
- * while a trial begins or ends. They would have pinned those tags, so they must not deny them for
- * having no digest. A Pod gets no such allowance, since it would run whatever its tag points to.
+ * Selects the policies that would have pinned a tag that mutate left as written because it ran
+ * different policies, as happens while a trial begins or ends. These policies must not deny the tag
+ * for having no digest. Pods get no such allowance, since a Pod would run whatever its tag points
+ * to.
  */
 function selectLeftByTrial(
   policies: readonly PreparedPolicy[],
@@ -99,7 +100,8 @@ export async function evaluateAsPinned(
   const { policies, exemptions } = applied
   const { resolver } = run
   const sealed = readSealedDigests(seal.facts)
-  // A seal on a workload that needs none lacks the tags of the webhooks that have not sealed.
+  // If a workload needs no seal, some webhooks may not have added their tags to the seal that it
+  // has. So that seal is not treated as complete.
   const hasSeal =
     seal.opened !== undefined && canCarrySeal(view.request) && !needsNoSeal(view.request, run)
   const left = selectLeftByTrial(policies, view, run, seal.facts)
@@ -129,11 +131,12 @@ export async function evaluateAsPinned(
 
 interface KeptTags {
   pins: Pin[]
-  /** The pins to resolve: no seal has their digests. */
+  /** The pins that still have to be resolved, because no seal has their digests. */
   open: Pin[]
   /**
-   * The policies that have to see the object as it is stored: they demand digests and will not
-   * judge its Pods, so a digest that is not written proves nothing to them about what will run.
+   * The policies that must be evaluated on the object as it will be stored, with its tags. They
+   * require digests and will not evaluate its Pods, so a digest that is resolved but not written
+   * does not prove what will run.
    */
   demanding: PreparedPolicy[]
 }
@@ -142,11 +145,11 @@ interface KeptTags {
 interface SealedTags {
   sealed: ReadonlyMap<string, string>
   hasSeal: boolean
-  /** These policies keep their tags because mutate has, whatever they would do themselves. */
+  /** The policies whose tags mutate has left as written, even if they would normally pin them. */
   left: readonly PreparedPolicy[]
 }
 
-/** Finds the tags that stay as written, and are judged by their digests. */
+/** Finds the tags that stay as written, but are evaluated as if they had their digests. */
 export async function planKeptTags(
   { policies, exemptions }: Pick<Applied, 'policies' | 'exemptions'>,
   view: RequestView,
@@ -157,7 +160,7 @@ export async function planKeptTags(
   const pins = planPins({ policies: keeping, exemptions }, view, keeping, run.call)
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
-  // The digest that only a trial has resolved must not change what another policy sees.
+  // A digest that was resolved only for a policy on trial must not change what other policies see.
   const isOnlyTrial = getPinScopeOf(view.request.object, run.call.pin) === undefined
   const demanding = policies.filter(
     (each) => (each.policy.verifyDigest || isOnlyTrial) && !keeping.includes(each),
@@ -165,7 +168,7 @@ export async function planKeptTags(
   return { pins, open: [...unsealed, ...elsewhere], demanding }
 }
 
-/** Treats tags as mutate does where it writes their digests, which lets mirrors answer. */
+/** Marks the pins as written, as mutate would, so that registry mirrors may resolve them. */
 function asWritten(kept: readonly Pin[]): Pin[] {
   return kept
     .filter(({ policy }) => policy.mutateDigest)

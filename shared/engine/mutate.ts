@@ -114,7 +114,7 @@ async function pinAllAndSeal(view: RequestView, run: EngineRun): Promise<EngineD
   }
 }
 
-/** Records who supplied the digests of an object that may lose them again. */
+/** Records who supplied each digest, if a later update of the object could remove digests. */
 async function recordManagers(
   view: RequestView,
   { patch }: Decision,
@@ -144,8 +144,8 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
 }
 
 /**
- * Selects the policies whose results are sealed. With none, the phase only removes a seal and
- * outcomes that this request did not earn. Undefined if the object is not to be touched at all.
+ * Selects the policies whose results are sealed. If the selection is empty, mutate only removes any
+ * seal and outcomes that came with the object. Undefined means that the object must not be changed.
  */
 async function matchPolicies(view: RequestView, run: EngineRun): Promise<Applied | undefined> {
   const matching = await selectMatching(view, run)
@@ -263,7 +263,8 @@ function respond(
       // Deny policies are reported by validate, their warnings included.
       ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
         .warnings,
-      // Under `deny` validate asks no registry, so only this phase knows why a tag is not exempt.
+      // With `onMissing: deny`, validate calls no registry, so only mutate knows why an exception
+      // could not be evaluated for a tag.
       ...(instance.options.outcomes.onMissing === 'deny' ? unjudgedWarnings(findings) : []),
     ],
     record: Object.assign(toRecord(findings, { resolver, seal: incoming.use }), {

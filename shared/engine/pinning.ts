@@ -26,7 +26,7 @@ export interface Pin extends ImagePlace {
   policy: CompiledPolicy
   /** False if the object keeps the tag, and is only judged as if it had the digest. */
   isWritten: boolean
-  /** True if a node may get the tag, and not only for as long as the policy is on trial. */
+  /** True if a node may pull by the tag. False if the tag is kept only because of a trial. */
   staysTag: boolean
   /** True if an exception covers the digest only while the origin's tag points to it. */
   isExemptByTag: boolean
@@ -179,9 +179,9 @@ function byPolicy(
 }
 
 /**
- * A mirror may answer only if no pin leaves the tag for good. A tag that stays in the object is
- * resolved again by the node, which may not see what the mirror has. An exempt tag is
- * compared with the origin's later.
+ * Decides whether a registry mirror may resolve the image's tag. It may not if the tag stays in the
+ * object, since the node resolves the tag again and may get another digest than the mirror has. Nor
+ * may it if an exception covers the tag, which is later compared with the origin's digest.
  */
 function getPurpose(image: string, pins: readonly Pin[]): ResolvePurpose {
   const needsOrigin = (pin: Pin) => pin.image === image && (pin.staysTag || pin.isExemptByTag)

@@ -14,14 +14,14 @@ const loadUnchanged = lazy(() => import('./existing/unchanged.ts'))
 const loadDebug = lazy(() => import('../policy/update/debug.ts'))
 const loadAffected = lazy(() => import('../policy/update/affected.ts'))
 
-/** The policies whose constraints match a request, and how they judge it. */
+/** The policies whose constraints match a request, and how they are to be evaluated. */
 export interface Selection {
   concerned: readonly PreparedPolicy[]
-  /** These do not have to judge the request. */
+  /** The matching policies that need not be evaluated for this request. */
   skipped: readonly PreparedPolicy[]
-  /** The request brings in an image. Otherwise a failure of the old object excuses it. */
+  /** True if the request brings in a new image. If not, the old object's failures are excused. */
   isNew: boolean
-  /** Mutate may have left tags as written, which are judged by their digests. */
+  /** True if mutate may have left tags as written, which are then evaluated as if pinned. */
   keepsTags: boolean
 }
 
@@ -36,9 +36,9 @@ export async function selectMatching(
 }
 
 /**
- * Selects the image policies of a call. A workload that a controller owns and a ReplicaSet without
- * replicas are left to the judgement of their Pods, and an update without a new image to the
- * policies that read what it changes.
+ * Selects the image policies of a call. For a workload that a controller owns, or a ReplicaSet
+ * without replicas, it skips the policies that will evaluate the Pods instead. For an update
+ * without a new image, it keeps only the policies that read a changed field.
  */
 export async function selectImagePolicies(view: RequestView, run: EngineRun): Promise<Selection> {
   const { request } = view

@@ -39,13 +39,16 @@ function lacksEvidence({ prepared, images }: Finding, callCache: CallCache): boo
 /** Two ways to run policies, whose verifications end up in `callCache`. */
 interface EvidenceSources {
   callCache: CallCache
-  /** With their match conditions and exceptions. */
+  /** Evaluates the policies, honouring their match conditions and exceptions. */
   judge(policies: readonly PreparedPolicy[]): Promise<unknown>
-  /** Without them. */
+  /** Evaluates the policies, ignoring their match conditions and exceptions. */
   evaluate(policies: readonly PreparedPolicy[]): Promise<unknown>
 }
 
-/** Runs the policies that decide nothing about a request, if others require their evidence. */
+/**
+ * Runs skipped and excepted policies if another policy has `required` and needs their
+ * verifications. Their own results are ignored.
+ */
 export async function gatherEvidence(
   findings: readonly Finding[],
   skipped: readonly PreparedPolicy[],
@@ -58,8 +61,9 @@ export async function gatherEvidence(
 }
 
 /**
- * The policies from which an exception has exempted images, where another policy relies on their
- * evidence. They run as if it had not, since an exception would otherwise deny a signed image.
+ * Selects the policies that an exception has kept from verifying images, if another policy relies
+ * on those verifications for `required`. They are run without the exception, which would otherwise
+ * cause a signed image to be denied.
  */
 export function selectExempting(
   findings: readonly Finding[],
@@ -69,7 +73,7 @@ export function selectExempting(
   const exempting = findings.filter(({ exempt, exempted }) => exempt || exempted?.size)
   const relies = (each: Finding) => each.status === 'pass' && lacksEvidence(each, callCache)
   if (exempting.length === 0 || !runsImages(view) || !findings.some(relies)) return []
-  // An exempt tag may be unpinned, which must not end the policy before it verifies.
+  // An exempt tag may have no digest, so `verifyDigest` would fail the policy before it verifies.
   return exempting.map(({ prepared }) => ({
     ...prepared,
     policy: { ...prepared.policy, verifyDigest: false },

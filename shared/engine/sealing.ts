@@ -25,7 +25,7 @@ const MAX_UNRESPONSIVE_TARGETS = 20
 
 export interface SealingOptions {
   callCache: CallCache
-  /** What policies have verified of their exempt images, for others that require evidence. */
+  /** The findings for exempt images, which were verified only for other policies' `required`. */
   ofExempt: readonly Finding[]
   /** Repositories and registries that did not answer this request. */
   silent: readonly UnresponsiveTarget[]
@@ -244,7 +244,7 @@ function record(finding: Finding, { outcomes }: SealingOptions): OutcomeRecord {
   const { prepared, status, message, auditAnnotations } = finding
   const isBad = status === 'fail' || status === 'error'
   const warns = isBad && prepared.policy.validationActions.includes('Warn')
-  // Validate finds the same failure by itself, unless it may verify nothing.
+  // Validate can rebuild the summary of a failure, unless `onMissing: deny` forbids it to verify.
   const needsSummary = status === 'error' || outcomes.onMissing === 'deny'
   return {
     name: getRuleName(finding),

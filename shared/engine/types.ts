@@ -36,7 +36,7 @@ export interface EngineCall extends TrialSetting {
   granted?: ReadonlySet<string>
   /** The exceptions enabled for this cluster, as `namespace/name`; absent means all. */
   exceptions?: ReadonlySet<string>
-  /** What the cluster pins. `getPinScopeOf` tells what holds for one object. */
+  /** The cluster's pin scope. `getPinScopeOf` returns the scope for a particular object. */
   pin?: PinScope
   /** The cluster's config has `pin: pods`. In audit mode, `pin` above is `nothing` either way. */
   hasPinPods?: boolean
@@ -46,7 +46,10 @@ export interface EngineCall extends TrialSetting {
   standsInForMutate?: boolean
   /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */
   judgesEveryUpdate?: boolean
-  /** Each MutatingPolicy is also tried on its own result, pinned and not, which only sets `breaksPin` and `mutatesAgain`. */
+  /**
+   * Also runs each MutatingPolicy on its own result, with and without digests. This only sets
+   * `breaksPin` and `mutatesAgain`.
+   */
   triesAgain?: boolean
   /**
    * Set while a Pod template of this custom workload is judged as a Pod. Only then are the autogen
@@ -142,9 +145,12 @@ export interface AppliedPolicy {
   mutated?: true | undefined
   /** It would change its own result too. Only a call with `triesAgain` finds that out. */
   mutatesAgain?: true | undefined
-  /** What it would do to a pinned image. Only a call with `triesAgain` finds that out. */
+  /** How the MutatingPolicy would break a pinned image. Set only in a call with `triesAgain`. */
   breaksPin?: string | undefined
-  /** The warning that it has taken an image out of policies that do not deny. */
+  /**
+   * A warning that the MutatingPolicy has rewritten an image so that non-denying image policies no
+   * longer verify it.
+   */
   unverified?: string | undefined
   /** An exception covers the whole policy, so it was not evaluated. */
   isExempt?: true | undefined

@@ -9,7 +9,7 @@ import type { EngineCall } from './types.ts'
 // Under `pin: pods`, a workload belongs to the tool that writes it. Mutate adds no seal to a template
 // that it does not pin, and validate verifies the images itself.
 
-/** True for a workload under `pin: pods`, unless `onMissing: deny` demands a seal of everything. */
+/** True for a workload under `pin: pods`, unless `onMissing: deny` requires a seal everywhere. */
 export function needsNoSeal(request: AdmissionRequest, { call, instance }: EngineRun): boolean {
   return instance.options.outcomes.onMissing !== 'deny' && isUnderPinPods(request, call)
 }
@@ -24,8 +24,9 @@ export function isUnderPinPods(request: AdmissionRequest, call: EngineCall): boo
 }
 
 /**
- * True if Terraform writes such a workload. It gets back no digest and no annotation either, because
- * an apply fails, or its plan is never empty, if anything else is stored than what was sent.
+ * True if Terraform writes a workload that needs no seal. Mutate must then add no digest and no
+ * annotation: if the stored object differs from the one sent, the apply fails or the plan is never
+ * empty.
  */
 export function mustStayAsSent(request: AdmissionRequest, run: EngineRun): boolean {
   return needsNoSeal(request, run) && isFromTerraform(request)

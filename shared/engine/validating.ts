@@ -27,7 +27,10 @@ export async function judgeValidating(
   return excuseFailures(explained, { view, callCache, isNew }, run)
 }
 
-/** Skips the policies that an update does not have to pass. To the others every object is new. */
+/**
+ * Selects the ValidatingPolicies of a call, and skips those that an update does not have to pass.
+ * `isNew` is always true in the result.
+ */
 export async function selectValidatingPolicies(
   view: RequestView,
   run: EngineRun,

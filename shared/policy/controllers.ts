@@ -8,7 +8,7 @@ const ADDED_LABELS =
 
 type Expressions = readonly { expression: CheckedExpression }[]
 
-/** The engine asks for each owned workload. */
+/** Caches `mayTrustControllers`, which the engine calls for every owned workload. */
 const known = new WeakMap<CompiledPolicy, boolean>()
 
 /**

@@ -10,7 +10,7 @@ import { truncate } from '../truncate.ts'
 import type { ValidationAction } from './types.ts'
 
 /**
- * The part of a denial that a controller's event shows, characters. Events are cut at about a
+ * How many characters of a denial fit into a controller's event. Events are cut at about a
  * kilobyte, and start with the name of the webhook.
  */
 const MAX_EVENT_CHARS = 850
@@ -55,7 +55,7 @@ export interface PolicyResult {
   failedOpen?: true
   /** Why the failure does not deny the request. */
   excuse?: Excuse
-  /** Says of each exception that would have applied when it ended. */
+  /** For each expired exception that would have applied, a text with its expiry. */
   ended?: readonly string[]
   /** Describes what exceptions exempted. */
   exempted?: string
@@ -89,7 +89,7 @@ export function joinSentences(results: readonly PolicyResult[], maxChars: number
   const distinct = results.map((result, at) => {
     const { summary } = result
     const first = summary && results.slice(0, at).find((each) => each.summary === summary)
-    // Another try helps only if every policy has met an outage, and that is said once.
+    // The advice to try again is given once, and only if an outage is why every policy failed.
     const { isOutage, ...rest } = result
     if (first) return { ...rest, summary: `as for policy ${first.policy}` }
     return results.every((each) => each.isOutage) ? result : rest

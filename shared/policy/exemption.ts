@@ -44,7 +44,7 @@ export interface PartialExemption {
   judge(images: MatchedImages, host: Host): JudgedImages
   /** True if an image without a digest is exempt as it is written. That needs no registry. */
   exemptsTag(image: string): boolean
-  /** The same for any image, if the tag of a pinned one is taken to point to its digest. */
+  /** True if an image is exempt, assuming that the tag of a pinned image points to its digest. */
   namesImage(image: string): boolean
 }
 

@@ -10,9 +10,9 @@ import type { RequestView } from './request-view.ts'
 const READS: ReadonlySet<string> = new Set(['extractPayload', 'getImageData'])
 
 /**
- * True if a validation of the policy is false while nobody has signed this image, and not once all
- * of its attestors or one of them have. A block list has no such validation. No registry is asked;
- * `lookUp` answers what the policy reads from the cluster.
+ * True if the policy has a validation that is false while this image is unsigned, but not once one
+ * or all of the attestors have signed it. A block list has no such validation. No registry is
+ * called, and `lookUp` answers the policy's reads from the cluster.
  */
 export function requiresSignature(
   prepared: PreparedPolicy,
@@ -35,7 +35,7 @@ export function requiresSignature(
       return result.kind === 'value' && result.value === false
     }
     const signers = [attestors, ...attestors.map((name) => [name])]
-    // A validation that is content with another, signed image does not ask it of this one.
+    // The second test rules out a validation that passes as long as another image is signed.
     return rejects([]) && rejects([], found.map) && !signers.every((each) => rejects(each))
   })
 }

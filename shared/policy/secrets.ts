@@ -62,7 +62,10 @@ export function createSecretFilter(policy: CompiledPolicy): WithholdSecrets {
   }
 }
 
-/** Keeps only the code of a withheld outage, by which the denial tells its client to try again. */
+/**
+ * If a hidden error was an outage, returns a fault with only its code and `message`, so that the
+ * denial can still tell the client to try again.
+ */
 function keepOutage(fault: CelFault | undefined, message: string): CelFault | undefined {
   const causes = listHostErrors(fault).flatMap((each) => each.causes ?? [])
   const [first] = causes

@@ -193,7 +193,10 @@ export interface CompiledPolicy {
   timeoutSeconds?: number
   /** `evaluation.background.enabled: false`: an audit leaves the policy out. */
   background?: false
-  /** `evaluation.admission.enabled: false`: only an audit judges by it. It is kept apart from the others. */
+  /**
+   * `evaluation.admission.enabled: false`: only an audit evaluates the policy. Such policies are
+   * kept in a separate list.
+   */
   admission?: false
   /**
    * Set so that a function from before trusted identities refuses the policy's bundle: it refuses

@@ -56,10 +56,10 @@ export function checkNotFound(response: GuardedResponse, what: string): Admissio
 }
 
 /**
- * Whether a response without a list of referrers means that the registry has no such API. A front
- * end that has lost its registry answers 200, 400 or 404 as well, so a page is an error. A bare
- * status can be either's, and is `unconfirmed` until it comes again after the registry has answered.
- * The advice ends the message of an error.
+ * Decides whether a response without a list of referrers means that the registry has no referrers
+ * API. A proxy that cannot reach its registry also answers 200, 400 or 404, so a web page is an
+ * error. A bare status could come from either, and is unconfirmed until it is repeated after the
+ * registry itself has answered. `advice` is appended to the error's message.
  */
 export function checkNoApi(
   response: GuardedResponse,

@@ -29,8 +29,8 @@ export interface SessionAuth {
    */
   logInEarly(where: Repository): Promise<{ header: string; keep(): void } | undefined>
   /**
-   * Forgets a login that this review has used although the repository has not asked for it, and
-   * makes no other early one. False if there is none.
+   * Drops a login that this review has sent before the repository asked for one, and sends no
+   * further early login. Returns false if there was no such login.
    */
   dropGuess(where: Repository): Promise<boolean>
   /**
@@ -57,7 +57,7 @@ interface RenewOptions {
 
 interface KeptHeader {
   header: string
-  /** True if the repository has not asked for it. */
+  /** True if the header was obtained before the repository asked for a login. */
   isGuess: boolean
 }
 
@@ -104,7 +104,7 @@ class ReviewAuth implements SessionAuth {
   readonly #latest = new Map<string, KeptHeader>()
   /** By `Login.key`. Undefined once the registry has said what it wants. */
   readonly #early = new Map<string, EarlyLogin | undefined>()
-  /** By `Login.key`, until the registry has said what it wants. */
+  /** The state of each login sent unasked, by `Login.key`, until the registry's challenge. */
   readonly #guesses = new Map<string, 'used' | 'dropped'>()
 
   constructor(
@@ -161,7 +161,7 @@ class ReviewAuth implements SessionAuth {
     return true
   }
 
-  /** False if this review has dropped the guess. */
+  /** Records that a login is sent unasked. Returns false if this review has already dropped it. */
   #useGuess(key: string): boolean {
     if (!this.#guesses.has(key)) this.#guesses.set(key, 'used')
     return this.#guesses.get(key) === 'used'

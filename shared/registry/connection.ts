@@ -26,9 +26,9 @@ export interface RegistryResponse extends GuardedResponse {
 }
 
 interface GetOptions {
-  /** It ends the message if a page refuses the login. */
+  /** Advice to append to the error if the login is refused with a web page. */
   pageAdvice?: string
-  /** The statuses that mean something else to the caller than a refusal. */
+  /** Statuses that the caller interprets itself, and that do not count as a deliberate refusal. */
   expected?: readonly number[]
 }
 
@@ -143,7 +143,11 @@ export class Connection {
     return call()
   }
 
-  /** An account may be over its quota, or its back end down, while the repository needs no login. */
+  /**
+   * Sends a request. If it gets a 429 or 5xx with a login that the repository never asked for, it
+   * is sent again without that login: the account may be over its quota, or the login service down,
+   * while anonymous access works.
+   */
   async #sendOrDropGuess(repository: Repository, request: GuardedRequest) {
     try {
       return await this.#send(repository, request)

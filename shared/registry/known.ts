@@ -17,7 +17,7 @@ const ECR_DEMAND: Demand = { challenges: [{ scheme: 'basic', params: new Map() }
 export class KnownRegistries {
   readonly #now: () => number
   readonly #observed = new Cache<true>()
-  /** By credential too, so that a credential is sent early only where it was asked for before. */
+  /** The key includes the credential, so that it is sent early only where it was needed before. */
   readonly #demands = new Cache<Demand>(MAX_KEPT_TOKENS)
 
   constructor(now: () => number) {

@@ -16,7 +16,7 @@ import {
 import { getMediaType, OCI_INDEX, readDescriptors } from './manifest.ts'
 import { type Descriptor, type Referrers, type Repository, toApiHost } from './types.ts'
 
-/** Its front end answers the path of the referrers API with an HTML page. */
+/** The front end of registry.k8s.io answers requests to the referrers API with an HTML page. */
 export const DEFAULT_NO_REFERRERS_API: readonly string[] = ['registry.k8s.io']
 
 /**
@@ -71,7 +71,7 @@ export async function askReferrersApi(
   const { host } = repository
   if (named.some((each) => toApiHost(each) === toApiHost(host)))
     return { ...NO_API, isAnonymous: false }
-  // A value replaces the default, so the advice has the whole list.
+  // Setting the key replaces its default, so the advice repeats the hosts that are listed now.
   const advice = `; if ${host} has no referrers API, set registries.noReferrersApi: ${JSON.stringify([...named, host])}`
   const url = connection.urlOf(repository, `referrers/${digest}`)
   const get = (request: GuardedRequest) =>

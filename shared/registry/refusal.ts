@@ -9,18 +9,21 @@ import { formatRepository, type Repository } from './types.ts'
 // A registry may withhold one image and serve all others, as Harbor does with one that its project
 // policy blocks. That is no outage, and no evidence of what is published either.
 
-/** No request of ours has a precondition, and no failing proxy cites the law. */
+/**
+ * These statuses are always deliberate: we send no preconditions that could cause a 412, and a
+ * failing proxy does not answer 451 (Unavailable For Legal Reasons).
+ */
 const ALWAYS_DELIBERATE: readonly number[] = [412, 451]
 
-/** These are about the login, about absence, or about the connection and the load. */
+/** These statuses mean a failed login, a missing resource, a connection problem or overload. */
 const NEVER_DELIBERATE: readonly number[] = [401, 404, 407, 408, 421, 425, 429, 499]
 
 const PASSING_CODE = /^(?:TOOMANYREQUESTS|UNAVAILABLE)$/
 
-/** Only its words tell a 403 for a blocked image from one for a login that lacks a right. */
+/** Only the response's text distinguishes a 403 for a blocked image from a missing permission. */
 const BLOCKED = /quarantin|vulnerab|malware|malicious|blocking policy|policy_?violation/i
 
-/** The registry's reason in a message, characters. Harbor's first sentence fits. */
+/** The maximum length of the registry's reason in a message. Harbor's first sentence fits. */
 const MAX_REASON_CHARS = 200
 
 /** A word that may be a token or a signed URL. */

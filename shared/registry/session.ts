@@ -56,7 +56,7 @@ class Session implements DirectSession {
   readonly #absence: AbsenceCheck
   readonly #scope: string
   readonly #answers = new Map<string, Promise<unknown>>()
-  /** The images whose manifests this session has been shown. */
+  /** The images whose manifests the registry has returned to this session. */
   readonly #images = new Set<string>()
 
   constructor(
@@ -230,8 +230,9 @@ class Session implements DirectSession {
   }
 
   /**
-   * Keeps apart, here and between reviews, a question about an image's signatures that is first
-   * asked before the manifest with that digest has been shown.
+   * Gives a separate key to a signature lookup that is first made before the image's manifest has
+   * been read. Some registries fetch signatures only when the image is pulled, so a lookup that
+   * must come after the manifest cannot share that answer, in this review or another.
    */
   #markIfEarly(key: string, repository: Repository, digest: string | undefined): string {
     if (digest === undefined) return key

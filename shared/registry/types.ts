@@ -24,8 +24,8 @@ export interface Referrers {
   /** Set if the list may lack entries, because a part of it was served wrongly. */
   error?: AdmissionError
   /**
-   * Set if the fallback tag has been read: the digests that it alone lists. It keeps the entries of
-   * deleted manifests.
+   * The digests that only the fallback tag lists, if that tag has been read. They may not exist,
+   * since the tag keeps the entries of deleted manifests.
    */
   fromTag?: readonly string[]
 }

@@ -33,7 +33,7 @@ export function kmsKeyRing(options: { kms: KmsPort; key: KmsKey; hash: HashPort 
     const leadMs = getLeadMs(signal)
     const known = keys.get(kid, now, leadMs)
     if (known !== undefined) return known
-    // A ping must not leave an early key in use that KMS no longer derives.
+    // A ping drops the cached key first, so that the key is no longer used if KMS now refuses.
     if (leadMs > 0) keys.delete(kid)
     const derived = macKey(await generateMac(kms, key, epoch, signal), hash)
     // A key that a ping derives before its hour lasts only until the next ping. Otherwise it would

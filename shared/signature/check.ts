@@ -19,7 +19,10 @@ export interface SignatureCheck {
   (content: SignedContent): Promise<SignatureVerdict>
   /** Starts to fetch the key. */
   prepare(): void
-  /** True if a signature in an unsupported form could be the attestor's. Throws if its key cannot be had. */
+  /**
+   * True if a signature in an unsupported form could be the attestor's. Throws if the attestor's
+   * key cannot be fetched.
+   */
   fitsAttestor(claim: Claim): Promise<boolean>
 }
 
@@ -83,7 +86,10 @@ export function createSignatureCheck(
   return Object.assign(check, { prepare, fitsAttestor })
 }
 
-/** No version of a key has signed this, so the newest one is chosen for it. */
+/**
+ * A placeholder for a claim without signed bytes. It verifies under no version of a key, so the
+ * newest version is chosen.
+ */
 const NOTHING_SIGNED = { message: new Uint8Array(), signature: new Uint8Array() }
 
 /**

@@ -96,7 +96,7 @@ export interface FoundSignatures<Content = SignedContent> {
   omitted: readonly Omission[]
   /** Set if there may be more, because their list was served wrongly. */
   error?: AdmissionError | undefined
-  /** The types of those that were left out unread, being listed as something else. */
+  /** The types of the attestations that were skipped because they are listed as another type. */
   others?: readonly StatedType[]
 }
 

@@ -27,10 +27,11 @@ export interface Search<Verdict> {
 }
 
 /**
- * Runs a search, and looks once more before it rejects an image, because a block list admits on a
- * rejection. The first look saves trips in two ways that can miss a signature. It asks beside the
- * image's manifest, although some registries fetch a repository only when its image is pulled. And
- * it believes the referrers API, which a cache may answer from its own records.
+ * Runs a search, and searches again before it rejects an image, because a block list admits an
+ * image whose signatures are rejected. The first search saves round trips in two ways that can miss
+ * a signature. It runs in parallel with the request for the image's manifest, although some
+ * registries fetch a repository only when its image is pulled. And it trusts the referrers API,
+ * which a pull-through cache may answer from its own records.
  *
  * Throws if the image's manifest cannot be read.
  */
@@ -43,7 +44,8 @@ export async function searchWithSecondLook<
   if (first.status !== 'rejected' && !(first.error && isUnverifiable(first.error))) return first
   await beforeSecondLook?.()
   const complete = lookEverywhere(registry, search.image.repository)
-  // No signature is checked twice for nothing. After an error, the search itself reports it.
+  // The search is repeated only if there may be more signatures to check. If `findsMore` fails, the
+  // repeated search reports the error.
   const hasMore = search.isNested || (await findsMore(search, registry, complete).catch(() => true))
   return hasMore ? search.run(complete) : first
 }
@@ -75,8 +77,9 @@ async function findsMore(
 }
 
 /**
- * The session for a search that must miss nothing, once the manifest of the image in `own` has been
- * read. It takes no older answer from that repository, and its referrers include the fallback tag's.
+ * Wraps a session for a search that must miss nothing. Call it after the image's manifest has been
+ * read from `own`. The session reuses no answer of that repository from before the manifest, and
+ * adds the fallback tag's entries to the referrers.
  */
 export function lookEverywhere(session: RegistrySession, own: Repository): RegistrySession {
   const isOwn = (repository: Repository) => formatRepository(repository) === formatRepository(own)

@@ -40,7 +40,10 @@ export function isUnknownLog({ code }: Pick<AdmissionError, 'code'>): boolean {
   return code === 'SIGNATURE_LOG_UNKNOWN'
 }
 
-/** True for one signature that could be the attestor's, and cannot be verified. Others may verify. */
+/**
+ * True for an error about one signature that could be the attestor's but cannot be verified. The
+ * image's other signatures may still verify.
+ */
 export function isUnverifiable(error: AdmissionError): boolean {
   return error.code === 'SIGNATURE_UNSUPPORTED' || isUnknownLog(error)
 }
@@ -51,8 +54,8 @@ export function willRecur(error: AdmissionError): boolean {
 }
 
 /**
- * The error that stands for several. A failed call comes before a signature that cannot be verified,
- * because the call may have hidden a valid signature, which the next try finds.
+ * Chooses which of several errors to report. A failed call comes before an unverifiable signature,
+ * because the call may have hidden a valid signature that a retry would find.
  */
 export function chooseError(
   ...errors: readonly (AdmissionError | undefined)[]

@@ -15,14 +15,14 @@ export type CheckQuestion = {
   keys: boolean
 }
 
-/** Anything else than a question asks about nothing. */
+/** Parses the annotation. Text that is not a JSON object gives a question with nothing to check. */
 export function parseCheckQuestion(text: string): CheckQuestion {
   let value: JsonObject = {}
   try {
     const parsed = parseJson(text)
     if (isJsonObject(parsed)) value = parsed
   } catch {
-    // The parser's message is of no use to anybody.
+    // Invalid JSON is treated as an empty question.
   }
   const [pod, namespaceLabels] = [objectAt(value, 'pod'), objectAt(value, 'namespaceLabels')]
   return { pod, namespaceLabels, keys: value.keys === true }
@@ -32,14 +32,17 @@ const TYPES = ['call', 'policy', 'key', 'seal', 'secret'] as const
 const STATES = ['ok', 'rejected', 'error', 'exempt', 'withheld', 'limited'] as const
 const DETAILS = ['attestor', 'code', 'host', 'cause', 'effect', 'fingerprint'] as const
 
-/** A message, characters: the API server passes on 4,096 for all warnings of a request. */
+/**
+ * The maximum length of a message. The API server passes on only 4,096 characters for all warnings
+ * of a request together.
+ */
 const MAX_MESSAGE_CHARS = 300
 
-/** What came of one check. Whoever may create a Pod can read it. */
+/** The result of one check. Anyone who may create a Pod can read it, so it must hold no secret. */
 export interface CheckResult {
   /** The function that answered. */
   phase: string
-  /** Every webhook that knows of checks gives one `call`. */
+  /** What was checked. Every webhook that supports checks returns one result of type `call`. */
   type: (typeof TYPES)[number]
   /** The `policyId` of a policy or of a key's policy, and the `hashPath` of a secret's variable. */
   name: string
@@ -58,13 +61,16 @@ export interface CheckResult {
   cause?: string | undefined
   /** `deny` if the policy's result would deny the Pod, and not only audit it. */
   effect?: string | undefined
-  /** The ID of the sealing key, a dot, and digits that differ for other keys of that ID. */
+  /** The sealing key's ID, a dot, and digits that distinguish different keys with the same ID. */
   fingerprint?: string | undefined
   /** What a denial would say. It is for people only. */
   message?: string | undefined
 }
 
-/** One warning for all results that differ only in their names. `caller` is a `hashCaller`. */
+/**
+ * Formats results as warnings. Results that differ only in `name` share one warning. `caller` is a
+ * value of `hashCaller`.
+ */
 export function formatCheckResults(caller: string, results: readonly CheckResult[]): string[] {
   const names = new Map<string, string[]>()
   for (const result of results) {
@@ -89,7 +95,7 @@ function formatRest(result: CheckResult): string {
   return [...fields, `message=${message}`].join(' ')
 }
 
-/** The cause stands at the end of a message, so it is the middle that goes. */
+/** Shortens a long message in the middle, because its end names the cause. */
 function shorten(message: string): string {
   const text = message.replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, '$1…')
   if (text.length <= MAX_MESSAGE_CHARS) return text

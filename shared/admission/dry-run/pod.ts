@@ -9,7 +9,7 @@ import type { AdmissionRequest } from '../types.ts'
  */
 export const DRY_RUN_POD = 'countersign-sync-probe'
 
-/** On that Pod, this annotation holds a question, which is answered without any cache. */
+/** This annotation on the dry-run Pod requests a check, which the functions run without caches. */
 export const CHECK_ANNOTATION = 'countersign.dev/check'
 
 export function isDryRunPod({ name, dryRun }: Pick<AdmissionRequest, 'name' | 'dryRun'>): boolean {

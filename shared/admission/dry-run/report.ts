@@ -10,7 +10,7 @@ export interface FunctionReport {
   phase: string
   /** The version of Countersign. */
   version: string
-  /** The hash of its sources. Functions of 0.5.0 and earlier do not send it. */
+  /** The hash of Countersign's sources. Functions of 0.5.0 and earlier do not send it. */
   build?: string | undefined
   /** The hash of the cluster's policies and exceptions. */
   policySet: string
@@ -22,9 +22,12 @@ export interface FunctionReport {
   cluster?: string | undefined
   /** `enforce` or `audit`: the mode of that cluster. Absent likewise. */
   mode?: string | undefined
-  /** A hash of the cluster's tokens and main settings, comparable within one version. Absent likewise. */
+  /**
+   * A hash of the cluster's tokens and main settings, comparable only within one version of
+   * Countersign. Absent in the first version of the report.
+   */
   config?: string | undefined
-  /** The same for all its settings. Absent in the first two versions of the report. */
+  /** A hash of all the cluster's settings. Absent in the first two versions of the report. */
   settings?: string | undefined
   /** When the policy bundle in use expires, RFC 3339. */
   expires?: string | undefined
@@ -34,7 +37,10 @@ export interface FunctionReport {
   keys?: string | undefined
   /** `on` if the cluster has `replacements`, which `settings` leaves out. Absent in earlier builds. */
   replacements?: string | undefined
-  /** The base name of the cluster's webhooks, which tells deployments apart. Absent likewise. */
+  /**
+   * The base name of the cluster's webhooks, which distinguishes one deployment from another.
+   * Absent in earlier builds.
+   */
   baseName?: string | undefined
 }
 

@@ -47,8 +47,8 @@ export function isAddedByCountersign(request: AdmissionRequest, stored: ImagePla
 }
 
 /**
- * True if this update names the field manager that supplied the digest of the stored image. Where
- * the image stays the same, `managedFields` do not tell who sends the update.
+ * True if the update's `fieldManager` option names the manager that supplied the stored image's
+ * digest. `managedFields` cannot identify the requester here, since the image is unchanged.
  */
 export function isSuppliedByRequester(request: AdmissionRequest, stored: ImagePlace): boolean {
   return findSupplier(request, stored) === stringAt(request.options, 'fieldManager')
@@ -70,11 +70,12 @@ function findSupplier(request: AdmissionRequest, stored: ImagePlace): string | u
 }
 
 /**
- * Makes the patches that bring the record up to date. `view` has its stored digests back, and
- * `pinned` is its object after pinning. Only the images of pinning `policies` get a new entry.
+ * Returns the patches that update the record. In `view`, the stored digests are already written
+ * back, and `pinned` is its object after pinning. An image gets a new entry only if one of
+ * `policies` pins it.
  *
- * Countersign's own digests are recorded too. Otherwise a second call in the same request could not
- * tell them from the requester's.
+ * The digests that Countersign adds are recorded too. Otherwise a second webhook call for the same
+ * request would attribute them to the requester.
  */
 export function recordDigestManagers(
   view: RequestView,

@@ -29,9 +29,10 @@ interface OldDigest {
 }
 
 /**
- * Warns where an update gets another image than its tag names, because of a digest that was written
- * back (`kept`), that a rollout takes along, or that stayed behind an edited tag. `view` has the kept
- * digests. A registry that does not answer in time gives no warning.
+ * Warns where an update keeps an old digest that its tag no longer points to. The digest may have
+ * been written back (`kept`), carried along by a rollout, or left behind an edited tag. In `view`,
+ * the kept digests are already written back. There is no warning if the registry does not answer in
+ * time.
  */
 export async function warnOfOldDigests(
   view: RequestView,
@@ -64,7 +65,7 @@ export async function warnOfOldDigests(
   return [...distinct.keys()].flatMap((stored) => warnings.get(stored) ?? [])
 }
 
-/** Finds the containers that the request itself sends with their old digest, and may not mean to. */
+/** Finds the images that the request sends with their old digest, perhaps unintentionally. */
 async function findUnchangedDigests(view: RequestView, run: EngineRun): Promise<OldDigest[]> {
   const { extraction, request } = view
   const isRollout = changesTemplate(view)
@@ -88,7 +89,10 @@ async function findUnchangedDigests(view: RequestView, run: EngineRun): Promise<
   })
 }
 
-/** An image without a tag meant `latest` only if its author gave it no digest. */
+/**
+ * True if the image has a tag, or if Countersign added its digest to an implicit `latest`. An
+ * author who writes a digest without a tag does not mean `latest`.
+ */
 function namesTag(place: ImagePlace, { request }: RequestView): boolean {
   if (!isReference(place.image)) return false
   return parseReference(place.image).tag !== undefined || isAddedByCountersign(request, place)

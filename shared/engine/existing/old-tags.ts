@@ -27,8 +27,8 @@ import type { EngineCall } from '../types.ts'
 import { isFromTerraform, listManagers } from '../unsealed-workloads.ts'
 import { changesTemplate, mayUnpin } from './unchanged.ts'
 
-// Only a digest comes back in an outage. So a cluster with a verified list pins the tags that a
-// workload already has, as soon as an update replaces its Pods for another reason.
+// During an outage, the verified list admits only images with a digest. So in a cluster with such a
+// list, mutate pins a workload's existing tags as soon as an update replaces its Pods anyway.
 
 /**
  * How long an update waits for old tags to be resolved and verified, in milliseconds. That is enough
@@ -48,10 +48,11 @@ export interface OldTags {
 type Trial = { digests: ReadonlyMap<string, string> } | { obstacle: string }
 
 /**
- * Pins the tags that an update takes over from the old object, if it changes the Pod template.
+ * Pins the tags that an update keeps from the old object, if the update changes the Pod template.
  *
- * A digest is a new image, and a new image ends the excuse that an update has for everything that
- * was wrong before. So the tags are pinned all together, and only if the result would be admitted.
+ * Adding a digest makes an image new, and an update with a new image is no longer excused for the
+ * failures that the old object had. So either all tags are pinned or none, and only if the pinned
+ * object would be admitted.
  */
 export async function pinOldTags(view: RequestView, run: EngineRun): Promise<OldTags> {
   const pins = mayPinOldTags(view, run) ? await planOldPins(view, run) : []
@@ -63,7 +64,10 @@ export async function pinOldTags(view: RequestView, run: EngineRun): Promise<Old
   return { patch: [], warnings: [warning] }
 }
 
-/** Terraform cannot apply a workload whose image is not the one that it wrote, whoever has pinned it. */
+/**
+ * True if the update's old tags may be pinned. Workloads that Terraform manages are excluded, even
+ * when another client updates them: Terraform cannot apply one whose image has been changed.
+ */
 function mayPinOldTags(view: RequestView, { call }: EngineRun): boolean {
   const { request } = view
   return (
@@ -112,7 +116,10 @@ async function planAsNew(
   return { applied, pins: planPins(applied, asCreation, keeping, run.call) }
 }
 
-/** The trial has a resolver of its own, so that the rest of the phase does not inherit its failures. */
+/**
+ * Runs `tryPins` with a timeout. It gets its own resolver, so that its failed lookups do not affect
+ * the rest of the mutate phase.
+ */
 function tryInTime(view: RequestView, { call, instance }: EngineRun): Promise<Trial> {
   const timeMs = Math.min(OLD_TAGS_TIMEOUT_MS, (call.timeMs ?? Number.POSITIVE_INFINITY) / 2)
   const what = 'pinning old tags'
@@ -161,8 +168,9 @@ async function tryPins(view: RequestView, run: EngineRun): Promise<Trial> {
 }
 
 /**
- * Makes one call for each policy of these scopes that matches. Without a login to the cluster, only
- * a call that names a policy takes the namespace's labels to select it, which is the careful guess.
+ * Builds one call for each matching policy in these scopes. Without a login to the cluster, the
+ * namespace's labels are unknown, and only a call that names a policy assumes that its namespace
+ * selector matches. That is the safe assumption here.
  */
 async function listCalls(
   scopes: readonly PolicyScope[],
@@ -178,7 +186,10 @@ async function listCalls(
   return calls
 }
 
-/** A ValidatingPolicy that reads images excuses an old violation only while they stay the same. */
+/**
+ * Finds a ValidatingPolicy that would deny the pinned object. A policy that reads images excuses an
+ * old violation only while the images stay the same, so pinning can cause a denial.
+ */
 async function findValidatingDenial(
   view: RequestView,
   run: EngineRun,

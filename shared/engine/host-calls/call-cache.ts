@@ -115,7 +115,10 @@ export class CallCache {
     return this.#evidenceOf(policy).get(image) ?? 'none'
   }
 
-  /** The errors that have kept any policy of this one's scope from verifying the image. */
+  /**
+   * Returns the errors that kept the image from being verified, by any policy of the same scope
+   * (cluster-wide or namespaced) as the given policy.
+   */
   failedAttempts({ namespace }: CompiledPolicy, image: string): AdmissionError[] {
     return this.#settled.aboutImage(image).flatMap(({ query, settled }) => {
       const isSameScope = (query.policy.namespace === undefined) === (namespace === undefined)

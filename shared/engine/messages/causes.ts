@@ -3,8 +3,8 @@ import type { OutcomeRecord } from '../../seal/types.ts'
 import type { Finding } from '../evaluation.ts'
 import { type FailureCause, isNotFound } from './failure.ts'
 
-// By these properties of a policy's outcome, mutate tells validate what only it has seen. Validate
-// reads them only where the seal vouches for them, and they never decide whether it admits.
+// Mutate uses these properties of a policy's outcome to pass details of a failure to validate.
+// Validate reads them only if the seal covers them, and they never decide whether it admits.
 const CAUSE_PROPERTY = 'countersign.dev/cause'
 const SUMMARY_PROPERTY = 'countersign.dev/summary'
 
@@ -27,7 +27,7 @@ export function isOnlyOutage(finding: Finding): boolean {
 export function toProperties(finding: Finding, needsSummary: boolean): Record<string, string> {
   const { status, summary, failureCauses } = finding
   const causes = status === 'error' ? listFailureCauses(finding) : (failureCauses ?? [])
-  // These two follow from the status alone.
+  // The default causes, `other` and `rejected`, follow from the status and are not written.
   const isPlain = causes.every((cause) => cause === (status === 'error' ? 'other' : 'rejected'))
   return {
     ...(!isPlain && { [CAUSE_PROPERTY]: causes.join(' ') }),

@@ -2,8 +2,8 @@ import type { Finding, Reason } from '../evaluation.ts'
 import { type Evaluated, type Evidence, keyOf, MAX_RETRIED_IMAGES, retry } from './retrial.ts'
 
 /**
- * Selects the reasons that have a part in a failure. During a key rotation every good image lacks
- * one key's signature, and that explains nothing.
+ * Selects the reasons that contributed to a failure. For example, during a key rotation every good
+ * image lacks the signature of one key, which is not why the policy failed.
  */
 export function listDecidingReasons(finding: Finding, evaluated: Evaluated): readonly Reason[] {
   const { image: named, reasons } = finding

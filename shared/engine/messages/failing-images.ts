@@ -12,8 +12,8 @@ import { type Assume, type Evaluated, keyOf, MAX_RETRIED_IMAGES, retry } from '.
 import { listCauses, withFailures } from './summary.ts'
 
 /**
- * Adds to each failure of an image policy which images have caused it and why, and keeps only the
- * reasons that have a part in it. No status changes.
+ * Adds to each failure of an image policy the images that caused it and why, and drops the reasons
+ * that did not contribute. No finding changes its status.
  */
 export function withFailingImages(findings: readonly Finding[], evaluated: Evaluated): Finding[] {
   return findings.map((finding) => {
@@ -30,7 +30,7 @@ export function withFailingImages(findings: readonly Finding[], evaluated: Evalu
   })
 }
 
-/** The message names only the first image without a digest. */
+/** Lists the other new images without a digest, since the policy's message names only the first. */
 function listOtherTags({ prepared, images, image }: Finding, { view }: Evaluated): ImageFailure[] {
   return images
     .filter((each) => each !== image && !isPinned(each) && isNewImage(prepared, view, each))
@@ -50,7 +50,7 @@ function explainMissingEvidence(finding: Finding, evaluated: Evaluated): Finding
   })
   const reasons = listDecidingReasons(finding, evaluated)
   const explained = withFailures({ ...finding, reasons }, failures)
-  // The policy itself has passed, so errors may be all that speaks against the images.
+  // The policy's own validations have passed, so the failure may be due to errors alone.
   const hasRejected = !failures.some(({ image }) => image === finding.image)
   return hasRejected ? explained : { ...explained, failureCauses: listCauses(failures) }
 }
@@ -59,7 +59,8 @@ function explainFailure(finding: Finding, evaluated: Evaluated): Finding {
   const alone = evaluateEachImage(finding, finding.images, evaluated)
   const deciding = finding.reasons.length === 0 ? [] : listDecidingReasons(finding, evaluated)
   if (alone === undefined || [...alone.values()].every(({ status }) => status === 'pass')) {
-    // No single image explains the failure. Signatures have a part only if they change its result.
+    // No single image explains the failure. Signatures are blamed only if the result would be
+    // different with all of them verified.
     const atBest = retry(finding, finding.images, () => 'all', evaluated)
     const isSame = atBest.status === 'fail' && atBest.message === finding.message
     const reasons = isSame ? [] : deciding
@@ -73,7 +74,8 @@ function explainFailure(finding: Finding, evaluated: Evaluated): Finding {
     if (result?.status !== 'fail') return own
     const unwanted = listUnwanted(finding, image, evaluated)
     if (unwanted.length > 0) return unwanted
-    // Without a reason, an image that fails another validation would be blamed for this one.
+    // An image with no reason of its own is listed only if it fails with the same message.
+    // Otherwise an image that fails another validation would be blamed for this one.
     return own.length > 0 || result.message !== finding.message ? own : [{ image }]
   })
   return withFailures({ ...finding, reasons }, failures)
@@ -132,8 +134,9 @@ function explainError(finding: Finding, evaluated: Evaluated): Finding {
 }
 
 /**
- * Evaluates the policy for each image alone. Undefined if it passes under no assumption about the
- * other images, since its result then says nothing about a single one.
+ * Evaluates the policy for each image alone, assuming results for the other images under which the
+ * policy passes. Returns undefined if there is no such assumption, since a failure could then not
+ * be attributed to a single image.
  */
 function evaluateEachImage(
   finding: Finding,
@@ -145,7 +148,7 @@ function evaluateEachImage(
     (assumed) => retry(finding, [], () => assumed, evaluated).status === 'pass',
   )
   if (at < 0) return undefined
-  // If there are too many images, those go first that a verification speaks against.
+  // Only `MAX_RETRIED_IMAGES` are evaluated, so the likely causes of the failure go first.
   const { policy } = finding.prepared
   const isSuspect = (image: string) =>
     evaluated.callCache

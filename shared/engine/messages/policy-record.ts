@@ -35,8 +35,8 @@ export interface PolicyRecord
 }
 
 /**
- * What keeps a policy from a verdict as an outage does, but lies in the image. Only its author or
- * its publisher can mend it, so it raises no alarm.
+ * Errors that prevent a verdict as an outage does, but are caused by the image. Only the Pod's
+ * author or the image's publisher can fix them, so they raise no alarm.
  */
 export const IMAGE_FAULTS = ['image-not-found', 'image-refused', 'signature-unsupported'] as const
 

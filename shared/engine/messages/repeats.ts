@@ -1,6 +1,6 @@
 import type { AppliedPolicy } from '../types.ts'
 
-/** A warning for each MutatingPolicy that changes its own result again, or breaks it once it is pinned. */
+/** Returns a warning for each MutatingPolicy that is not idempotent or breaks a pinned image. */
 export function describeRepeats(
   results: readonly Pick<AppliedPolicy, 'policy' | 'mutatesAgain' | 'breaksPin'>[],
 ): string[] {

@@ -6,8 +6,9 @@ import type { RequestView } from '../../policy/request-view.ts'
 import type { Exemptions, Finding, Reason } from '../evaluation.ts'
 import { type CallCache, createPass } from '../host-calls/call-cache.ts'
 
-// Only a policy knows what is enough for it. So to tell what made it fail, it is evaluated again
-// under assumptions, from the answers that the call cache has. No verdict follows from that.
+// Only a policy's CEL knows which signatures it needs. To find out why it failed, it is evaluated
+// again with assumed verification results, and with cached answers for everything else. This only
+// improves the message, and never changes the verdict.
 
 /**
  * Images for which a failed policy is evaluated again, to tell which of them caused it: more than
@@ -25,12 +26,15 @@ export interface Evaluated {
 /** An image's signature, or one of its attestations. */
 export type Evidence = Pick<Reason, 'image' | 'attestation'>
 
-/** Says whether all attestors or none are taken to have verified it. Undefined assumes nothing. */
+/**
+ * Returns whether to assume that all attestors or none have verified an image or attestation.
+ * Undefined means that the real result is used.
+ */
 export type Assume = (evidence: Evidence, isInconclusive: boolean) => 'all' | 'none' | undefined
 
 /**
- * Gives the policy's result if `images` had only these images. The assumptions also reach policies
- * that read their images from the object.
+ * Evaluates the policy again, with the CEL variable `images` limited to these images. `assume` also
+ * applies if the policy reads its images directly from the object.
  */
 export function retry(
   { prepared }: Finding,

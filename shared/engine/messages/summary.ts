@@ -10,13 +10,13 @@ import { withoutDigests } from './reporting.ts'
 // A summary is what the author of a Pod is told: which images failed, why, and what to do. It says
 // each thing once. Logs, events and reports keep the policy's whole message and reasons.
 
-/** One cause of one image, characters: it must fit into a controller's event beside the image. */
+/** The maximum length of one cause. It must fit into a controller's event beside the image. */
 const MAX_DETAIL_CHARS = 600
 
-/** Different causes in one summary. With their images they stay below `MAX_SUMMARY_CHARS` as a rule. */
+/** The most causes in one summary. With their images, they usually fit in `MAX_SUMMARY_CHARS`. */
 const MAX_GROUPS = 8
 
-/** A summary, characters. It has room for twenty images with their digests. */
+/** The maximum length of a summary. It has room for twenty images with their digests. */
 const MAX_SUMMARY_CHARS = 4000
 
 const REFUSAL_ADVICE = "use another image, or ask the registry's administrator"

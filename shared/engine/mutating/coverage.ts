@@ -17,7 +17,10 @@ export interface Coverage {
   undecided?: string
 }
 
-/** A policy about Pods alone counts for a workload too, since the Pods get the template's images. */
+/**
+ * Lists the image policies that apply to an object. A policy that matches only Pods also counts for
+ * a workload, since the Pods get the template's images.
+ */
 export async function listCoverage(view: RequestView, run: EngineRun): Promise<Coverage[]> {
   const pod = podOf(view.request, creatorsOf(view.request.kind.kind)[0])
   const found: Coverage[] = []
@@ -46,7 +49,7 @@ async function matchPolicy(
   return matched.map((each) => ({ ...each, undecided: selectorKey(namespaceSelector) }))
 }
 
-/** True if the policy is about this image, or cannot tell. */
+/** True if the policy matches this image, or if an error prevents finding out. */
 export function coversImage({ prepared, view }: Coverage, image: string): boolean {
   const found = getImages(prepared, view)
   if (found.status === 'ok') return found.all.includes(image)

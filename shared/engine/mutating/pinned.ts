@@ -11,12 +11,12 @@ import { type Finding, finding } from '../evaluation.ts'
 import type { EngineRun } from '../instance.ts'
 import { runPolicy } from './policy.ts'
 
-// A template is mutated and pinned, and then its Pods are mutated. This file plays that second
-// round for the commands, with a digest that no registry has.
+// A template is mutated and pinned, and then its Pods are mutated again with the pinned images.
+// This file simulates that second round for the command line, with a made-up digest.
 
 const DIGEST = `sha256:${'0'.repeat(64)}`
 
-/** An image or an error in a message, characters. */
+/** The maximum length of an image or an error that a message quotes. */
 const MAX_QUOTED_CHARS = 200
 
 interface Trial {
@@ -42,10 +42,11 @@ export async function markBrokenPins(
 ): Promise<void> {
   if (findings.some(({ status }) => status === 'error')) return
   const all = [...(await selectEarlier(trial)), ...trial.policies]
-  // No registry knows the digest, so a policy that asks one cannot be tried.
+  // The digest is made up, so policies that call a registry cannot be tried.
   const tried = { ...trial, policies: all.filter(({ policy }) => !needs(policy, 'image.')) }
   const sent = trial.view.request.object ?? {}
-  // A template that is older than the policies is pinned without their changes.
+  // The unmutated object is tried too, since a template that was stored before the policies existed
+  // is pinned without their changes.
   const culprit =
     (await findCulprit(mutated, true, tried)) ??
     (isJsonEqual(sent, mutated) ? undefined : await findCulprit(sent, false, tried))
@@ -56,7 +57,10 @@ export async function markBrokenPins(
   else findings.push({ ...finding(prepared, 'skip', 'it does not match'), breaksPin: effect })
 }
 
-/** The policies of earlier webhooks get the pinned result too. None is tried that would look something up. */
+/**
+ * Selects the policies of earlier webhooks, since they also see the pinned images in the Pods.
+ * Policies that make external calls are left out.
+ */
 async function selectEarlier({ policies: [first], view, run }: Trial): Promise<PreparedPolicy[]> {
   if (first === undefined) return []
   const all = await run.instance.select(view.request, { ...run.call, policies: [] })
@@ -126,7 +130,10 @@ function describeDamage(
   return undefined
 }
 
-/** The same tag without its digest is pinned again, and the same digest needs no tag. */
+/**
+ * True if `image` still means the pinned image: it has the same digest, or it has no digest and the
+ * same tag, which will be pinned again.
+ */
 function isSameImage(pinned: string, image: string): boolean {
   const [a, b] = [parseReference(pinned), parseReference(image)]
   const isSameVersion = b.digest ? a.digest === b.digest : (a.tag ?? 'latest') === b.tag

@@ -26,8 +26,8 @@ export interface Step {
 }
 
 /**
- * The findings of the steps, where a policy that takes an image out of a denying image policy has
- * failed. `object` is the result of all steps.
+ * Returns the findings of the steps. A MutatingPolicy fails if it rewrites an image so that a
+ * denying image policy no longer verifies it. `object` is the result of all steps.
  */
 export async function failUnverified(
   steps: readonly Step[],
@@ -99,7 +99,8 @@ async function findLoss(
         requiresSignature(prepared, view, to.image, lookups(prepared.policy)),
       ),
   )
-  // A policy whose namespace selector is undecided applies for certain only where an equal one does.
+  // A new policy whose namespace selector could not be evaluated may not apply. It replaces an old
+  // policy only if both have the same selector.
   const isReplaced = (old: Coverage) =>
     (denies(old) ? successors : gained).some(
       ({ undecided }) => undecided === undefined || undecided === old.undecided,
@@ -118,7 +119,10 @@ function denies({ prepared }: Coverage): boolean {
   return prepared.policy.validationActions.includes('Deny')
 }
 
-/** An update that leaves the image as it is stored brings nothing new in, and is only warned of. */
+/**
+ * Adds a warning or a failure for the losses. If the rewritten image is the one already stored, the
+ * update brings in nothing new, so the failure is excused as preexisting.
+ */
 function withLosses(
   finding: Finding,
   losses: readonly Loss[],

@@ -4,8 +4,9 @@ import { CEL_POLICY_COST } from '../../limits/cel.ts'
 import type { PlannedExpression } from '../types.ts'
 
 /**
- * True for a match condition that has the same value for every creation. CEL drops an error only
- * where it cannot change the result, so the object is passed as one.
+ * True if a match condition has the same value for every CREATE request. The unknown inputs are
+ * passed as errors: CEL drops an error only where it cannot affect the result, so getting a value
+ * proves that they do not matter.
  */
 export function isDecidedByCreation(program: PlannedExpression): boolean {
   const unknown = () => new CelError('not known')

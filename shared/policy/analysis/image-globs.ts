@@ -12,7 +12,7 @@ export function explainDeadGlob(glob: string): string | undefined {
   return explainAlternatives(glob, explainDead)
 }
 
-/** The same, or why the glob misses the tags of the repositories that it seems to name. */
+/** Why a glob matches no image, or misses the tags of the repositories that it seems to name. */
 export function explainGlobMistake(glob: string): string | undefined {
   return explainAlternatives(glob, (each) => explainDead(each) ?? explainMissingTag(each))
 }
@@ -26,7 +26,7 @@ function explainAlternatives(glob: string, explain: (alternative: string) => str
   return undefined
 }
 
-/** The globs without braces that a glob stands for. */
+/** Expands the braces of a glob, to at most `MAX_ALTERNATIVES` globs. */
 export function listAlternatives(glob: string): string[] {
   let globs = [glob]
   for (;;) {
@@ -58,7 +58,7 @@ function explainDead(glob: string): string | undefined {
   if (/[^\w*?./:@-]|\/\/|^[/:@]|(^|\/)\./.test(text))
     return "expected one glob of image names, such as 'registry.example.com/shop/*'"
   if (/[/:@]$/.test(text) || isHostAlone(text)) return adviseEnd(glob)
-  // A capital may stand in a tag, which begins at the earliest after the last slash.
+  // Capital letters are valid only in a tag, and a tag can begin only after the last slash.
   if (/[A-Z].*\/|(^|\/)[^/*?:]*[A-Z][^/]*$/.test(text))
     return 'an image name has no capital letters: write it in lower case'
   if (text.startsWith('sha256:')) return `a digest follows a name: write '*@${glob}'`

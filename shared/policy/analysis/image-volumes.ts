@@ -16,7 +16,7 @@ export const IMAGE_VOLUMES = `object.?spec.volumes
   .or(object.?spec.jobTemplate.spec.template.spec.volumes)
   .orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)`
 
-/** The same for a Pod alone, which autogen rewrites for workloads. */
+/** Spellings of `IMAGE_VOLUMES` for Pods only, which autogen rewrites for workloads. */
 const POD_IMAGE_VOLUMES = ['has(v.image)', 'v.?image.reference.hasValue()'].flatMap((test) => [
   `object.spec.?volumes.orValue([]).filter(v, ${test}).map(v, v.image.reference)`,
   `object.?spec.volumes.orValue([]).filter(v, ${test}).map(v, v.image.reference)`,
@@ -55,7 +55,10 @@ export function listVerifiedContainers(policy: CompiledPolicy): string[] {
   return verifies ? CONTAINER_LISTS.filter(readsList) : []
 }
 
-/** What the validations name, directly or through variables and extractors. */
+/**
+ * Finds the fields and image lists that the validations read, directly or through variables and
+ * extractors, and whether they verify anything.
+ */
 function findImageReads(policy: CompiledPolicy) {
   const reached = new Set(policy.validations.map(({ expression }) => expression.ast))
   const lists = new Set<string | undefined>()

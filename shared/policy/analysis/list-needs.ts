@@ -32,9 +32,10 @@ const ABOUT_IMAGES: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Why a pass for one Pod, with exceptions and match conditions set aside, need not hold for the
- * creation of another with the same images in the same namespace. Empty if it holds. Messages are
- * left out, since only a failure has one.
+ * Lists the reasons why a policy that passes one Pod might fail another new Pod with the same
+ * images in the same namespace. The list is empty if a pass always carries over. The first pass is
+ * taken to be without exceptions and match conditions. Message expressions are ignored, since they
+ * run only on a failure.
  */
 export function listNeeds(policy: CompiledPolicy): ListNeed[] {
   const found = new Map<string, ListNeed>()

@@ -13,7 +13,7 @@ export const NEVER_SENT = [
   'validatingwebhookconfigurations',
 ]
 
-/** The operation that admission sees for each verb. Reading is not admitted. */
+/** The admission operation for each API verb. Reads do not go through admission. */
 const OPERATIONS = Object.entries({
   create: 'CREATE',
   update: 'UPDATE',
@@ -96,14 +96,17 @@ function explainUnknown(rule: ResourceRule, entry: string) {
   return advice === '' ? explainUnlisted(rule, entry) : explainGroups(apiGroups, entry, advice)
 }
 
-/** For a name that is like no built-in one, and may belong to another version of Kubernetes. */
+/**
+ * Explains a resource name that resembles no built-in one. Returns undefined if it may belong to
+ * another version of Kubernetes.
+ */
 function explainUnlisted({ apiGroups, apiVersions, resources }: ResourceRule, entry: string) {
   const isUnstable = apiVersions.some((version) => /alpha|beta/.test(version))
-  // A rule for clusters of several ages lists removed resources beside those that still exist.
+  // A rule for several Kubernetes versions may list removed resources beside existing ones.
   if (isUnstable && resources.some((each) => listNamedResources(apiGroups, each).length > 0))
     return undefined
   const reason = explainGroups(apiGroups, entry)
-  // New resources go into the groups with a domain.
+  // Kubernetes adds new resources only to API groups whose name is a domain.
   if (!apiGroups.some((group) => group.includes('.') && isBuiltInGroup(group))) return reason
   return isUnstable || apiVersions.includes('*')
     ? undefined
@@ -118,7 +121,7 @@ function explainGroups(apiGroups: readonly string[], entry: string, advice = '')
   return `there is no API group ${quoteAll(apiGroups)}: write the part of an apiVersion before the slash, or "" for v1`
 }
 
-/** The end of a message, with the built-in resource that a kind or a misspelt name stands for. */
+/** Returns a "did you mean" suffix for a message, if the entry is a kind or a misspelt resource. */
 function suggestResource(apiGroups: readonly string[], entry: string): string {
   const [written = '', ...below] = entry.toLowerCase().split('/')
   const name = written.replace(/\..*/, '')

@@ -63,7 +63,7 @@ function podInput(
 
 const TEXTS = wrap('list', TEXT)
 
-/** The variable `exceptions`, whose lists move in this direction. */
+/** Describes the CEL variable `exceptions`. `direction` says whether its lists grow or shrink. */
 export function exceptionsInput(direction: Direction): Summary {
   const item = { ...TEXTS, direction }
   return { ...struct('exceptions', {}, item), item }
@@ -76,7 +76,7 @@ export const REVIEW_INPUT: ReadonlyMap<string, Summary> = new Map([
   ['exceptions', exceptionsInput('constant')],
 ])
 
-/** The fields that all creations of Pods share which have the same images and namespace. */
+/** The input fields that are equal for all new Pods with the same images and namespace. */
 export const CREATION_INPUT: ReadonlyMap<string, Summary> = new Map(
   podInput({}, { operation: TEXT }),
 )

@@ -9,9 +9,9 @@ import { listNamedResources, mayNameCustom } from './resource-rules.ts'
 
 /** A field that an expression names, and that none of the matched kinds has. */
 export interface UnknownField {
-  /** From the object on, up to the name that is unknown. */
+  /** The path from the object's root to the unknown name. */
   path: readonly string[]
-  /** The fields that exist in its place. */
+  /** The fields that do exist at that level. */
   known: readonly string[]
   /** The path of the Pod template, if the field is one of the Pod's spec. */
   inTemplate?: readonly string[] | undefined
@@ -47,7 +47,8 @@ export function findUnknownReads(
       .map(({ path: [, ...path] }) => ({ path, unknown: findUnknown(schemas, path) })),
   )
   const found = reads.flat().flatMap(({ path, unknown }) => (unknown ? [] : [toPodPath(path)]))
-  // An expression for Pods and workloads reads one field at each kind's place, matched or not.
+  // An expression for both Pods and workloads reads the same field at each kind's path, even for
+  // kinds that the policy does not match. It is enough that one of those paths exists.
   const isForOtherKind = (path: readonly string[]) =>
     found.some((each) => startsWith(each, toPodPath(path)))
   return asts.map((ast, index) =>
@@ -80,7 +81,10 @@ export function findUnknownWrites(
   return found
 }
 
-/** Follows a path through all schemas at once. The name of a literal leaves out the items of lists. */
+/**
+ * Follows a path through all schemas at once, and returns the first step that none of them has.
+ * `skipsItems` is for the type name of an object literal, which has no steps for list items.
+ */
 function findUnknown(
   roots: readonly TypeSchema[],
   path: readonly string[],
@@ -104,7 +108,7 @@ const ANYTHING: TypeSchema = { type: 'any' }
 
 function listMembers({ type, fields, items }: TypeSchema, step: string): TypeSchema[] {
   if (step === ANY || type === 'map') return [items ?? ANYTHING]
-  // The step into a list of strings is the item that `in` looks for.
+  // In a list of scalars, the step is the value that `in` looks for, not a field name.
   if (type === 'any' || fields?.size === 0 || items?.type === 'scalar') return [ANYTHING]
   const member = fields?.get(step)
   return member ? [member] : []

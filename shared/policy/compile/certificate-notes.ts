@@ -125,7 +125,7 @@ async function checkTrust({ kind, trust }: CosignDraft, spec: CosignSpec): Promi
 }
 
 interface OwnChain {
-  /** The pinned certificate. Without one, signatures bring theirs, and any CA may be needed. */
+  /** The pinned certificate. If absent, each signature brings its own, which any CA may issue. */
   leaf?: Certificate | undefined
   intermediates: readonly Certificate[]
   anchors: readonly Certificate[]

@@ -10,7 +10,7 @@ const DEBUG = { ...POD_CREATION, subresource: 'ephemeralcontainers', operation: 
 
 /**
  * Warns of a denying policy that verifies containers, but not the init or debug containers that it
- * matches as well. Another of `all` may verify those.
+ * matches as well. There is no warning if another policy in `all` verifies them.
  */
 export function addContainerNotes(
   policy: CompiledPolicy,
@@ -53,7 +53,7 @@ function mayVerifyFor(other: CompiledPolicy, policy: CompiledPolicy): boolean {
   )
 }
 
-/** An expression may match any image. */
+/** Lists the policy's image globs. A CEL expression counts as `*`, since it may match any image. */
 function listGlobs({ matchImageReferences: references }: CompiledPolicy): string[] {
   return references.length === 0
     ? ['*']

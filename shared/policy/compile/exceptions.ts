@@ -20,7 +20,7 @@ export interface LoadedException {
   refs: readonly PolicyRef[]
   /** Canonical JSON of name and spec. Part of the hash of each policy it is attached to. */
   content: string
-  /** It gets no other notes. It is still attached, so that a denial can name it. */
+  /** An expired exception gets no other notes. It stays attached, so that a denial can name it. */
   hasExpired: boolean
 }
 

@@ -12,7 +12,7 @@ import { type Diagnostics, formatPath, type Path } from '../document/shape.ts'
 import type { CompiledPolicy, ResourceRule } from '../types.ts'
 import { formatField } from './write-notes.ts'
 
-/** Kinds that one warning names. */
+/** The maximum number of kinds that one warning names. */
 const MAX_NAMED_KINDS = 3
 
 /** The expressions of a document, each with its path. */
@@ -70,7 +70,7 @@ function describeLack({ path }: UnknownField, resources: readonly BuiltInResourc
   return `no ${named} has the field ${formatField(path)}`
 }
 
-/** The end of a message. Empty if nothing tells what was meant. */
+/** Returns a hint to append to the message, or an empty string if there is no likely fix. */
 function advise({ path, known, inTemplate }: UnknownField): string {
   return inTemplate
     ? `: the Pod's fields are below ${inTemplate.join('.')}.spec`

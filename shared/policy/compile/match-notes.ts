@@ -82,7 +82,10 @@ export function addExceptionImageNotes(
   }
 }
 
-/** A policy serves clusters of every version, and each of them will be upgraded. */
+/**
+ * Warns of an entry that matches only token and access reviews. The warning does not depend on the
+ * cluster's version, since every cluster will eventually be upgraded.
+ */
 function explainReviews({ apiGroups }: ResourceRule, entry: string) {
   const named = mayNameCustom(apiGroups, entry) ? [] : listNamedResources(apiGroups, entry)
   return named.length > 0 && named.every(isReview)

@@ -25,7 +25,10 @@ export function listMutatingVariants(spec: unknown): AutogenVariant[] {
     .map((each) => ({ ...each, spec: { ...spec, matchConstraints: each.spec.matchConstraints } }))
 }
 
-/** The annotation is no part of the spec, and has to change the hash like any other setting. */
+/**
+ * Marks a policy that has the `ALLOW_UNVERIFIED` annotation. The annotation is outside the spec, so
+ * it is added to the hash here.
+ */
 export async function allowUnverified(policy: CompiledPolicy): Promise<CompiledPolicy> {
   const hash = toHex(await sha256(utf8(`${policy.hash} allowsUnverified`)))
   return { ...policy, hash, allowsUnverified: true }

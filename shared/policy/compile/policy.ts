@@ -134,8 +134,9 @@ export async function compilePolicy(
 }
 
 /**
- * Such a policy denies nothing. A variant that does not compile is left out, because it must not
- * stop a deployment, and the audit still judges the Pods.
+ * Compiles the variants of a policy that only audits evaluate. A variant that does not compile is
+ * left out: a policy that denies nothing must not stop a deployment, and the audit still evaluates
+ * the Pods.
  */
 async function compileForBackground(
   policy: CompiledPolicy,

@@ -60,7 +60,10 @@ export function notaryRevocation(
   return errors.add(where, unsupportedValue(value.slice(0, 100), MODES))
 }
 
-/** True if a MutatingPolicy may end the verification of images. An invalid value is added to `errors`. */
+/**
+ * True if the annotation lets a MutatingPolicy rewrite images so that no policy verifies them. An
+ * invalid value is added to `errors`.
+ */
 export function allowsUnverified(
   document: Record<string, unknown>,
   path: Path,

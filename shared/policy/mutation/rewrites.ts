@@ -10,7 +10,10 @@ import { policyKey } from '../types.ts'
 /** The annotation with which a MutatingPolicy may take images out of their image policies. */
 export const ALLOW_UNVERIFIED = 'countersign.dev/allow-unverified-images'
 
-/** An image of an object. The items of an extractor's list have no names, so the image is their name. */
+/**
+ * An image and its place in an object. Items of an extractor's list have no names, so `name` is
+ * then the image itself.
+ */
 export interface PlacedImage {
   list: string
   name: string
@@ -53,7 +56,7 @@ export function listImages(
   return [...listContainerImages(request), ...extracted]
 }
 
-/** The image that stands in the same list under the same name. */
+/** Finds the image that has the same list and name in `images`. */
 export function findAtPlace(
   images: readonly PlacedImage[],
   { list, name }: PlacedImage,
@@ -86,7 +89,10 @@ function getGroup(list: string): string {
   return CONTAINER_LISTS.some((each) => each === list) ? 'containers' : list
 }
 
-/** What an image has become whose place is gone. If nothing tells, it may be any that was added. */
+/**
+ * Guesses which of the added images replaced an image whose list entry is gone. Returns all added
+ * images if no guess fits.
+ */
 function findSuccessors(
   from: PlacedImage,
   gone: readonly PlacedImage[],

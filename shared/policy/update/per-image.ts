@@ -55,7 +55,10 @@ function areAll(uses: readonly Use[], wanted: Use): boolean {
   return uses.every((use) => use === wanted || use === 'none')
 }
 
-/** The use of an operation that keeps one of these uses, if its operands share it. */
+/**
+ * Returns the use of an operation's result: `none` if no operand depends on the images, the use in
+ * `kept` that all dependent operands share, or else `joint`.
+ */
 function keep(uses: readonly Use[], ...kept: Use[]): Use {
   return ['none' as const, ...kept].find((wanted) => areAll(uses, wanted)) ?? 'joint'
 }

@@ -18,8 +18,8 @@ export interface FallbackOptions {
 /** One question for the sources of a route. */
 export interface Question<T> {
   /**
-   * Throws unless the mirror has the answer: what a mirror lacks proves nothing. `askNext` ends its
-   * head start.
+   * Asks a mirror, and throws unless it has the answer, since the origin may have what a mirror
+   * lacks. Calling `askNext` starts the next source without waiting for this one.
    */
   atMirror(mirror: Repository, askNext: () => void): Promise<T>
   atOrigin(): Promise<T>

@@ -14,9 +14,9 @@ export interface CosignReferrerSearch extends CosignSearch {
 }
 
 /**
- * Verifies that cosign has signed a referrer of this type. Docker attaches none to an index, so one
- * for each of its platforms does as well. There is no single payload then, and the index stands in
- * the place of its blob.
+ * Verifies that cosign has signed a referrer of this type. Docker attaches no referrers to an
+ * index, so an index also passes if each of its platforms has one. There is no single payload then,
+ * and the result names the index as its blob.
  */
 export async function examineCosignReferrers(
   image: LocatedImage,

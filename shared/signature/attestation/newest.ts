@@ -53,7 +53,7 @@ export interface AttestationLayout<Content> extends Layout<Content> {
   statedIn(content: Content): Dates['stated']
   /** Bytes that the review may download. */
   maxBytes: number
-  /** Set to stop at the first that verifies, whatever its age. */
+  /** Set to stop at the first attestation that verifies, instead of looking for the newest. */
   isAnyEnough?: boolean
 }
 

@@ -6,7 +6,7 @@ import type { LocatedImage, RegistrySession } from '../../registry/types.ts'
 import type { AttestedBlob } from '../types.ts'
 import { malformed, quote, readDescriptor } from '../untrusted.ts'
 
-/** The images of an index whose referrers are examined: more than there are platforms. */
+/** The most images of an index whose referrers are examined. Real indexes have fewer platforms. */
 const MAX_PLATFORMS = 32
 
 const IMAGE_TYPES: ReadonlySet<string> = new Set([

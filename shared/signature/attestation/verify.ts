@@ -98,9 +98,9 @@ function cacheKey(
 }
 
 /**
- * Caches a success for long and a rejection briefly, since an attestation may be pushed next.
- * Nothing is cached of a search that an error cut short, unless the error will recur, as a bound
- * does after the slowest of searches.
+ * Caches a success for long and a rejection briefly, since an attestation may be pushed next. A
+ * search that an error cut short is cached only if the error will recur, such as an exceeded limit,
+ * which is also the slowest search to repeat.
  */
 function cacheVerdict(
   verdicts: AttestationCache,
@@ -162,7 +162,7 @@ async function examine(
   return examineStatements(subject, attestation.intoto, { ...search, maxBytes })
 }
 
-/** Throws if the blob is the index of the image, which stands for the payloads of its platforms. */
+/** Throws if the blob is the image's index, which means that each platform has its own payload. */
 async function assertOnePayload(
   reference: ImageReference,
   blob: AttestedBlob,

@@ -91,7 +91,8 @@ export class KmsCache<T extends { expiresAt?: number }> {
       return entry
     } catch (thrown) {
       if (getLeadMs(signal) > 0) {
-        // The next review asks for itself. It must not fall back on a key that has been refused.
+        // A ping's failure is not cached, so the next review calls the service itself. A refused
+        // key is dropped, so that the review cannot fall back on it.
         if (isRefusal(toAdmissionError(thrown, at.name))) this.#cache.delete(at.id)
         throw thrown
       }

@@ -5,7 +5,7 @@ import type { Signed } from './kms-service.ts'
 
 const ALL_HASHES: readonly HashAlgorithm[] = ['sha256', 'sha384', 'sha512']
 
-/** How a key has made a signature that does not verify. */
+/** Why a signature does not verify although this key has made it. */
 export interface Mismatch {
   reason: string
   /** False if the signature only has another hash than the one that was demanded. */

@@ -54,7 +54,10 @@ export async function readBundleContent(
   }
 }
 
-/** A field with a name in snake_case reads as missing, so that name explains the error. */
+/**
+ * Replaces a parse error with `UnsupportedForm` if the bundle has snake_case field names. The
+ * parser reports such fields as missing, which would hide the real cause.
+ */
 function blameFieldNames(thrown: unknown, bundle: JsonValue): unknown {
   const isMalformed = thrown instanceof AdmissionError && isContentError(thrown)
   const reason = isMalformed && !(thrown instanceof UnwantedPredicate) && describeFieldNames(bundle)

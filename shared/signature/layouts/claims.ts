@@ -13,10 +13,10 @@ import { readWithoutPredicate, SIGN_PREDICATE } from '../statement.ts'
 import type { Claim } from '../unsupported.ts'
 import { digestHex, isContentError, readDescriptor, unlessMalformed } from '../untrusted.ts'
 
-// These readers take what the strict ones have refused, and find out who may have signed it. They
-// accept much, which is safe because a claim can make a verdict inconclusive, and never verified.
+// These lenient parsers read signatures that the strict ones have refused, to find out who may have
+// signed them. That is safe because a claim can make a verdict inconclusive, but never verified.
 
-/** Signatures of one envelope, or layers of one manifest, whose claims are read. Real ones have two. */
+/** The most signatures per envelope, or layers per manifest, to read. Real ones have up to two. */
 const MAX_CLAIMS = 8
 
 /** The image and the kind of signature that are searched for. */

@@ -264,7 +264,8 @@ function readPayload(payload: Bytes, digest: string): JsonValue | undefined {
   const claimed = fieldAt(critical, 'image', 'docker-manifest-digest')
   if (type !== PAYLOAD_TYPE) {
     const reason = `payload type is ${quote(type)}, expected ${JSON.stringify(PAYLOAD_TYPE)}`
-    // Go also finds fields whose names are in another case.
+    // Go's JSON parser ignores the case of field names, so cosign may accept this payload. It is
+    // definitely rejected only if it names another digest.
     const isForOther = claimed !== undefined && !equalsDigest(claimed, digest)
     throw isForOther ? malformed(reason) : new UnsupportedForm(reason)
   }

@@ -63,7 +63,10 @@ export interface Layout<Content> {
   where: string
   find(): Promise<FoundSignatures<Content>>
   check(content: Content): Promise<SignatureVerdict>
-  /** True if a signature in an unsupported form could be the attestor's. Without it, none is. */
+  /**
+   * True if a signature in an unsupported form could be the attestor's. If this method is absent,
+   * all such signatures are rejected.
+   */
   fitsAttestor?(claim: Claim): Promise<boolean>
   /** Called once signatures are listed, so that what `check` needs is fetched beside them. */
   prepare?(): void
@@ -128,7 +131,7 @@ async function examineAll<Content>(
     omit(1, maxAttempts)
     return undefined
   }
-  /** An unsupported form only rejects its signature, unless that could be the attestor's. */
+  /** Rejects a signature in an unsupported form, unless it could be the attestor's. */
   const examineUnsupported = async (thrown: unknown) => {
     if (!(thrown instanceof UnsupportedForm) || fitsAttestor === undefined) throw thrown
     const claims = await thrown.readClaims()

@@ -103,7 +103,10 @@ function readCritical(
   return names
 }
 
-/** The error for a header's value that is not among the known ones. Only a name or a number may be valid. */
+/**
+ * Returns the error for an unknown header value. A string or a number may be valid, and counts as
+ * unsupported. Anything else is malformed.
+ */
 export function unsupportedValue(what: string, value: unknown): AdmissionError {
   return typeof value === 'string' || typeof value === 'number'
     ? new UnsupportedForm(`${what} ${JSON.stringify(value).slice(0, 80)} is not supported`)

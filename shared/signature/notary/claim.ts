@@ -11,8 +11,8 @@ import { isTrustedIdentity, listSigningProfiles } from './identity.ts'
 import { parseObject } from './json.ts'
 import type { NotaryPolicy } from './types.ts'
 
-// These readers take what the strict ones have refused, and find out who may have signed it. They
-// accept much, which is safe because a claim can make a verdict inconclusive, and never verified.
+// These lenient parsers read signatures that the strict ones have refused, to find out who may have
+// signed them. That is safe because a claim can make a verdict inconclusive, but never verified.
 
 /** Every signature's manifest must list the SHA-256 of its certificates in this annotation. */
 const THUMBPRINTS_ANNOTATION = 'io.cncf.notary.x509chain.thumbprint#S256'
@@ -30,7 +30,7 @@ export function readThumbprints(manifest: JsonValue): string[] {
   return stringsAt(unlessMalformed(() => readJson(utf8(text))))
 }
 
-/** The claim of a JWS or COSE envelope. That of any other is empty. */
+/** Reads the claim of a JWS or COSE envelope. Any other input gives an empty claim. */
 export function readEnvelopeClaim(envelope: Bytes): NotaryClaim {
   return (
     unlessMalformed(() => readJwsClaim(envelope)) ??

@@ -102,7 +102,9 @@ function describeExtensions(differing: NonNullable<IdentityMatch['differing']>):
   return `the subject and issuer match, but certificate extension ${parts.join(', and ')}`
 }
 
-/** Why Countersign does not take a signer that cosign takes, or undefined if it does. */
+/**
+ * Why Countersign refuses a signing certificate that cosign accepts, or undefined if it is fine.
+ */
 function whyUnusualSigner(certificate: Certificate, isIdentity: boolean): string | undefined {
   const { basicConstraints, keyUsage, extendedKeyUsage } = certificate
   if (isSelfIssued(certificate)) return 'is a root certificate, expected a leaf'

@@ -36,7 +36,10 @@ export async function couldBeSignedBy(
   return namesAuthority(claim.certificates, authorities)
 }
 
-/** Where the signature can be tried, only that counts. Otherwise it is enough to name the key. */
+/**
+ * True if the claim could be by this key. If the signed bytes are known, the signature is checked.
+ * Otherwise it is enough that the certificate or the key hint names the key.
+ */
 export async function couldBeByKey(claim: Claim, key: VerifyingKey): Promise<boolean> {
   const { signed, keyHint } = claim
   if (signed !== undefined) {

@@ -11,10 +11,12 @@ import type { Artifact, BundleVerdict, OpenedBundle, RootExpectation } from './t
 
 export type Failure = Exclude<BundleVerdict, { status: 'verified' }>
 
-/** What is asked of a signature once its verification has failed. */
+/** What `toVerdict` needs to know about a signature whose verification has failed. */
 export interface Examined {
   readClaims(): Promise<readonly Claim[]>
-  /** Names a part that was not read, and that may hold what the verification has missed. */
+  /**
+   * Names an unparsed part of the signature that may hold the missing evidence, if there is one.
+   */
   findUnread(): string | undefined
 }
 

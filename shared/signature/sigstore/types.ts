@@ -123,6 +123,9 @@ export interface Expectation {
 /** An `Expectation` under one of its trusted roots. */
 export interface RootExpectation extends Pick<Expectation, 'signer' | 'now'> {
   trust: Trust
-  /** All trusted roots. The others vouch for nothing, but a log of theirs is not unknown. */
+  /**
+   * All trusted roots. Only `trust` is used to verify. The others are consulted so that a log which
+   * they list is not reported as unknown.
+   */
   roots: readonly Trust[]
 }

@@ -11,7 +11,7 @@ import {
   whyUnsupportedSignature,
 } from './support.ts'
 
-/** Issuers tried while one chain is looked for: cross-signed certificates would branch without end. */
+/** The most issuers to try for one chain. Cross-signed certificates could branch without end. */
 const MAX_CHAIN_CHECKS = 30
 
 /** The candidate certificates for building a chain, and the rules for it. */
@@ -66,7 +66,7 @@ export async function buildChain(leaf: Certificate, pool: CertificatePool): Prom
     if (pool.anchors.some(({ der }) => equal(der, tip.der))) {
       const failure = checkComplete(candidate, pool)
       if (failure === undefined) return { status: 'found', chain }
-      // A complete chain explains more than an issuer that was turned down by its name alone.
+      // The failure of a complete chain is the most informative, so it is reported first.
       failures.unshift(failure)
       continue
     }

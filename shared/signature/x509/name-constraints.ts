@@ -17,10 +17,10 @@ import {
 } from './subtree.ts'
 import { type Failure, readExtension } from './support.ts'
 
-/** Names times subtrees in one chain: the largest real CAs have a few hundred subtrees. */
+/** The limit on names times subtrees in a chain. The largest real CAs have hundreds of subtrees. */
 const MAX_NAME_COMPARISONS = 100_000
 
-/** The permitted subtrees that a message lists. */
+/** The maximum number of permitted subtrees that a message lists. */
 const MAX_SHOWN_SUBTREES = 3
 
 const SUBJECT_ALT_NAME = '2.5.29.17'

@@ -9,7 +9,7 @@ import { type Failure, readExtension } from './support.ts'
 /** Policies are compared as the hex of their OID, since those made from a UUID have huge arcs. */
 const ANY_POLICY = '551d2000'
 
-/** The number of certificates after which an absent constraint takes effect. */
+/** The certificate count for an absent constraint, which never takes effect. */
 const NEVER = Number.POSITIVE_INFINITY
 
 /**
