@@ -34,7 +34,7 @@ const SINGLE_LOGINS: readonly LoginWord[] = ['events', 'api', 'pull-secrets']
 
 export function rbacCommand(cli: Cli): Command {
   return new Command('rbac')
-    .description('Print the account and the least rights for a login to a cluster.')
+    .description('Print the service account and least-privilege roles for a login to a cluster.')
     .addOption(configOption('required'))
     .requiredOption('--cluster <name>', 'the cluster of the config')
     .addOption(
@@ -122,7 +122,9 @@ async function readPolicies(io: Io, { config }: Flags): Promise<readonly Compile
     const loaded = await loadPolicyFolder(settings.policies, settings.options, onStderr(io, 'rbac'))
     return [...loaded.policies, ...loaded.background]
   }
-  io.err('countersign rbac: no policies found, so what they match or read is not granted\n')
+  io.err(
+    'countersign rbac: no policies found, so the roles grant nothing on the resources that policies match or read\n',
+  )
   return []
 }
 

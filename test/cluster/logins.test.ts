@@ -168,13 +168,13 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     [
       'a token with six days left is announced',
       async () => [{ api }, issue(6 * DAY)],
-      /^0\nnote .+ api ends at/,
+      /^0\nnote .+ api expires at/,
       'warn api',
     ],
     [
       "kubectl's token of an hour is announced",
       async () => [{ api }, await kubectl('create token default')],
-      /^0\nnote .+ api ends at/,
+      /^0\nnote .+ api expires at/,
       'warn api',
     ],
     [
@@ -186,7 +186,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     [
       'a file that nothing replaces is announced',
       async () => [inFile(issue(DAY, 2 * DAY))],
-      /^0\nnote .+ ends at .+ put a current token/,
+      /^0\nnote .+ expires at .+ put a current token/,
       'warn api',
     ],
     [
@@ -204,7 +204,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     [
       'an account without its role fails',
       async () => [{ events: api }, issue(8 * DAY)],
-      /^1\nfail the login events .+ lacks its rights/,
+      /^1\nfail the login events .+ lacks the RBAC permissions/,
       'FAIL events',
     ],
     [
@@ -241,11 +241,11 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
       write(inFile(issue(3600)), { tokenEnv: 'VAULT' })
       const ran = await deploy({ VAULT: await issueInVault({ ttl: '20s', renewable: false }) })
       inFile(issue(10 - LEEWAY, 600))
-      expect(await status()).toMatch(/^0\nnote .+ api ends at .+\nnote .+ vault ends at /)
+      expect(await status()).toMatch(/^0\nnote .+ api expires at .+\nnote .+ vault expires at /)
       await expect
         .poll(status, SLOWLY)
         .toMatch(
-          /^1\nfail .+ login api, whose token ended at .+\nfail .+ refuses the login vault: replace it/,
+          /^1\nfail .+ login api, whose token expired at .+\nfail .+ refuses the login vault: replace it/,
         )
       expect(ran.out).toMatch(/"login-failed".+"vault".+the token has ended/)
       inFile(issue(3600))
@@ -292,7 +292,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     const VAULT = await issueInVault({ period: '768h' })
     workspace.write('controller.env', `CONTROLLER=${ended}\n`)
     await deploy({ API: ended, EVENTS: ended, PULL: ended, VAULT })
-    const advised = [...(await status()).matchAll(/ended at .+`countersign (.+?)`/g)]
+    const advised = [...(await status()).matchAll(/expired at .+`countersign (.+?)`/g)]
     expect(advised).toHaveLength(4)
     for (const [, line] of advised)
       expect(await command(`${line} --yes`)).toMatchObject({ code: 0 })

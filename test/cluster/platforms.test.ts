@@ -259,7 +259,7 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     await label('aks')
     const { problems } = await readStatus().finally(() => label(null))
     expect(problems.filter(({ type }) => type === 'platform-excludes')).toMatchObject([
-      { message: expect.stringMatching(/are not known as its own: shop$/) },
+      { message: expect.stringMatching(/are not among the platform's known namespaces: shop$/) },
     ])
   })
 

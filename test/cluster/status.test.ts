@@ -396,12 +396,12 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       return [code, ...said.map(({ message }) => message)]
     }
     const unused = (workloads: string) =>
-      `policy mistyped covers nothing in the ${workloads} that the webhooks get`
+      `policy mistyped covers nothing in the ${workloads} that the webhooks cover`
     expect(await Promise.all([look(), look('sync')])).toEqual([
       [
         0,
         unused('2 workloads'),
-        'exception default/needed ended at 2020-01-01T00:00:00.000Z, so it no longer exempts the running Pod default/legacy',
+        'exception default/needed expired at 2020-01-01T00:00:00.000Z, so it no longer exempts the running Pod default/legacy',
       ],
       [
         0,

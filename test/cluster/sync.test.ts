@@ -113,9 +113,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const before = await webhooks()
     fleet.write({ webhooks: BROKEN })
     const { code, stdout } = await command('--token-dir tokens')
-    expect(stdout).toMatch(
-      /failed calling webhook.*put back as it was\nthe rollout stopped before two/,
-    )
+    expect(stdout).toMatch(/failed calling webhook.*rolled back\nthe rollout stopped before two/)
     expect([code, await webhooks(), await fleet.two.objects()]).toEqual([2, before, []])
     await expect.poll(fleet.one.verdicts).toEqual(RIGHT)
   })
@@ -215,7 +213,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const only = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ['default'] }
     fleet.write({ webhooks: { namespaceSelector: { matchExpressions: [only] } } })
     expect((await fleet.sync()).error).toMatch(
-      /^the validate .* before it reached them.*minimum cpu.*put back/,
+      /^the validate .* before it reached the functions.*minimum cpu.*was rolled back/,
     )
   })
 
@@ -242,7 +240,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     // As `clusters add` proposes it.
     fleet.write({ webhooks: { namespaceSelector: leaveOut(['verifier']) } })
     expect((await fleet.sync()).error).toMatch(
-      /neighbour-0.example.com.*pass in one namespace that Countersign's webhooks cover.*put back/,
+      /neighbour-0.example.com.*pass in one namespace that Countersign's webhooks cover.*was rolled back/,
     )
     const created = JSON.parse(await api('POST', '/api/v1/namespaces/f/pods', pod(running)))
     const path = `/api/v1/namespaces/f/pods/${created.metadata.name}`
@@ -460,12 +458,12 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     fleet.write({ policies })
     const refused = await fleet.sync()
     await fleet.deploy()
-    expect(refused.error).toMatch(/^not deployed: new; /)
+    expect(refused.error).toMatch(/^these policies are not deployed: new; /)
     expect(await names()).toEqual([])
     fleet.write({ policies })
     expect(await fleet.sync()).toMatchObject({
       status: 'synced',
-      warnings: [expect.stringMatching(/^not deployed: new; /)],
+      warnings: [expect.stringMatching(/^these policies are not deployed: new; /)],
     })
   })
 
@@ -672,7 +670,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       [
         'by the Pod, if only the API server may call',
         { bearer: [hashOf(TOKENS.two)], webhooks: { caFile: 'ca.pem', forceIgnore: true } },
-        /^the ValidatingPolicy webhooks gave no answer.*put back/,
+        /^the ValidatingPolicy webhooks gave no answer.*was rolled back/,
       ],
     ])('a gateway without their routes is noticed %s', async (_, one, error) => {
       writeAll(one)
@@ -756,7 +754,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     expect(first).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(
-        /^one: synced\n +verified Pods: 1 entry, valid until .*aggregationRule/s,
+        /^one: synced\n +verified list: 1 entry, valid until .*aggregationRule/s,
       ),
     })
     const stored = await read()

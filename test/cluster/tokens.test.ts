@@ -91,7 +91,9 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
     await apply(OLD)
     list([OLD, 'later'], { bearer: [hashOf('bearer')] })
     save('later')
-    const said = expect.stringMatching(/not written, because the functions run another config/)
+    const said = expect.stringMatching(
+      /not written to the webhooks, because the functions run another config/,
+    )
     expect(await run('sync')).toMatchObject({ code: 1, said })
     expect(await applied()).toEqual([OLD])
   })

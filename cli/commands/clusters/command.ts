@@ -14,9 +14,10 @@ export function clustersCommand(cli: Cli): Command {
     .argument('[names...]', 'kubeconfig contexts, or the names of their clusters')
     .option('--all', 'every context of the kubeconfig')
     .addOption(
-      new Option('--context <name>', 'the context of one cluster that gets another name').conflicts(
-        'all',
-      ),
+      new Option(
+        '--context <name>',
+        'the kubeconfig context of a single cluster, if its name differs',
+      ).conflicts('all'),
     )
     .option(
       '--with <logins>',

@@ -201,20 +201,20 @@ It then checks those webhooks as if --applied had named them. If it cannot read 
 tokens/NAME.token. With a token, it needs no access to the cluster.
 
 The Pod runs --image, or else an image in the first registry that matchImageReferences names. If
-there is neither, it has no image, and the functions call no registry. A policy that ends in an
-error, as when a registry or key service refuses the functions, fails the check, also under Audit
-and in audit mode. It warns if a policy rejects --image, or if none checks it.
+there is neither, it has no image, and the functions call no registry. The check fails if a policy
+ends in an error, for example because a registry or key service refuses the functions, even under
+Audit and in audit mode. Doctor warns if a policy rejects --image, or if no policy checks it.
 
 With ValidatingPolicies, "routes" fails unless their paths reach the validate function.
 
-The functions try their logins to the cluster and to Vault, and doctor tries the controller's if it
-has the token. It warns a week before a token ends.
+The functions try their logins to the cluster and to Vault, and doctor tries the controller's login
+if it has that token. It warns a week before a token expires.
 
 If the config has secrets, it reads those of this cluster with your AWS credentials. One that is
 missing or malformed fails the check. It warns if you may not read one.
 
 With registries.mirrors, it asks each mirror of --image for that image, from this machine and with
-the config's logins. It warns of one that fails or lacks it.
+the config's logins. It warns if a mirror fails or lacks the image.
 
 Without staleWebhooks: evaluate, a webhook that names a policy which the functions lack denies
 everything. Where other policies are deployed, "names" says whether the webhooks of these files can

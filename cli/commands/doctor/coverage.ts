@@ -16,7 +16,8 @@ import type { AppliedWebhooks, ProbeTarget } from './types.ts'
 const WITH_KUBECTL = 'if you apply the webhooks yourself, use `kubectl replace -f -`'
 
 const LIST_UNUSED = 'the verified list is not used, so no Pod comes back during an outage'
-const EARLIER_COPY = 'the API server admits owned objects by earlier policies or exceptions'
+const EARLIER_COPY =
+  'the API server uses an outdated copy of the policies or exceptions to admit objects that have an owner'
 
 const CHECK = 'coverage'
 const PHASE_NAMES = { mutate: 'mutating', validate: 'validating' }

@@ -27,7 +27,7 @@ const ADVICE: Readonly<Record<ProblemKind, Advice>> = {
     fix: 'Pods like this one are admitted unchecked: fix the matchConditions of the policy',
   },
   'image-not-found': { status: 'fail', fix: `the image is not in the registry: ${NAME_AN_IMAGE}` },
-  'image-refused': { status: 'warn', fix: `the registry withholds this image: ${NAME_AN_IMAGE}` },
+  'image-refused': { status: 'warn', fix: `the registry blocks this image: ${NAME_AN_IMAGE}` },
   'signature-unsupported': {
     status: 'warn',
     fix: 'if this image should pass, sign it again in a supported form',

@@ -56,7 +56,7 @@ async function checkRewrites(
   const untested = (why: string) => [
     skip(CHECK, describeUntested(later, why), `run \`countersign status --cluster ${name}\``),
   ]
-  if (stored === undefined) return untested('a file allows no dry run')
+  if (stored === undefined) return untested('doctor cannot send a dry-run Pod with --applied')
   try {
     const problems = await readClusterBriefly(io, cluster, options, async (client) =>
       noteLaterWebhooks(stored.all, {

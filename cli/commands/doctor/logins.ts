@@ -27,7 +27,8 @@ export async function checkLogins(probe: Probe, phases: readonly Phase[]): Promi
 
 export function diagnoseLogin({ name, result, problem }: ExaminedLogin): Diagnosis {
   const check = `login ${name}`
-  if (problem === undefined) return ok(check, 'it works, and shows no end within a week')
+  if (problem === undefined)
+    return ok(check, 'the login works, and is not known to expire within a week')
   const { level, message: found, fix } = problem
   const status = result === undefined ? 'skip' : level === 'note' ? 'warn' : 'fail'
   return { check, status, found, ...(fix && { fix }) }

@@ -40,6 +40,10 @@ export async function checkPullSecrets(
   return [
     failure.code === 'CLUSTER_REFUSED'
       ? fail(CHECK, found, `apply what \`${rbac}\` prints, and check the token`)
-      : warn(CHECK, found, 'check pullSecrets.server; the functions may reach it all the same'),
+      : warn(
+          CHECK,
+          found,
+          'check pullSecrets.server; the functions may reach it even if this machine cannot',
+        ),
   ]
 }

@@ -38,7 +38,7 @@ export async function findToken(io: Io, options: Options, subject: Subject): Pro
       `give the token of ${cluster.name} with --token-file ${file ?? 'FILE'} (- for standard input) or in ${TOKEN_VARIABLE}: ${why}`,
     )
   if (options.endpoint !== undefined)
-    throw refusal('a token that you do not give is sent only to the endpoint in the config')
+    throw refusal('doctor sends a token that it finds by itself only to the endpoint in the config')
   const applied = await readAppliedToken(io, options, subject, saved !== undefined)
   if ('token' in applied) {
     const isOutdated =

@@ -22,11 +22,15 @@ interface Flags {
 
 export function statusCommand(cli: Cli): Command {
   return new Command('status')
-    .description('Tell whether the clusters are protected as these files say.')
+    .description('Tell whether the clusters are protected and up to date.')
     .option('--cluster <names...>', 'only these clusters (default: all)')
     .addOption(configOption('required'))
     .option(...KUBECONFIG_OPTION)
-    .option('--timeout <duration>', 'the limit for each cluster', `${STATUS_TIMEOUT_MS / 1000}s`)
+    .option(
+      '--timeout <duration>',
+      'how long to wait for each cluster',
+      `${STATUS_TIMEOUT_MS / 1000}s`,
+    )
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(cli.action('status', (flags: Flags) => run(cli.io, flags)))
@@ -53,23 +57,23 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
 }
 
 const HELP = `
-For all clusters at once, status compares the webhooks with the files, looks for break-glass
-namespaces, and creates a Pod as a dry run. The functions answer that Pod through the cluster's API
-server, and say which version, policies and mode they run. Static webhooks are tested by the Pod
-alone. Further dry runs have the functions try their keys, and verify a sample of the running Pods,
-as the MutatingPolicies would make them now. Status writes nothing and needs no token.
+For all clusters at once, status compares the webhooks with your config and policies, looks for
+break-glass namespaces, and creates a Pod as a dry run. The functions answer that Pod through the
+cluster's API server, and say which version, policies and mode they run. Static webhooks are tested
+only by that Pod. In further dry runs, the functions try their keys and verify a sample of the
+running Pods, with the current MutatingPolicies applied. Status writes nothing and needs no token.
 
-The table says how many of the running images a denying policy covers. A cluster that is as the
-files say but denies no image is audit-only or covers-nothing. One that denies unsigned images but
-is not as the files say differs.
+The table says how many of the running images a denying policy covers. A cluster that matches
+your files but denies no image has the status "audit-only" or "covers-nothing". A cluster that
+denies unsigned images but does not match your files has the status "differs".
 
-For a cluster with replacements, status also says until when its verified list holds, and
-which policies would stop those Pods during an outage.
+For a cluster with a verified list, status also says when the list expires, and which policies
+would block the listed Pods during an outage.
 
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
-Exit codes: 0 every cluster is protected as the files say, 1 one is not, 2 it could not be told, or
-bad input. Audit mode, webhooks.forceIgnore and coming expiries are only notes.
+Exit codes: 0 every cluster is protected and up to date, 1 a cluster is not, 2 a cluster's status is
+unknown, or bad input. Audit mode, webhooks.forceIgnore and upcoming expiries are only notes.
 
 Examples:
   $ countersign status

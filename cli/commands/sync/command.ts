@@ -55,7 +55,7 @@ export function syncCommand(cli: Cli): Command {
         'only refresh the verified lists, and leave the webhooks alone',
       ).conflicts(['check', 'remove']),
     )
-    .option('--remove', 'delete the webhooks, their companions and the verified list')
+    .option('--remove', 'delete the webhooks, their companion policies and the verified list')
     .option('-y, --yes', 'do not ask before --remove')
     .addOption(formatOption())
     .addHelpText('after', HELP)
@@ -154,8 +154,8 @@ that a flag gives is written. Otherwise sync keeps the applied one, or writes th
 tokens/NAME.token beside the config if that is newer and deployed.
 
 One cluster after the other, sync checks that the deployment answers and has the policies, writes
-what differs, and creates a Pod as a dry run. If the functions do not answer that, the cluster is
-rolled back and the rollout stops. A cluster that fails before any write does not stop the others.
+what differs, and creates a Pod as a dry run. If the functions do not answer that Pod, the cluster
+is rolled back and the rollout stops. A cluster that fails before any write does not stop the others.
 
 The flags of \`countersign webhooks\` have keys under clusters[].webhooks in the config. If the
 applied webhooks were made with such a flag and its key is not set, sync stops and names the key.
@@ -166,8 +166,8 @@ right on webhooks. With --dry-run, it shows what a refresh would change.
 
 On a terminal, --remove asks first.
 
-Exit codes: 0 done, 1 drift (--check, or a token that a rotation has superseded) or a list that
-lacks workloads (--refresh-only), 2 a cluster or a refresh failed, or bad input.
+Exit codes: 0 done, 1 drift (--check, or the webhooks have the older token of a rotation) or
+workloads missing from the verified list (--refresh-only), 2 a cluster or a refresh failed, or bad input.
 
 Examples:
   $ countersign sync

@@ -24,7 +24,7 @@ export function selectWithList(
   const other = clusters.find((each) => !selected.includes(each))
   if (other !== undefined && (flags.cluster !== undefined || selected.length === 0))
     throw badInput(
-      `cluster ${other.name} has no list to refresh: set its replacements in ${flags.config}, and run \`countersign sync\``,
+      `cluster ${other.name} has no verified list to refresh: set clusters[].replacements in ${flags.config}, and run \`countersign sync\``,
     )
   return selected
 }

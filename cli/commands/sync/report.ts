@@ -34,7 +34,7 @@ export function formatResult(io: Io, result: SyncResult, { showsDiff }: View): s
       ({ action, kind, name }) => `${action} ${kind} ${name}`,
     ),
     ...(tested ? ['the functions answered a dry-run Pod'] : []),
-    ...(listed === undefined ? [] : [`verified Pods: ${listed}`]),
+    ...(listed === undefined ? [] : [`verified list: ${listed}`]),
     ...warnings.map((warning) => `${yellow('warning:')} ${warning}`),
     ...errors.map((each) => `${red('error:')} ${each}`),
   ]

@@ -177,7 +177,7 @@ server would refuse the result, every error is listed and nothing is generated.
 Excluded by default: kube-system, kube-node-lease, and namespaces with the label
 countersign.dev/break-glass, so that a cluster can start and be repaired while the functions are
 down. Add selectors of your own under clusters[].webhooks in the config. --base-name, --service,
---companion, --force-ignore and --no-safe-selectors can stand there too.
+--companion, --force-ignore and --no-safe-selectors have keys there too.
 
 A cluster with mtls or bearer also gets an AdmissionConfiguration and a kubeconfig; to use them you
 must control the API server's flags. The same goes for ImagePolicyWebhook, in clusters with
@@ -187,7 +187,7 @@ only, in every namespace.
 
 Apply this again when the policies change. With staleWebhooks: evaluate, do so before or after you
 deploy; otherwise after deploying a new policy, and before deploying without an old one. A plain
-kubectl apply leaves companions that are no longer printed, which \`countersign sync\` removes.
+kubectl apply leaves outdated companion policies behind, which \`countersign sync\` removes.
 
 Exit codes: 0 written, 1 the files differ (--check), 2 bad input (nothing is written).
 

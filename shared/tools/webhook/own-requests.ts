@@ -66,7 +66,7 @@ export function describeOwnRequests(
   )
   if (skipped.length === 0) return []
   return [
-    `is not sent the API server's own writes of ${skipped.join(', ')}, because the cluster depends on them; those of anybody else are judged`,
+    `is not sent the API server's own writes of ${skipped.join(', ')}, because the cluster depends on them; writes by anybody else are evaluated`,
   ]
 }
 

@@ -98,7 +98,7 @@ describe('doctor', () => {
       expect(of('policies of mutate')).toMatchObject({
         status: 'fail',
         found: expect.stringMatching(
-          /^the functions run policy set \w{12}, and the files have \w{12}$/,
+          /^the functions run policy set \w{12}, but your files have policy set \w{12}$/,
         ),
       })
     })
@@ -231,7 +231,7 @@ describe('doctor', () => {
       const other = await doctor(endpoint)
       expect([other.code, other.of(check)?.status]).toEqual([1, 'fail'])
       expect(other.of(check)?.found).toMatch(
-        /^the functions run policy set \w{12}, and the files have \w{12}$/,
+        /^the functions run policy set \w{12}, but your files have policy set \w{12}$/,
       )
     })
 

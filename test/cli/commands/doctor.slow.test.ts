@@ -84,7 +84,7 @@ describe('doctor', () => {
     const { code, of } = await doctor(endpoint)
     expect([code, of('policies')?.found]).toEqual([
       1,
-      expect.stringContaining('and the files have'),
+      expect.stringContaining('but your files have'),
     ])
     expect(of('names')?.found).toContain('not deployed: "prod"')
   })
@@ -319,7 +319,7 @@ describe('doctor', () => {
     expect(of('policies')).toMatchObject({
       status: 'fail',
       found: expect.stringMatching(
-        /^the functions run policy set [0-9a-f]{12}, and the files have [0-9a-f]{12}$/,
+        /^the functions run policy set [0-9a-f]{12}, but your files have policy set [0-9a-f]{12}$/,
       ),
     })
   })

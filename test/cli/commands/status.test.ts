@@ -27,7 +27,7 @@ test('clusters that cannot be reached are unknown, and each still has its row', 
   const { code, out } = await status()
   expect(out).toMatch(/^prod-eu +unknown +unknown +unknown +- /m)
   expect(out).toMatch(/^unknown +prod-eu: .*kubectl.* is not on the PATH/m)
-  expect([code, out]).toEqual([2, expect.stringMatching(/: 0 protected as the files say, 0 not/)])
+  expect([code, out]).toEqual([2, expect.stringMatching(/: 0 protected and up to date, 0 not/)])
 })
 
 test('a cluster that is known to be unprotected decides the exit code, beside unknown ones', async () => {

@@ -33,7 +33,7 @@ describe('countersign sync refuses before it reaches any cluster', () => {
     ],
     ['a wrong token in the folder', '--token-dir DIR/tokens', /does not match cluster prod-eu/],
     ['a folder that is not there', '--token-dir DIR/none', /--token-dir \S+none /],
-    ['a refresh without any list', '--refresh-only', /prod-eu has no list to refresh/],
+    ['a refresh without any list', '--refresh-only', /prod-eu has no verified list to refresh/],
     ['a refresh that only checks', '--refresh-only --check', /cannot be used with/],
     ['two modes', '--check --dry-run', /cannot be used with/],
   ])('%s', async (_, line, error) => {
@@ -149,7 +149,7 @@ describe('the check of the deployment', () => {
     [
       'fails for a missing policy',
       { cluster: { policies: ['signed', 'other'] } },
-      /^not deployed: other; /,
+      /^these policies are not deployed: other; /,
     ],
     [
       'fails for a token that is not deployed',

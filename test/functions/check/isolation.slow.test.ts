@@ -32,7 +32,7 @@ useImages()
 describe('what a check may use and conclude', () => {
   test.each([
     ['are of an earlier release', 0, /too old to try .*: signed$/],
-    ['have had too many checks', CHECK_BURST, /too many checks.*: signed$/],
+    ['have had too many checks', CHECK_BURST, /rate limit for checks.*: signed$/],
   ])('status only notes a wrong key if the functions %s', async (_, earlier, message) => {
     const { check, send, subject } = await startFunctions(world, { policies: [signed()] })
     for (let count = 0; count < earlier; count++) await check(pods('signed'))

@@ -57,11 +57,11 @@ export function describeCluster(
       )
     if (entry.server !== undefined && entry.server !== server)
       plan.warnings.push(
-        `the config has server ${entry.server}, and the context ${server}: to take the context's, delete server and caFile`,
+        `the config has server ${entry.server}, but the context has ${server}: to use the context's server, delete server and caFile from the cluster's entry`,
       )
     if (!needsContext && context !== getContext(entry))
       plan.warnings.push(
-        `the config names context ${getContext(entry)}, which the other commands will use: rename yours, or give it with --context`,
+        `the config names context ${getContext(entry)}, which the other commands will use: rename your context, or name it with --context`,
       )
   }
   if (!found.mayWriteWebhooks)
@@ -121,7 +121,7 @@ async function listPlugins(plan: Plan, client: KubeClient, platform?: PlatformNa
   const all = await findPluginNamespaces(client, platform).catch(ifForbidden)
   if (all === undefined)
     plan.warnings.push(
-      'the login may not list workloads, so no network, DNS or storage plugin was looked for',
+      'the login may not list workloads, so network, DNS and storage plugins could not be detected',
     )
   return (all ?? []).map(({ namespace, plugin, isWellKnown }): Needed => {
     const what = `namespace ${namespace} (${plugin})`
@@ -138,7 +138,7 @@ async function listControllers(plan: Plan, client: KubeClient, platform?: Platfo
   const all = await findControllerNamespaces(client, platform).catch(ifForbidden)
   if (all === undefined)
     plan.warnings.push(
-      'the login may not list webhook configurations, so no other admission controller was looked for',
+      'the login may not list webhook configurations, so other admission controllers could not be detected',
     )
   return (all ?? []).map(({ namespace, webhook, isOwn }): Needed => {
     const what = `namespace ${namespace}, whose webhook ${webhook} fails closed`

@@ -71,6 +71,6 @@ function checkAddress(
   if (server !== found.server) return
   for (const key of found.kubectlOnly)
     plan.warnings.push(
-      `the context has ${key}, which the functions do not use: see that they can reach and trust ${server}`,
+      `the context has ${key}, which the functions do not use: make sure that they can reach and trust ${server}`,
     )
 }

@@ -51,7 +51,7 @@ function warnOfTags({ name, pin }: ClusterConfig): string[] {
     ]
   return [
     `under pin: pods, a workload that names a tag does not come back in an outage: put digests in your manifests, or add \`pin: workloads\` to the entry of ${name}, and deploy (${PINNING_GUIDE})`,
-    `pin: workloads writes digests into templates, so a restart no longer takes up a moved tag, Argo CD needs server-side diff, and Terraform's workloads need the annotation ${PIN_ANNOTATION}: pods`,
+    `pin: workloads writes digests into templates, so a restart no longer follows a moved tag, Argo CD needs server-side diff, and Terraform's workloads need the annotation ${PIN_ANNOTATION}: pods`,
   ]
 }
 
@@ -68,13 +68,13 @@ export function describeReplacements(
   if (addsTask) plan.changes.push('add the task replacements to the controller')
   if (entry.replacements !== undefined) return { keys: {}, addsTask }
   plan.changes.push(
-    `set replacements, so that verified Pods are listed for ${DEFAULT_VALID_HOURS} hours`,
+    `set replacements, so that Pods stay on the verified list for ${DEFAULT_VALID_HOURS} hours`,
   )
   if (!withController)
     plan.warnings.push(
       entry.controller?.sync
         ? "the controller's sync fails until it may write a third webhook configuration: run this with --with controller,replacements"
-        : 'the list expires unless it is refreshed: run `countersign sync --refresh-only` on a schedule, or run this with --with controller,replacements',
+        : 'the verified list expires unless it is refreshed: run `countersign sync --refresh-only` on a schedule, or run this with --with controller,replacements',
     )
   return { keys: { replacements: { validHours: DEFAULT_VALID_HOURS } }, addsTask }
 }
@@ -132,12 +132,12 @@ async function planCreation(
   if (isNew || !writes.some(({ object }) => object === binding)) return writes
   if (isAsked) {
     plan.warnings.push(
-      `with ClusterRoleBinding ${VERIFIED_BINDING}, all that is listed counts again: if you revoked something, run \`countersign sync --cluster ${name} --refresh-only\` first`,
+      `with ClusterRoleBinding ${VERIFIED_BINDING}, every entry of the verified list is valid again: if you revoked an image or a key, run \`countersign sync --cluster ${name} --refresh-only\` first`,
     )
     return writes
   }
   plan.warnings.push(
-    `ClusterRoleBinding ${VERIFIED_BINDING} was deleted or changed, and stays so, since that is how the list is revoked: to restore it, run \`${formatSetupCommand(name)}\``,
+    `ClusterRoleBinding ${VERIFIED_BINDING} was deleted or changed, and is not restored, because deleting it is how the verified list is revoked: to restore it, run \`${formatSetupCommand(name)}\``,
   )
   return writes.filter(({ object }) => object !== binding)
 }

@@ -80,7 +80,7 @@ async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> 
   const { io, deployment, cluster } = job
   if (cluster.imageReview !== undefined)
     throw badInput(
-      "its API server asks for image reviews, and would block Pods once the functions forget it: remove ImagePolicyWebhook from its AdmissionConfiguration, then imageReview from the cluster's entry",
+      "its API server asks for image reviews, and would block Pods once the cluster is no longer in the deployed config: remove ImagePolicyWebhook from its AdmissionConfiguration, then imageReview from the cluster's entry",
     )
   const { client, applied } = await readCluster(job)
   const [managed] = applied.own.flatMap((each) => {
@@ -131,6 +131,6 @@ async function refuseStatic({ io, flags, deployment, cluster }: Job): Promise<vo
   const { clusters } = await readFleetStatus(io, deployment, [cluster], flags)
   if (clusters[0]?.webhooks === 'static')
     throw badInput(
-      'its API server has static webhooks, which would block Pods once the functions forget it: delete their files, the validating webhooks first, and run this again',
+      'its API server has static webhooks, which would block Pods once the cluster is no longer in the deployed config: delete their files, the validating webhooks first, and run this again',
     )
 }

@@ -54,7 +54,7 @@ export type ProblemType =
 
 export interface Problem {
   /**
-   * `fail` means that the cluster is not protected as the files say, and `unknown` that this could
+   * `fail` means that the cluster is not protected and up to date, and `unknown` that this could
    * not be told.
    */
   level: 'fail' | 'unknown' | 'note'
@@ -80,7 +80,9 @@ export const note = atLevel('note')
 
 /** Formats a problem and its fix as one line. */
 export function formatProblem({ message, fix }: Problem): string {
-  return fix ? `${message}: ${fix}` : message
+  if (!fix) return message
+  // A message that quotes an error has a colon already, and the fix is no part of that error.
+  return `${message}${message.includes(': ') ? ';' : ':'} ${fix}`
 }
 
 /** The commands that reach one cluster. */

@@ -184,6 +184,6 @@ export async function waitForToken(
   }
   throw new AdmissionError(
     'CLUSTER_UNAVAILABLE',
-    `Secret ${secret.namespace}/${secret.name} got no token: see that kube-controller-manager runs, and try again`,
+    `Secret ${secret.namespace}/${secret.name} got no token: check that kube-controller-manager runs, and try again`,
   )
 }

@@ -7,7 +7,7 @@ import type { Subject } from '../inspect/wanted.ts'
 import { ENDS_SOON_MS } from './files.ts'
 
 const SAME_CODE =
-  'deploy with this command (on a server, from a new image), or run the Countersign that was deployed'
+  'deploy this build of Countersign (a server needs a new image), or run status with the build that is deployed'
 
 /**
  * The problems of the functions' version, build and settings, and of a policy bundle that expires
@@ -35,13 +35,13 @@ export function listSettingsProblems(
     comparable.some(hasOtherSettings) &&
       fail(
         'other-config',
-        'the functions have other settings than the files, such as tokens, cidrs, pin or registries',
+        'the functions were deployed with other settings than those in your files, such as tokens, cidrs, pin or registries',
         DEPLOY,
       ),
     comparable.length < reports.length &&
       note(
         'other-config',
-        `the functions are not of version ${subject.version}, so only their policies and mode were compared with the files`,
+        `the functions do not run version ${subject.version}, so only their policies and mode were compared with the files`,
         SAME_CODE,
       ),
     comparable.some((each) => each.settings === undefined && !hasOtherSettings(each)) &&
@@ -67,7 +67,7 @@ function noteOldTags(reports: readonly FunctionReport[], { cluster }: Subject): 
     phase === 'mutate' && (replacements !== undefined) !== isSet
   if (getPinScope(cluster) === 'nothing' || !reports.some(differs)) return false
   const message = isSet
-    ? 'the functions do not know of replacements, so a pinned workload keeps its old tags when its template changes'
-    : 'the functions still have replacements, so they pin the old tags of a pinned workload when its template changes'
+    ? 'the functions were deployed without clusters[].replacements, so a pinned workload keeps its old tags when its template changes'
+    : 'the deployed config still has clusters[].replacements, so the functions pin the old tags of a pinned workload when its template changes'
   return note('other-config', message, DEPLOY)
 }

@@ -207,7 +207,9 @@ async function testStaticWebhooks(
   const found = 'the cluster has no webhooks of this config'
   const fix = `run \`${commands.sync}\``
   if (cluster.imageReview === undefined && (has('unmarked') || !(await mayHaveStatic(client)))) {
-    const message = has('unmarked') ? `${found}, and no static ones answered a dry-run Pod` : found
+    const message = has('unmarked')
+      ? `${found}, and no static webhooks answered a dry-run Pod`
+      : found
     const problems = [fail('webhooks-missing', message, fix)]
     return { webhooks: 'missing', dryRun: 'failed', problems }
   }

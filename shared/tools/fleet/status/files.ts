@@ -66,7 +66,7 @@ export function listFileProblems(
       : ignoring.length > 0 &&
         note(
           'failing-open',
-          `with failurePolicy: Ignore, these policies admit while the functions are down: ${ignoring.join(', ')}`,
+          `with failurePolicy: Ignore, these policies admit everything while the functions are down: ${ignoring.join(', ')}`,
         ),
     onTrial.length > 0 &&
       !webhooks?.forceIgnore &&
@@ -77,19 +77,19 @@ export function listFileProblems(
     imageReview !== undefined &&
       note(
         'not-tested',
-        'image reviews were not tested, because ImagePolicyWebhook passes no warnings on',
+        'image reviews were not tested, because the functions answer a test with a warning, which ImagePolicyWebhook drops',
       ),
     ...exceptions.map(({ name, expiresAt }) =>
       note(
         'exception-ends',
-        `exception ${name} ends at ${expiresAt}`,
+        `exception ${name} expires at ${expiresAt}`,
         'run `countersign audit` to see what depends on it',
       ),
     ),
     left <= 0
-      ? fail('access-ends', `the cluster's access to the functions ended at ${notAfter}`, extend)
+      ? fail('access-ends', `the cluster's access to the functions expired at ${notAfter}`, extend)
       : left <= ENDS_SOON_MS &&
-        note('access-ends', `the cluster's access to the functions ends at ${notAfter}`, extend),
+        note('access-ends', `the cluster's access to the functions expires at ${notAfter}`, extend),
   ].filter((problem) => problem !== false)
 }
 

@@ -35,8 +35,8 @@ const VERIFIED_LIST = 'the verified list'
 
 export const STATIC_SKIP_NOTHING = note(
   'replacements-blocked',
-  'static webhooks skip no listed Pod, so none comes back during an outage',
-  "replace them with those of `countersign sync`, or remove the cluster's replacements",
+  'static webhooks do not use the verified list, so no Pod comes back during an outage',
+  'replace them with those of `countersign sync`, or remove clusters[].replacements from the config',
 )
 
 interface Reader extends Subject {
@@ -75,7 +75,7 @@ function describeObstacles(same: readonly [Obstacle, ...Obstacle[]]): Problem {
   const subject = same.length === 1 ? `policy ${names}` : `each of the policies ${names}`
   return note(
     'replacements-blocked',
-    `${subject} stops the Pods that it matches during an outage, listed or not: it ${message}`,
+    `${subject} blocks the Pods that it matches during an outage, even those on the verified list, because it ${message}`,
     fix,
   )
 }
@@ -115,7 +115,7 @@ export async function examineVerifiedList(
     const problem = fail(
       'replacements-missing',
       `ClusterRoleBinding ${VERIFIED_BINDING} is missing or changed, so no Pod comes back during an outage`,
-      `if it was deleted to revoke something, first run \`${commands.sync} --refresh-only\`; then ${setUp}`,
+      `if it was deleted to revoke an image or a key, first run \`${commands.sync} --refresh-only\`; then ${setUp}`,
     )
     return { list: { ...list, state: 'unbound' }, problems: [problem, ...problems] }
   }
@@ -145,18 +145,18 @@ function describeGrant(grant: Grant, { name }: ClusterConfig): Problem | undefin
         )
       : note('replacements-unread', `${message} the SubjectAccessReview failed: ${grant.message}`)
   }
-  const reason = grant.reason === '' ? 'it gives no reason' : `its reason is: ${grant.reason}`
-  const effect = `so listed Pods do not come back during an outage (${reason})`
+  const reason = grant.reason === '' ? 'It gives no reason' : `Its reason is: ${grant.reason}`
+  const effect = `so listed Pods do not come back during an outage. ${reason}`
   return grant.status === 'refused'
     ? fail(
         'replacements-not-granted',
-        `the API server does not allow an entry of ${VERIFIED_LIST}, ${effect}`,
-        `have the API server ask RBAC before any authorizer that denies the API group ${VERIFIED_GROUP}`,
+        `the API server denies the authorization check by which the webhooks look up ${VERIFIED_LIST}, ${effect}`,
+        `in the API server's authorization config, put RBAC before any authorizer that denies the API group ${VERIFIED_GROUP}`,
       )
     : fail(
         'replacements-not-granted',
-        `the API server allows an entry of ${VERIFIED_LIST} without naming ClusterRoleBinding ${VERIFIED_BINDING}, ${effect}`,
-        `take the service account ${VERIFIED_ACCOUNT.namespace}/${VERIFIED_ACCOUNT.name} and its groups out of the binding or authorizer that has answered; if the reason names ${VERIFIED_BINDING}, upgrade Countersign`,
+        `the webhooks ignore ${VERIFIED_LIST}, because the API server allows their authorization check without naming ClusterRoleBinding ${VERIFIED_BINDING}, ${effect}`,
+        `take the service account ${VERIFIED_ACCOUNT.namespace}/${VERIFIED_ACCOUNT.name} and its groups out of the binding or authorizer that allowed the check; if the reason names ${VERIFIED_BINDING}, upgrade Countersign`,
       )
 }
 
@@ -178,7 +178,7 @@ function examineEntries(
       fail(
         'replacements-edited',
         `ClusterRole ${VERIFIED_ROLE} has ${edited}, so Pods that nobody has verified may be admitted`,
-        `${refresh}, and find out who wrote that`,
+        `${refresh}, and find out who edited the ClusterRole`,
       ),
     hasExpired &&
       fail(
@@ -192,7 +192,7 @@ function examineEntries(
     outdated > 0 &&
       note(
         'replacements-outdated',
-        `${VERIFIED_LIST} has ${counted(outdated, 'entry', 'entries')} for other policies or settings than those of the files`,
+        `${VERIFIED_LIST} has ${counted(outdated, 'entry', 'entries')} that ${outdated === 1 ? 'was' : 'were'} verified with other policies or settings than those in your files`,
         `deploy these files, and run \`${commands.sync}\``,
       ),
     all.length === 0 &&
@@ -213,7 +213,7 @@ function describeUnread(what: string, { name }: ClusterConfig): Problem {
   return unknown(
     'replacements-unread',
     `this login may not read ${what}, so status could not tell whether Pods come back during an outage`,
-    `apply its roles again: with this config, those of \`countersign rbac --cluster ${name}\` for sync or replacements have that right`,
+    `apply this login's roles again, from \`countersign rbac --cluster ${name}\` with --for sync or --for replacements`,
   )
 }
 

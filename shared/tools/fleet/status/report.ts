@@ -7,7 +7,7 @@ import type { Problem } from '../inspect/problems.ts'
 /** What `countersign status -o json` prints. */
 export interface StatusReport {
   /**
-   * It is 0 if every cluster is protected as the files say, 1 if one is not, and 2 if that could
+   * It is 0 if every cluster is protected and up to date, 1 if one is not, and 2 if that could
    * not be told.
    */
   exitCode: 0 | 1 | 2

@@ -10,7 +10,7 @@ import { noteGaps } from './gaps.ts'
 import { listObstacles } from './replacements.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
 
-/** Tells whether a cluster is protected as the files say. It writes nothing, and never throws. */
+/** Tells whether a cluster is protected and up to date. It writes nothing, and never throws. */
 export async function readStatus(options: StatusOptions): Promise<ClusterStatus> {
   const { deployment, cluster, hash, now, timeoutMs, commands } = options
   const policies = selectPolicies(deployment, cluster, hash)

@@ -41,8 +41,8 @@ export function getStatusLabel({ status, enforcement, problems }: ClusterStatus)
 
 /** How the summary calls the clusters of each label, and whether it also says that there are none. */
 const SUMMARY: readonly [StatusLabel, string, isAlwaysShown?: true][] = [
-  ['protected', 'protected as the files say', true],
-  ['differs', 'enforcing but not as the files say'],
+  ['protected', 'protected and up to date', true],
+  ['differs', 'enforcing but out of date'],
   ['audit-only', 'only auditing'],
   ['covers-nothing', 'with no image covered'],
   ['not-protected', 'not protected', true],

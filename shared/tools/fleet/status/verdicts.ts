@@ -82,18 +82,21 @@ function noteUntried({ subject, sample, answers, findings, outcomes }: Asked): P
   if (results.length === 0)
     return outcomes.some(isOld)
       ? describe('the functions are too old to try their keys and these policies', policies, DEPLOY)
-      : describe('no check reached the functions, so these policies were not tried', policies)
+      : describe(
+          'the functions answered none of the test requests, so these policies were not tried',
+          policies,
+        )
   if (answers.some(isLimited))
     return describe(
-      'the functions have had too many checks, so these policies were not tried in full',
+      'the functions have reached their rate limit for checks, so these policies were not tried in full',
       policies,
       'run status again in a minute',
     )
   if (sample.seen === 'none')
     return describe(
-      'this login could not list Pods, so it is not known which running images these policies cover and pass',
+      'this login could not list Pods, so these policies were not tried on the running images',
       policies.filter(isImagePolicy),
-      `use a login that may, such as that of \`${rbac}\``,
+      `use a login that may list Pods, such as that of \`${rbac}\``,
     )
   const untried = new Set(
     findings.filter(({ state }) => state === 'not-tried').map(({ name }) => name),

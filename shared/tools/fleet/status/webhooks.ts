@@ -46,7 +46,7 @@ export function examineWebhooks(
       drifted.length > 0 &&
       fail(
         'webhooks-drifted',
-        `not as in the files: ${listObjects(drifted)}`,
+        `these objects differ from your files: ${listObjects(drifted)}`,
         `${fix} (add --dry-run to see the difference first)`,
       ),
     ...stored.filter(isPaused).map((object) => describePause(object, kubectl)),
@@ -54,7 +54,7 @@ export function examineWebhooks(
       note(
         'token',
         'the webhooks have the older token of a rotation',
-        `deploy, and run \`${sync}\` where the newer token is saved, before \`countersign tokens revoke\``,
+        `deploy, and run \`${sync}\` on the machine that has the newer token, before you run \`countersign tokens revoke\``,
       ),
   ].filter((problem) => problem !== false)
   const worst = problems.find(({ level }) => level === 'fail')
@@ -73,7 +73,7 @@ export function examineStaticWebhooks(
   return [
     fail(
       'failing-open',
-      'the static webhooks still fail open for the trial of a policy that now denies',
+      'a policy now denies, but its static webhooks still fail open as they did during its trial',
       `replace their files with those of \`countersign webhooks --cluster ${name} --flavour static\``,
     ),
   ]

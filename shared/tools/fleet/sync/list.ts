@@ -110,10 +110,12 @@ async function emptyList(run: SyncRun): Promise<string[]> {
   const store = new ListStore({ ...run, now: () => 0 })
   try {
     await store.remove(() => [])
-    return [`replacements is not set, so ${THE_ROLE} was emptied: to delete it, ${DELETE}`]
+    return [
+      `clusters[].replacements is not set, so ${THE_ROLE} was emptied: to delete it, ${DELETE}`,
+    ]
   } catch {
     if (store.known === null) return []
-    return [`replacements is not set, and ${THE_ROLE} was not emptied: ${DELETE}`]
+    return [`clusters[].replacements is not set, and ${THE_ROLE} was not emptied: ${DELETE}`]
   }
 }
 

@@ -98,7 +98,7 @@ export async function warnOfUncovered(
     // A login for `--check` alone need not have the right to list namespaces.
     if (!isForbidden(thrown)) throw thrown
     return [
-      'the namespace selectors change, and this login may not list namespaces to see which that stops covering',
+      'the namespace selectors change, and this login may not list namespaces, so sync cannot tell which namespaces are no longer covered',
     ]
   }
 }

@@ -50,7 +50,7 @@ async function rollBack(
     const current = await read()
     const overwritten = writer.findOverwritten(current)
     if (overwritten !== undefined) {
-      const text = `the cluster was not put back, because somebody has changed ${describeObject(overwritten)} since`
+      const text = `the cluster was not rolled back, because somebody has changed ${describeObject(overwritten)} in the meantime`
       return { rollback: 'skipped', text }
     }
     const expected = { platform, wanted: before }
@@ -60,9 +60,9 @@ async function rollBack(
     )
     if (stages.length === 0) return { rollback: 'none', text: 'nothing was changed' }
     await new Writer(client, current, expected).run(stages, settle)
-    return { rollback: 'done', text: 'the cluster was put back as it was' }
+    return { rollback: 'done', text: 'the cluster was rolled back' }
   } catch (thrown) {
-    const { message } = toAdmissionError(thrown, 'putting the cluster back')
-    return { rollback: 'failed', text: `the cluster could not be put back: ${message}` }
+    const { message } = toAdmissionError(thrown, 'rolling the cluster back')
+    return { rollback: 'failed', text: `the cluster could not be rolled back: ${message}` }
   }
 }

@@ -176,7 +176,7 @@ async function apply(
   refuseOlderBundle(sequence, deployed)
   const loss = (isController || hasChanges) && describeLoss(run, plan, deployed)
   if (loss && isController) {
-    const warning = `nothing was written, because ${loss}: if the change is meant, run \`countersign sync\``
+    const warning = `nothing was written, because ${loss}: if the change is intended, run \`countersign sync\``
     record(result, { warnings: [warning] })
     return 'drift'
   }

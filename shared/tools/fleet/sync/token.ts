@@ -27,7 +27,7 @@ export function describeUnlistedToken(source: string, { name }: ClusterConfig): 
 
 /** Says how to get a token that is neither applied nor saved. */
 export function describeGettingToken({ name }: ClusterConfig): string {
-  return `run \`countersign sync\` with it in tokens/${name}.token beside the config, or in --token-file. If nobody has it, run \`countersign tokens rotate --cluster ${name}\` and follow its steps`
+  return `put the token into tokens/${name}.token beside the config, or pass it with --token-file, and run \`countersign sync\`. If nobody has the token, run \`countersign tokens rotate --cluster ${name}\` and follow its steps`
 }
 
 /** Throws `CONFIG_INVALID` unless the token is one of the cluster's. */
@@ -51,11 +51,11 @@ export async function chooseSyncToken(
   const { listed } = applied
   const hasNewer = listed?.isSuperseded === false
   if (isController) {
-    const warning = `${variable || 'the controller'} has the older token of a rotation: store the newer one there, before \`tokens revoke\``
+    const warning = `${variable || 'the controller'} has the older token of a rotation: store the newer token there before you run \`countersign tokens revoke\``
     return { token: hasNewer ? listed.token : given, isCurrent: hasNewer, warnings: [warning] }
   }
   const warning =
-    'the given token counts as the older one, because the config lists its hash first, and `tokens revoke` drops that one: sync the newer token before, or list this hash last if it is the newer'
+    'the given token counts as the older one, because the config lists its hash first, so `countersign tokens revoke` would revoke it. Sync the newer token first. If this token is the newer one, list its hash last'
   // A user who replaces the newer token by hand has chosen this one, so nothing is left to sync.
   return { token: given, isCurrent: hasNewer, warnings: [warning] }
 }
@@ -82,7 +82,7 @@ async function chooseSaved(
     // If the functions do not answer, an applied token that the config does not list is replaced
     // anyway, because it may be the reason.
     if (!(isDeployed ?? applied === undefined)) {
-      const why = `the token in ${file} is not written, because the functions ${isDeployed === false ? 'run another config' : 'did not say which config they run'}: update these files if they are outdated, or else deploy them first. To write it all the same, give it with --token-file`
+      const why = `the token in ${file} is not written to the webhooks, because the functions ${isDeployed === false ? 'run another config' : 'did not say which config they run'}: update these files if they are outdated, or else deploy them first. To write the token anyway, pass it with --token-file`
       if (applied !== undefined) return { token: applied.token, isCurrent: false, warnings: [why] }
       const refusal = `the hash of the applied token is not in the config, and ${why}`
       return { isCurrent: false, warnings: [], refusal }
@@ -103,7 +103,7 @@ async function chooseSaved(
   }
   if (chosen.isSuperseded)
     warnings.push(
-      `a rotation has made a newer token: before \`tokens revoke\`, ${describeGettingToken(cluster)}`,
+      `a rotation has created a newer token than the webhooks have. Before you run \`countersign tokens revoke\`, ${describeGettingToken(cluster)}`,
     )
   return { token: chosen.token, isCurrent: !chosen.isSuperseded, warnings }
 }

@@ -57,7 +57,7 @@ export function describeNeed({ kind, path, what }: ListNeed): Cause {
   }
   return {
     reason: kind,
-    message: `reads ${what} in ${path}, and the list has only a Pod's images and the name of its namespace`,
+    message: `reads ${what} in ${path}, and the verified list has only a Pod's images and the name of its namespace`,
     fix:
       kind === 'field'
         ? `${MAKE_NATIVE}, or select the Pods in matchConditions`

@@ -267,7 +267,7 @@ describe('the check of coverage, for ValidatingPolicies under replacements', () 
   const WEB = [rule("object.metadata.name != 'a'")]
   const TIMED = [rule('time.now().getHours() < 18')]
   const unchanged = (text: string) => text
-  const EARLIER = /^warn: .*admits owned objects by earlier policies/
+  const EARLIER = /^warn: .*uses an outdated copy of the policies/
   const OUT_OF_DATE = /^fail: .*not-passing" is out of date/
 
   /** The files when the webhooks were applied and now. Undefined stands for `WEB` without replacements. */

@@ -12,16 +12,16 @@ const ECR_HOST = /^(\d{12})\.dkr[.-]ecr(?:-fips)?\.([a-z0-9-]+)\./
 /** The right that the functions need on a key, by the scheme of the key's reference. */
 const KEY_RIGHTS: Readonly<Record<string, string>> = {
   awskms:
-    "allow the functions' roles kms:GetPublicKey on it, in its key policy too if it is in another account",
-  hashivault: "give the functions' Vault policy read on the transit key",
-  openbao: "give the functions' OpenBao policy read on the transit key",
+    "allow the functions' roles kms:GetPublicKey on the key, also in its key policy if the key is in another account",
+  hashivault: "give the functions' Vault policy the read capability on the transit key",
+  openbao: "give the functions' OpenBao policy the read capability on the transit key",
   azurekms: "give the functions' identity the role Key Vault Crypto User on it",
   gcpkms:
     "give the functions' service account the roles cloudkms.viewer and cloudkms.verifier on it",
 }
 
 export function adviseOnError(result: Evidence, policy: CompiledPolicy, subject: Subject): string {
-  const { code, host = 'it' } = result
+  const { code, host = 'the host' } = result
   switch (code) {
     case undefined:
       return `correct the policy in ${policy.source}, and deploy`
@@ -33,14 +33,14 @@ export function adviseOnError(result: Evidence, policy: CompiledPolicy, subject:
         ? 'correct registries.mirrors or registries.allow as the message says, and deploy'
         : `add ${host} to registries.allow, and deploy`
     case 'REGISTRY_REFUSED':
-      return `replace the image, or have the administrator of ${host} release it`
+      return `replace the image, or ask the administrator of ${host} to unblock it`
     case 'SIGNATURE_UNSUPPORTED':
       return `run \`countersign audit --cluster ${subject.cluster.name}\`, which lists the images to sign again`
     case 'REGISTRY_THROTTLED':
       return `give the functions a login for ${host} in registries.credentials, or a mirror`
     case 'REGISTRY_UNREACHABLE':
     case 'DEADLINE_EXCEEDED':
-      return `check that ${host} is up, that the functions have a route to it, and that they trust its certificate (registries.tls) or, if it has none, that registries.plainHttp lists it`
+      return `check that ${host} is up, that the functions have a route to it, and that they trust its certificate (registries.tls); a registry without TLS must be in registries.plainHttp`
     case 'KMS_REFUSED':
     case 'KMS_REFERENCE_INVALID':
     case 'KEY_INVALID':
@@ -105,7 +105,7 @@ export function adviseOnSecret({ name, cause }: Evidence, { secrets }: Config): 
   const { service, id = 'its secret' } = secrets?.variables.find((each) => each.name === name) ?? {}
   const action = service === 'ssm' ? 'ssm:GetParameter' : 'secretsmanager:GetSecretValue'
   if (cause === 'denied')
-    return `allow the functions' roles ${action} on ${id}, and kms:Decrypt if it has a key of its own`
+    return `allow the functions' roles ${action} on ${id}, and kms:Decrypt if it is encrypted with your own KMS key`
   return cause === 'invalid'
     ? `store a valid value in ${id}`
     : `check that the functions have a route to the service that holds ${id}`

@@ -74,7 +74,7 @@ function describeShared(
   if (isSeal && first.state === 'ok')
     return (config.outcomes.onMissing === 'deny' ? level : note)(
       'key-fails',
-      'the functions or their replicas have different sealing keys, so validate refuses seals',
+      'the functions or their replicas have different sealing keys, so validate cannot verify the seals of mutate',
       'give all of them the same value for each secret of outcomes.key, and restart them',
     )
   const who = nameFunctions(finding)
@@ -87,6 +87,9 @@ function describeShared(
       )
 }
 
+/** Kyverno's words before every error of a policy. A problem says that in its own sentence. */
+const POLICY_ERROR_PREFIX = /^failed to evaluate policy: /
+
 function describeOfPolicy(
   finding: CheckFinding,
   first: Evidence,
@@ -95,7 +98,8 @@ function describeOfPolicy(
 ): [type: ProblemType, message: string, fix: string] {
   const { type, state, registry, evidence } = finding
   const name = `${isImagePolicy(policy) ? 'policy' : policy.kind} ${policyKey(policy)}`
-  const why = first.message ?? first.code ?? '`countersign audit` shows the error'
+  const error = first.message?.replace(POLICY_ERROR_PREFIX, '')
+  const why = error ?? first.code ?? '`countersign audit` shows the error'
   const pod = isRunning(first.answer.pod) ? `Pod ${first.answer.pod.name}` : 'the test Pod'
   const advice = adviseOnError(first, policy, subject)
   const who = nameFunctions(finding)
@@ -111,8 +115,8 @@ function describeOfPolicy(
     const isMissing = first.state === 'rejected' || first.cause === 'image-not-found'
     return [
       'rewrite-fails',
-      `${mutating} ${from ? `rewrites ${from} to` : 'adds the image'} ${to}, so ${name} would not pass the replacement of ${pod}: ${why}`,
-      `correct ${mutating} and deploy; if the new name is right, ${isMissing ? 'copy the image there with its signatures' : advice}`,
+      `${mutating} ${from ? `rewrites ${from} to` : 'adds the image'} ${to}, so the replacement of ${pod} would fail ${name}: ${why}`,
+      `correct ${mutating} and deploy; if the new image name is right, ${isMissing ? 'copy the image there with its signatures' : advice}`,
     ]
   }
   if (first.code === 'REGISTRY_REFUSED')
@@ -120,7 +124,7 @@ function describeOfPolicy(
   if (type === 'registry')
     return [
       'registry-fails',
-      `${name} cannot verify ${pod}, because ${who} cannot read from ${first.host ?? registry}: ${why}`,
+      `${name} cannot verify ${pod}, because ${who} cannot read from ${first.host ?? registry} (${why})`,
       advice,
     ]
   const tried =
@@ -137,7 +141,7 @@ function describeOfPolicy(
     return [
       'policy-rejects',
       `${name} rejects ${pod}, which was verified when it was created: ${why}`,
-      `if that is not meant, ${correct}; ${audit} lists all such workloads`,
+      `if that is not intended, ${correct}; ${audit} lists all such workloads`,
     ]
   return [
     'policy-rejects',

@@ -71,16 +71,17 @@ export function notePlatformExclusions(
     .filter((each) => getKind(each) === MUTATING)
     .flatMap((each) => listAddedTerms(each, expected).flat())
   const { platform } = expected
-  const relabel = "if one is not the platform's own, remove the label by which it is left out"
+  const relabel =
+    'if a namespace does not belong to the platform, remove the label that excludes it'
   const rows: [isMeant: (namespace: Namespace) => boolean, message: string, fix: string][] = [
     [
       ({ labels }) => countWithout(labels) > count(labels),
-      'terms that the platform has added to the selectors leave these namespaces unchecked',
-      `${relabel}, or delete it if that is its name`,
+      "the platform has added terms to the webhooks' selectors, which leave these namespaces unchecked",
+      `${relabel}, or delete the namespace if it is excluded by its name`,
     ],
     [
       ({ name, labels }) => hasStrayLabel(platform, name, labels) && count(labels) === 0,
-      "these namespaces are unchecked because they have the platform's label, but are not known as its own",
+      "these namespaces are unchecked because they have the platform's label, but are not among the platform's known namespaces",
       relabel,
     ],
     [

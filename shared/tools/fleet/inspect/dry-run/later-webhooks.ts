@@ -72,8 +72,8 @@ export function noteNotLast(all: readonly JsonObject[], name: string): Problem |
   if (later.length === 0) return undefined
   return note(
     'later-webhook',
-    `listed Pods must not skip the webhooks, and so cannot come back during an outage, because a tag that one of these later webhooks adds would stay unpinned: ${later.join(', ')}`,
-    `give that configuration a name that sorts before ${name}`,
+    `the verified list is not used, so no Pod comes back during an outage. If listed Pods skipped Countersign's webhooks, a tag that one of these later mutating webhooks adds would stay unpinned: ${later.join(', ')}`,
+    `give their MutatingWebhookConfiguration a name that sorts before ${name}`,
   )
 }
 
@@ -144,10 +144,10 @@ async function search(
       const names = suspects
         .filter(({ reach }) => selects(reach, pod, namespaces))
         .map(({ name }) => name)
-      return `${names.length > 1 ? 'one of the webhooks' : 'the webhook'} ${names.join(', ')} is called after images are pinned, and rewrote ${seen[0]} to ${seen[1]} in a dry run, so the origin's digest stands under the new name`
+      return `${names.length > 1 ? 'one of the webhooks' : 'the webhook'} ${names.join(', ')} is called after images are pinned, and rewrote ${seen[0]} to ${seen[1]} in a dry run, so the new image name gets the digest of the original image`
     })
   const fix =
-    'rewrite images with a MutatingPolicy instead, or give that configuration a name that sorts before ours'
+    'rewrite images with a MutatingPolicy instead, or give that configuration a name that sorts before that of Countersign'
   const untested = tested.filter(({ seen }) => seen.length === 0).map(({ webhook }) => webhook)
   return [
     ...[...new Set(messages)].map((message) => note('later-webhook', message, fix)),

@@ -45,7 +45,7 @@ export function readDryRun(
   // The API server names the webhook only in its message.
   const unreached = /failed calling webhook "([^"]+)"/.exec(refusal ?? '')?.[1] ?? ''
   if (group.isOurWebhook(unreached)) {
-    return ['call-failed', `was refused: ${refusal}${explainFailedCall(refusal)}`]
+    return ['call-failed', `was denied: ${refusal}${explainFailedCall(refusal)}`]
   }
   const answers = [...warnings.matchAll(/countersign answered ([0-9a-f]+)(?:: ([^"]*))?/g)].filter(
     ([, hash = '']) => group.isOwnAnswer(hash),
@@ -56,14 +56,14 @@ export function readDryRun(
   if (refusal === undefined)
     return [
       'unmarked',
-      'was admitted without an answer from the functions, so the API server cannot reach them and fails open: see its log, or run `countersign doctor`',
+      "was admitted without an answer from the functions, so the API server cannot reach them and fails open: see the API server's log, or run `countersign doctor`",
     ]
   const denier = /admission webhook "([^"]+)" denied the request/.exec(refusal)?.[1]
   if (group.webhooks.some(({ name }) => name === denier))
     return ['unmarked', `was denied by functions that are older than this command: ${refusal}`]
   return [
     refusal.includes(NOT_ALLOWED) ? 'not-allowed' : 'refused',
-    `was refused before it reached them: ${refusal}; let the Pod ${DRY_RUN_POD}, whose image is ${DRY_RUN_IMAGE}, pass in one namespace that Countersign's webhooks cover, such as ${namespace}`,
+    `was denied before it reached the functions: ${refusal}; let the Pod ${DRY_RUN_POD}, whose image is ${DRY_RUN_IMAGE}, pass in one namespace that Countersign's webhooks cover, such as ${namespace}`,
   ]
 }
 

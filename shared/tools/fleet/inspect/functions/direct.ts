@@ -108,7 +108,7 @@ export async function askDirectly(
   const { bearer, mtls, cidrs, webhooks } = caller.cluster
   if (bearer !== undefined || mtls !== undefined)
     return skip(
-      'the functions answer only the API server, because only that has the bearer token or client certificate',
+      'the functions answer only the API server, because only the API server has the bearer token or client certificate',
     )
   const call = await toCall(caller, credentials)
   const { names } = getClusterPolicies(call.deployment, call.cluster, call.hash)
@@ -206,13 +206,15 @@ async function comparePolicies(
         : 'deploy them'
     return withProblems(fail('other-policies', message, fix))
   }
-  const found = lacking ? `not deployed: ${lacking.toSorted().join(', ')}` : POLICIES_UNKNOWN
+  const found = lacking
+    ? `these policies are not deployed: ${lacking.toSorted().join(', ')}`
+    : POLICIES_UNKNOWN
   if (isEvaluated)
     return withProblems(
       fail('other-policies', `${found}; the deployed policies decide until you deploy these`),
     )
   const message = `${found}; webhooks that name a missing policy deny everything`
-  const fix = 'deploy first, or deploy staleWebhooks: evaluate'
+  const fix = 'deploy first, or deploy a config with `staleWebhooks: evaluate`'
   return stop('other-policies', fail('other-policies', message, fix), reports)
 }
 

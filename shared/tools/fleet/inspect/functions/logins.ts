@@ -60,16 +60,16 @@ export function findLoginProblem(
     case 'ok':
       return ends === undefined
         ? undefined
-        : note('login-ends', `the token of the login ${name} ends at ${time}`, advice.credential)
+        : note('login-ends', `the token of the login ${name} expires at ${time}`, advice.credential)
     case 'refused': {
       const why =
-        ends !== undefined && Date.parse(ends) <= now ? `, whose token ended at ${time}` : ''
+        ends !== undefined && Date.parse(ends) <= now ? `, whose token expired at ${time}` : ''
       return fail('login-fails', `${server} refuses the login ${name}${why}`, advice.credential)
     }
     case 'forbidden':
       return fail(
         'login-fails',
-        `the login ${name} is accepted, but lacks its rights`,
+        `the login ${name} is accepted, but lacks the RBAC permissions that it needs`,
         advice.rights,
       )
     case 'no-credential':
@@ -101,7 +101,7 @@ function adviseOnCluster(
   }
   if (tokenFile === undefined)
     return {
-      credential: `${add}, which saves a token that does not end, and deploy`,
+      credential: `${add}, which saves a token that does not expire, and deploy`,
       rights: `${add}, and deploy`,
     }
   const rbac = `countersign rbac --cluster ${cluster.name}${name === 'controller' ? '' : ` --for ${word}`}`

@@ -73,7 +73,7 @@ function findOutcomeProblem(
       // The answers of static webhooks cannot be told apart, so this one may have come from the
       // other phase.
       return all.some((each) => each.reports.length > 0) && group.isStatic
-        ? fail('functions-down', `the ${group.phase} function gave a dry-run Pod no answer`, doctor)
+        ? fail('functions-down', `the ${group.phase} function did not answer a dry-run Pod`, doctor)
         : describeTooOld()
     case 'call-failed':
       return fail('functions-down', text, doctor)
@@ -88,7 +88,7 @@ function findOutcomeProblem(
       return group.webhooks.some(({ failurePolicy }) => failurePolicy === 'Ignore')
         ? fail(
             'functions-down',
-            `the ${group.name} webhooks failed open: the functions gave a dry-run Pod no answer`,
+            `the ${group.name} webhooks failed open: the functions did not answer a dry-run Pod`,
             doctor,
           )
         : describeTooOld()
@@ -96,7 +96,7 @@ function findOutcomeProblem(
       return unknown(
         'not-tested',
         'this login may not create a dry-run Pod in any namespace that the webhooks cover',
-        `use one that may, such as that of \`countersign rbac --cluster ${cluster} --for sync --test-namespace ${namespace}\``,
+        `use a login that may create one, such as that of \`countersign rbac --cluster ${cluster} --for sync --test-namespace ${namespace}\``,
       )
     case 'refused':
       return unknown('not-tested', text)
@@ -139,7 +139,7 @@ function describeDifferences(report: Deployed, files: Files): Problem[] {
   }
   const problems = mode === undefined ? [describeTooOld()] : []
   if (mode !== undefined && differences.includes('mode')) {
-    const message = `the functions have mode: ${mode} for this cluster, and the files have mode: ${files.mode}`
+    const message = `the functions have mode: ${mode} for this cluster, but your files have mode: ${files.mode}`
     problems.push(fail('other-mode', message, DEPLOY))
   }
   if (source === 'fallback') {
@@ -148,7 +148,7 @@ function describeDifferences(report: Deployed, files: Files): Problem[] {
     problems.push(note('bundle-not-loaded', message, `read their log, or ${PUBLISH}`))
   }
   if (differences.includes('policy-set') && source !== 'none') {
-    const message = `the functions run ${describeDeployed(report)}, and the files have ${files.policySet}`
+    const message = `the functions run ${describeDeployed(report)}, but your files have policy set ${files.policySet}`
     const isPublished = source === 'bundle' || source === 'fallback'
     problems.push(fail('other-policies', message, isPublished ? PUBLISH : DEPLOY))
   }

@@ -37,7 +37,7 @@ export function noteExclusions(survey: Survey, { sync }: Commands): Problem[] {
     return note(
       'excluded-images',
       `${who} ${new Set(namespaces).size > 1 ? 'namespaces' : 'namespace'} ${listSome(namespaces)}, so ${images} that a policy matches can run there unverified, such as ${first.image} of Pod ${first.pod.name} (policy ${first.policy})`,
-      `${fix}; if that is meant, say so with a PolicyException for those Pods, and deploy`,
+      `${fix}; if that is intended, add a PolicyException for those Pods, and deploy`,
     )
   }
   const widen = `let the selector match them, and run \`${sync}\``

@@ -52,8 +52,8 @@ export async function mutatePods(
   const denials = groupsOf(denied, ({ policy }) => policy).map(([{ pod, policy, message }]) =>
     fail(
       'rewrite-fails',
-      `MutatingPolicy ${policy} would have the replacement of Pod ${pod.name} denied: ${message}`,
-      `correct MutatingPolicy ${policy}, or the image policy if the new name is right, and deploy`,
+      `MutatingPolicy ${policy} would change the replacement of Pod ${pod.name} so that it is denied: ${message}`,
+      `correct MutatingPolicy ${policy}, or the image policy if the new image name is right, and deploy`,
     ),
   )
   const next = new Map(results.map(({ pod, next: made = pod }) => [pod, made]))
@@ -71,7 +71,7 @@ function noteUnreadOwners(subject: Subject): Problem[] {
     note(
       'policy-not-tried',
       `this login could not list workloads, so these policies were not tried on their templates: ${policyKeys(rewriting).join(', ')}`,
-      `use a login that may, such as that of \`countersign rbac --cluster ${subject.cluster.name} --for sync audit\``,
+      `use a login that may list workloads, such as that of \`countersign rbac --cluster ${subject.cluster.name} --for sync audit\``,
     ),
   ]
 }

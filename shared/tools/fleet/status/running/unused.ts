@@ -54,7 +54,7 @@ function explainUnused(
     .filter((each) => each.policy === policyId(policy))
   if (pods.length === 0 || own.some(isEvaluated)) return undefined
   const workloads = counted(new Set(pods.map(({ pod }) => pod.workload)).size, 'workload')
-  const why = `covers nothing in the ${workloads} ${seen === 'all' ? 'that the webhooks get' : 'that were read'}`
+  const why = `covers nothing in the ${workloads} ${seen === 'all' ? 'that the webhooks cover' : 'that were read'}`
   const selected = pods.filter(({ pod }) => matchesLabels(namespaceSelector, pod.namespace.labels))
   const blame = (field: string) => ({
     why: `${why}, because its ${field} matches none of them`,
@@ -109,7 +109,7 @@ function noteEnded(
       : 'and not all Pods were read, so one may still depend on it'
     return note(
       'exception-ended',
-      `exception ${name} ended at ${new Date(expiresAt).toISOString()}, ${effect}`,
+      `exception ${name} expired at ${new Date(expiresAt).toISOString()}, ${effect}`,
       `run ${audit} to see what fails without it, then extend or delete the exception`,
     )
   })

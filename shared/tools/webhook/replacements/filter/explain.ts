@@ -104,10 +104,10 @@ function explainCause(
   return listExemptTerms(policy, exception).some((term) => sparesImage(term, created))
     ? [
         "the patterns of the policies' exceptions are too long for a match condition",
-        'delete the exceptions that have ended, or cover several repositories with one pattern',
+        'delete the exceptions that have expired, or cover several repositories with one pattern',
       ]
     : [
         'none of its patterns matches the image as the Pod writes it, without asking the registry',
-        "write a pattern that ends in a star behind the repository, as in 'registry.example.com/vendor/*', or the image's exact text",
+        "write a pattern that ends in * after the repository, as in 'registry.example.com/vendor/*', or the image's exact text",
       ]
 }

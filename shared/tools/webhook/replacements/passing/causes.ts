@@ -80,7 +80,7 @@ export function isTooLarge(): NotCopied {
 
 export function hasComplexException(name: string): NotCopied {
   return new NotCopied(
-    `has the exception ${name}, whose conditions the API server cannot repeat`,
+    `has the exception ${name}, whose conditions the API server cannot evaluate`,
     'write them with comparisons, in, has, size, startsWith, endsWith, contains, matches, all and exists, on fields of object and request',
   )
 }

@@ -184,7 +184,7 @@ test('status names the policies that stand in the way, once for each reason', as
   expect(problems).toMatchObject([
     {
       level: 'note',
-      message: expect.stringContaining('each of the policies labels, limits stops'),
+      message: expect.stringContaining('each of the policies labels, limits blocks'),
       fix: expect.stringMatching(
         /^move that check to a policy with evaluation.admission.enabled: false/,
       ),

@@ -86,7 +86,7 @@ test.each([
   ['agree that it is set', LISTED, 'on', undefined],
   ['agree that it is not', {}, undefined, undefined],
   ['were deployed before it was set', LISTED, undefined, 'keeps its old tags'],
-  ['were deployed before it was removed', {}, 'on', 'still have replacements'],
+  ['were deployed before it was removed', {}, 'on', 'still has clusters[].replacements'],
   ['pin nothing in audit mode', { ...LISTED, mode: 'audit' as const }, undefined, undefined],
 ])('replacements is at most a note if the functions %s', (_, keys, replacements, says) => {
   const reports = [{ ...REPORT, phase: 'mutate', replacements }]
