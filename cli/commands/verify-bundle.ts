@@ -72,10 +72,7 @@ async function verify(io: Io, named: string, options: VerifyBundleOptions): Prom
       return 1
     case 'inconclusive':
       io.err(
-        escapeOutput(
-          io,
-          `countersign verify-bundle: could not be told: ${verdict.error.message}\n`,
-        ),
+        escapeOutput(io, `countersign verify-bundle: inconclusive: ${verdict.error.message}\n`),
       )
       return 1
   }

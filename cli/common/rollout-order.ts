@@ -5,10 +5,11 @@ import { selectsByLabels } from '#shared/policy/url-hashes.ts'
 
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
 
-const STRICT_ORDER = `A webhook that names a policy which the functions lack denies everything (docs/guides/upgrading.md#stalewebhooks):
-  policy added    deploy this, then apply the webhooks with \`countersign sync\`
+const STRICT_ORDER = `If a cluster's webhook names a policy that the functions do not have, every request that it sends is denied.
+So the order of deploying and syncing matters (docs/guides/upgrading.md#stalewebhooks):
+  policy added    deploy this, then run \`countersign sync\`
   policy removed  run \`countersign sync\`, then deploy this
-  policy renamed  deploy both names, sync with the new one alone, then deploy without the old one
+  policy renamed  deploy the policy under both names, remove the old one from your files, sync, then deploy again
 With \`staleWebhooks: evaluate\` in the config, the order does not matter.
 `
 
@@ -22,11 +23,11 @@ export function describeRolloutOrder(deployment: Deployment): string {
     return cluster.api === undefined && own.some(selectsByLabels)
   })
   const lines = [
-    `Deploy this, then run \`countersign sync\`. If only policies changed, either order works (${GUIDE}).`,
+    `Deploy this, then run \`countersign sync\`. If only policies changed, you can also sync first (${GUIDE}).`,
     outcomes.onMissing === 'deny' &&
-      'With `outcomes.onMissing: deny`, signed images can be denied until both are done.',
+      'With `outcomes.onMissing: deny`, signed images can be denied until you have both deployed and synced.',
     undecidable.length > 0 &&
-      `Without \`api\`, ${undecidable.map(({ name }) => name).join(', ')} can deny requests in between if you have added a policy that selects namespaces by labels, or changed what one matches.`,
+      `If you have added a policy that selects namespaces by labels, or changed what such a policy matches, requests can be denied until you have both deployed and synced. This affects the clusters without \`api\` in the config: ${undecidable.map(({ name }) => name).join(', ')}.`,
   ]
   return `${lines.filter((line) => line !== false).join('\n')}\n`
 }

@@ -46,7 +46,7 @@ function checkEnvironment(context) {
       }
       return isSet && !Object.hasOwn(own.provider.environment ?? {}, variable)
         ? []
-        : `${variable}: is the controller's, so it has to be in the file of controllerEnvironment and not in provider.environment`
+        : `${variable}: belongs to the controller, so it has to be in the file of controllerEnvironment and not in provider.environment`
     })
     return [...misplaced, ...checkSize(each.key, environment)]
   })

@@ -33,12 +33,14 @@ function checkFrontDoor(context) {
   if (values.frontDoor !== 'http-api') return []
   if (build.endpoint === null) {
     return [
-      'frontDoor: http-api has one domain for all functions, and endpoint of the config has a URL for each: give endpoint one URL, or deploy with --param=frontDoor=function-url',
+      'frontDoor: http-api has one domain for all functions, but `endpoint` in the config has a URL for each function. Set `endpoint` to one URL, or deploy with --param=frontDoor=function-url',
     ]
   }
   const { host, mtlsHost } = findHosts(context)
   if (host === undefined) {
-    return ['endpoint of the config: expected https://host, which the API has a domain for']
+    return [
+      'endpoint of the config: expected https://host, because the host becomes the domain of the HTTP API',
+    ]
   }
   return [
     host === mtlsHost &&

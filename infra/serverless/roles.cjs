@@ -221,16 +221,16 @@ function checkPermissions({ build, given, built }) {
     given.registries === 'amazon' &&
       !given.ecrRepositoryArns &&
       !needs('registry-read') &&
-      'ecrRepositoryArns: expected the repositories that registries: amazon reads',
+      'ecrRepositoryArns: expected the ARNs of the ECR repositories to read, because registries is amazon',
     given.sealingKey === 'kms' &&
       !needs('sealing-key') &&
       'sealingKey: expected none, since outcomes.key of the config is secrets',
     source === 'r2'
       ? 'policyBundle of the config: r2 is for Workers, and no function here can read it'
       : (given.policyBundle ?? source) !== source &&
-        `policyBundle: expected ${source}, by policyBundle of the config`,
+        `policyBundle: expected ${source}, to match policyBundle in the config`,
     (given.policyKey ?? policyKey) !== policyKey &&
-      `policyKey: expected ${policyKey}, by policyBundle of the config`,
+      `policyKey: expected ${policyKey}, to match policyBundle in the config`,
   ].filter(Boolean)
 }
 

@@ -82,7 +82,7 @@ function listWarnings({ build, given, values, stage, called }) {
       ),
     ...(hasNoMtls
       ? [
-          `frontDoor: Function URLs take no client certificates, so nothing here serves the clusters that call ${build.mtlsHosts.join(', ')}: set it to http-api`,
+          `frontDoor: Function URLs do not support client certificates, so this stack cannot serve the clusters that call ${build.mtlsHosts.join(', ')}. Set frontDoor to http-api`,
         ]
       : []),
   ]
@@ -132,12 +132,15 @@ function checkFunctions({ build, given, values, called }) {
   const imageReview = build.functions['image-review'] ? 'function' : 'none'
   return [
     ...(['function', 'none'].includes(given.imageReview) && given.imageReview !== imageReview
-      ? [`imageReview: expected ${imageReview}, by imageReview of the built clusters`]
+      ? [`imageReview: expected ${imageReview}, to match imageReview of the clusters in the build`]
       : []),
     ...called
       .map(({ key }) => `${key}Concurrency`)
       .filter((name) => values[name] !== UNRESERVED && values.provisioned > values[name])
-      .map((name) => `provisioned: expected no more than ${name}, which it counts against`),
+      .map(
+        (name) =>
+          `provisioned: expected no more than ${name}, because provisioned instances count against that limit`,
+      ),
   ]
 }
 

@@ -30,7 +30,7 @@ export function findChanges(
   if (next === undefined) return undefined
   const is = listEnforced(after, next)
   if (before === undefined || old === undefined) {
-    const reasons = ['replaces functions that cannot say what they enforce']
+    const reasons = ['replaces functions that do not report their policies']
     const policies = new Set(is.map(({ id }) => id))
     return { reasons, couldDenyMore: true, policies, hasOtherMutations: is.some(isMutating) }
   }

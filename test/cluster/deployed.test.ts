@@ -365,7 +365,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
             expect.stringMatching(/policy typo ends in an error .*contaners/),
           ])
           expect(stderr).toMatch(/Serving now: the previous version .*mutate:1, .*validate:1\)/)
-          expect(stderr).toMatch(/still holds .*\n {2}the key of policy bundles/)
+          expect(stderr).toMatch(/stay valid .*\n {2}the key of policy bundles/)
           expect(code).toBe(1)
           // Instances that start now have nothing in their caches.
           await startFunctions()

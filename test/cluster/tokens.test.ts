@@ -147,7 +147,7 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
   test.each([
     ['is down', { context: 'down' }, /could not be read/],
     ['does not let the user list webhooks', { context: 'guest' }, /could not be read/],
-    ['has no webhooks', {}, /stores no webhooks/],
+    ['has no webhooks', {}, /has no Countersign webhook/],
     ['has image reviews', { imageReview: true }, /in a file of the API server/],
   ])(
     'revoke warns and revokes for a cluster that %s, and --unused refuses',

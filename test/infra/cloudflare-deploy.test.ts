@@ -183,7 +183,7 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
     const { code, text } = await shell('npm run deploy')
     expect([code, cloudflare.countVersions()], text).toEqual([1, count])
     expect(text).toMatch(/^error: .*policy signed .*default\/web/m)
-    expect(text).toMatch(/still holds.*\n.*attestor team in policy signed/)
+    expect(text).toMatch(/stay valid.*\n.*attestor team in policy signed/)
   })
 
   test(

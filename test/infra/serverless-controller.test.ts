@@ -102,6 +102,9 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
 
   test('is refused without its variables', async () => {
     const { code, text } = await packaged()
-    expect([code, text]).toEqual([1, expect.stringContaining("PROD_TOKEN: is the controller's")])
+    expect([code, text]).toEqual([
+      1,
+      expect.stringContaining('PROD_TOKEN: belongs to the controller'),
+    ])
   }, 120_000)
 })

@@ -161,8 +161,16 @@ describe.skipIf(withoutTools)(suite('serverless.yml with image reviews'), () => 
   })
 
   test.each([
-    ['none', true, 'imageReview: expected function, by imageReview of the built clusters'],
-    ['function', false, 'imageReview: expected none, by imageReview of the built clusters'],
+    [
+      'none',
+      true,
+      'imageReview: expected function, to match imageReview of the clusters in the build',
+    ],
+    [
+      'function',
+      false,
+      'imageReview: expected none, to match imageReview of the clusters in the build',
+    ],
     ['yes', true, 'imageReview: expected none or function'],
   ])(
     'imageReview: %s is refused where it does not fit the build',

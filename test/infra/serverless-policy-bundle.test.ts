@@ -123,8 +123,8 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a policyBundle'), () =>
       's3',
       { policyBundle: 'none', policyKey: 'none' },
       [
-        'policyBundle: expected s3, by policyBundle of the config',
-        'policyKey: expected kms, by policyBundle of the config',
+        'policyBundle: expected s3, to match policyBundle in the config',
+        'policyKey: expected kms, to match policyBundle in the config',
       ],
     ],
     [
@@ -132,8 +132,8 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a policyBundle'), () =>
       { policyBundle: 'https', policyKey: 'kms' },
       [
         'policyBundle: expected none or s3 or url',
-        'policyBundle: expected url, by policyBundle of the config',
-        'policyKey: expected none, by policyBundle of the config',
+        'policyBundle: expected url, to match policyBundle in the config',
+        'policyKey: expected none, to match policyBundle in the config',
       ],
     ],
     ['r2', {}, ['policyBundle of the config: r2 is for Workers, and no function here can read it']],

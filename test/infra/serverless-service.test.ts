@@ -104,7 +104,7 @@ describe('the service of a build', () => {
         given: { frontDoor: 'function-url' },
         cluster: { mtls: { subjects: ['CN=a'] }, webhooks: { endpoint: 'https://mtls.shop.dev' } },
       },
-      ['nothing here serves the clusters that call mtls.shop.dev'],
+      ['this stack cannot serve the clusters that call mtls.shop.dev'],
     ],
   ])('warns of what it would ignore: %s', async (_, project, expected) => {
     const { warnings } = await describeProject(project)
@@ -187,7 +187,7 @@ describe('the service of a build', () => {
     [
       "the controller's token among the shared ones",
       { cluster: { controller: CONTROLLER }, own: { provider: { environment: { ADMIN: 'b' } } } },
-      ["ADMIN: is the controller's"],
+      ['ADMIN: belongs to the controller'],
     ],
   ])('checks variables: %s', async (_, project, expected) => {
     const { errors } = await describeProject(project)

@@ -106,9 +106,9 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
         'signingKeyArns: expected ARNs of kms, separated by commas',
         'verifyRemotely: expected false or true',
         'mutateConcurrency: expected a number of at least 1, or -1 to reserve none',
-        'provisioned: expected no more than mutateConcurrency, which it counts against',
-        'provisioned: expected no more than validateConcurrency, which it counts against',
-        'ecrRepositoryArns: expected the repositories that registries: amazon reads',
+        'provisioned: expected no more than mutateConcurrency, because provisioned instances count against that limit',
+        'provisioned: expected no more than validateConcurrency, because provisioned instances count against that limit',
+        'ecrRepositoryArns: expected the ARNs of the ECR repositories to read, because registries is amazon',
         'mtlsDomain: expected a domain other than that of the endpoint, which does not request client certificates',
       ],
     },
@@ -116,7 +116,9 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
       name: 'an endpoint with a path, which no route has',
       config: { endpoint: 'https://admission.example.com/base' },
       parameters: {},
-      errors: ['endpoint of the config: expected https://host, which the API has a domain for'],
+      errors: [
+        'endpoint of the config: expected https://host, because the host becomes the domain of the HTTP API',
+      ],
     },
     {
       name: 'a sealing key that the config does not use, and variables that it names and no function would have',
@@ -332,7 +334,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
     {
       frontDoor: 'http-api',
       code: 1,
-      says: /http-api has one domain for all functions, and endpoint of the config has a URL for each: give endpoint one URL, or deploy with --param=frontDoor=function-url/,
+      says: /http-api has one domain for all functions, but `endpoint` in the config has a URL for each function\. Set `endpoint` to one URL, or deploy with --param=frontDoor=function-url/,
     },
   ])(
     'an endpoint with a URL for each function belongs to Function URLs: $frontDoor',

@@ -45,13 +45,15 @@ interface BuildCommandOptions {
  */
 export function buildCommand(cli: Cli): Command {
   return new Command('build')
-    .description('Check config and policies and build the Lambda and Worker bundles around them.')
+    .description(
+      'Check the config and the policies, and build them into the Lambda and Worker bundles.',
+    )
     .addOption(configOption('required'))
     .option('--out <folder>', 'output folder for the bundles', 'dist')
     .addOption(
       new Option(
         '--target <name>',
-        'build only for this target, and refuse what it cannot serve',
+        'build only for this target, and fail if it does not support the config',
       ).choices(Object.keys(TARGETS)),
     )
     .option(
@@ -185,7 +187,7 @@ function text(io: Io, { deployment, policies, clusters, bundles, cel = [] }: Bui
   if (io.env[DEPLOYING_VARIABLE] && cel.length === 0) return `${bold(head)}\n`
   const rows = bundles.map((bundle) => row(io, bundle))
   const size = kilobytes(bundles[0]?.deploymentBytes ?? 0)
-  const legend = `start: loaded at the start; ahead: loaded with it; all: with the chunks that are loaded when first needed; the deployment adds ${size}`
+  const legend = `Preloaded code is also loaded at a cold start. The total includes code that is loaded only when needed.\nYour config and policies add ${size} to each bundle.`
   const celRows = cel.map((bundle) => celRow(io, bundle))
   return `${bold(head)}\n${rows.join('')}${dim(legend)}\n${celRows.join('')}`
 }
@@ -205,9 +207,9 @@ function row(io: Io, bundle: Measured): string {
   const { name, entry, eagerBytes, aheadBytes, totalBytes, loadMs, firstAnswerMs, over } = bundle
   const budget = BUDGETS[name]
   const sizes = [
-    `start ${kilobytes(eagerBytes)}${limit(budget.eagerBytes)}`,
-    ...(aheadBytes === 0 ? [] : [`ahead ${kilobytes(aheadBytes)}`]),
-    `all ${kilobytes(totalBytes)}${limit(budget.totalBytes)}`,
+    `${kilobytes(eagerBytes)} at cold start${formatBudget(budget.eagerBytes)}`,
+    ...(aheadBytes === 0 ? [] : [`${kilobytes(aheadBytes)} preloaded`]),
+    `${kilobytes(totalBytes)} in total${formatBudget(budget.totalBytes)}`,
     ...(loadMs === undefined ? [] : [`load ${loadMs.toFixed(1)} ms`]),
     ...(firstAnswerMs === undefined
       ? []
@@ -216,8 +218,8 @@ function row(io: Io, bundle: Measured): string {
   return `  ${name.padEnd(16)} ${sizes.join(', ')}\n    ${io.colors.dim(entry)}\n${overText(io, over)}`
 }
 
-function limit(bytes: number | undefined): string {
-  return bytes === undefined ? '' : ` of ${kilobytes(bytes)}`
+function formatBudget(bytes: number | undefined): string {
+  return bytes === undefined ? '' : ` (budget ${kilobytes(bytes)})`
 }
 
 function countAndList(items: readonly string[], one: string, many?: string): string {
@@ -227,7 +229,7 @@ function countAndList(items: readonly string[], one: string, many?: string): str
 const HELP = `
 Every error in the config and the policies is reported with its file, line and path, and nothing is
 built. The bundles hold names of secrets, never secrets: Lambda and Node find them in the
-environment and Workers in their bindings, unless the config's secrets says where in AWS they are.
+environment and Workers in their bindings, unless the config lists them under \`secrets\`.
 requirements.json lists what each Lambda function needs.
 
 Examples:

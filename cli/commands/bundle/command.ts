@@ -48,7 +48,10 @@ export function bundleCommand(cli: Cli): Command {
       '--sequence <number>',
       'must increase with every bundle (default: the seconds since 1970)',
     )
-    .option('--expires-in <time>', 'validity, such as 36h or 30d (default: no expiry)')
+    .option(
+      '--expires-in <time>',
+      'time until the bundle expires, such as 36h or 30d (default: no expiry)',
+    )
     .option('--pin-keys', 'fetch public keys from AWS, Azure and Google Cloud now and embed them')
     .addOption(
       new RenamedOption(

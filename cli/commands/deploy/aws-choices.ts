@@ -41,7 +41,7 @@ async function readProfile(file: string): Promise<string | undefined> {
   if (typeof profile !== 'string') return undefined
   if (!profile.includes('${')) return profile
   throw new CommandError(
-    `provider.profile in ${path.basename(file)} has a variable that only osls can resolve, so the keys could go to another account: name the profile with --aws-profile`,
+    `provider.profile in ${path.basename(file)} has a variable that only osls can resolve, so the KMS keys could be created in another AWS account than the functions. To prevent that, name the profile with --aws-profile`,
   )
 }
 

@@ -74,6 +74,6 @@ export function refuseLockouts(job: Job, lockouts: readonly Lockout[]): void {
   const { io, isForced } = job
   createFaultPrinter(job)(lockouts.map((each) => ({ ...each, kind: 'caller' })))
   if (isForced || lockouts.length === 0) return
-  io.err('If those clusters are meant to lose their calls, run `npm run deploy -- --force`.\n')
+  io.err('To lock those clusters out on purpose, run `npm run deploy -- --force`.\n')
   throw new CheckFailed()
 }

@@ -39,7 +39,7 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
   const baseline = await readBaseline(job, rollout).catch(async (thrown) => {
     await discard(job, rollout)
     throw new CommandError(
-      `nothing was deployed, because the serving version could not be asked: ${explain(job, thrown)}. ${WITHOUT_CHECK}`,
+      `nothing was deployed, because the check could not call the version that is serving now: ${explain(job, thrown)}. ${WITHOUT_CHECK}`,
     )
   })
   const run = { job, rollout, baseline, print: createFaultPrinter(job) }
@@ -69,7 +69,7 @@ async function deployOrStop(run: Run, state: State): Promise<void> {
   await rollout.deploy(baseline.serving !== undefined)
   const version = await rollout.findNew()
   if (version === undefined) {
-    const reason = 'the new version is not checked: it has no function that can be asked'
+    const reason = 'the new version is not checked: it has no function that the check can call'
     if (baseline.serving !== undefined) throw new CommandError(reason)
     return job.io.err(`warning: ${reason}\n`)
   }
@@ -92,7 +92,7 @@ async function deployOrStop(run: Run, state: State): Promise<void> {
   const serving = await rollout.readServing()
   if (serving !== version.name)
     throw new CommandError(
-      `the version that was checked (${version.name}) does not serve, so somebody else may have deployed meanwhile: deploy again`,
+      `the version that was checked (${version.name}) is not the one that is serving now. Somebody else may have deployed at the same time, so deploy again`,
     )
   job.io.out(`Serving now: the new version (${serving}).\n`)
 }
@@ -120,11 +120,13 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
   if (baseline === undefined) return
   try {
     const version = await rollout.findNew()
-    if (version === undefined) throw new CommandError('it has no function that can be asked')
+    if (version === undefined) throw new CommandError('it has no function that the check can call')
     const faults = await checkNewVersion(job, version, baseline)
     print(faults)
     if (selectStopping([...early, ...faults], job).length > 0)
-      io.err('With `deployCheck: stop` in the config, such a deployment fails.\n')
+      io.err(
+        'With `deployCheck: stop` in the config, these findings would have stopped the deployment.\n',
+      )
     io.out(`Serving now: ${nameVersion(await rollout.readServing(), baseline, version)}.\n`)
   } catch (thrown) {
     warn(thrown)
@@ -134,14 +136,14 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
 /** Gives the traffic back if that undoes no revocation. Otherwise it returns what to do. */
 async function goBack(baseline: Baseline, version: NewVersion): Promise<string | undefined> {
   if (baseline.serving === undefined)
-    return 'There is no earlier one. Fix the errors, and deploy again.'
+    return 'There is no earlier version to roll back to. Fix the errors, and deploy again.'
   const advice = 'Fix the errors and deploy again, or deploy the previous files.'
   if (version.goBack === undefined) return advice
   const revoked = listRevoked(baseline)?.concat(version.revoked ?? [])
   if (revoked === undefined)
-    return `The previous one cannot say which keys, tokens and exceptions it would bring back, so it was not restored. ${advice}`
+    return `The previous version was not restored, because it does not report what it trusts, and might accept a key, token or exception that you have removed. ${advice}`
   if (revoked.length > 0)
-    return `The previous one was not restored, because that would bring back ${revoked.join(', ')}. ${advice}`
+    return `The previous version was not restored, because that would bring back ${revoked.join(', ')}. ${advice}`
   await version.goBack()
   return undefined
 }
@@ -160,10 +162,12 @@ async function reportLosses({ job, baseline: { serving }, print }: Run): Promise
     print(faults, 'error: the previous version now fails too')
     if (faults.length === 0) return
     job.io.err(
-      'Both versions have lost a right or a stored secret, and no change of version brings that back. Restore it now.\n',
+      'Both versions have lost a permission or a stored secret, so a rollback would not help. Restore the permission or the secret now.\n',
     )
   } catch (thrown) {
-    job.io.err(`warning: the previous version could not be asked again: ${explain(job, thrown)}\n`)
+    job.io.err(
+      `warning: could not check whether the previous version still works: ${explain(job, thrown)}\n`,
+    )
   }
 }
 
@@ -190,10 +194,14 @@ async function reportEnd({ job, rollout, baseline }: Run, { version, advice }: S
   if (before === undefined || (serving !== undefined && serving !== before)) return
   const revoked = listRevoked(baseline)?.concat(version?.revoked ?? [])
   if (revoked === undefined) {
-    io.err('Any key, token or exception that you have removed still holds.\n')
+    io.err(
+      'Any key, token or exception that you have removed stays valid until a deployment succeeds.\n',
+    )
   } else if (revoked.length > 0) {
     const lines = revoked.map((name) => `  ${name}\n`).join('')
-    io.err(`What you have removed or changed still holds until a deployment succeeds:\n${lines}`)
+    io.err(
+      `You have removed or changed the following, but the old ones stay valid until a deployment succeeds:\n${lines}`,
+    )
   }
 }
 
@@ -212,7 +220,7 @@ function nameVersion(
 
 async function discard({ io }: Job, rollout: Rollout): Promise<void> {
   await rollout.discard().catch(({ message }: Error) => {
-    io.err(`warning: what was built or uploaded for the new version is left: ${message}\n`)
+    io.err(`warning: could not clean up the new version's build or upload: ${message}\n`)
   })
 }
 

@@ -33,8 +33,8 @@ interface Flags {
 /** `countersign deploy` is what `npm run deploy` runs in a project of `init --target`. */
 export function deployCommand(cli: Cli): Command {
   return new Command('deploy')
-    .description('Build and deploy a project of init --target, and record its endpoint.')
-    .argument('[arguments...]', "after --: for the target's tool")
+    .description('Build and deploy a project that init --target created, and record its endpoint.')
+    .argument('[arguments...]', "arguments after -- are passed to the target's tool")
     .addOption(
       new Option('--target <target>', 'the target that the project was created for')
         .choices(Object.keys(TARGETS))
@@ -43,7 +43,7 @@ export function deployCommand(cli: Cli): Command {
     .addOption(configOption('required'))
     .option(
       '--force',
-      'accept the denied workloads, refused callers and unread clusters that the check names',
+      'deploy even if the check finds denied workloads, locked-out clusters or unreadable clusters',
     )
     .addHelpText('after', HELP)
     .action(cli.action('deploy', (args: string[], flags: Flags) => run(cli.io, args, flags)))
@@ -108,7 +108,7 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
     throw new CommandError(`deployed, but ${placeholder.path}: ${placeholder.message}`)
   if (endpoint !== undefined && isOfOtherDeployment(config.endpoint, endpoint)) {
     io.err(
-      `countersign deploy: ${configFile} has the endpoint of another deployment, which was left as it is. If the clusters are to call this one, set \`endpoint: ${JSON.stringify(endpoint, null, 1).replaceAll(/\n */g, ' ')}\` and deploy again\n`,
+      `countersign deploy: ${configFile} has the endpoint of another deployment, and was not changed. If the clusters should call this deployment, set \`endpoint: ${JSON.stringify(endpoint, null, 1).replaceAll(/\n */g, ' ')}\` and deploy again\n`,
     )
     return 0
   }
@@ -128,16 +128,16 @@ It runs the project's \`npm run build\`, and then these tools in the folder of t
                tls.key, and helm upgrade --install with values.yaml and the arguments
 
 With \`deployCheck: stop\` in the config, exit 0 means that every cluster can still call the
-functions, and that every workload which could get a Pod still can. To know that, deploy reads the
-clusters of your kubeconfig, and asks the serving and the new version. Without that key, it
-only warns.
+functions, and that every workload which could get a Pod still can. To check that, deploy reads the
+clusters of your kubeconfig, and compares the new version with the one that is serving now. Without
+that key, the check only warns.
 
 If the config's endpoint is still a placeholder, deploy replaces it with the URLs that the platform
 assigned, and deploys once more. It never changes another endpoint. It changes no webhooks: run
 \`countersign sync\` afterwards.
 
 Exit codes: 0 deployed, 1 the new version failed its check, 2 bad input, a tool failed, a version
-could not be asked, a cluster could not be read, or the endpoint is still a placeholder.
+could not be called, a cluster could not be read, or the endpoint is still a placeholder.
 
 Examples:
   $ countersign deploy --target aws

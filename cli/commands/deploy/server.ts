@@ -25,7 +25,7 @@ export async function deployServer(job: Job): Promise<Deployed> {
   const values: Values = (await readYaml(path.join(job.folder, VALUES_FILE))).document.toJS() ?? {}
   if (!values.image?.repository && !args.some((each) => /^(--set|--values|-f)/.test(each))) {
     throw new CommandError(
-      `${VALUES_FILE} names no image, and none is published: build one, and set image.repository and image.tag (docs/guides/server.md#in-a-container). If you run \`countersign serve\` without the chart, restart it instead`,
+      `${VALUES_FILE} names no image, and Countersign does not publish one. Build an image, and set image.repository and image.tag (docs/guides/server.md#in-a-container). If you run \`countersign serve\` without the chart, restart it instead`,
     )
   }
   const enabled =

@@ -89,17 +89,19 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
     const { io } = this.#job
     // A later apply has changed the roles, whose rights the check has tried.
     if (!(await this.#isLastApplied(checked)))
-      throw meetsOtherDeployment('published another version, or changed its rights,')
+      throw meetsOtherDeployment('published another version, or changed its permissions,')
     await moveAliases()
     if (!checked.some(({ statements }) => statements.some(({ Sid }) => Sid?.startsWith('Serving'))))
       return
     // A deployment that has begun since then needs its own rights, and removes the kept ones later.
     if (!(await this.#isLastApplied(checked))) return
-    io.out('The aliases have moved. One more apply removes the rights of the previous version.\n')
+    io.out(
+      'The aliases have moved. One more apply removes the permissions of the previous version.\n',
+    )
     // The aliases stay held, so that this apply gives no traffic to anything that has changed since.
     await this.apply(checked.map((each) => ({ ...each, statements: [] }))).catch((cause: Error) => {
       throw new CommandError(
-        `${cause.message}. The new version has the traffic, but its roles may still have the rights of the previous one: deploy again to remove them`,
+        `${cause.message}. The new version has the traffic, but its roles may still have the permissions of the previous version. Deploy again to remove them`,
         { cause },
       )
     })

@@ -48,7 +48,7 @@ export function serveCommand(cli: Cli): Command {
     )
     .option(
       '--answer-checks',
-      'for `deploy`: listen nowhere, and answer its questions on standard input',
+      'used by `deploy`: open no port, and answer its checks from standard input',
     )
     .addHelpText('after', HELP)
     .action(

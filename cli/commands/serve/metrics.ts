@@ -68,7 +68,7 @@ export class WorkerMetrics {
   )
   readonly #unknownLogs = this.#all.counter(
     'unknown_logs_total',
-    'Reviews that a signature from an unknown transparency log kept from a verdict.',
+    'Reviews that were inconclusive because a signature is from an unknown transparency log.',
     PHASE,
   )
   readonly #registryCalls = this.#all.counter('registry_calls_total', 'Calls to registries.', PHASE)

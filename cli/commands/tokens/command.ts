@@ -63,11 +63,11 @@ const SAVED = `The token is printed, and saved as tokens/NAME.token beside the c
 sync, doctor and webhooks find it.`
 
 const NOTES = {
-  new: `${SAVED} If all other clusters have one webhooks.caFile, a new cluster\ngets it too.`,
+  new: `${SAVED} If all other clusters have the same webhooks.caFile, a new\ncluster gets it too.`,
   rotate: `${SAVED} The token that was saved there is kept beside it.`,
-  revoke: `The older token is the one that the config lists first. If the cluster's webhooks have it, revoke
-asks, and without a terminal it needs --yes. If it cannot read them, it warns and revokes. --all
-asks only on a terminal.`,
+  revoke: `The older token is the one that the config lists first. If the cluster's webhooks still use that
+token, revoke asks for confirmation, or needs --yes without a terminal. If the webhooks cannot be
+read, it prints a warning and revokes the token. --all asks for confirmation only on a terminal.`,
 } as const
 
 const EXAMPLES = {

@@ -58,7 +58,7 @@ function isShared(node: Node): boolean {
 export function requireEntry(yaml: YamlFile, name: string): Entry {
   const entry = findEntry(yaml, name)
   if (entry !== undefined) return entry
-  throw invalid(yaml, `no cluster ${name}; \`tokens new\` adds it`)
+  throw invalid(yaml, `no cluster ${name}; add it with \`tokens new\``)
 }
 
 export function toHashesChange({ index }: Entry, hashes: readonly string[]): ConfigChange {

@@ -26,7 +26,10 @@ export async function createFirst(io: Io, options: TokenOptions): Promise<void> 
   const name = options.cluster
   const entry = findEntry(yaml, name)
   if (entry !== undefined && entry.hashes.length > 0)
-    throw invalid(yaml, `cluster ${name} already has a token; \`tokens rotate\` adds a new one`)
+    throw invalid(
+      yaml,
+      `cluster ${name} already has a token; to add a new one, run \`tokens rotate\``,
+    )
   const issued = await issue(yaml, name, (hash) =>
     entry === undefined ? toNewCluster(yaml, name, hash) : toHashesChange(entry, [hash]),
   )
@@ -40,7 +43,7 @@ export async function rotate(io: Io, options: TokenOptions): Promise<void> {
   if (entry.hashes.length >= MAX_TOKENS) {
     throw invalid(
       yaml,
-      `cluster ${options.cluster} has ${entry.hashes.length} active tokens, which is the maximum. Run ${formatCommand(options, 'tokens revoke', '--unused')}, which keeps the one that the cluster uses, also if the other is lost. Then rotate again`,
+      `cluster ${options.cluster} has ${entry.hashes.length} active tokens, which is the maximum. Run ${formatCommand(options, 'tokens revoke', '--unused')}, which keeps the token that the cluster uses, and works even if you have lost the other one. Then rotate again`,
     )
   }
   const issued = await issue(yaml, options.cluster, (hash) =>
@@ -98,7 +101,7 @@ function report(io: Io, options: TokenOptions, issued: Issued, steps: readonly s
       `${bold('mutate')}    ${urls.mutate}`,
       `${bold('validate')}  ${urls.validate}`,
       ...(urls.imageReview === undefined ? [] : [`${bold('images')}    ${urls.imageReview}`]),
-      `${options.config} has its hash. ${formatSteps(steps)}`,
+      `The token's hash was added to ${options.config}. ${formatSteps(steps)}`,
     ].join('\n'),
   )
 }

@@ -49,7 +49,7 @@ export async function revoke(io: Io, options: TokenOptions): Promise<void> {
   if (!options.all && hashes.length < MAX_TOKENS)
     throw invalid(
       yaml,
-      `cluster ${name} has one token; \`tokens rotate\` first, or \`--all\` to lock it out`,
+      `cluster ${name} has only one token. Add another with \`tokens rotate\` first, or use \`--all\` to lock the cluster out`,
     )
   // The config requires at least one hash, so `--all` leaves that of a token that is discarded.
   const discarded = [await hashToken(newToken())]
@@ -112,7 +112,7 @@ async function dropApplied(job: Job): Promise<Outcome> {
   const found = `the webhooks of ${cluster.name} have the token that the config lists first, so revoking it locks the cluster out at the next deployment`
   if (!options.yes && !(await confirm(io, `Warning: ${found}. Revoke it?`))) {
     throw new CommandError(
-      `nothing was revoked: ${found}. To finish the rotation, deploy, run ${formatCommand(options, 'sync')}, and revoke again. If the other token is lost, or is the older one, run ${formatCommand(options, 'tokens revoke', '--unused')}. After a leak, --yes revokes all the same`,
+      `nothing was revoked: ${found}. To finish the rotation, deploy, run ${formatCommand(options, 'sync')}, and revoke again. If the other token is lost, or is the older one, run ${formatCommand(options, 'tokens revoke', '--unused')}. If the token has leaked, pass --yes to revoke it anyway`,
     )
   }
   const intro = 'The webhooks still have the revoked token, so deploying now locks the cluster out.'
@@ -139,7 +139,7 @@ async function dropUnused(job: Job): Promise<Outcome> {
   const refusal = (why: string) => new CommandError(`nothing was revoked: ${why}`)
   if (unknown !== undefined) {
     throw refusal(
-      `cannot tell which token ${cluster.name} uses, because ${unknown}. If you know it, delete the other hash from its tokens in ${options.config}; the newer one stands last`,
+      `cannot tell which token ${cluster.name} uses, because ${unknown}. If you know it, delete the other hash from its tokens in ${options.config}. The newer hash is listed last`,
     )
   }
   const inUse = hashes.filter((hash) => used.includes(hash))
@@ -148,7 +148,10 @@ async function dropUnused(job: Job): Promise<Outcome> {
       `the webhooks of ${cluster.name} have both tokens: run ${formatCommand(options, 'sync')} first`,
     )
   if (inUse.length === 0)
-    return { kept: hashes.slice(-1), next: `The older one was removed, because ${NEITHER}.\n` }
+    return {
+      kept: hashes.slice(-1),
+      next: `The older token was removed, because the cluster's webhooks have neither token.\n`,
+    }
   const next = inUse.includes(hashes.at(-1) ?? '')
     ? ONLY_NEWER
     : `The cluster keeps the token that the config listed first, so that one is still accepted. To replace it, run ${formatCommand(options, 'tokens rotate')}; otherwise deploy.\n`
@@ -164,7 +167,9 @@ async function readUsedHashes(job: Job): Promise<{ used: string[]; unknown?: str
     const used = await Promise.all(own.map(({ token }) => hashToken(token)))
     if (cluster.imageReview)
       return { used, unknown: 'the token of its image reviews is in a file of the API server' }
-    return used.length > 0 ? { used } : { used, unknown: 'it stores no webhooks of Countersign' }
+    return used.length > 0
+      ? { used }
+      : { used, unknown: 'it has no Countersign webhook configurations' }
   } catch (thrown) {
     refuseInterrupted(io.signal)
     const { message } = toAdmissionError(thrown, 'reading the cluster')

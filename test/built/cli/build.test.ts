@@ -27,7 +27,7 @@ test('build says in which order to deploy and to apply webhooks', async () => {
     '--out',
     path.join(folder, 'out'),
   ])
-  expect(out).toMatch(/policy added +deploy this, then apply/)
+  expect(out).toMatch(/policy added +deploy this, then run/)
   expect(out).toMatch(/policy removed +run .* then deploy this/)
 })
 

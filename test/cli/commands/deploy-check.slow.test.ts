@@ -170,7 +170,7 @@ describe('the new version gets traffic', () => {
         after: { policies: [signed({ name: 'renamed' })], ...REFUSED },
       }),
       PASSES,
-      /as before this deployment: prod: policy renamed cannot verify/,
+      /not caused by this deployment: prod: policy renamed cannot verify/,
     ],
     [
       'if the serving one has crashed, whatever is wrong with it',
@@ -182,7 +182,7 @@ describe('the new version gets traffic', () => {
       'if the serving one is of an earlier release, and the new one admits all',
       () => ({ after: good(), serving: TOO_OLD }),
       PASSES,
-      /earlier release, and cannot say what it admits/,
+      /earlier release of Countersign, so the check cannot find out what it admits/,
     ],
     [
       'if --force accepts its rejections',
@@ -194,7 +194,7 @@ describe('the new version gets traffic', () => {
       'if no Pod may be listed but nothing changes, and that is said',
       () => ({ after: good(), pods: null }),
       PASSES,
-      /prod: no running image was tried: this login may not list Pods.*from 0 of 1 cluster/s,
+      /prod: no running image was checked: this login may not list Pods.*from 0 of 1 cluster/s,
     ],
     [
       'if its cluster may have only one review at a time',
@@ -208,7 +208,7 @@ describe('the new version gets traffic', () => {
         after: { policies: [signed({ spec: '  matchImageReferences: [{glob: "ghcr.oi/*"}]' })] },
       }),
       PASSES,
-      /policy signed covers no image/,
+      /policy signed was not checked with a real image/,
     ],
   ])
 })
@@ -217,10 +217,10 @@ describe('the deployment is stopped', () => {
   const newRule = requireTeam('team', ['pods'], { spec: { validationActions: ['Deny'] } })
   testRows([
     [
-      'by a wrong key, and says that the removed one still holds',
+      'by a wrong key, and says that the removed one stays valid',
       () => ({ after: wrongKey() }),
       STOPS_EARLY,
-      /error: prod: policy signed denies Pod shop\/signed.*--force.*previous version \(v1\).*still holds.*\n {2}a key or signer of attestor release in policy signed\n/s,
+      /error: prod: policy signed denies Pod shop\/signed.*--force.*previous version \(v1\).*stays? valid.*\n {2}a key or signer of attestor release in policy signed\n/s,
     ],
     [
       'by going from Audit to Deny while an unsigned image runs',
@@ -242,7 +242,7 @@ describe('the deployment is stopped', () => {
         pods: ['unsigned'],
       }),
       STOPS_EARLY,
-      /still holds.*\n {2}a token of cluster prod\n {2}the exception shop\/legacy\n/,
+      /stay valid.*\n {2}a token of cluster prod\n {2}the exception shop\/legacy\n/,
     ],
     [
       'by a registry that refuses it, despite --force',
@@ -284,7 +284,7 @@ describe('the deployment is stopped', () => {
       'by a fault that an earlier release cannot be asked about',
       () => ({ after: good(REFUSED), serving: TOO_OLD }),
       STOPS,
-      /previous version \(v1\)\.\nAny key, token or exception that you have removed still holds/,
+      /previous version \(v1\)\.\nAny key, token or exception that you have removed stays valid/,
     ],
     [
       'before anything is changed, if the serving version cannot be asked',
@@ -296,7 +296,7 @@ describe('the deployment is stopped', () => {
       'if the new version cannot be asked',
       () => ({ after: wrongKey(), isForced: true, next: failWith(new CommandError('no right')) }),
       '2 deploy',
-      /did not finish\. Serving now: the previous version \(v1\)\..*still holds.*no right/s,
+      /did not finish\. Serving now: the previous version \(v1\)\..*stays? valid.*no right/s,
     ],
   ])
 
@@ -332,7 +332,7 @@ test('a version that another deployment has replaced is not called deployed', as
   expect(await deploy({ after: good(), servingInTheEnd: 'v3' })).toEqual({
     result: '2 deploy promote',
     said: expect.stringMatching(
-      /Serving now: v3; before this deployment it was v1.*does not serve/s,
+      /Serving now: v3; before this deployment it was v1.*is not the one that is serving/s,
     ),
   })
 })
@@ -373,7 +373,7 @@ describe('a new version that has the traffic already and fails', () => {
       'stays if the previous one cannot say what it accepts',
       () => ({ after: good(REFUSED), serving: TOO_OLD, platform }),
       STOPS,
-      /new version \(v2\).*cannot say which keys/,
+      /new version \(v2\).*does not report what it trusts/,
     ],
     [
       'stays if the platform cannot go back',
@@ -385,7 +385,7 @@ describe('a new version that has the traffic already and fails', () => {
       'fails a first deployment',
       () => ({ before: null, after: good(NO_SEAL), pods: null }),
       STOPS,
-      /sealing key.*There is no earlier one/s,
+      /sealing key.*There is no earlier version/s,
     ],
   ])
 })
@@ -410,7 +410,7 @@ describe('without deployCheck: stop, deploy only warns', () => {
 describe('a webhook that names a policy which the new version lacks', () => {
   const route = 'mpol/mutate/first'
   const evaluating = () => good({ config: { staleWebhooks: 'evaluate' } })
-  const advice = 'prod: the webhooks name first, .* run `countersign sync` first'
+  const advice = 'prod: the webhooks name policy first, .* Run `countersign sync` first'
   testRows([
     [
       'stops the deployment before it begins',
@@ -444,7 +444,7 @@ describe('a webhook that names a policy which the new version lacks', () => {
         route: null,
       }),
       '2',
-      /^error: prod: its webhooks may still name first, .* could not be read: .*403/,
+      /^error: prod: its webhooks may still name policy first, .* could not be read: .*403/,
     ],
     [
       'is warned of without deployCheck',
@@ -465,7 +465,7 @@ test('a denial counts as new where the serving version cannot be asked about the
   ).toEqual({
     result: STOPS_EARLY,
     said: expect.stringMatching(
-      /cannot be asked about prod: no token\n.*serving version may admit/,
+      /cannot call the serving version for cluster prod: no token\n.*serving version may admit/,
     ),
   })
 })

@@ -93,25 +93,25 @@ describe('a token', () => {
       'must not be revoked where the webhooks cannot be read',
       { before: BOTH, after: NEXT, prepare: forbid('webhookconfigurations') },
       2,
-      /removes one of its tokens, and its webhooks could not be read/,
+      /removes one of this cluster's tokens, and the cluster's webhooks could not be read/,
     ],
     [
       'that neither version accepts stops nothing',
       { after: BOTH, prepare: (fleet) => fleet.sync('east', 'lost') },
       0,
-      /as before this deployment: east: its webhooks have a token that neither/,
+      /not caused by this deployment: east: its webhooks have a token that neither/,
     ],
     [
       'of static webhooks must not be replaced at once',
       { after: NEXT, prepare: makeStatic },
       1,
-      /error: east: the config keeps none of its tokens/,
+      /error: east: the config removes all of this cluster's current tokens/,
     ],
     [
       'of static webhooks may be revoked beside another, which is said',
       { before: BOTH, after: NEXT, prepare: makeStatic },
       0,
-      /warning: east: .* static webhooks cannot be read/,
+      /warning: east: .* cannot read static webhooks/,
     ],
     [
       'of a cluster without webhooks may be replaced',
@@ -201,13 +201,13 @@ describe('a cluster that the config drops', () => {
       'cannot tell without a login',
       { ...dropped, prepare: expireLogin },
       2,
-      /it may still call: .*401.*--force/s,
+      /whether the cluster still calls the functions: .*401.*--force/s,
     ],
     [
       'cannot tell if a dry-run Pod is refused',
       { ...dropped, prepare: all(remove, forbid('POST')) },
       2,
-      /only a dry-run Pod shows static webhooks/,
+      /did not show whether the cluster has static webhooks/,
     ],
     [
       'goes with --force if it no longer exists',
@@ -551,7 +551,7 @@ describe('a policy for labelled namespaces', () => {
       'is not told to sync first beside another, which would then deny',
       second,
       1,
-      /policy rule would deny Pods in every namespace.*either order denies/,
+      /policy rule would deny Pods in every namespace.*whether you deploy or sync first/,
     ],
     [
       'cannot be told to be harmless where the webhooks cannot be read',
@@ -569,7 +569,7 @@ describe('a policy for labelled namespaces', () => {
         },
       },
       0,
-      /as before this deployment: east: until the next sync/,
+      /not caused by this deployment: east: until the next sync/,
     ],
   ])
 })
@@ -594,7 +594,7 @@ describe('a fault that passes excuses nothing', () => {
       'if the serving version has crashed',
       { ...removed, prepare: disturb(() => Promise.reject(new Error('crash'))) },
       2,
-      /the serving version answers again/,
+      /the serving version was down when the check began.* answers again/,
     ],
     [
       'if its registry was throttled',
@@ -659,7 +659,7 @@ describe('a cluster without webhooks', () => {
         prepare: remove,
       },
       2,
-      /context east leads to 127.0.0.1 and not to its `server`/,
+      /context east does not point to the `server` in the config but to 127.0.0.1/,
     ],
   ])
 })

@@ -58,7 +58,7 @@ describe('the move of the aliases', () => {
     const { project, failCalls, lambda } = await openDeployed('terraform')
     lambda.versions[0] = { id: 'old', invoke: async () => ({ statusCode: 400 }) }
     failCalls(VALIDATE, FAULTS.missingRight)
-    const said = says('not known what that would bring back')
+    const said = says('might accept a key, token or exception that you have removed')
     expect(await project.deploy()).toMatchObject({ code: 2, serving: 'new old', said })
   })
 
@@ -105,7 +105,9 @@ describeVariants(['terraform', 'aws'] as const)('what serves was checked, on %s'
   ])('after a deployment that %s, a plain apply moves nothing', async (_, files, refused) => {
     const { project, failCalls, listServing } = await openDeployed(target, files)
     if (refused) failCalls(refused, FAULTS.expiredLogin)
-    expect((await project.deploy()).said).toMatch(/a plain `\w+ \w+` does not give this build/)
+    expect((await project.deploy()).said).toMatch(
+      /a plain `\w+ \w+` will not send traffic to this build/,
+    )
     project.applyPlainly()
     expect(listServing()).toBe('old old')
     await project.edit('right')

@@ -68,7 +68,10 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
   })
 
   test.each([
-    ['stop', { code: 2, serving: 'old old', said: says('gets traffic before it can be checked') }],
+    [
+      'stop',
+      { code: 2, serving: 'old old', said: says('would get traffic before it can be checked') },
+    ],
     ['warn', { code: 0, serving: 'new new' }],
   ])(
     'takes a saved plan or package only without deployCheck: stop: %s',

@@ -331,17 +331,17 @@ describe('tokens', () => {
     {
       name: 'new for a cluster that has one',
       args: ['new', '--cluster', 'prod-eu'],
-      says: 'cluster prod-eu already has a token; `tokens rotate` adds a new one',
+      says: 'cluster prod-eu already has a token; to add a new one, run `tokens rotate`',
     },
     {
       name: 'rotate for a cluster that is not there',
       args: ['rotate', '--cluster', 'nowhere'],
-      says: 'no cluster nowhere; `tokens new` adds it',
+      says: 'no cluster nowhere; add it with `tokens new`',
     },
     {
       name: 'revoke of the only one',
       args: ['revoke', '--cluster', 'prod-eu'],
-      says: 'cluster prod-eu has one token; `tokens rotate` first, or `--all` to lock it out',
+      says: 'cluster prod-eu has only one token. Add another with `tokens rotate` first, or use `--all` to lock the cluster out',
     },
   ])('$name is refused and the file stays as it is', async ({ args, says }) => {
     expect(await tokens(...args)).toEqual({

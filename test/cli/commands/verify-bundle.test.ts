@@ -122,7 +122,7 @@ describe('verify-bundle exits with 1 and says why', () => {
     {
       name: 'when a digest is not enough',
       args: ['ed25519.json', IDENTITY, DIGEST] as const,
-      says: 'could not be told: ed25519 signatures need the file itself, not its digest',
+      says: 'inconclusive: ed25519 signatures need the file itself, not its digest',
     },
   ])('$name', async ({ args, says }) => {
     const [bundle, signer, artifact] = args
@@ -147,7 +147,7 @@ test('verify-bundle asks the public-good instance when no trusted root is named'
   expect({ code, err }).toEqual({
     code: 1,
     err: expect.stringMatching(
-      /^countersign verify-bundle: could not be told: .* unknown transparency log/,
+      /^countersign verify-bundle: inconclusive: .* unknown transparency log/,
     ),
   })
 })

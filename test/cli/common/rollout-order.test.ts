@@ -10,13 +10,13 @@ const BY_LABEL = {
 }
 const API = { api: { server: 'https://kubernetes.example', tokenEnv: 'KUBERNETES' } }
 const ANY_ORDER =
-  /^Deploy this, then run `countersign sync`\. If only policies changed, either order works \S+\n$/
+  /^Deploy this, then run `countersign sync`\. If only policies changed, you can also sync first \S+\n$/
 
 test.each([
   ['gives the order under deny', {}, {}, {}, /policy removed +run `countersign sync`, then deploy/],
   ['gives none under evaluate', {}, EVALUATE, {}, ANY_ORDER],
   ['warns of onMissing: deny', {}, { ...EVALUATE, ...SEALED }, {}, /signed images can be denied/],
-  ['warns of label selectors', BY_LABEL, EVALUATE, {}, /Without `api`, prod can deny/],
+  ['warns of label selectors', BY_LABEL, EVALUATE, {}, /without `api` in the config: prod\./],
   ['does not where the cluster can be asked', BY_LABEL, EVALUATE, API, ANY_ORDER],
 ])('the advice after a build %s', async (_, spec, members, cluster, expected) => {
   const deployment = await deploymentOf([policyDocument(spec)], members, cluster)

@@ -76,7 +76,7 @@ export function testDeploying(getLab: () => Lab): void {
       /^error: lab: policy typo .*contaners/m,
       /^error: lab: policy private cannot verify .* cannot read from 127.0.0.1:5002/m,
       /^error: lab: policy vault cannot verify, .* cannot use the key of attestor team/m,
-      /still holds until a deployment succeeds:\n.*attestor team in policy vault/,
+      /stay valid until a deployment succeeds:\n.*attestor team in policy vault/,
     ])
       expect(text).toMatch(line)
     expect(text).not.toContain('mistyped')
@@ -112,7 +112,7 @@ export function testDeploying(getLab: () => Lab): void {
       const { code, text } = await project.shell('npm run deploy')
       expect(await lab.run('cat shop/second')).toContain('Serving now: the new version')
       expect(code, text).toBe(2)
-      expect(text).toMatch(/Checked the new version.*is not this deployment's/s)
+      expect(text).toMatch(/Checked the new version.*was not created by this deployment/s)
     },
   )
 

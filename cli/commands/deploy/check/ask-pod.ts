@@ -32,7 +32,7 @@ export async function askAboutPod(
     if (results.some(({ state }) => state === 'limited'))
       return { denying: [], failure: 'the functions were too busy' }
     if (results.length === 0)
-      return { denying: [], failure: reply.message || 'the functions have evaluated nothing' }
+      return { denying: [], failure: reply.message || 'the functions did not evaluate any policy' }
     return { denying: listDenying(results) }
   } catch (thrown) {
     if (thrown instanceof VersionDown) return { denying: [], failure: thrown.message }

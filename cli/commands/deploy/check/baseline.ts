@@ -58,7 +58,7 @@ async function doubtContext(
   if (applied?.flatMap(getWebhooks).length !== 0 || getAdmission(serving, read) === 'none')
     return read
   const toUnread = (what: string) => {
-    const reason = `${what}, and that cluster has no webhooks of ours`
+    const reason = `${what}, which may be the wrong cluster, because it has no Countersign webhooks`
     return { subject, sample, unreadWebhooks: reason, unreadPods: reason }
   }
   const old = findCluster(serving?.description, name)
@@ -67,7 +67,9 @@ async function doubtContext(
   const found =
     server && (await readContext({ name: context, kubeconfig: undefined, io: job.io })).server
   if (!found || found.hostname === new URL(server).hostname) return read
-  return toUnread(`context ${context} leads to ${found.hostname} and not to its \`server\``)
+  return toUnread(
+    `context ${context} does not point to the \`server\` in the config but to ${found.hostname}`,
+  )
 }
 
 /** Finds the faults that show without the new version, so that those change nothing on the platform. */
@@ -79,7 +81,7 @@ export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]>
   const { faults, open } = await workloads.compare(listChanges(baseline))
   const all = [...callers, ...stale, ...faults]
   if (open === 0 || all.every(({ kind }) => kind === 'note' || kind === 'earlier')) return all
-  const message = `only the new version can tell about ${counted(open, 'more workload')}, and --force would accept any denial that it finds`
+  const message = `${counted(open, 'more workload')} can only be checked once the new version is uploaded. With --force, the deployment continues even if the new version denies more workloads`
   return job.isForced || job.config.deployCheck !== 'stop'
     ? all
     : [...all, { kind: 'note', message }]

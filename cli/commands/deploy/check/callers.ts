@@ -39,7 +39,7 @@ export async function compareCallers(
     ...dropped.map((name) => inCluster(name, () => checkDropped(job, deployment, name, serving))),
   ])
   const message =
-    'the serving version cannot say which clusters it answers, so one that the config has dropped is not noticed'
+    'the serving version does not report its clusters, so the check cannot notice if you have removed a cluster from the config'
   return [...found.flat(), ...(known === undefined ? [{ kind: 'note' as const, message }] : [])]
 }
 
@@ -53,23 +53,28 @@ async function compareKept(job: Job, read: ReadCluster, serving: Serving): Promi
   const hasWebhooks = (read.applied ?? []).flatMap(getWebhooks).length > 0
   const conditions = old ? listNewConditions(old, cluster) : []
   const { isAnyRemoved, isAnyKept } = compareTokens(read, serving)
-  const byConfig = isAnyKept ? conditions : ['keeps none of its tokens', ...conditions]
+  const byConfig = isAnyKept
+    ? conditions
+    : ["removes all of this cluster's current tokens", ...conditions]
   const found = findRefusedToken(read, serving)
   if (old?.imageReview && cluster.imageReview === undefined)
-    found.push(...(await checkImageReviews(job, cluster, 'has no `imageReview` for it')))
+    found.push(
+      ...(await checkImageReviews(job, cluster, 'no longer has `imageReview` for this cluster')),
+    )
   if (
     cluster.bearer &&
     conditions.length === 0 &&
     old?.bearer?.some((each) => !cluster.bearer?.includes(each))
   ) {
     const message =
-      'the config removes one of its bearer tokens: make sure that every API server has the remaining one'
+      "the config removes one of this cluster's bearer tokens. Make sure that every API server has the remaining one"
     found.push({ kind: 'note', message })
   }
   if (!isAnyRemoved && conditions.length === 0) return found
   if (read.applied === undefined) {
-    const what = byConfig[0] ?? `${serving.trusted ? 'removes' : 'may remove'} one of its tokens`
-    const message = `the config ${what}, and its webhooks could not be read: ${read.unreadWebhooks}`
+    const what =
+      byConfig[0] ?? `${serving.trusted ? 'removes' : 'may remove'} one of this cluster's tokens`
+    const message = `the config ${what}, and the cluster's webhooks could not be read: ${read.unreadWebhooks}`
     return [...found, { kind: byConfig.length > 0 ? 'caller' : 'unknown', message }]
   }
   const isStatic = hasWebhooks ? false : await mayHaveStaticWebhooks(job, read)
@@ -77,7 +82,7 @@ async function compareKept(job: Job, read: ReadCluster, serving: Serving): Promi
     return [...found, ...(hasWebhooks ? conditions.map(describeCondition) : [])]
   const files = isStatic ? 'static webhooks' : 'the kubeconfig of ImagePolicyWebhook'
   if (byConfig.length > 0) return [...found, ...byConfig.map(describeCondition)]
-  const message = `the config removes one of its tokens, and ${files} cannot be read: make sure that every API server has the remaining one`
+  const message = `the config removes one of this cluster's tokens, and the check cannot read ${files}. Make sure that every API server has the remaining one`
   return [...found, { kind: 'note', message }]
 }
 
@@ -89,7 +94,7 @@ async function mayHaveStaticWebhooks(job: Job, { subject, client }: ReadCluster)
 function describeCondition(what: string): Found {
   return {
     kind: 'caller',
-    message: `the config ${what}, so the new version refuses the cluster unless its API servers already call in that way, which deploy cannot read. To replace a token or a certificate, list the old one beside the new one until every API server has changed (${ROTATE})`,
+    message: `the config ${what}, so the new version may lock the cluster out. The check cannot read how the cluster's API servers are configured. To replace a token or a certificate, list the old one beside the new one until every API server has changed (${ROTATE})`,
   }
 }
 
@@ -102,7 +107,7 @@ function findRefusedToken(read: ReadCluster, serving: Serving): Found[] {
     const message = `its webhooks have a token that neither version accepts: run \`countersign sync --cluster ${name}\``
     return [{ kind: 'earlier', message }]
   }
-  const message = `its webhooks call with a token that the config no longer lists, so the new version would refuse them. Put the hash ${refused.join(' and ')} back into clusters[].tokens, or rotate the token (${ROTATE})`
+  const message = `its webhooks call with a token that the config no longer lists, so the new version would lock the cluster out. Put the hash ${refused.join(' and ')} back into clusters[].tokens, or rotate the token (${ROTATE})`
   return [{ kind: 'caller', message }]
 }
 
@@ -168,12 +173,12 @@ async function checkDropped(
   const read = await tryCluster(job, cluster, findCaller)
   const lacking = 'the config no longer has this cluster'
   if ('reason' in read) {
-    const message = `${lacking}, and it may still call: ${read.reason}. If it was dropped by mistake, put its entry back`
+    const message = `${lacking}, and the check could not find out whether the cluster still calls the functions: ${read.reason}. If you removed it by mistake, put its entry back`
     return [{ kind: 'unknown', message }]
   }
   if (read.result === undefined)
     return old?.imageReview ? checkImageReviews(job, cluster, 'no longer has this cluster') : []
-  const message = `${lacking}, but ${read.result} the functions, which would refuse them. Put its entry back, and remove it with \`countersign clusters remove ${name}\` (docs/guides/leaving.md)`
+  const message = `${lacking}, but ${read.result} the functions, and those calls would fail. Put its entry back, and then remove the cluster with \`countersign clusters remove ${name}\` (docs/guides/leaving.md)`
   return [{ kind: 'caller', message }]
 }
 
@@ -187,6 +192,6 @@ async function checkImageReviews(
     const message = `the config ${what}, and its API server may still ask for image reviews: ${read.reason}`
     return [{ kind: 'unknown', message }]
   }
-  const message = `the config ${what}, but its API server still has the plugin ImagePolicyWebhook, which would refuse every Pod. Turn the plugin off first`
+  const message = `the config ${what}, but its API server still has the plugin ImagePolicyWebhook, which would deny every Pod. Turn the plugin off first`
   return read.result ? [{ kind: 'caller', message }] : []
 }

@@ -52,7 +52,7 @@ export async function readClusters(job: Job, deployment: Deployment): Promise<Re
       const subject = { deployment, cluster, hash: nodeHash }
       if (await isPlaceholder(job, cluster)) {
         const unreadPods =
-          'it is taken for the placeholder of `init`, since no context has its name'
+          'your kubeconfig has no context of this name, so the cluster is skipped as the placeholder that `init` wrote'
         return { subject, sample: NO_SAMPLE, unreadPods, isPlaceholder: true }
       }
       const read = await tryCluster(job, cluster, (client) => readCluster(subject, client))

@@ -20,7 +20,7 @@ export function compareReplies(
 ): Fault[] {
   if (after.state === 'down') return [{ kind: 'broken', message: after.reason }]
   if (after.state === 'too-old')
-    return [{ kind: 'broken', message: 'the functions do not answer the questions of this check' }]
+    return [{ kind: 'broken', message: 'the functions do not support this check' }]
   const earlier = before?.state === 'answered' ? before.clusters : []
   return after.clusters.flatMap((now) => {
     const cluster = now.subject.cluster.name
@@ -51,7 +51,7 @@ function compareCluster(
   if (!hasResults(now)) {
     const why = now.answers[0]?.message
     const wasSo = old !== undefined && !before && old.answers[0]?.message === why
-    const message = `the functions evaluate nothing${why ? `: ${why}` : ''}`
+    const message = `the functions do not evaluate any policy${why ? `: ${why}` : ''}`
     return now.answers.length === 0 ? [] : [{ kind: wasSo ? 'earlier' : 'broken', message }]
   }
   const findings = toFindings(now)

@@ -53,7 +53,7 @@ export function describeWorkloads(all: readonly Outcome[], job: Job): Fault[] {
             `policy ${policy} denies ${names}, which the cluster does not send to the functions yet`,
           )
         case 'failing':
-          return toFault('earlier', `neither version can give a Pod to ${names}`)
+          return toFault('earlier', `neither version admits a new Pod of ${names}`)
         default:
           return toFault(
             couldDenyMore ? 'unknown' : 'note',

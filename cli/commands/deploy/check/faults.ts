@@ -19,9 +19,10 @@ export interface Fault {
 
 /** The faults that `--force` accepts, each with the case in which that is right. */
 const FORCEABLE: Partial<Record<Fault['kind'], string>> = {
-  denial: 'those workloads are meant to be denied, as after a key was revoked',
-  caller: 'those clusters are ready for the change or meant to be refused, as after a leak',
-  unknown: 'you cannot correct the login and accept that this goes unchecked',
+  denial: 'those workloads are meant to be denied (for example because you revoked a key)',
+  caller:
+    'those clusters are ready for the change or meant to be locked out (for example because a token leaked)',
+  unknown: 'you cannot fix the login and want to deploy without that part of the check',
 }
 
 /** The faults that stop this deployment under `deployCheck: stop`. */
@@ -40,7 +41,7 @@ export function adviseOnForce(faults: readonly Fault[]): string | undefined {
 export function createFaultPrinter(job: Job) {
   const printed = new Set<string>()
   const getLabel = (fault: Fault) => {
-    if (fault.kind === 'earlier') return 'warning, as before this deployment'
+    if (fault.kind === 'earlier') return 'warning, not caused by this deployment'
     if (fault.kind === 'note' || job.config.deployCheck !== 'stop') return 'warning'
     return selectStopping([fault], job).length > 0 ? 'error' : 'warning, accepted by --force'
   }

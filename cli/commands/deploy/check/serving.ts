@@ -45,7 +45,9 @@ export async function askServing(
     const obstacle = await rollout.findObstacle?.(cluster)
     if (obstacle === undefined) return
     obstacles.set(cluster.name, obstacle)
-    io.err(`note: the serving version cannot be asked about ${cluster.name}: ${obstacle}\n`)
+    io.err(
+      `note: the check cannot call the serving version for cluster ${cluster.name}: ${obstacle}\n`,
+    )
   })
   const canAsk = ({ subject }: ReadCluster) => !obstacles.has(subject.cluster.name)
   const silentRegistries = await findSilentRegistries(version, read.filter(canAsk))
@@ -57,11 +59,13 @@ export async function askServing(
     if (countFailures(again) < countFailures(reply)) reply = again
   }
   if (reply.state === 'too-old')
-    io.err('note: the serving version is of an earlier release, and cannot say what it admits\n')
+    io.err(
+      'note: the serving version is from an earlier release of Countersign, so the check cannot find out what it admits\n',
+    )
   if (reply.state === 'down') io.err(`warning: the serving version fails: ${reply.reason}\n`)
   for (const registry of silentRegistries)
     io.err(
-      `warning, as before this deployment: registry ${registry} does not answer the functions, so its images are not checked\n`,
+      `warning, not caused by this deployment: registry ${registry} does not answer the functions, so its images are not checked\n`,
     )
   const { trusted, description } = reply.state === 'answered' ? reply : {}
   const described = { ...(trusted && { trusted }), ...(description && { description }) }
@@ -86,7 +90,7 @@ export async function confirmOutages(serving: Serving, isLenient: boolean): Prom
   const { version, reply, asked, silentRegistries } = serving
   const refuse = (what: string) =>
     new CommandError(
-      `${what} answers again, and the new version was not compared while it failed: deploy again`,
+      `${what} was down when the check began, so part of the comparison was skipped. It answers again now, so deploy again for a full check`,
     )
   if (reply.state === 'down' && (await askVersion(version, asked)).state !== 'down')
     throw refuse('the serving version')

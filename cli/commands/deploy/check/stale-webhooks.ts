@@ -61,7 +61,7 @@ export function checkAppliedWebhooks(
         'unknown',
         listRemoved(subject, was ?? []),
         (list) =>
-          `its webhooks may still name ${list}, which the new version lacks, and they could not be read: ${read.unreadWebhooks}`,
+          `its webhooks may still name policy ${list}, which the new version does not have, and the webhooks could not be read: ${read.unreadWebhooks}`,
       ),
       ...toFault(
         'unknown',
@@ -73,7 +73,7 @@ export function checkAppliedWebhooks(
   }
   // The serving version could not tell the new webhooks' namespaces either.
   const firstStep = enforced.some(({ labelWebhook }) => labelWebhook)
-    ? 'Set clusters[].api. Otherwise either order denies some Pods, so deploy with --force and sync at once'
+    ? 'Set clusters[].api. Without it, some Pods are denied whether you deploy or sync first, so deploy with --force and sync at once'
     : 'Run `countersign sync` first, or set clusters[].api'
   const webhooks = listDenyingWebhooks(applied)
   const stale = selectForStale(subject, webhooks)
@@ -83,7 +83,7 @@ export function checkAppliedWebhooks(
       'broken',
       listLost(subject, webhooks),
       (list) =>
-        `the webhooks name ${list}, which the new version lacks, so it would deny all that they send; run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
+        `the webhooks name policy ${list}, which the new version does not have, so it would deny every request from those webhooks. Run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
     ),
     ...toFault(
       hasSameLabels && undecidable.every((each) => enforced.some(({ id }) => id === policyId(each)))

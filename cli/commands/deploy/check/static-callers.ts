@@ -37,7 +37,9 @@ export async function hasStaticWebhooks(subject: Subject, client: KubeClient): P
   if (reports.some((each) => (each.cluster ?? cluster.name) === cluster.name)) return true
   const open = outcomes.find(({ result }) => !['answered', 'unmarked', 'not-sent'].includes(result))
   if (open === undefined) return false
-  throw new CommandError(`only a dry-run Pod shows static webhooks, and ${open.text}`)
+  throw new CommandError(
+    `the dry-run Pod did not show whether the cluster has static webhooks (${open.text})`,
+  )
 }
 
 /** The API server's metrics name each admission plugin that is turned on. */

@@ -42,9 +42,10 @@ export function listUntried(clusters: readonly ClusterAnswers[]): string[] {
     const reasons =
       unreadPods === undefined
         ? sample.idle.map(
-            (each) => `policy ${policyKey(each)} covers no image that was seen to run`,
+            (each) =>
+              `policy ${policyKey(each)} was not checked with a real image, because the check found no running image that it covers`,
           )
-        : [`no running image was tried: ${unreadPods}`]
+        : [`no running image was checked: ${unreadPods}`]
     if (answers.some(isLimited)) reasons.push('the functions were too busy for some of the checks')
     return reasons.map((reason) => ({ cluster: cluster.name, reason }))
   })

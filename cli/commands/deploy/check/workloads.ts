@@ -116,7 +116,7 @@ export class Workloads {
     const compare = async (question: Question): Promise<Outcome[]> => {
       refuseInterrupted(io.signal)
       io.status?.(
-        `asking the functions: ${numberText(done++)} of ${counted(questions.length, 'Pod')}`,
+        `checking with the functions: ${numberText(done++)} of ${counted(questions.length, 'Pod')}`,
       )
       const { pod, read, policies, changes } = question
       const about = {

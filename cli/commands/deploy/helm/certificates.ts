@@ -19,19 +19,19 @@ export function explainRefusedCertificate(
   // The check's Pod names what is wrong with a file that has no certificate.
   if (old === undefined || leaf === undefined || !isForHost(old, host)) return undefined
   if (!isForHost(leaf, host))
-    return `the webhooks call ${host}, and the new certificate is not for that name; issue one that has it`
+    return `the webhooks call ${host}, and the new certificate is not for that name. Issue a certificate that includes the name`
   const roots = parseCertificates(ca ?? rootCertificates.join('\n'))
   const [trustsOld, trustsNew] = [isTrusted(before, roots), isTrusted(after, roots)]
   const fix =
     'put both CAs into the file of webhooks.caFile, run `countersign sync`, and then deploy'
   if (trustsOld && !trustsNew)
-    return `the webhooks would not trust the new certificate: it is of another CA, lacks an intermediate certificate, or has one that is not valid now. For another CA, ${fix}`
+    return `the webhooks would not trust the new certificate: it is from another CA, or an intermediate certificate is missing or not valid now. To change the CA, ${fix}`
   // A CA file that was replaced together with the certificate has not reached the API server yet.
   const isReplaced = !trustsOld && trustsNew && ca !== undefined
   if (source === 'config' && isReplaced)
     return `webhooks.caFile has only the CA of the new certificate, which static webhooks would not trust yet; give them both CAs first`
   if (source === 'unread' && (isReplaced || !hasSameIssuer(before, after, roots)))
-    return `the new certificate is of another CA, and the webhooks could not be read to see whether they trust it`
+    return `the new certificate is from another CA, and the webhooks could not be read to see whether they trust it`
   return undefined
 }
 

@@ -163,7 +163,7 @@ export async function waitForCheckPod(
     const why = [stringAt(state, 'reason'), stringAt(state, 'message')].filter(Boolean).join(': ')
     // The Pod itself has a reason if its node has evicted or refused it, which says nothing of the version.
     const ended = stringAt(pod, 'status', 'phase') === 'Failed' && stringAt(pod, 'status', 'reason')
-    if (ended) throw new CommandError(`the cluster has ended the Pod ${name}: ${ended}`)
+    if (ended) throw new CommandError(`the cluster has terminated the Pod ${name}: ${ended}`)
     if (terminated || STUCK.includes(stringAt(waiting, 'reason')))
       throw new VersionDown(`a Pod of the new version cannot start: ${why}`)
     if (Date.now() > end)

@@ -100,7 +100,7 @@ function compareServices({ before, after }: Change): Explain | undefined {
     const hidesCaller =
       old.externalTrafficPolicy === 'Local' && next.externalTrafficPolicy !== 'Local'
     if (hidesCaller && cluster.cidrs !== undefined)
-      return 'the Service would hide the address that `cidrs` is compared with; restore service.externalTrafficPolicy'
+      return 'the Service would hide the source address of each call, which `cidrs` needs; restore service.externalTrafficPolicy'
     return undefined
   }
 }

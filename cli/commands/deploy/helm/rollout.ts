@@ -45,7 +45,7 @@ export function openHelmRollout(job: Job, release: Release): HelmRollout {
     const names = checkPod === undefined ? [] : [checkPod]
     checkPod = undefined
     await deleteCheckPods(job, place, names).catch(
-      warnOfFailure("the check's Pod and its copies of the Secrets are left"),
+      warnOfFailure("could not delete the check's Pod and its copies of the Secrets"),
     )
   }
 
@@ -116,15 +116,15 @@ export function openHelmRollout(job: Job, release: Release): HelmRollout {
         // A new Pod that has served may already refuse a revoked key, which going back would undo.
         if ((await readServing()) === serving?.name) return upgrade.cancel()
         io.err(
-          `warning: the upgrade has begun, and Kubernetes goes on with it. To take it back, deploy the previous files.\n`,
+          `warning: the upgrade has begun, and Kubernetes continues it. To roll it back, deploy the previous files.\n`,
         )
       }
-      await cancel().catch(warnOfFailure('the unfinished upgrade could not be taken back'))
+      await cancel().catch(warnOfFailure('the unfinished upgrade could not be rolled back'))
     },
 
     async close() {
       await removeCheckPod()
-      await upgrade?.releaseLock().catch(warnOfFailure("this deployment's lock is left"))
+      await upgrade?.releaseLock().catch(warnOfFailure("could not release this deployment's lock"))
     },
   }
 }

@@ -66,7 +66,8 @@ export async function planSecrets(
     missing.map((what) => ({ path: `Secret ${name}`, message: `needs ${what}` })),
   )
   if (errors.length > 0) {
-    const message = 'the Pods could not start, so nothing was deployed: add what is missing'
+    const message =
+      'nothing was deployed, because the Pods could not start with these Secrets. Add what is missing'
     throw new CommandError(message, { errors })
   }
   const wanted = written.map(toObject)

@@ -80,6 +80,6 @@ export function planUpgrade(job: Job, release: Release, base: History, changes: 
 
 export function describeOtherUpgrade(revision: number): CommandError {
   return new CommandError(
-    `revision ${revision} of the release ${RELEASE} is not this deployment's: see \`helm history\`, take its changes into your files, and deploy again. If it stays pending, Helm was killed, and \`helm rollback\` ends it`,
+    `revision ${revision} of the release ${RELEASE} was not created by this deployment. Look it up in \`helm history\`, merge its changes into your files, and deploy again. If the revision stays pending because Helm was killed, run \`helm rollback\``,
   )
 }

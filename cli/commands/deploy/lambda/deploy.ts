@@ -43,6 +43,6 @@ function ignore(): undefined {
 export function refuseUnchecked({ config }: Job, what: string, command: string): void {
   if (config.deployCheck !== 'stop') return
   throw new CommandError(
-    `${what} gets traffic before it can be checked, which \`deployCheck: stop\` does not allow. Leave it out, or run \`countersign audit --policies policies\`, then \`${command}\` yourself, and then \`countersign status\``,
+    `${what} would get traffic before it can be checked, which \`deployCheck: stop\` does not allow. Leave it out, or run \`countersign audit --policies policies\`, then \`${command}\` yourself, and then \`countersign status\``,
   )
 }

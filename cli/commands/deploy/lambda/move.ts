@@ -91,13 +91,14 @@ async function moveBack(
     `Mutate has the new version, and was not moved back, because ${why}. Deploy again, or finish this deployment with ${left.map((each) => `\`${formatMove(each)}\``).join(' and ')}`
   if (!isUnmoved) return stay('validate may have the new version too')
   const revoked = await listRevoked(api, from, to)
-  if (revoked === undefined) return stay('it is not known what that would bring back')
+  if (revoked === undefined)
+    return stay('the previous version might accept a key, token or exception that you have removed')
   if (revoked.length > 0) return stay(`that would bring back ${revoked.join(', ')}`)
   try {
     await moveAlias(api, to, from)
     return `Mutate was moved back to ${toName(from)}, so that it matches validate. Deploy again`
   } catch (thrown) {
     if (!(thrown instanceof CommandError)) throw thrown
-    return stay(`that failed too (${thrown.message})`)
+    return stay(`the attempt failed too (${thrown.message})`)
   }
 }

@@ -69,7 +69,7 @@ export async function checkQuota(
     throw new CommandError(`${why} ${raise} Until then, ${reserveNone}, and set ${failOpen}`)
   }
   const lines = [
-    `warning: ${account}. Above the limit, Lambda answers 429, and clusters refuse Pods.`,
+    `warning: ${account}. Above the limit, Lambda answers 429, and clusters deny Pods.`,
     `  ${raise} Until then:`,
     ...(reserved === undefined
       ? [

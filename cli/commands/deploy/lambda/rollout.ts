@@ -111,7 +111,7 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     const isStaged = kept.some((each) => !isAt(published, each))
     if (!kept.every((each) => isAt(this.#kept, each))) {
       this.bypass ??=
-        'the aliases were moved before the new version was checked, by another deployment or by a tool that ignores which versions have to go on serving. Run `countersign status` now'
+        'the aliases were moved before the new version was checked, so an unchecked version may be serving. Either another deployment moved them, or the deployment tool did not keep them on the previous version. Run `countersign status` now'
     }
     if (kept.length > 0 && (isStaged || this.bypass === undefined))
       return { ...version, promote: () => this.#promote(published) }
@@ -154,7 +154,7 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     // Without the serving versions, nothing can be held. Neither template deploys without this file.
     if (build === 'open') await rm(path.join(folder, 'dist', REQUIREMENTS_FILE), { force: true })
     io.err(
-      `note: a plain \`${this.#template.plainCommand}\` does not give this build traffic. After the next \`npm run build\`, it deploys without a check again.\n`,
+      `note: a plain \`${this.#template.plainCommand}\` will not send traffic to this build. To deploy with that command, without a check, run \`npm run build\` first.\n`,
     )
   }
 }

@@ -45,7 +45,7 @@ export async function connectToVersion(
     const call = { what: `the answer of ${name}`, code: 'HTTP_UNAVAILABLE' } as const
     const bytes = await readResponseBody(response, MAX_WEBHOOK_REPLY_BYTES, reader, call)
     if (response.status !== 200 && response.status !== 500)
-      throw new CommandError(`${name} has refused a question with HTTP ${response.status}`)
+      throw new CommandError(`${name} has answered the check with HTTP ${response.status}`)
     const answer = parseJson(new TextDecoder().decode(bytes))
     if (response.status === 200) return answer
     throw new VersionDown(`the Worker fails: ${textAt(answer, 'error')}`)

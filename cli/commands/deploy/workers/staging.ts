@@ -33,12 +33,12 @@ export function refuseOtherDeployment(
   const now = listServing(deployment)
   if (now.length > 1) {
     throw new CommandError(
-      'two versions share the traffic, and Cloudflare allows no third: give one of them all of it with `npx wrangler versions deploy`',
+      'two versions share the traffic, and Cloudflare does not allow a third. Send all traffic to one version with `npx wrangler versions deploy`',
     )
   }
   if (now[0] !== serving) {
     throw new CommandError(
-      `somebody else has deployed ${nameVersions(now)} in the meantime: take their changes into your files, and deploy again`,
+      `somebody else has deployed ${nameVersions(now)} in the meantime: merge their changes into your files, and deploy again`,
     )
   }
   if (own !== undefined && isStaged(deployment, own)) return

@@ -72,7 +72,7 @@ export async function connectWithTokens(job: Job, endpoint: string, fetch: Fetch
     async findObstacle(cluster: ClusterConfig): Promise<string | undefined> {
       const key = (['bearer', 'mtls', 'cidrs'] as const).find((each) => cluster[each] !== undefined)
       if (key !== undefined)
-        return `with \`${key}\`, the serving version answers only its API server`
+        return `the cluster has \`${key}\` in the config, so only its API server may call`
       if ((await getTokens(cluster)).length > 0) return undefined
       return 'its token is neither in tokens/ nor in webhooks that this login can read'
     },

@@ -31,6 +31,6 @@ export async function checkTarget(
   const unplaced = new CommandError('', { errors: distinct })
   const placed = locateErrors(await readYaml(configFile), unplaced)
   const { errors } = placed instanceof AdmissionError ? placed : unplaced
-  const message = `--target ${target} cannot serve ${configFile}: ${countErrors(errors)}`
+  const message = `--target ${target} does not support ${configFile}: ${countErrors(errors)}`
   throw new CommandError(message, { errors })
 }

@@ -80,7 +80,7 @@ function findMtlsErrors(selection: Selection): Diagnostic[] {
       .map(({ url }) => url.hostname)
       .find((each) => tokenOnly.has(each) || FUNCTION_URL.test(each))
     if (cluster.mtls === undefined || host === undefined) return []
-    const message = `${host} asks for no client certificate: set webhooks.endpoint to a domain of the HTTP API that only clusters with mtls call`
+    const message = `${host} does not ask for client certificates: set webhooks.endpoint to a domain of the HTTP API that only clusters with mtls call`
     return [{ path: `${path}.mtls`, message }]
   })
 }

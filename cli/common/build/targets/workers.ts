@@ -48,7 +48,7 @@ export function findWorkerErrors(selection: Selection): Diagnostic[] {
       .filter(({ url }) => cluster.mtls !== undefined && url.hostname.endsWith('.workers.dev'))
       .map(({ url }) => ({
         path: `${path}.mtls`,
-        message: `${url.hostname} asks for no client certificate: use a host in your own zone`,
+        message: `${url.hostname} does not ask for client certificates: use a host in your own zone`,
       })),
     ...endpoints
       .filter(({ url }) => !HTTPS_PORTS.includes(url.port))
@@ -66,7 +66,7 @@ export function findWorkerErrors(selection: Selection): Diagnostic[] {
     .filter((count) => count > MAX_VARIABLES)
     .map((count) => ({
       path: 'clusters',
-      message: `a Worker would need ${count} variables, and may have ${MAX_VARIABLES}: list them in secrets.variables, or build for fewer clusters with --cluster`,
+      message: `a Worker would need ${count} variables, and Cloudflare allows ${MAX_VARIABLES}: list them in secrets.variables, or build for fewer clusters with --cluster`,
     }))
   const ofRegistries = listRegistryCas(selection.deployment.config).map((path) => ({
     path,

@@ -150,7 +150,11 @@ test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?
   { name: 'a slash after the endpoint', config: { endpoint: 'https://shop.dev:443/' } },
   { name: 'port 8443', config: { endpoint: 'https://shop.dev:8443' }, lambda: ['not on 8443'] },
   { name: 'port 9000', config: { endpoint: 'https://shop.dev:9000' }, both: ['9000: remove'] },
-  { name: 'mtls on the common host', clusters: { prod: { mtls } }, lambda: ['asks for no client'] },
+  {
+    name: 'mtls on the common host',
+    clusters: { prod: { mtls } },
+    lambda: ['does not ask for client'],
+  },
   {
     name: 'mtls on a host of its own',
     clusters: { a: {}, b: { mtls, webhooks: { endpoint: 'https://mtls.shop.dev' } } },
@@ -161,12 +165,12 @@ test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?
       a: { webhooks: { endpoint: 'https://b.shop.dev' } },
       b: { mtls, webhooks: { endpoint: 'https://b.shop.dev' } },
     },
-    lambda: ['clusters[1].mtls: b.shop.dev asks for no client'],
+    lambda: ['clusters[1].mtls: b.shop.dev does not ask for client'],
   },
   {
     name: 'mtls on a Function URL',
     clusters: { a: { mtls, webhooks: { endpoint: 'https://a.lambda-url.eu-west-1.on.aws' } } },
-    lambda: ['asks for no client'],
+    lambda: ['does not ask for client'],
   },
   {
     name: 'mtls on workers.dev',
@@ -259,7 +263,7 @@ test('build gives all reasons with their places in the whole config, and writes 
   const flags = ['--config', config, '--out', out, '--cluster', 'b']
   const { code, err } = await countersign(['build', '--target', 'terraform', ...flags])
   expect(code).toBe(2)
-  expect(err).toContain(`--target terraform cannot serve ${config}: 2 errors`)
+  expect(err).toContain(`--target terraform does not support ${config}: 2 errors`)
   expect(err).toMatch(/countersign\.yaml:\d+:\d+.*policyBundle\.r2/s)
   expect(err).toContain('clusters[1].mtls')
   expect(existsSync(out)).toBe(false)
