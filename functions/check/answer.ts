@@ -27,7 +27,7 @@ import {
   watchSignatures,
 } from './policies.ts'
 import { openCheckPlatform } from './ports.ts'
-import { type CheckDebts, takeCheck } from './rate-limit.ts'
+import { type CheckDebts, tryCountCheck } from './rate-limit.ts'
 
 export interface CheckServices {
   deployment: Deployment
@@ -88,7 +88,7 @@ async function runCheck(
   // Only a check that calls outside counts, and it counts once.
   const limit: { isMet?: boolean } = c.env.trustedCaller ? { isMet: true } : {}
   const permit = () => {
-    limit.isMet ??= takeCheck(debts, `${cluster.name} ${phase}`, now())
+    limit.isMet ??= tryCountCheck(debts, `${cluster.name} ${phase}`, now())
     if (!limit.isMet) throw new AdmissionError('TOO_MANY_REVIEWS', 'too many checks')
   }
   const config = { ...deployment.config, clusters: [cluster] }

@@ -8,7 +8,7 @@ export const CHECK_INTERVAL_MS = 2000
 export type CheckDebts = Map<string, number>
 
 /** Counts a check. False if it is one too many, and then it does not count. */
-export function takeCheck(debts: CheckDebts, key: string, now: number): boolean {
+export function tryCountCheck(debts: CheckDebts, key: string, now: number): boolean {
   const paidAt = Math.max(debts.get(key) ?? now, now) + CHECK_INTERVAL_MS
   if (paidAt - now > CHECK_BURST * CHECK_INTERVAL_MS) return false
   debts.set(key, paidAt)

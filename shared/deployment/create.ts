@@ -23,10 +23,12 @@ export async function createDeployment(
     ...config.clusters.flatMap((cluster, index) => missingPolicies(cluster, index, names)),
     ...config.clusters.flatMap((cluster, index) => missingExceptions(cluster, index, all)),
     ...config.clusters.flatMap((cluster, index) =>
-      onlyBackground(cluster, index, policies, background),
+      rejectBackgroundOnlyList(cluster, index, policies, background),
     ),
     ...config.clusters.flatMap((cluster, index) => missingClusterApi(cluster, index, policies)),
-    ...config.clusters.flatMap((cluster, index) => unselectedReviews(cluster, index, policies)),
+    ...config.clusters.flatMap((cluster, index) =>
+      rejectReviewsNeedingSelector(cluster, index, policies),
+    ),
     ...config.clusters.flatMap((cluster, index) => findImageReviewErrors(cluster, index, policies)),
     ...missingHttpAccess(config, policies),
   ]
@@ -53,7 +55,7 @@ export async function hashDeployment(
  * Rejects a cluster that lists only background policies, since it would admit everything. A project
  * with no admission policies at all is allowed, because it is only used for audits.
  */
-function onlyBackground(
+function rejectBackgroundOnlyList(
   { policies: listed = [] }: ClusterConfig,
   index: number,
   policies: readonly CompiledPolicy[],
@@ -120,7 +122,7 @@ function missingClusterApi(
 }
 
 /** Rejects image reviews by policies that rely on a webhook's selector: that plugin has none. */
-function unselectedReviews(
+function rejectReviewsNeedingSelector(
   cluster: ClusterConfig,
   index: number,
   policies: readonly CompiledPolicy[],

@@ -37,10 +37,10 @@ export function findImageReviewErrors(
         : undefined
     return why === undefined ? [] : [{ path: `${path}.policies[${at}]`, message: why }]
   })
-  return missing.length > 0 ? missing : undecidable(cluster, path, policies)
+  return missing.length > 0 ? missing : listUndecidableErrors(cluster, path, policies)
 }
 
-function undecidable(
+function listUndecidableErrors(
   cluster: ClusterConfig,
   path: string,
   policies: readonly CompiledPolicy[],

@@ -14,7 +14,7 @@ import {
 import { type Deployed, findFlag, type Job, withScratchFile } from './job.ts'
 import { deployToLambda, refuseUnchecked } from './lambda/deploy.ts'
 import type { AtVersion, LambdaFunction } from './lambda/functions.ts'
-import { runUnlessAsking } from './lambda/run-tool.ts'
+import { runWithTerminalFallback } from './lambda/run-tool.ts'
 import type { LambdaTemplate, Promotion } from './lambda/template.ts'
 
 /** By key in `endpoint`: what the names of a function's outputs start with. */
@@ -100,7 +100,11 @@ class Stacks implements LambdaTemplate<LambdaFunction> {
   }
 
   async apply(kept: readonly AtVersion[]): Promise<void> {
-    await runUnlessAsking(this.#job, ['cdk', 'deploy', ...toCdkArguments(this.#choices)], CDK)
+    await runWithTerminalFallback(
+      this.#job,
+      ['cdk', 'deploy', ...toCdkArguments(this.#choices)],
+      CDK,
+    )
     await this.#deployFunctions(kept, [])
   }
 
@@ -135,7 +139,7 @@ class Stacks implements LambdaTemplate<LambdaFunction> {
     return withScratchFile('outputs.json', async (file) => {
       const options = { env: { ...variables, COUNTERSIGN_OUTPUTS_FILE: file }, cleansUp }
       if (findFlag(args, '--verbose', '--debug')) await job.tools.run('osls', args, options)
-      else await runUnlessAsking(job, ['osls', ...args], OSLS, options)
+      else await runWithTerminalFallback(job, ['osls', ...args], OSLS, options)
       return JSON.parse((await readTextIfThere(file)) ?? '{}')
     })
   }

@@ -86,7 +86,7 @@ async function deployOrStop(run: Run, state: State): Promise<void> {
   } catch (thrown) {
     if (!(thrown instanceof CheckFailed)) throw thrown
     state.advice = hasTraffic ? await goBack(baseline, version) : undefined
-    if (state.advice === undefined) await reportLosses(run)
+    if (state.advice === undefined) await reportSharedFailures(run)
     throw thrown
   }
   const serving = await rollout.readServing()
@@ -149,7 +149,7 @@ async function goBack(baseline: Baseline, version: NewVersion): Promise<string |
 }
 
 /** The two versions share their rights and stored secrets, so the deployment may have hurt both. */
-async function reportLosses({ job, baseline: { serving }, print }: Run): Promise<void> {
+async function reportSharedFailures({ job, baseline: { serving }, print }: Run): Promise<void> {
   if (serving?.reply.state !== 'answered') return
   const { version, reply } = serving
   const listLosses = async () => {

@@ -3,7 +3,7 @@ import * as z from 'zod'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { findFlag, type Job, withScratchFile } from './job.ts'
-import { runUnlessAsking } from './lambda/run-tool.ts'
+import { runWithTerminalFallback } from './lambda/run-tool.ts'
 
 /** Terraform says these if it needs an answer and has no terminal. */
 const QUESTION =
@@ -56,7 +56,7 @@ export function hasSavedPlan(args: readonly string[]): boolean {
 }
 
 export async function runInit(job: Job, program: string): Promise<void> {
-  await runUnlessAsking(job, [program, 'init'], { summary: SUMMARY, question: QUESTION })
+  await runWithTerminalFallback(job, [program, 'init'], { summary: SUMMARY, question: QUESTION })
 }
 
 /** Shows the plan if somebody has to approve it, and otherwise its summary and changed outputs. */
@@ -68,7 +68,7 @@ export async function runApply(job: Job, program: string): Promise<void> {
   if (!hasSavedPlan(args) && !all.some((each) => AUTO_APPROVE.test(each)))
     return tools.runWithoutProgress(program, ['apply', ...args], PROGRESS)
   const output = { summary: SUMMARY, question: QUESTION }
-  const printed = await runUnlessAsking(job, [program, 'apply', ...args], output)
+  const printed = await runWithTerminalFallback(job, [program, 'apply', ...args], output)
   // An output such as `domain_targets` is what the user needs for the next step.
   const [, outputs] = printed.split('\nOutputs:\n')
   if (outputs !== undefined && printed.includes('\nChanges to Outputs:'))

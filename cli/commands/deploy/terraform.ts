@@ -6,7 +6,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import { ENDPOINT } from '#cli/config/schema/endpoint.ts'
 import { readBytesIfThere } from '#cli/files/read.ts'
 import type { Deployed, Job } from './job.ts'
-import { meetsOtherDeployment } from './lambda/aliases.ts'
+import { createConflictError } from './lambda/aliases.ts'
 import { deployToLambda, refuseUnchecked } from './lambda/deploy.ts'
 import { type AtVersion, parseArn } from './lambda/functions.ts'
 import type { LambdaTemplate, Promotion } from './lambda/template.ts'
@@ -54,7 +54,7 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
       const own = await readBytesIfThere(path.resolve(this.#job.folder, zip))
       if (own === undefined || codeHash === undefined) continue
       if (createHash('sha256').update(own).digest('base64') !== codeHash)
-        throw meetsOtherDeployment(`given ${parseArn(arn).name} other code than ${zip}`)
+        throw createConflictError(`given ${parseArn(arn).name} other code than ${zip}`)
     }
     return functions
   }
@@ -89,7 +89,7 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
     const { io } = this.#job
     // A later apply has changed the roles, whose rights the check has tried.
     if (!(await this.#isLastApplied(checked)))
-      throw meetsOtherDeployment('published another version, or changed its permissions,')
+      throw createConflictError('published another version, or changed its permissions,')
     await moveAliases()
     if (!checked.some(({ statements }) => statements.some(({ Sid }) => Sid?.startsWith('Serving'))))
       return

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { sendPastLimit } from '#cli/commands/deploy/workers/tokens.ts'
-import { CHECK_BURST, type CheckDebts, takeCheck } from '#functions/check/rate-limit.ts'
+import { retryWhileRateLimited } from '#cli/commands/deploy/workers/tokens.ts'
+import { CHECK_BURST, type CheckDebts, tryCountCheck } from '#functions/check/rate-limit.ts'
 import { formatCheckResults } from '#shared/admission/dry-run/checks.ts'
 
 // The suite `infra` runs wrangler and workerd.
@@ -9,14 +9,15 @@ import { formatCheckResults } from '#shared/admission/dry-run/checks.ts'
 function askSpent(checks: number) {
   const debts: CheckDebts = new Map()
   let now = 0
-  const take = (count: number) => Array.from({ length: count }, () => takeCheck(debts, 'a', now))
+  const take = (count: number) =>
+    Array.from({ length: count }, () => tryCountCheck(debts, 'a', now))
   take(CHECK_BURST)
   const send = async () => {
     const state = take(checks).includes(false) ? 'limited' : 'ok'
     const warnings = formatCheckResults('0', [{ phase: 'validate', type: 'call', name: '', state }])
     return { allowed: false, message: state, warnings: warnings.join('\n') }
   }
-  return sendPastLimit(send, async (ms) => {
+  return retryWhileRateLimited(send, async (ms) => {
     now += ms
   })
 }

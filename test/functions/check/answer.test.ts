@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { selectForQuestion } from '#functions/check/policies.ts'
-import { CHECK_BURST, CHECK_INTERVAL_MS, takeCheck } from '#functions/check/rate-limit.ts'
+import { CHECK_BURST, CHECK_INTERVAL_MS, tryCountCheck } from '#functions/check/rate-limit.ts'
 import {
   type CheckResult,
   formatCheckResults,
@@ -42,7 +42,7 @@ test.each(['{', 'null', '{"pod":1,"keys":"true"}'])(
 test("one cluster's checks use up neither another's limit, nor more than their own time", () => {
   const debts = new Map<string, number>()
   const count = (key: string, now: number) =>
-    Array.from({ length: 1000 }, () => takeCheck(debts, key, now)).filter(Boolean).length
+    Array.from({ length: 1000 }, () => tryCountCheck(debts, key, now)).filter(Boolean).length
   expect([count('a', 0), count('b', 0), count('a', CHECK_INTERVAL_MS), count('a', 1e9)]).toEqual([
     CHECK_BURST,
     CHECK_BURST,

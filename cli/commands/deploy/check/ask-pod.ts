@@ -50,7 +50,7 @@ export function listDenying(results: readonly CheckResult[]): CheckResult[] {
 }
 
 /** Asks once more after an error, because one failed call says nothing about a version. */
-export async function askPatiently(
+export async function askWithRetry(
   ask: () => Promise<PodReply>,
   beforeRepeat?: (results: readonly CheckResult[]) => Promise<void>,
 ): Promise<PodReply> {

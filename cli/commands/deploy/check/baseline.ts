@@ -41,14 +41,14 @@ export async function readBaseline(job: Job, rollout: Rollout): Promise<Baseline
   return {
     deployment,
     files: describeDeployment(deployment, { version: packageVersion(), build: BUILD }, nodeHash),
-    clusters: await Promise.all(clusters.map((each) => doubtContext(job, each, serving))),
+    clusters: await Promise.all(clusters.map((each) => distrustWrongContext(job, each, serving))),
     serving,
     workloads,
   }
 }
 
 /** A cluster without our webhooks may be another one than the config means, as with a wrong kubeconfig. */
-async function doubtContext(
+async function distrustWrongContext(
   job: Job,
   read: ReadCluster,
   serving: Serving | undefined,

@@ -35,8 +35,12 @@ export async function compareCallers(
   const found = await Promise.all([
     ...clusters
       .filter((read) => !read.isPlaceholder && (known?.includes(read.subject.cluster.name) ?? true))
-      .map((read) => inCluster(read.subject.cluster.name, () => compareKept(job, read, serving))),
-    ...dropped.map((name) => inCluster(name, () => checkDropped(job, deployment, name, serving))),
+      .map((read) =>
+        inCluster(read.subject.cluster.name, () => checkKeptCluster(job, read, serving)),
+      ),
+    ...dropped.map((name) =>
+      inCluster(name, () => checkRemovedCluster(job, deployment, name, serving)),
+    ),
   ])
   const message =
     'the serving version does not report its clusters, so the check cannot notice if you have removed a cluster from the config'
@@ -45,7 +49,7 @@ export async function compareCallers(
 
 const ROTATE = 'docs/guides/rotating.md#cluster-tokens'
 
-async function compareKept(job: Job, read: ReadCluster, serving: Serving): Promise<Found[]> {
+async function checkKeptCluster(job: Job, read: ReadCluster, serving: Serving): Promise<Found[]> {
   const { cluster } = read.subject
   const old = findCluster(serving.description, cluster.name)
   const isReviewed =
@@ -152,7 +156,7 @@ function covers(after: readonly string[], before: readonly string[] | undefined)
 }
 
 /** A cluster that the config has dropped or renamed must have stopped calling. */
-async function checkDropped(
+async function checkRemovedCluster(
   job: Job,
   deployment: Deployment,
   name: string,

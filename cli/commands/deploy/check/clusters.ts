@@ -60,11 +60,11 @@ export async function readClusters(job: Job, deployment: Deployment): Promise<Re
       return { subject, sample: NO_SAMPLE, unreadWebhooks: read.reason, unreadPods: read.reason }
     },
   )
-  return thinSamples(clusters)
+  return deduplicateSamples(clusters)
 }
 
 /** The functions answer alike for clusters with the same policies and no login of their own. */
-function thinSamples(clusters: readonly ReadCluster[]): ReadCluster[] {
+function deduplicateSamples(clusters: readonly ReadCluster[]): ReadCluster[] {
   const counts = new Map<string, number>()
   return clusters.map((read) => {
     const { name, policies, exceptions, mode, api, pullSecrets } = read.subject.cluster

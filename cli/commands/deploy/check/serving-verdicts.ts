@@ -6,9 +6,9 @@ import type { JsonObject } from '#shared/json.ts'
 import { policyId } from '#shared/policy/types.ts'
 import type { NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
 import { listImages } from '#shared/tools/fleet/audit/pod-images.ts'
-import { askAboutPod, askPatiently, type PodReply } from './ask-pod.ts'
+import { askAboutPod, askWithRetry, type PodReply } from './ask-pod.ts'
 import type { Outcome } from './denials.ts'
-import type { Denial, Question } from './questions.ts'
+import type { Denial, PodToCompare } from './pods-to-compare.ts'
 import { getAdmission, type Serving } from './serving.ts'
 
 /** Asks the serving version whether a denial is new, and keeps its replies for the rest of the check. */
@@ -25,7 +25,7 @@ export class ServingVerdicts {
 
   /** Tells what the serving version does with a Pod that the new one denies. */
   async ask(
-    { read, changes, pod, isSent }: Question,
+    { read, changes, pod, isSent }: PodToCompare,
     denial: Denial,
     canAsk: boolean,
   ): Promise<Outcome['state'] | 'denied'> {
@@ -41,7 +41,7 @@ export class ServingVerdicts {
       if (!canAsk && !this.#replies.has(object)) return 'unasked'
       const asking =
         this.#replies.get(object) ??
-        askPatiently(() => askAboutPod(serving.version, cluster, { ...pod, object }))
+        askWithRetry(() => askAboutPod(serving.version, cluster, { ...pod, object }))
       this.#replies.set(object, asking)
       const reply = await asking
       if (reply.failure !== undefined) return 'unasked'

@@ -22,7 +22,7 @@ export interface Serving extends Described {
   /** By cluster: why this machine cannot ask the version about it. */
   obstacles: ReadonlyMap<string, string>
   /** The registries that do not answer it. */
-  silentRegistries: ReadonlySet<string>
+  unreachableRegistries: ReadonlySet<string>
   /** The clusters that it can be asked about, with their whole samples. */
   asked: readonly ReadCluster[]
 }
@@ -50,8 +50,11 @@ export async function askServing(
     )
   })
   const canAsk = ({ subject }: ReadCluster) => !obstacles.has(subject.cluster.name)
-  const silentRegistries = await findSilentRegistries(version, read.filter(canAsk))
-  const clusters = read.map((each) => ({ ...each, sample: without(each.sample, silentRegistries) }))
+  const unreachableRegistries = await findUnreachableRegistries(version, read.filter(canAsk))
+  const clusters = read.map((each) => ({
+    ...each,
+    sample: without(each.sample, unreachableRegistries),
+  }))
   let reply = await askVersion(version, clusters.filter(canAsk))
   if (countFailures(reply) > 0) {
     // Whatever fails here is excused in the new version, so one failed call must not count.
@@ -63,7 +66,7 @@ export async function askServing(
       'note: the serving version is from an earlier release of Countersign, so the check cannot find out what it admits\n',
     )
   if (reply.state === 'down') io.err(`warning: the serving version fails: ${reply.reason}\n`)
-  for (const registry of silentRegistries)
+  for (const registry of unreachableRegistries)
     io.err(
       `warning, not caused by this deployment: registry ${registry} does not answer the functions, so its images are not checked\n`,
     )
@@ -74,7 +77,7 @@ export async function askServing(
       version,
       reply,
       obstacles,
-      silentRegistries,
+      unreachableRegistries,
       asked: read.filter(canAsk),
       ...described,
     },
@@ -87,21 +90,21 @@ export async function askServing(
  * matter to a deployment that `isLenient`, which could not deny more.
  */
 export async function confirmOutages(serving: Serving, isLenient: boolean): Promise<void> {
-  const { version, reply, asked, silentRegistries } = serving
+  const { version, reply, asked, unreachableRegistries } = serving
   const refuse = (what: string) =>
     new CommandError(
       `${what} was down when the check began, so part of the comparison was skipped. It answers again now, so deploy again for a full check`,
     )
   if (reply.state === 'down' && (await askVersion(version, asked)).state !== 'down')
     throw refuse('the serving version')
-  if (isLenient || silentRegistries.size === 0) return
-  const still = await findSilentRegistries(version, asked)
-  const [back] = [...silentRegistries].filter((registry) => !still.has(registry))
+  if (isLenient || unreachableRegistries.size === 0) return
+  const still = await findUnreachableRegistries(version, asked)
+  const [back] = [...unreachableRegistries].filter((registry) => !still.has(registry))
   if (back !== undefined) throw refuse(`registry ${back}`)
 }
 
 /** An emergency deployment must not wait for a registry that is down once for each Pod of the fleet. */
-async function findSilentRegistries(version: Version, clusters: readonly ReadCluster[]) {
+async function findUnreachableRegistries(version: Version, clusters: readonly ReadCluster[]) {
   const pods = clusters.flatMap(({ subject, sample }) =>
     sample.groups.flatMap(({ registry, pods }) =>
       pods.map((pod) => ({ registry, pod, cluster: subject.cluster })),

@@ -81,7 +81,7 @@ export function checkAppliedWebhooks(
   return [
     ...toFault(
       'broken',
-      listLost(subject, webhooks),
+      listMissingPolicies(subject, webhooks),
       (list) =>
         `the webhooks name policy ${list}, which the new version does not have, so it would deny every request from those webhooks. Run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
     ),
@@ -125,7 +125,7 @@ function readUrl({ deployment, cluster, hash }: Subject, webhook: JsonObject) {
   return { scope, policies, hashes, unknown, hasUnknownPolicies: unknown.length > 0 }
 }
 
-function listLost(subject: Subject, webhooks: readonly JsonObject[]): string[] {
+function listMissingPolicies(subject: Subject, webhooks: readonly JsonObject[]): string[] {
   const evaluates = subject.deployment.config.staleWebhooks === 'evaluate'
   const lost = webhooks.flatMap((webhook) => {
     const url = readUrl(subject, webhook)
@@ -149,7 +149,7 @@ function selectForStale(subject: Subject, webhooks: readonly JsonObject[]): Stal
 }
 
 /** The policies for Pods that a stale webhook runs, and whose error denies. */
-function listRun(subject: Subject, { scope }: StaleUrl): CompiledPolicy[] {
+function listPoliciesRunBy(subject: Subject, { scope }: StaleUrl): CompiledPolicy[] {
   return listPodPolicies(subject).filter(({ kind, validationActions, failurePolicy }) =>
     isMutatingKind(kind)
       ? POLICY_SCOPES[kind] === scope && failurePolicy === 'Fail'
@@ -163,7 +163,7 @@ function listUndecidable(subject: Subject, url: StaleUrl): CompiledPolicy[] {
   const stale = readStaleUrl(url, deployment, getClusterPolicies(deployment, cluster, hash), hash)
   const share = isMutatingScope(url.scope) ? findOwnShare(subject, url) : undefined
   if (isMutatingScope(url.scope) ? share === undefined : stale.hasOtherSelectors) return []
-  return listRun(subject, url).filter(
+  return listPoliciesRunBy(subject, url).filter(
     (policy) =>
       selectsByLabels(policy) &&
       (share?.includes(policy.name) ?? true) &&
@@ -174,7 +174,7 @@ function listUndecidable(subject: Subject, url: StaleUrl): CompiledPolicy[] {
 function listUnordered(subject: Subject, url: StaleUrl): CompiledPolicy[] {
   const share = isMutatingScope(url.scope) ? findOwnShare(subject, url) : undefined
   if (share === undefined) return []
-  return listRun(subject, url).filter(({ name, isReinvoked }) =>
+  return listPoliciesRunBy(subject, url).filter(({ name, isReinvoked }) =>
     share.includes(name) ? share.isReinvoked && !isReinvoked : share.mayHaveLost,
   )
 }
@@ -195,7 +195,7 @@ function listUnpinned(
     ({ phase, scope }) => phase === 'mutate' && !isMutatingScope(scope),
   )
   if (validating === undefined || pins) return []
-  return listRun(subject, validating).filter(
+  return listPoliciesRunBy(subject, validating).filter(
     (policy) => isImagePolicy(policy) && policy.mutateDigest && policy.verifyDigest,
   )
 }

@@ -9,12 +9,17 @@ import { getRegistry } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { Job } from '../job.ts'
 import type { NewVersion } from '../rollout.ts'
-import { askAboutPod, askPatiently, PODS_AT_ONCE, type PodReply } from './ask-pod.ts'
+import { askAboutPod, askWithRetry, PODS_AT_ONCE, type PodReply } from './ask-pod.ts'
 import type { ReadCluster } from './clusters.ts'
 import { describeWorkloads, type Outcome } from './denials.ts'
 import type { Fault } from './faults.ts'
 import type { WaitForRights } from './new-rights.ts'
-import { type Denial, nameWorkload, type Question, selectQuestions } from './questions.ts'
+import {
+  type Denial,
+  nameWorkload,
+  type PodToCompare,
+  selectPodsToCompare,
+} from './pods-to-compare.ts'
 import type { Serving } from './serving.ts'
 import { ServingVerdicts } from './serving-verdicts.ts'
 import { createWhatIf } from './what-if.ts'
@@ -52,11 +57,15 @@ export class Workloads {
   async compare(changed: ReadonlyMap<ReadCluster, Changes>, next?: Next): Promise<Comparison> {
     const { io } = this.#job
     try {
-      const { questions, ...listed } = await this.#list(changed)
-      const asked = next ? questions : questions.filter(({ denial }) => denial)
+      const { podsToCompare, ...listed } = await this.#list(changed)
+      const asked = next ? podsToCompare : podsToCompare.filter(({ denial }) => denial)
       const outcomes = await this.#ask(asked, next)
       const faults = [...listed.faults, ...describeWorkloads(outcomes, this.#job)]
-      return { faults, workloads: listed.workloads, open: next ? 0 : countOpen(questions) }
+      return {
+        faults,
+        workloads: listed.workloads,
+        open: next ? 0 : countUndecidedWorkloads(podsToCompare),
+      }
     } finally {
       io.status?.('')
     }
@@ -91,8 +100,8 @@ export class Workloads {
     const complete = lists.filter(({ gaps }) => gaps.length === 0)
     for (const { read } of complete) this.#complete.add(getName(read))
     return {
-      questions: lists.flatMap(({ read, changes, pods }) =>
-        selectQuestions(read, changes, pods, tried),
+      podsToCompare: lists.flatMap(({ read, changes, pods }) =>
+        selectPodsToCompare(read, changes, pods, tried),
       ),
       faults: lists.flatMap(({ read, changes, gaps: [gap] }): Fault[] => {
         const message = `this deployment ${changes.reasons[0]}, and the cluster's workloads could not be read: ${gap}`
@@ -106,55 +115,58 @@ export class Workloads {
     }
   }
 
-  async #ask(questions: readonly Question[], next: Next | undefined): Promise<Outcome[]> {
+  async #ask(podsToCompare: readonly PodToCompare[], next: Next | undefined): Promise<Outcome[]> {
     const { io } = this.#job
     const limit = pLimit(PODS_AT_ONCE)
-    const askNext = next && shareAnswers(next)
+    const askNext = next && cacheAnswers(next)
     // Where the new version has replaced the serving one, a question to either would reach the new one.
     const canAskServing = next === undefined || next.version.promote !== undefined
     let done = 0
-    const compare = async (question: Question): Promise<Outcome[]> => {
+    const compare = async (podToCompare: PodToCompare): Promise<Outcome[]> => {
       refuseInterrupted(io.signal)
       io.status?.(
-        `checking with the functions: ${numberText(done++)} of ${counted(questions.length, 'Pod')}`,
+        `checking with the functions: ${numberText(done++)} of ${counted(podsToCompare.length, 'Pod')}`,
       )
-      const { pod, read, policies, changes } = question
+      const { pod, read, policies, changes } = podToCompare
       const about = {
         cluster: getName(read),
         workload: nameWorkload(pod),
         couldDenyMore: changes.couldDenyMore,
       }
-      const silent = this.#serving?.silentRegistries
+      const silent = this.#serving?.unreachableRegistries
       if (
         listImages(pod.object).some((image) => silent?.has(getRegistry(image))) &&
-        !question.denial
+        !podToCompare.denial
       )
         return []
-      const reply = question.denial ? undefined : await askNext?.(question)
+      const reply = podToCompare.denial ? undefined : await askNext?.(podToCompare)
       if (reply?.failure !== undefined)
         return [{ ...about, state: 'unanswered', message: reply.failure }]
       const result = reply?.denying.find(({ name }) => policies?.includes(name) ?? true)
-      const denial = question.denial ?? (result && toDenial(result))
+      const denial = podToCompare.denial ?? (result && toDenial(result))
       if (denial === undefined) return []
-      const state = await this.#verdicts.ask(question, denial, canAskServing)
+      const state = await this.#verdicts.ask(podToCompare, denial, canAskServing)
       return state === 'denied' ? [] : [{ ...about, ...denial, state }]
     }
     try {
-      return (await limit.map(questions, compare)).flat()
+      return (await limit.map(podsToCompare, compare)).flat()
     } finally {
       limit.clearQueue()
     }
   }
 }
 
-function shareAnswers({ version, waitForRights }: Next): (question: Question) => Promise<PodReply> {
+function cacheAnswers({
+  version,
+  waitForRights,
+}: Next): (podToCompare: PodToCompare) => Promise<PodReply> {
   const answers = new Map<object, Map<string, Promise<PodReply>>>()
   return ({ read, pod, sameAs }) => {
     const byImages = answers.get(sameAs) ?? new Map<string, Promise<PodReply>>()
     const key = listImages(pod.object).join()
     const answer =
       byImages.get(key) ??
-      askPatiently(() => askAboutPod(version, read.subject.cluster, pod), waitForRights)
+      askWithRetry(() => askAboutPod(version, read.subject.cluster, pod), waitForRights)
     answers.set(sameAs, byImages.set(key, answer))
     return answer
   }
@@ -168,8 +180,11 @@ function getName({ subject }: ReadCluster): string {
   return subject.cluster.name
 }
 
-function countOpen(questions: readonly Question[]): number {
-  const byWorkload = groupsOf(questions, ({ read, pod }) => `${getName(read)} ${nameWorkload(pod)}`)
+function countUndecidedWorkloads(podsToCompare: readonly PodToCompare[]): number {
+  const byWorkload = groupsOf(
+    podsToCompare,
+    ({ read, pod }) => `${getName(read)} ${nameWorkload(pod)}`,
+  )
   return byWorkload.filter(
     (same) =>
       same.every(({ denial }) => !denial) && same.some(({ pod }) => pod.findings.length > 0),

@@ -58,7 +58,7 @@ export async function waitForAliases<Listed extends LambdaFunction>(
     if (moving.length === 0) return routes
     if (Date.now() > deadline) {
       throw new CommandError(
-        `Lambda has not started the provisioned instances of ${describeRoutes(moving)} within ${PROVISIONING_TIMEOUT_MS / 60_000} minutes. \`aws lambda get-provisioned-concurrency-config\` says why. ${adviseChoice(moving)}`,
+        `Lambda has not started the provisioned instances of ${describeRoutes(moving)} within ${PROVISIONING_TIMEOUT_MS / 60_000} minutes. \`aws lambda get-provisioned-concurrency-config\` says why. ${adviseSingleVersion(moving)}`,
       )
     }
     if (pauseMs === FIRST_PAUSE_MS)
@@ -72,11 +72,11 @@ export function refuseSplitCalls(routes: readonly Routed[]): void {
   const split = routes.filter(({ weights }) => Object.values(weights).some((each) => each < 1))
   if (split.length === 0) return
   throw new CommandError(
-    `an alias splits its calls between two versions: ${describeRoutes(split)}. ${adviseChoice(split)}`,
+    `an alias splits its calls between two versions: ${describeRoutes(split)}. ${adviseSingleVersion(split)}`,
   )
 }
 
-function adviseChoice(routes: readonly Routed[]): string {
+function adviseSingleVersion(routes: readonly Routed[]): string {
   const commands = routes.map((each) => `\`${formatMove({ ...each, version: 'VERSION' })}\``)
   return `Give all calls to one version with ${commands.join(' and ')}, and deploy again`
 }
@@ -88,7 +88,7 @@ export function formatMove({ arn, alias, version }: AtVersion): string {
 }
 
 /** The error for a deployment that has met another one. */
-export function meetsOtherDeployment(what: string): CommandError {
+export function createConflictError(what: string): CommandError {
   return new CommandError(
     `another deployment has ${what} since this one began. Wait until it has ended, merge its changes, and deploy again`,
   )
@@ -101,5 +101,5 @@ export function refuseMoved(routes: readonly Routed[], expected: readonly AtVers
     return versions.length > 0 && !versions.includes(version)
   })
   if (moved.length > 0)
-    throw meetsOtherDeployment(`given the traffic to ${moved.map(toName).join(', ')}`)
+    throw createConflictError(`given the traffic to ${moved.map(toName).join(', ')}`)
 }

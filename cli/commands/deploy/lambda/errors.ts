@@ -33,7 +33,9 @@ const LOGIN_ERRORS: Record<string, string> = {
 /** Whether the version that was invoked cannot start, whoever calls it and however often. */
 export function cannotStart(thrown: unknown): boolean {
   // Lambda reports a role that it cannot assume as if the caller lacked a right.
-  return CANNOT_START.includes(getErrorName(thrown)) || says(thrown, /cannot be assumed by Lambda/)
+  return (
+    CANNOT_START.includes(getErrorName(thrown)) || hasMessage(thrown, /cannot be assumed by Lambda/)
+  )
 }
 
 /** Whether the same call may succeed in a few seconds. */
@@ -51,8 +53,8 @@ export function isTransient(thrown: unknown): boolean {
 export function describeLambdaError(thrown: unknown): string {
   // The SDK's providers of credentials tell an expired session only in their message.
   if (thrown instanceof AdmissionError)
-    return says(thrown.cause, /expired/i) ? EXPIRED : thrown.message
-  if (says(thrown, /^Signature (expired|not yet current)/)) return WRONG_CLOCK
+    return hasMessage(thrown.cause, /expired/i) ? EXPIRED : thrown.message
+  if (hasMessage(thrown, /^Signature (expired|not yet current)/)) return WRONG_CLOCK
   const { kind, reason } = describeAwsError(thrown)
   const login = LOGIN_ERRORS[getErrorName(thrown)]
   if (login !== undefined) return login
@@ -65,6 +67,6 @@ export function describeLambdaError(thrown: unknown): string {
   return isTransient(thrown) ? `Lambda ${reason}; try again in a few minutes` : `Lambda ${reason}`
 }
 
-function says(thrown: unknown, pattern: RegExp): boolean {
+function hasMessage(thrown: unknown, pattern: RegExp): boolean {
   return thrown instanceof Error && pattern.test(thrown.message)
 }

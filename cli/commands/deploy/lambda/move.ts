@@ -1,5 +1,5 @@
 import { CommandError } from '#cli/common/errors.ts'
-import { formatMove, meetsOtherDeployment } from './aliases.ts'
+import { createConflictError, formatMove } from './aliases.ts'
 import type { LambdaApi } from './api.ts'
 import { type AtVersion, toName } from './functions.ts'
 import { listRevoked } from './version.ts'
@@ -64,7 +64,7 @@ async function moveAlias(api: LambdaApi, from: AtVersion, to: AtVersion): Promis
     })
     if (alias?.version === to.version) return
     if (alias?.version !== from.version)
-      throw meetsOtherDeployment(`moved the alias of ${toName(from)}`)
+      throw createConflictError(`moved the alias of ${toName(from)}`)
     if (failure !== undefined) throw new MoveFailed(failure, true)
     if (attempt > ATTEMPTS) throw new MoveFailed(new Error(describeBusy(to)), true)
     try {

@@ -5,8 +5,8 @@ import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Job } from '../job.ts'
 import type { NewVersion, Rollout, Version } from '../rollout.ts'
 import {
+  createConflictError,
   describeRoutes,
-  meetsOtherDeployment,
   readAliases,
   refuseMoved,
   refuseSplitCalls,
@@ -91,7 +91,7 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     this.#functions = await this.#template.listFunctions()
     const routes = await readAliases(this.#api, this.#functions)
     if (routes.some(({ arn }) => !before.some((each) => each.arn === arn)))
-      throw meetsOtherDeployment('created functions')
+      throw createConflictError('created functions')
     refuseMoved(routes, before)
     return routes
   }

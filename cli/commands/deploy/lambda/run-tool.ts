@@ -12,7 +12,7 @@ export interface ToolOutput {
  * Runs a tool quietly, and returns its output. If it has to ask the user, as for an approval or a code,
  * and somebody can answer, it runs again with the terminal.
  */
-export async function runUnlessAsking(
+export async function runWithTerminalFallback(
   { io, tools }: Job,
   [name, ...args]: readonly [string, ...string[]],
   { summary, question }: ToolOutput,

@@ -6,7 +6,7 @@ import { type JsonObject, parseJson, stringifyJson } from '#shared/json.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import type { Job } from '../job.ts'
 import { CHECKED, type Rollout, type Version, VersionDown } from '../rollout.ts'
-import { fetchOnce, fetchVersion, findAnswerer, type WorkerVersion } from './edge.ts'
+import { fetchOnce, fetchVersion, identifyResponder, type WorkerVersion } from './edge.ts'
 import { connectWithTokens } from './tokens.ts'
 
 export type WorkerCalls = Version & Pick<Rollout, 'findObstacle'>
@@ -64,7 +64,7 @@ export async function connectToVersion(
     }
   }
   // The earliest releases do not say which version has answered.
-  const answerer = await findAnswerer(io, version)
+  const answerer = await identifyResponder(io, version)
   const fetch =
     answerer === 'other' ? fetchOnce(io, version) : fetchVersion(io, version, patienceMs)
   if (answerer === 'nobody') discard(await fetch(`${endpoint}/livez`, {}))

@@ -69,7 +69,7 @@ export function fetchVersion(
 }
 
 /** Who answers at the address right now: that version, some other Countersign, or nobody. */
-export async function findAnswerer(
+export async function identifyResponder(
   io: Io,
   version: WorkerVersion,
 ): Promise<'version' | 'other' | 'nobody'> {

@@ -1,7 +1,7 @@
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { type Lockout, listCalledAddresses } from '../called.ts'
 import type { Job } from '../job.ts'
-import { findAnswerer, type WorkerVersion } from './edge.ts'
+import { identifyResponder, type WorkerVersion } from './edge.ts'
 import type { Settings } from './settings.ts'
 
 const isOnWorkersDev = (host: string) => host.endsWith('.workers.dev')
@@ -17,7 +17,7 @@ export function findDroppedAddresses(
     // Another Worker, or another platform, may serve a cluster that has an endpoint of its own.
     const isOwn =
       origin === new URL(serving.endpoint).origin ||
-      (await findAnswerer(job.io, { ...serving, endpoint: origin })) === 'version'
+      (await identifyResponder(job.io, { ...serving, endpoint: origin })) === 'version'
     if (!isOwn) return
     const fix = isOnWorkersDev(hostname)
       ? 'set `"workers_dev": true`'
@@ -32,7 +32,8 @@ export function findTakenAddresses(job: Job, settings: Settings): Promise<Lockou
   return findLockouts(job, async ({ hostname, origin }) => {
     // An address on workers.dev has its Worker's name in it, so no other Worker can take it.
     if (isOnWorkersDev(hostname) || !settings.serves(hostname)) return
-    if ((await findAnswerer(job.io, { endpoint: origin, worker, id: 'new' })) === 'nobody') return
+    if ((await identifyResponder(job.io, { endpoint: origin, worker, id: 'new' })) === 'nobody')
+      return
     return `the webhooks call ${origin}, which the new Worker ${worker} would take over before it is checked; if you have changed \`name\` in wrangler.jsonc, or the account, change that back`
   })
 }

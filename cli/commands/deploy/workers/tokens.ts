@@ -63,7 +63,7 @@ export async function connectWithTokens(job: Job, endpoint: string, fetch: Fetch
 
   return {
     send: (cluster: ClusterConfig, pod: JsonObject) =>
-      sendPastLimit(
+      retryWhileRateLimited(
         () => sendOnce(cluster, pod),
         (ms) => pause(io, ms),
       ),
@@ -80,7 +80,7 @@ export async function connectWithTokens(job: Job, endpoint: string, fetch: Fetch
 }
 
 /** A check that the rate limit has refused must not pass for one that found nothing. */
-export async function sendPastLimit(
+export async function retryWhileRateLimited(
   send: () => Promise<CheckReply>,
   wait: (ms: number) => Promise<void>,
 ): Promise<CheckReply> {

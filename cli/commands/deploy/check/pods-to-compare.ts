@@ -29,7 +29,7 @@ export interface Denial {
 }
 
 /** A Pod that the new version may deny. */
-export interface Question {
+export interface PodToCompare {
   read: ReadCluster
   changes: Changes
   pod: NewPod
@@ -44,12 +44,12 @@ export interface Question {
 }
 
 /** Selects the Pods of one cluster to ask about. `tried` collects the repositories of the whole fleet. */
-export function selectQuestions(
+export function selectPodsToCompare(
   read: ReadCluster,
   changes: Changes,
   all: readonly NewPod[],
   tried: Set<string>,
-): Question[] {
+): PodToCompare[] {
   const { deployment, cluster, hash } = read.subject
   const enforced = selectPolicies(deployment, cluster, hash)
     .filter(
@@ -66,7 +66,7 @@ export function selectQuestions(
       return id === undefined && !finding.isBreakGlass && isSent(pod) === true
     return finding.type !== 'skip' && (id === undefined || counts(id))
   }
-  return withNextImages(all, changes).flatMap((pod): Question[] => {
+  return withNextImages(all, changes).flatMap((pod): PodToCompare[] => {
     const open = pod.findings.filter((finding) => isOpen(finding, pod))
     // The serving version cannot be asked about a Job, so only a policy that has changed counts.
     const ofJob = pod.jobFindings.find(
@@ -79,7 +79,7 @@ export function selectQuestions(
     const isExcluded = pod.findings.some(
       ({ type, isBreakGlass }) => type === 'not-covered' && !isBreakGlass,
     )
-    const question = {
+    const podToCompare = {
       read,
       changes,
       pod,
@@ -90,7 +90,7 @@ export function selectQuestions(
       const ids = open.map(getPolicyId)
       const policies = ids.every((id) => id !== undefined) ? ids : undefined
       const isShared = !cluster.pullSecrets && open.every((each) => each.policy && !each.policyKind)
-      return [{ ...question, policies, sameAs: isShared ? pod.verdict : pod }]
+      return [{ ...podToCompare, policies, sameAs: isShared ? pod.verdict : pod }]
     }
     const policies = pod.passed.filter(counts)
     const login = cluster.pullSecrets ? `${cluster.name}/${pod.namespace.name}` : ''
@@ -99,7 +99,7 @@ export function selectQuestions(
         listImages(pod.object).map((image) => `${login} ${id} ${getRepository(image)}`),
       )
       .filter((key) => !tried.has(key) && tried.add(key))
-    return untried.length > 0 ? [{ ...question, policies, sameAs: pod }] : []
+    return untried.length > 0 ? [{ ...podToCompare, policies, sameAs: pod }] : []
   })
 }
 
