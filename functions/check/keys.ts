@@ -6,13 +6,13 @@ import {
   loadKeyRing,
   type Platform,
 } from '#functions/adapters/ports.ts'
-import { SecretError } from '#functions/adapters/secrets/source.ts'
+import { SecretError, type SecretFailure } from '#functions/adapters/secrets/source.ts'
 import { readVariable } from '#functions/adapters/variables.ts'
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import { hashPath } from '#shared/admission/dry-run/pod.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
-import { toAdmissionError, toPublicError } from '#shared/errors.ts'
+import { AdmissionError, toAdmissionError, toPublicError } from '#shared/errors.ts'
 import { type CompiledPolicy, policyId } from '#shared/policy/types.ts'
 import type { KmsKeys } from '#shared/signature/keys/kms.ts'
 
@@ -91,8 +91,16 @@ function toResult(about: Omit<Result, 'state'>, work: Promise<unknown>): Promise
     (thrown: unknown) => {
       const error = toAdmissionError(thrown, `trying a ${about.type}`)
       const { code, message } = toPublicError(error)
-      const cause = error instanceof SecretError ? error.failure : undefined
+      const cause = findCause(error)
       return { ...about, state: 'error', code, cause, ...(about.type === 'key' && { message }) }
     },
   )
+}
+
+/** The sealing key has one code for all its errors, so the error that it wraps says why it failed. */
+function findCause(error: AdmissionError): SecretFailure | undefined {
+  const inner = error.code === 'SEAL_KEY_UNAVAILABLE' ? error.cause : undefined
+  if (error instanceof SecretError) return error.failure
+  if (inner instanceof SecretError) return inner.failure
+  return inner instanceof AdmissionError && inner.transient ? 'outage' : undefined
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { readRunningPods, sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
@@ -28,6 +29,15 @@ type Row = [
   said: string[],
   text?: RegExp,
 ]
+
+function sealInKms(code: ErrorCode): Setup {
+  const generateMac = () => Promise.reject(new AdmissionError(code, 'no MAC'))
+  return {
+    policies: [signed()],
+    config: { ...KMS, outcomes: { key: { kms: 'awskms:///alias/seal' } } },
+    platform: { kms: { ...createKms({ read: true }), generateMac } },
+  }
+}
 
 const ROWS: Row[] = [
   ['a signed image', () => ({ policies: [signed()] }), () => pods('signed'), []],
@@ -171,6 +181,20 @@ const ROWS: Row[] = [
     () => pods('signed'),
     ['fail key-fails'],
     /sealing key.*SEAL/,
+  ],
+  [
+    'a sealing key that KMS refuses',
+    () => sealInKms('KMS_REFUSED'),
+    () => pods('signed'),
+    ['fail key-fails'],
+    /sealing key.*kms:GenerateMac/,
+  ],
+  [
+    'a sealing key while KMS does not answer',
+    () => sealInKms('KMS_UNAVAILABLE'),
+    () => pods('signed'),
+    ['fail key-fails'],
+    /sealing key.*KMS did not answer/,
   ],
   [
     'a typo in an image policy',

@@ -95,7 +95,9 @@ function adviseOnLogin(
     : own
 }
 
-export function adviseOnSeal({ outcomes: { key } }: Config): string {
+export function adviseOnSeal({ cause }: Evidence, { outcomes: { key } }: Config): string {
+  if (cause === 'outage')
+    return `${key.kind === 'kms' ? 'KMS' : 'the service that stores it'} did not answer, so try again. If that lasts, check that the functions have a route to that service`
   return key.kind === 'kms'
     ? `check that the KMS key ${key.key.keyId} is enabled, and allow the functions' roles kms:GenerateMac on it`
     : `give the functions ${key.secrets.map(({ env }) => env).join(' and ')}, with at least 32 bytes in base64`

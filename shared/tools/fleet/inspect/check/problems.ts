@@ -79,7 +79,7 @@ function describeShared(
     )
   const who = nameFunctions(finding)
   return isSeal
-    ? level('key-fails', `${who} cannot use the sealing key`, adviseOnSeal(config))
+    ? level('key-fails', `${who} cannot use the sealing key`, adviseOnSeal(first, config))
     : level(
         'secret-fails',
         `${who} cannot read the stored variable ${finding.name}`,
