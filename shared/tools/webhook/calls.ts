@@ -13,7 +13,7 @@ import { matchesWorkload, PODS } from './workloads.ts'
 /** The most calls that a new Pod should cost. Each call takes an instance of a function. */
 export const MAX_CALLS_PER_POD = 5
 
-/** How many Pods are tried, in the namespaces and with the labels that most webhooks ask for. */
+/** The number of sample Pods for which calls are counted. */
 const MAX_SAMPLES = 20
 
 /** Why a webhook is not shared with more policies. */
@@ -37,8 +37,8 @@ interface Sample {
 }
 
 /**
- * The calls for the plain Pod that costs most. Webhooks for different namespaces are never called
- * together, so their number alone says nothing.
+ * Returns the webhook calls for the sample Pod that causes the most. Counting all webhooks would
+ * overstate the cost, because those for different namespaces are never called for the same Pod.
  */
 export async function listPodCalls(
   policies: readonly CompiledPolicy[],
@@ -72,8 +72,9 @@ function findCause({ identity, sources: [source], timeoutSeconds, matchPolicy }:
 }
 
 /**
- * Pods in the namespaces that the selectors and conditions of most webhooks name. Each has the labels
- * that one selector requires, and where it can those of all others too.
+ * Makes up Pods in the namespaces that the webhooks' selectors and conditions name most often. Each
+ * Pod has the labels that one webhook requires, plus those of the other webhooks unless they
+ * conflict.
  */
 function listSamples(entries: readonly Entry[]): Sample[] {
   const selectors = entries.map((each) => each.selectors)
@@ -96,7 +97,7 @@ function listSamples(entries: readonly Entry[]): Sample[] {
   return common.slice(0, MAX_SAMPLES).map(([first]) => first)
 }
 
-/** Any text in a selector or a condition may be the name of a namespace. */
+/** Guesses a webhook's namespaces: any quoted string in its selector or conditions may be one. */
 function listNamespaces({ selectors, conditions }: Entry): string[] {
   const texts = [
     JSON.stringify(selectors.namespaceSelector ?? {}),

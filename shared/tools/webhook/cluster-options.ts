@@ -39,7 +39,9 @@ export function toWebhookOptions(
     ...(objectSelector !== undefined && { objectSelector }),
     ...(forceIgnore !== undefined && { forceIgnore }),
     ...(excludeBootstrap !== undefined && { excludeBootstrap }),
-    // Static webhooks are called before all others, and are meant to be out of reach of the API.
+    // Static webhooks do not use the verified list. They are called before the webhooks that may
+    // add an image, and no API object, such as the list's ClusterRole, should be able to bypass
+    // them.
     ...(cluster.replacements &&
       !more.isStatic && {
         replacements: {

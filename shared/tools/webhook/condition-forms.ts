@@ -81,7 +81,9 @@ function guardedByKind(
   return `!(${[...new Set(kinds)].sort().join(' || ')}) || ${enclose(source)}`
 }
 
-/** Puts an expression in parentheses, of which a comment at its end must not swallow the second. */
+/**
+ * Puts an expression in parentheses. If it ends in a comment, the closing one goes on a new line.
+ */
 export function enclose(source: string): string {
   const code = source.replaceAll(/\/\/.*\n|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|(\/\/.*$)/g, '$1')
   return code.includes('//') ? `(${source}\n)` : `(${source})`

@@ -93,7 +93,8 @@ export async function preparePolicies(
         base.timeoutSeconds !== undefined ||
         // In a shared webhook, the wildcards of other policies would get IPAddresses too.
         namesIpAddresses(rules)
-      // Each webhook that may skip what passes has to ask the authorizer for itself.
+      // Each webhook that uses the verified list makes its own authorizer check for every request,
+      // so such policies share a webhook where they can.
       const maySkip = options.replacements !== undefined && !isOpen && isValidatingKind(base.kind)
       return {
         source,
@@ -186,8 +187,8 @@ async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> 
 }
 
 /**
- * Groups policies by selectors and match conditions, which the rules of one team often have in
- * common. The API server then sends the same requests as to a webhook for each.
+ * Gives one webhook to the policies that have the same selectors and match conditions, as one
+ * team's policies often do. The shared webhook gets the same requests as separate ones would.
  */
 async function conditionEntries(policies: readonly Prepared[]): Promise<Entry[]> {
   const groups = await groupByHash(policies, ({ hash, conditions, source }) => {

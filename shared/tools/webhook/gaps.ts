@@ -118,7 +118,8 @@ function skipping(applied: WebhookReach, needed: Needed, rule: ResourceRule): st
   const mayBeSkipped = own.flatMap((condition) => ownedWorkloads(condition) ?? [])
   return applied.matchConditions.flatMap((condition) => {
     if (skipsOnlyOwnRequests(condition, own)) return []
-    // A refresh removes the entries of a list whose policies are no longer deployed.
+    // A condition that looks up another hash is no gap, because a refresh removes the verified
+    // list's entries for policies that are no longer deployed.
     if (own.some((each) => differOnlyInHash(each, condition))) return []
     const asked = findPassingHash(condition)
     const isOtherList = own.some((each) => (findPassingHash(each) ?? asked) !== asked)

@@ -48,7 +48,8 @@ export async function generateWebhooks(
   const whole = await buildConfiguration('mutate', inMutate(prepared, options), run)
   const { mutating, pinning } = splitOffPinning(whole, options)
   const validating = await buildConfiguration('validate', inValidate(prepared), run)
-  // The last one is applied first, so that pinning does not pause while it moves there.
+  // The pinning configuration is applied first. Otherwise no webhook would pin for a moment while
+  // the pinning webhooks move into it from the mutating configuration.
   const all = [...(pinning ? [pinning] : []), mutating, validating]
   notes.push(...plan.obstacles.map(noteObstacle))
   for (const configuration of all) {
@@ -119,7 +120,10 @@ export async function listEntries(
   ]
 }
 
-/** The lists that the webhooks of these policies ask for, and the policies that stand in their way. */
+/**
+ * Returns the verified lists that these policies' webhooks look up, and the policies that would
+ * still stop Pods during an outage.
+ */
 export async function planReplacements(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
@@ -202,7 +206,7 @@ async function buildConfiguration(
   }
 }
 
-/** The entries of the image policies and ValidatingPolicies of one phase. */
+/** Groups one phase's image policies and ValidatingPolicies into webhooks. */
 async function groupChecks(policies: readonly Prepared[], passing: readonly PassingList[]) {
   const shared = await groupIntoEntries(inValidate(policies))
   return (await Promise.all(shared.map((each) => splitByLists(each, passing)))).flat()

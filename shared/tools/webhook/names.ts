@@ -74,7 +74,10 @@ export function lastConfigurationName(baseName = DEFAULT_BASE_NAME): string {
   return `${LAST_PREFIX}${configurationName('mutate', baseName)}`
 }
 
-/** The name of the other mutating configuration, given that of the last. Any other name stays as it is. */
+/**
+ * Turns a name from `lastConfigurationName` into that of the ordinary mutating configuration. Any
+ * other name is returned unchanged.
+ */
 export function fromLastName(name: string): string {
   return name.startsWith(LAST_PREFIX) ? name.slice(LAST_PREFIX.length) : name
 }

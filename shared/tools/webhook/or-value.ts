@@ -5,8 +5,8 @@ import type { CompiledPolicy } from '../../policy/types.ts'
 type Variables = CompiledPolicy['variables']
 
 /**
- * Finds an `orValue` on a value that may not be optional. The functions pass such a value on, and
- * the API server fails from Kubernetes 1.37 on.
+ * Finds a call of `orValue` on a value that may not be an optional. The functions return such a
+ * value unchanged, but from Kubernetes 1.37 on the API server ends in an error.
  */
 export function findPlainOrValue(ast: Node, variables: Variables = []): Node | undefined {
   let found: Node | undefined
@@ -19,7 +19,7 @@ export function findPlainOrValue(ast: Node, variables: Variables = []): Node | u
 
 const MAKE_OPTIONAL = ['_?._', '_[?_]', 'or', 'optional.of', 'optional.none']
 
-/** True for a path with `.?` or `[?…]` in it, and for what else is certainly an optional value. */
+/** True if the expression certainly gives an optional, as a path with `.?` or `[?…]` does. */
 function isOptional(node: Node | undefined, variables: Variables): boolean {
   if (node?.k === 'select') {
     const { operand, field } = node

@@ -19,9 +19,10 @@ export const HAS_CONTROLLER =
 
 /**
  * The match condition that skips owned workloads on which these policies have no effect, so that
- * rollouts do not wait for the functions. Mutate never pins an owned workload, and validate
- * skips it if the policy checks its Pods. Undefined if no workload qualifies. A ValidatingPolicy
- * judges owned workloads too, as in Kyverno, and a MutatingPolicy spares only two kinds of them.
+ * rollouts do not wait for the functions. Mutate never pins an owned workload, and validate skips
+ * it if the policy checks its Pods. A ValidatingPolicy is evaluated for owned workloads too, as in
+ * Kyverno, and so is a MutatingPolicy, except for `NEVER_MUTATED`. Undefined if no workload can be
+ * skipped.
  */
 export function ownedCondition(
   sources: readonly PolicySource[],

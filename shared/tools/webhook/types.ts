@@ -97,13 +97,16 @@ export interface WebhookOptions extends TrialSetting {
   replacements?: {
     /** A hash of the settings that a verdict depends on. */
     settings: string
-    /** The hash that releases before 0.6 have made of them. */
+    /** The hash of those settings as releases before 0.6 computed it. */
     formerSettings: string
     /** The names of the cluster's exceptions. Absent means all. */
     exceptions?: ReadonlySet<string> | undefined
-    /** The functions deny nothing, so no condition may end in an error where a policy does. */
+    /**
+     * In audit mode the functions deny nothing. So no policy is copied into a match condition,
+     * where its error would deny the request.
+     */
     isAuditMode?: boolean
-    /** Leaves out the condition of the image webhooks, and changes nothing else. */
+    /** Omits the match condition by which image webhooks skip Pods on the verified list. */
     skipsNoPod?: true
   }
   /** What this platform would refuse to store is an error. */
@@ -127,7 +130,7 @@ export interface GeneratedWebhooks {
   /** With `replacements`, the webhooks that pin are in this one, and not in `mutating`. */
   pinning?: WebhookConfiguration
   validating: WebhookConfiguration
-  /** Those to apply. A cluster with ValidatingPolicies alone gets no mutating one. */
+  /** The configurations to apply. A cluster with only ValidatingPolicies gets no mutating one. */
   configurations: readonly WebhookConfiguration[]
   notes: readonly WebhookNote[]
   /** Policies that can stop the cluster, or that name what no webhook is sent. */

@@ -125,7 +125,7 @@ const NEVER_ANNOTATED =
   `oldObject != null && !oldObject.metadata.?annotations[?'${OUTCOMES_ANNOTATION}'].hasValue() || ` +
   `request.kind.kind != 'Pod' && ${HAS_CONTROLLER}`
 
-/** CEL: a workload under `pin: pods`, which mutate leaves without outcomes. */
+/** CEL: the object is a workload under `pin: pods`, so mutate adds no outcomes annotation to it. */
 function needsNoOutcomes({ pin }: WebhookOptions): string {
   const chosen = `object.metadata.?annotations[?'${PIN_ANNOTATION}'].orValue('')`
   return `request.kind.kind != 'Pod' && ${chosen} ${pin === 'pods' ? "!= 'workloads'" : "== 'pods'"}`

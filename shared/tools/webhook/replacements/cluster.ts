@@ -13,16 +13,19 @@ import type { PassingList } from './passing/plan.ts'
 
 const EVERYWHERE = { namespaceSelector: undefined, objectSelector: undefined }
 
-/** What the files say about a cluster's replacement Pods. */
+/** The verified lists that follow from a cluster's config and policies. */
 export interface ReplacementLists {
   lists: readonly ImageList[]
   /** The lists of ValidatingPolicies. Each has the one entry `CURRENT_NAME`. */
   passing: readonly PassingList[]
-  /** At most one for each policy. */
+  /** The policies that still stop Pods during an outage, each with one reason. */
   obstacles: readonly Obstacle[]
 }
 
-/** The lists that a cluster's webhooks ask for, and what stands in their way. Empty without `replacements`. */
+/**
+ * Returns the verified lists that a cluster's webhooks look up, and the policies that would still
+ * stop Pods during an outage. All are empty if the cluster has no `replacements`.
+ */
 export async function findReplacementLists({
   deployment,
   cluster,

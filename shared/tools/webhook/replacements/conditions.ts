@@ -20,15 +20,15 @@ import {
 
 export { NOT_LISTED }
 
-/** The name of the match condition that skips the role with the list, and its binding. */
+/** The name of the match condition that skips the verified list's ClusterRole and its binding. */
 export const NOT_THE_LIST = 'countersign.dev/not-verified-role'
 
-/** What a list's condition is made of. */
+/** The inputs of the match condition that skips Pods on the verified list. */
 export interface ListTerms {
-  /** The resource of its rules in the role. It covers the policies and the settings. */
+  /** The hash of the policies and settings. The ClusterRole's rules use it as their resource. */
   hash: string
   filter: ImageFilter
-  /** The webhook's own conditions whose errors deny a Pod. */
+  /** The webhook's other match conditions that can end in an error and thereby deny a Pod. */
   fallible: readonly WebhookCondition[]
   /** The functions would admit every update that only removes finalizers. */
   skipsFinalizers: boolean
@@ -48,7 +48,11 @@ const IS_OWNED_POD = all([
 const FINALIZERS = 'object.metadata.?finalizers.orValue([])'
 const OLD_FINALIZERS = 'oldObject.metadata.?finalizers.orValue([])'
 
-/** Any other change, even of a label, can bring a Pod under a policy. This request cannot change the status. */
+/**
+ * CEL that is true if an update only removes finalizers. Any other change, even of a label, can
+ * make a policy match the Pod. The status is not compared, because only a request for the
+ * subresource can change it.
+ */
 export const ONLY_REMOVES_FINALIZERS = all([
   `size(${FINALIZERS}) < size(${OLD_FINALIZERS})`,
   'object.spec == oldObject.spec',
@@ -66,36 +70,40 @@ const IMAGES = [
   `${VOLUMES}.filter(v, has(v.image)).map(v, v.image.?reference.orValue(''))`,
 ].join(', ')
 
-/** The API server sets the timestamp after the mutating webhooks, whatever the request had. */
+/** A client cannot forge this time, because the API server sets it after the mutating webhooks. */
 const CREATED = 'string(object.metadata.creationTimestamp)'
 
-/** CEL for the verb of a creation in a validating webhook, and for that of any other request. */
+/**
+ * CEL for the RBAC verb of a lookup. A validating webhook uses `hour` for a creation, so that
+ * entries expire. All other lookups use `pinned`.
+ */
 export const VERBS = {
   hour: `${CREATED}.substring(0, ${HOUR_CHARS})`,
   pinned: `'${PINNED_VERB}'`,
 }
 
 /**
- * CEL that is true if the list has an entry. `name` and `verb` are CEL too. The question takes
- * 350,000 of an expression's cost limit of 1,000,000.
+ * Returns CEL that is true if the verified list has the entry `name`. `name` and `verb` are CEL
+ * too. The authorizer check uses 350,000 of an expression's cost limit of 1,000,000.
  */
 export function askList(hash: string, name: string, verb: string): string {
   const { namespace, name: account } = VERIFIED_ACCOUNT
   const answer = `authorizer.serviceAccount('${namespace}', '${account}').group('${VERIFIED_GROUP}').resource('${hash}').name(${name}).check(${verb})`
-  // Any other grant, such as a wildcard for all service accounts, would list every Pod.
+  // Only the list's own binding counts. Any other grant, such as a wildcard for all service
+  // accounts, would make every Pod look verified.
   return `[${answer}].all(answer, answer.allowed() && answer.reason().startsWith('${GRANT_REASON}'))`
 }
 
 const ASKED_HASH = /\.resource\('([0-9a-f]+)'\)/
 
-/** The hash in the text that `askList` has written. */
+/** Extracts the hash from CEL that `askList` has generated. */
 export function findAskedHash(expression: string): string | undefined {
   return ASKED_HASH.exec(expression)?.[1]
 }
 
 function isListed({ hash, filter }: ListTerms, phase: WebhookPhase): string {
   const isMutate = phase === 'mutate'
-  // This is the same name as that of `formatEntryName`.
+  // This CEL must give the same name as `formatEntryName`.
   const name = `request.namespace + ' ' + ${formatFilter(filter)}.map(l, string(size(l)) + '=' + l.join(',')).join(' ')`
   const hasEntry = all([
     `images.all(l, l.all(i, size(i) <= ${MAX_REFERENCE_CHARS}))`,
@@ -110,12 +118,15 @@ function isListed({ hash, filter }: ListTerms, phase: WebhookPhase): string {
   ])
 }
 
-/** The match condition that skips a controller's new Pod if it is listed, and the removal of its finalizers. */
+/**
+ * The match condition that skips the creation of a controller's Pod that is on the verified list.
+ * With `skipsFinalizers`, it also skips updates that only remove an owned Pod's finalizers.
+ */
 export function notListedCondition(list: ListTerms, phase: WebhookPhase): WebhookCondition {
   const ofUpdate = list.skipsFinalizers ? ONLY_REMOVES_FINALIZERS : 'false'
   const isSkipped = `request.operation == 'UPDATE' ? ${ofUpdate} : ${isListed(list, phase)}`
-  // A false condition hides the errors of the others, which would have denied the request. So this
-  // one shares them.
+  // If one match condition is false, the API server ignores the errors of the others, although they
+  // should deny the request. So this condition evaluates them too, and gets the same errors.
   const own = phase === 'validate' ? list.fallible : []
   const shared = own.map(({ expression }) => `size([${enclose(expression)}]) == 1`)
   return { name: NOT_LISTED, expression: `!(${all([IS_OWNED_POD, `(${isSkipped})`, ...shared])})` }
@@ -129,7 +140,7 @@ export function findNotListed({
   return matchConditions.find(({ name }) => name === NOT_LISTED)
 }
 
-/** True for two conditions that differ at most in the entry that they ask for. */
+/** True if both conditions look up the verified list, and are equal except for the hash. */
 export function differOnlyInHash(one: WebhookCondition, other: WebhookCondition): boolean {
   const strip = ({ expression }: WebhookCondition) => expression.replace(ASKED_HASH, '')
   return one.name === NOT_LISTED && strip(one) === strip(other)
@@ -137,7 +148,10 @@ export function differOnlyInHash(one: WebhookCondition, other: WebhookCondition)
 
 const RBAC = 'rbac.authorization.k8s.io'
 
-/** The names alone would let any role or binding past the policies, so each may grant only entries. */
+/**
+ * CEL that is true for a request about the verified list's ClusterRole or binding. It checks their
+ * content too, or else any role or binding could bypass the policies by using these names.
+ */
 const IS_THE_LIST = all([
   `request.resource.group == '${RBAC}'`,
   `(${[
@@ -166,8 +180,8 @@ export function matchesTheList(rules: readonly ResourceRule[]): boolean {
 }
 
 /**
- * The match condition that lets a refresh and the emergency step work while the functions are down.
- * Undefined if the webhook would get neither object.
+ * The match condition that skips the verified list's ClusterRole and binding, so that they can be
+ * updated or deleted while the functions are down. Undefined if the rules match neither object.
  */
 export function notTheListCondition(
   rules: readonly ResourceRule[],

@@ -2,8 +2,9 @@ import { sha256, toHex, utf8 } from '../../../bytes.ts'
 import { canonicalJson, isRecord } from '../../../json.ts'
 import { type CompiledPolicy, policyId } from '../../../policy/types.ts'
 
-// A list's hash is the resource that its webhook asks RBAC about. A refresh cannot read webhooks, so
-// the hash itself has to say what the webhook's condition relies on.
+// A webhook looks up the verified list by an RBAC check whose resource is the list's hash. A
+// refresh cannot read webhooks, so the hash itself has to encode what the match condition relies
+// on.
 
 /** 80 bits for the policies and the settings. */
 const POLICIES_CHARS = 20
@@ -11,8 +12,9 @@ const POLICIES_CHARS = 20
 const ASSUMPTION_CHARS = 12
 
 /**
- * Hashes the policies without their exceptions, and then each assumption. An assumption is something
- * that the condition repeats and that lets more in, such as one image pattern of an exception.
+ * Returns the hash of the policies without their exceptions, followed by a hash for each
+ * assumption. An assumption is something that is copied into the match condition and makes it skip
+ * more requests, such as one image pattern of an exception.
  */
 export async function hashList(
   policies: readonly CompiledPolicy[],
@@ -47,17 +49,20 @@ export function listAssumptions(hash: string): string[] {
   return hash.slice(POLICIES_CHARS).match(new RegExp(`.{1,${ASSUMPTION_CHARS}}`, 'g')) ?? []
 }
 
-/** True if a webhook that asks for `stored` lets in no more than one that asks for `current`. */
+/** True if a webhook with the hash `stored` skips no request that one with `current` would not. */
 export function isWithin(stored: string, current: string): boolean {
   const granted = new Set(listAssumptions(current))
   return haveSamePolicies(stored, current) && listAssumptions(stored).every((a) => granted.has(a))
 }
 
-/** An attestor's own hash covers its keys and its trusted root. */
+/**
+ * Serializes a policy for hashing. An attestor is replaced by its hash, which covers its keys and
+ * its trusted root.
+ */
 function describePolicy(policy: CompiledPolicy): string {
   const { hash, source, exceptions, category, severity, timeoutSeconds, ...rest } = policy
   const attestors = policy.attestors.map(({ name, hash }) => ({ name, hash }))
-  // The tree of an expression may differ between versions, and its text does not.
+  // An expression is hashed by its source, because its syntax tree may differ between versions.
   const toText = (_: string, value: unknown) =>
     isRecord(value) && 'ast' in value && 'needs' in value ? value.source : value
   return canonicalJson(JSON.parse(JSON.stringify({ ...rest, attestors }, toText)))

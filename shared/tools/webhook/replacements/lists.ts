@@ -27,19 +27,22 @@ import {
   type Obstacle,
 } from './obstacles.ts'
 
-/** What one webhook skips. For ValidatingPolicies, that is what passes them. */
+/**
+ * The part of the verified list that one webhook looks up. A webhook of image policies skips listed
+ * Pods, and one of ValidatingPolicies skips owned objects that pass its policies.
+ */
 export interface VerifiedList extends Pick<ListTerms, 'hash'> {
   policies: readonly CompiledPolicy[]
-  /** Those of the webhook, with the cluster's own. */
+  /** The webhook's selectors, merged with the cluster's. */
   selectors: Selectors
 }
 
 /**
- * The Pods that one image webhook skips, with the webhook that pins for it. Each policy must pass a
- * Pod by itself, since any of the others may not apply to it.
+ * The Pods that one image webhook skips, as does the webhook that pins for the same policies. A
+ * listed Pod must pass each policy separately, since any of the others may not apply to it.
  */
 export interface ImageList extends VerifiedList, FilterOptions, Pick<ListTerms, 'filter'> {
-  /** What a webhook from before 0.6 asks for under the same policies. Its entries name all images. */
+  /** The hash that a webhook from before 0.6 looks up. Its entries name all images, unfiltered. */
   formerHash: string
   /** The hash with every term of the filter, also those that do not fit into the condition. */
   widestHash: string
@@ -84,7 +87,8 @@ export async function planLists(
       const own = judged.filter(({ source }) => sources.includes(source))
       const qualifies = own.length > 0 && own.every(({ causes }) => causes.length === 0)
       if (!qualifies || findList(lists, sources)) continue
-      // A pinning webhook gains nothing from a list while validate calls the functions.
+      // A pinning webhook gets a list only if validate has one for each of its policies. Otherwise
+      // the Pod would need the functions anyway.
       if (phase !== policies && !own.every(({ source }) => findList(lists, [source]))) continue
       const all = sources.map(({ base }) => base)
       const forPods = own.map(({ source }) => source.base)
@@ -137,7 +141,7 @@ export function findList(
 
 interface Judged {
   source: PolicySource
-  /** Empty if the policy qualifies. */
+  /** Why the policy needs the functions even for listed Pods. ValidatingPolicies have none here. */
   causes: Cause[]
   fallible: WebhookCondition[]
 }

@@ -6,7 +6,10 @@ import { VERIFIED_BINDING, VERIFIED_GROUP, VERIFIED_ROLE } from '../../apiserver
 
 export { VERIFIED_BINDING, VERIFIED_GROUP, VERIFIED_ROLE }
 
-/** The service account that conditions ask about. It need not exist, and nobody logs in as it. */
+/**
+ * The service account whose rights the match conditions check to look up the verified list. It need
+ * not exist, and nobody logs in as it.
+ */
 export const VERIFIED_ACCOUNT = {
   namespace: 'countersign-system',
   name: 'verified-images',
@@ -15,15 +18,24 @@ export const VERIFIED_ACCOUNT = {
 /** How RBAC's reason begins when the list's own binding has allowed a check. */
 export const GRANT_REASON = `RBAC: allowed by ClusterRoleBinding "${VERIFIED_BINDING}" of ClusterRole "${VERIFIED_ROLE}" `
 
-/** The one entry of a list of ValidatingPolicies. It says that the functions still run them. */
+/**
+ * The only entry of a list for ValidatingPolicies. While it is there, the functions still run those
+ * policies, so the API server may rely on their copy in the match condition.
+ */
 export const CURRENT_NAME = 'current'
 
 /** The verb for a request without a timestamp: an update, or a creation in a mutating webhook. */
 export const PINNED_VERB = 'pinned'
-/** A name that is never listed. Webhooks from before 0.6 skip no Pod if it is allowed. */
+/**
+ * A name that no entry has. If RBAC allows even this name, the grant is a wildcard, and webhooks
+ * from before 0.6 then skip no Pod.
+ */
 export const UNLISTED_NAME = 'unlisted'
 
-/** How much of a timestamp is the verb that validating webhooks ask for: `2026-12-28T09`. */
+/**
+ * The length of a timestamp up to its hour, such as `2026-12-28T09`. Validating webhooks use that
+ * prefix as the RBAC verb.
+ */
 export const HOUR_CHARS = 13
 
 /** The verb for Pods that are created in the same hour as this time, in epoch milliseconds. */
@@ -32,8 +44,9 @@ export function toHourVerb(time: number): string {
 }
 
 /**
- * Containers, init containers and volumes of a listed Pod, together. It keeps the condition within
- * CEL's cost limit, past which the API server would skip a webhook that fails open.
+ * The most containers, init containers and volumes that a listed Pod may have in total. This keeps
+ * the condition within CEL's cost limit, past which the API server would skip a webhook that fails
+ * open.
  */
 export const MAX_LISTED_ITEMS = 200
 

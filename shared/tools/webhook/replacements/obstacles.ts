@@ -24,7 +24,7 @@ export interface Cause {
 /** A policy that stops new Pods during an outage, whether they are listed or not. */
 export interface Obstacle extends Cause {
   policy: CompiledPolicy
-  /** Those of its webhook, with the cluster's own. Pods that they leave out are not stopped. */
+  /** Its webhook's selectors, merged with the cluster's. Only Pods that match them are stopped. */
   selectors: Selectors
 }
 
@@ -69,7 +69,8 @@ export function describeNeed({ kind, path, what }: ListNeed): Cause {
 export function adviseOnLookup(need: string): string {
   if (need === 'namespaceObject')
     return `select the namespaces with namespaceSelector or request.namespace, or ${MAKE_NATIVE}`
-  // No policy of the API server can look anything up, and the time cannot be written down.
+  // A ValidatingAdmissionPolicy cannot look anything up either, so it is not suggested. The result
+  // of a lookup can be written into the policy as a constant, but the time cannot.
   return need === 'resource' || need === 'http'
     ? `write the value into the policy, or ${MAKE_AUDITED}`
     : MAKE_AUDITED

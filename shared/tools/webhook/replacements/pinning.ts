@@ -3,8 +3,9 @@ import { lastConfigurationName } from '../names.ts'
 import type { GeneratedWebhooks, WebhookConfiguration, WebhookOptions } from '../types.ts'
 
 /**
- * The API server never reinvokes a webhook that it has skipped. So those that may skip a listed Pod
- * must come after every webhook that adds an image, or its tag would stay unpinned.
+ * Moves the pinning webhooks into a configuration that sorts last, if the cluster has a verified
+ * list. The API server never reinvokes a webhook that it has skipped. So if a later webhook added
+ * an image to a listed Pod, that image's tag would stay unpinned.
  */
 export function splitOffPinning(
   whole: WebhookConfiguration,
@@ -13,7 +14,8 @@ export function splitOffPinning(
   if (replacements === undefined) return { mutating: whole }
   const { metadata, webhooks } = whole
   return {
-    // It stays even if it is empty, so that `kubectl apply` takes the others out of it.
+    // This configuration is kept even if it is empty, so that `kubectl apply` removes the pinning
+    // webhooks from the stored one.
     mutating: { ...whole, webhooks: webhooks.filter(appliesMutations) },
     pinning: {
       ...whole,

@@ -16,8 +16,9 @@ import {
 } from './patterns.ts'
 import { type FilterTerm, getGroupKey, type ImageFilter, MAX_FILTERED_IMAGES } from './plan.ts'
 
-// The API server applies a filter as CEL, and a refresh applies it here. Both forms are in this file,
-// because they have to give the same name.
+// A filter leaves the images that need no signature out of an entry's name. The API server applies
+// it as CEL, and a refresh applies it in TypeScript. Both forms are in this file, because they have
+// to give the same name.
 
 /**
  * The name that the condition asks for when a Pod is created at this time, in epoch milliseconds.
@@ -45,7 +46,10 @@ export function toListedName(
   )
 }
 
-/** The names that the condition asks for in a span of time. They differ if an exception ends in it. */
+/**
+ * Returns the entry names that the condition looks up for a Pod between two times. There can be
+ * several if an exception expires in between.
+ */
 export function listNames(
   list: { filter: ImageFilter },
   namespace: string,
@@ -81,7 +85,10 @@ export function sparesImage(term: FilterTerm, { namespace, image, time }: Create
 
 const compiled = new WeakMap<FilterTerm, Regex>()
 
-/** False for an image that is never left out, because the patterns may be wrong about it. */
+/**
+ * False for an unusually spelled image. The patterns may be wrong about such an image, so it always
+ * stays in the entry's name.
+ */
 export function isUsual(image: string): boolean {
   const name = toFullName(image)
   return name.length <= MAX_USUAL_CHARS && USUAL.test(name) && !UNUSUAL.test(name)
@@ -90,15 +97,15 @@ export function isUsual(image: string): boolean {
 const USUAL = new RegExp(USUAL_NAME)
 const UNUSUAL = new RegExp(UNUSUAL_NAME)
 
-/** JSON's escapes are CEL's too. */
+/** A JSON string is also a valid CEL string literal. */
 const quote = (text: string) => JSON.stringify(text)
 const matches = (name: string, pattern: string) => `${name}.matches(${quote(pattern)})`
 
 const FULL_NAME = `!i.contains('/') ? '${HUB_PREFIXES.library}' + i : ${matches('i', WITHOUT_REGISTRY)} && !i.startsWith('${LOCALHOST}') ? '${HUB_PREFIXES.hub}' + i : i`
 
 /**
- * CEL for the lists of the variable `images` without what the filter leaves out. If a term ends, it
- * reads the variable `created`, which is the time as RFC 3339 in UTC.
+ * Returns CEL that removes the filtered images from each list in the variable `images`. If a term
+ * expires, the CEL also reads the variable `created`, which is the time as RFC 3339 in UTC.
  */
 export function formatFilter({ policies, terms }: ImageFilter): string {
   const ofPolicies = policies.map((policy) => terms.filter((term) => term.policy === policy))

@@ -22,7 +22,10 @@ export interface KeptImage {
   fix: string
 }
 
-/** Undefined if no exception of the list's policies can be about this image. */
+/**
+ * Explains why an image stays in an entry's name although an exception may exempt it. Undefined if
+ * no exception of the list's policies can apply to the image, or if the image is left out.
+ */
 export function explainKept(
   list: ImageList,
   namespace: string,
@@ -39,7 +42,8 @@ export function explainKept(
       .map((exception) => ({ policy, exception })),
   )
   const unapplied = found.filter(({ policy }) => !spares(policy))
-  // An exception that names the image is more likely meant than one for the whole policy.
+  // An exception that names images is preferred, because the user more likely wrote it for this
+  // image than one that skips the whole policy.
   const best = unapplied.find(({ exception }) => exception.images) ?? unapplied[0] ?? found[0]
   const other = list.policies.find((policy) => !spares(policy))
   if (best === undefined || other === undefined) return undefined
@@ -62,7 +66,7 @@ function mayExempt(exception: CompiledException, { namespace, image, time }: Cre
   return images.map(compileGlob).some((glob) => texts.some((text) => glob.matches(text)))
 }
 
-/** An image stays in the entry for one policy, and then has to pass all policies of the webhook. */
+/** If one policy keeps an image in the entry, the image must pass all policies of the webhook. */
 function explainSharing(exempting: CompiledPolicy, other: CompiledPolicy): [string, string] {
   return [
     `its policy shares a webhook with policy ${policyKey(other)}, which does not exempt the image`,

@@ -6,10 +6,10 @@ import type { CompiledPolicy } from '../../../../policy/types.ts'
 const HOLDERS: ReadonlySet<string> = new Set(['spec', 'volumes', ...CONTAINER_LISTS])
 const IMAGE_FIELDS: ReadonlySet<string> = new Set(['image', 'reference'])
 
-/** Stands for a computed part of a JSON pointer. */
+/** The placeholder for a part of a JSON pointer or map key that is not a string literal. */
 const COMPUTED = '\uffff'
 
-/** False only if the text of a MutatingPolicy shows that it leaves a Pod's images alone. */
+/** True unless it is certain from a MutatingPolicy's expressions that it changes no image. */
 export function mayWriteImages({ mutations = [] }: CompiledPolicy): boolean {
   return mutations.some(({ expression }) => mayHoldImage(expression.ast, []))
 }

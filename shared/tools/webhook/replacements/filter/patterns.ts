@@ -1,20 +1,24 @@
 import { DOCKER_HUB } from '../../../../image/spelling.ts'
 import { listAlternatives, MAX_ALTERNATIVES } from '../../../../policy/analysis/image-globs.ts'
 
-// A condition has no globs, and cannot try every spelling of an image. So each glob becomes a regular
-// expression for one spelling, the full name, and errs on the side that keeps an image in the entry.
+// A match condition cannot match globs, or try every spelling of an image. So each glob becomes a
+// regular expression for one spelling, the full name. In doubt, the pattern keeps an image in the
+// entry, so that it has to be verified.
 
 const HUB = 'docker.io/'
 const LIBRARY = 'library/'
 
-/** An image of Docker Hub whose name leaves out the registry, and one that leaves out `library/` too. */
+/**
+ * Matches a name such as `bitnami/redis`, whose first segment is no registry host. It also matches
+ * `localhost/`, which callers have to exclude.
+ */
 export const WITHOUT_REGISTRY = '^[^./:]*/'
 export const LOCALHOST = 'localhost/'
 export const HUB_PREFIXES = { hub: HUB, library: HUB + LIBRARY }
 
 const SHORT = new RegExp(WITHOUT_REGISTRY)
 
-/** The image with the registry and the `library/` that a name of Docker Hub may leave out. */
+/** Adds the `docker.io/` and `library/` that the name of a Docker Hub image may leave out. */
 export function toFullName(image: string): string {
   if (!image.includes('/')) return HUB_PREFIXES.library + image
   return SHORT.test(image) && !image.startsWith(LOCALHOST) ? HUB_PREFIXES.hub + image : image
@@ -22,12 +26,15 @@ export function toFullName(image: string): string {
 
 /** The full names that are certainly valid references, with their registry in lower case. */
 export const USUAL_NAME = String.raw`^[a-z0-9]+((\.|-+)[a-z0-9]+)*(:[0-9]{1,5})?(/[a-z0-9][a-z0-9_.-]+)+(:[\w.-]{1,128})?(@sha256:[0-9a-f]{64})?$`
-/** The default port, and a `library/` that is part of the repository, add spellings that no pattern tries. */
+/**
+ * Matches names with the port 443, or with a nested repository under Docker Hub's `library/`. Such
+ * images have further spellings, which the patterns do not cover.
+ */
 export const UNUSUAL_NAME = String.raw`:443/|^docker\.io/library/.*/`
 /** A repository has at most this many characters, so a name of this length is never too long. */
 export const MAX_USUAL_CHARS = 255
 
-/** What another spelling can have before the repository's path. */
+/** The prefixes of a repository's path that only some spellings of an image have. */
 const LEADS = [
   '443/',
   ...['', ...DOCKER_HUB.map((host) => `${host}/`)].flatMap((hub) => [hub, hub + LIBRARY]),
@@ -37,8 +44,8 @@ const WILDCARD = /[*?]|\[[^\]]*\]/
 const FULL_DIGEST = /^[^@]*@sha256:[0-9a-f]{64}$/
 
 /**
- * Matches the full name of every image of which the glob matches any spelling, and some more.
- * Undefined if that may be every image.
+ * Returns a regular expression that matches an image's full name whenever the glob matches any
+ * spelling of that image. It may match other images too. Undefined if it would match every image.
  */
 export function toCoveringPattern(glob: string): string | undefined {
   const patterns = listSimpleGlobs(glob)?.map((each) =>
@@ -63,17 +70,20 @@ function dropLead(text: string): string {
 }
 
 /**
- * Matches only full names that an exception with this glob exempts without asking a registry. That
- * leaves out a digest behind a tag that the glob names. Undefined if the glob cannot be repeated.
+ * Returns a regular expression for the full names that an exception with this glob certainly
+ * exempts. It does not match `name:tag@digest` if the glob names only the tag, because that needs a
+ * registry lookup. Undefined if the glob cannot be translated.
  */
 export function toExemptingPattern(glob: string): string | undefined {
   const globs = listSimpleGlobs(glob)
-  // With alternatives, whether a digest is exempt depends on all of them together.
+  // If a glob has both alternatives and an `@`, whether a digest is exempt depends on all
+  // alternatives together, so they cannot be translated one by one.
   if (globs === undefined || glob.includes('[') || (globs.length > 1 && glob.includes('@')))
     return undefined
   const patterns = globs.map((each) => {
     if (FULL_DIGEST.test(each)) return `${translate(each, '[^@]')}$`
-    // A star that begins in the repository's name, or right behind it at the digest, needs no tag.
+    // A final star in the repository's name, or directly after the `@`, exempts an image whatever
+    // its tag is.
     const [, folder = '', last, at] = /^([^@]*\/)?([^/:@]*)(@?)\*$/.exec(each) ?? []
     if (last !== undefined)
       return translate(folder, '[^@]') + translate(last, '[^:@]') + (at ? '(:[^/@]*)?@' : '')
@@ -87,12 +97,15 @@ export function isLiteral(glob: string): boolean {
   return !/[*?[{\\]/.test(glob)
 }
 
-/** Joins such patterns into one that also tries Docker Hub's short names. */
+/** Joins results of `toExemptingPattern`, and also lets them match Docker Hub's short names. */
 export function joinExemptingPatterns(patterns: readonly string[]): string {
   return `^(${escapeText(HUB)}(${LIBRARY})?)?(${patterns.join('|')})`
 }
 
-/** The glob's alternatives. Undefined if a brace may be no alternative, or there are too many. */
+/**
+ * Expands a glob's `{a,b}` alternatives. Undefined if there are too many, or if the glob has a
+ * backslash, a character outside printable ASCII, or a brace or comma inside `[…]`.
+ */
 function listSimpleGlobs(glob: string): string[] | undefined {
   if (/[^ -~]|\\|\[[^\]]*[{},]/.test(glob)) return undefined
   const globs = listAlternatives(glob)

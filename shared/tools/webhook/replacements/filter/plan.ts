@@ -6,41 +6,49 @@ import { hashAssumption, listAssumptions } from '../list-hash.ts'
 import { listNamespaces } from './namespaces.ts'
 import { isLiteral, toCoveringPattern, toExemptingPattern, toFullName } from './patterns.ts'
 
-/** Images that one policy certainly does not ask a signature of. */
+/** A set of images for which one policy certainly requires no signature. */
 export interface FilterTerm {
   /** The `policyId` of that policy. */
   policy: string
   /**
-   * `uncovered`: the images that do not match the pattern. `exempt`: those that match it. `named`:
-   * one exempt image, which costs a condition far less.
+   * - `uncovered`: the images that do not match the pattern, and so are outside the policy.
+   * - `exempt`: the images that match the pattern of an exception.
+   * - `named`: one exempt image, which is far cheaper to test than a regular expression.
    */
   kind: 'uncovered' | 'exempt' | 'named'
   /** A regular expression for an image's full name or, for `named`, that name. */
   pattern: string
   /** Absent for all namespaces. */
   namespace?: string
-  /** It holds for Pods that are created before this time, epoch milliseconds in whole seconds. */
+  /** The term applies to Pods created before this time: epoch milliseconds, in whole seconds. */
   until?: number
 }
 
-/** Says which images an entry leaves out: those for which each policy has a term that holds. */
+/**
+ * Decides which images are left out of the name of a verified list's entry. An image is left out if
+ * every policy has a term that matches it.
+ */
 export interface ImageFilter {
   policies: readonly string[]
   terms: readonly FilterTerm[]
-  /** The terms that hold too, and do not fit into the condition. An older webhook may have them. */
+  /** Valid terms that do not fit into the condition. An older webhook may still use them. */
   unfit: readonly FilterTerm[]
 }
 
-/** The most images of a Pod that are filtered, and the most characters of all patterns together. */
+/** A Pod with more images than this is not filtered, so its entry names all of them. */
 export const MAX_FILTERED_IMAGES = 20
-// A match costs a fortieth of the pattern's length times the name's. With both limits that is less
-// than 500,000 of an expression's 1,000,000, of which the authorizer takes 350,000.
+// This limits the total length of the patterns that one request is matched against. A match costs a
+// fortieth of the pattern's length times the name's. With both limits, that is under 500,000 of an
+// expression's cost limit of 1,000,000, of which the authorizer check takes 350,000.
 const MAX_PATTERN_CHARS = 3500
-/** What a namespace or a further pattern adds to the condition, counted as that many characters. */
+/** The fixed cost of each term, counted as this many pattern characters. */
 const TERM_CHARS = 4
-/** What each different namespace and end adds, because it gets a regular expression of its own. */
+/** The cost of each `getGroupKey` group, which gets its own regular expression, in characters. */
 const GROUP_CHARS = 32
-/** The patterns of all namespaces together. An expression holds 100,000 characters, with escapes. */
+/**
+ * The limit for the patterns of all namespaces together. An expression may have 100,000 characters,
+ * and escaping makes the patterns longer.
+ */
 const MAX_TOTAL_CHARS = 30_000
 
 export interface FilterOptions {
@@ -56,7 +64,8 @@ export function planFilter(
   { rewriting, exceptions }: FilterOptions,
 ): ImageFilter {
   const ids = policies.map(policyId).sort()
-  // A skipped rewrite leaves an uncovered image where the functions would have seen a covered one.
+  // Nothing is filtered if a MutatingPolicy that fails open may rewrite images. During an outage
+  // the rewrite is skipped, so an image that would have needed a signature could look uncovered.
   if (rewriting.length > 0 || policies.some(seesEveryImage))
     return { policies: ids, terms: [], unfit: [] }
   const exempt = policies.flatMap((policy) =>
@@ -64,7 +73,8 @@ export function planFilter(
       .filter(({ name }) => exceptions?.has(name) ?? true)
       .flatMap((exception) => listExemptTerms(policy, exception)),
   )
-  // Those that end soonest come last, so that an exception for an incident pushes no other one out.
+  // The terms that expire soonest come last and are dropped first, so that a short exception for an
+  // incident does not push a lasting one out of the condition.
   const getEnd = ({ until = Number.MAX_SAFE_INTEGER }: FilterTerm) => until
   const lastingFirst = exempt.toSorted((a, b) => getEnd(b) - getEnd(a))
   const all = distinct([...policies.flatMap(findUncovered), ...lastingFirst])
@@ -96,7 +106,10 @@ function findUncovered(policy: CompiledPolicy): FilterTerm[] {
   return [{ policy: policyId(policy), kind: 'uncovered', pattern: patterns.join('|') }]
 }
 
-/** One term for each pattern and namespace, so that adding either to an exception keeps the others. */
+/**
+ * Returns one term for each pattern and namespace, so that adding a pattern or a namespace to an
+ * exception leaves its existing terms unchanged.
+ */
 export function listExemptTerms(
   policy: CompiledPolicy,
   exception: CompiledException,
@@ -118,7 +131,10 @@ export function getGroupKey({ policy, kind, namespace, until }: FilterTerm): str
   return JSON.stringify([policy, kind, namespace, until])
 }
 
-/** A request is in one namespace, so only the patterns of that one are matched. */
+/**
+ * Keeps the terms that fit within the limits on cost and length. A request is matched only against
+ * its own namespace's patterns, so only the costliest namespace counts towards the cost.
+ */
 function fitTerms(terms: readonly FilterTerm[]): FilterTerm[] {
   const groups = new Set<string>()
   const used = new Map<string | undefined, number>()
@@ -140,7 +156,7 @@ function fitTerms(terms: readonly FilterTerm[]): FilterTerm[] {
   })
 }
 
-/** The term as an assumption of a list's hash. */
+/** Serializes a term as one of the assumptions that `hashList` hashes. */
 export function describeTerm({ policy, kind, pattern, namespace, until }: FilterTerm): string {
   return JSON.stringify([policy, kind, pattern, namespace, until])
 }

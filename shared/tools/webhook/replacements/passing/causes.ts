@@ -2,7 +2,7 @@ import { adviseOnLookup, type Cause, MAKE_AUDITED } from '../obstacles.ts'
 
 // These are the reasons why the API server cannot evaluate a ValidatingPolicy by itself.
 
-/** Ends the copy of a policy into a match condition. */
+/** Thrown if a policy cannot be copied into a match condition. */
 export class NotCopied extends Error {
   readonly why: Cause
 
@@ -85,7 +85,7 @@ export function hasComplexException(name: string): NotCopied {
   )
 }
 
-/** Only the deletions of such a policy go to the functions. */
+/** Such a policy is still copied into the condition, but deletions go to the functions. */
 export const READS_DELETED_OBJECT: Cause = {
   reason: 'deletion',
   message: 'reads a field of object, which a deletion does not have',

@@ -11,12 +11,15 @@ import { and, bind, isOneOf, or, quote, TRUE } from './text.ts'
 
 export { NOT_PASSING }
 
-/** The object of the request, which a deletion has as its old object. */
+/** CEL for the request's object, which is `oldObject` in a deletion. */
 const WHOLE = "request.operation == 'DELETE' ? oldObject : object"
 
 const OWNERS = 'whole.metadata.?ownerReferences.orValue([])'
 
-/** A node controls its mirror Pods, which the functions admit without a verdict. */
+/**
+ * CEL that is true for a Pod, ReplicaSet or Job that a controller owns. Mirror Pods are excluded
+ * although their node owns them, because the functions admit them without evaluating a policy.
+ */
 export const IS_OWNED = and(
   isOneOf(
     "request.resource.group + '/' + request.resource.resource",
@@ -38,12 +41,12 @@ export const IS_OWNED = and(
 const IS_EXCUSED = `(request.operation == 'UPDATE' && (object == oldObject || ${ONLY_REMOVES_FINALIZERS}))`
 
 /**
- * What the policies may cost. An expression has 1,000,000, of which the question to the authorizer
- * takes 350,000. The rest is for the tests above.
+ * The CEL cost that the copied policies may use. An expression's limit is 1,000,000, of which the
+ * authorizer check takes 350,000. The rest is for `IS_OWNED` and `IS_EXCUSED`.
  */
 const POLICIES_COST = 600_000
 
-/** No object is evaluated with more items than this, so that one request takes milliseconds. */
+/** An object with more items goes to the functions, so that the condition takes milliseconds. */
 const MAX_ITEMS = 2000
 
 /** The most items that an object may have for these policies to stay within the cost limit. */
@@ -65,7 +68,7 @@ export function fitsCost(policies: readonly CopiedPolicy[], items: number): bool
   return costs.reduce((sum, cost) => sum + cost, counting) <= POLICIES_COST
 }
 
-/** What the policies may take of an expression's characters. The rest is for the tests above. */
+/** The characters that the copied policies may use. The rest is for the condition's fixed parts. */
 export const POLICIES_CHARS = CEL_MAX_EXPRESSION_CHARS - 10_000
 
 export function countChars(policies: readonly CopiedPolicy[]): number {
@@ -86,7 +89,10 @@ export function formatPasses(policies: readonly CopiedPolicy[], fits = TRUE): st
   return or(IS_EXCUSED, bind('action', ACTION, and(...fixed, fits, ...verdicts)))
 }
 
-/** However the condition goes on, it skips only owned objects, and only while the list has its entry. */
+/**
+ * Returns the start of the condition. Whatever follows it, the webhook is skipped only for owned
+ * objects, and only while the verified list has the entry `CURRENT_NAME`.
+ */
 function formatStart(hash: string): string {
   const verb = `request.operation == 'CREATE' ? ${VERBS.hour} : ${VERBS.pinned}`
   return `!(${IS_OWNED} && ${askList(hash, quote(CURRENT_NAME), verb)}) ? true : `
@@ -95,7 +101,10 @@ function formatStart(hash: string): string {
 /** An Event cuts a message at about 1,000 characters, and the advice has to fit in before that. */
 const MAX_NAMES_CHARS = 400
 
-/** The API server's refusal quotes the condition, so this comment is what its reader sees first. */
+/**
+ * Returns a CEL comment with advice. If the condition ends in an error, the API server quotes it in
+ * its message, so the user reads this comment first.
+ */
 function formatComment(keys: readonly string[]): string {
   const shown = keys.filter(
     (_, at) => at === 0 || keys.slice(0, at + 1).join(', ').length <= MAX_NAMES_CHARS,

@@ -1,34 +1,41 @@
 import type { Node } from '../../../../cel/ast.ts'
 import { getChildren } from '../../../../cel/tree.ts'
 
-// A condition that passes CEL's cost limit refuses the request. So its cost is estimated for an
-// object with a given number of items, and larger objects go to the functions unevaluated.
+// If a condition exceeds CEL's cost limit, the API server denies the request. So the cost is
+// estimated for an object with a given number of items, and larger objects go to the functions.
 
-/** So many characters of a text count as one item. */
+/** This many characters of a string count as one item. */
 export const ITEM_CHARS = 100
 
 /** CEL charges one unit for ten characters that a function reads. */
 const ITEM_COST = ITEM_CHARS / 10
 
-/** The items that policies may read of `request`. A controller has only three or four groups. */
+/**
+ * The most items that policies may read from `request`. That is enough for a controller, whose user
+ * has only three or four groups.
+ */
 export const REQUEST_ITEMS = 10
 
 /** What is known about the size of a value. */
 interface Size {
   /** Its items, or for a string its length in items. */
   count: number
-  /** The loop over the object whose current item this value is a part of. */
+  /**
+   * Set if this value is part of the current item of a loop over the object, and names that loop.
+   */
   loop?: Node | undefined
-  /** The size of the items of a list that is written out. */
+  /** For a list or map literal, the size of its largest item. */
   item?: Size | undefined
-  /** The size of the text that this list was cut from. */
+  /** For a result of `split` or `findAll`, the size of the original string. */
   text?: Size | undefined
 }
 
 interface Scope {
   items: number
   names: ReadonlyMap<string, Size>
-  /** The loops over whose current item another loop is running already. */
+  /**
+   * The outer loops for which a nested loop over a part of their current item is already running.
+   */
   entered: readonly Node[]
 }
 
@@ -63,7 +70,10 @@ function enter(node: Extract<Node, { k: 'fold' }>, range: Size, scope: Scope): S
   return { ...scope, names, entered }
 }
 
-/** The items of all containers are counted together, so only the first loop over those of one is cheap. */
+/**
+ * Estimates a loop's iterations. The item limit applies to all containers together, so the first
+ * loop within each container adds no factor. Each further nested loop multiplies the cost.
+ */
 function countItems({ count, loop, text }: Size, { items, entered }: Scope): number {
   return loop && entered.includes(loop) ? items * (text ? ITEM_CHARS : 1) : count
 }
@@ -72,7 +82,10 @@ const FREE = ['_&&_', '_||_', 'or', 'orValue']
 const CHEAP = /^(!_|-_|_[-*/%]_|_\[\??_\]|_\?\._|@not_strictly_false|size|type|dyn|hasValue|value)$/
 export const COMPARES = /^_(==|!=|<|<=|>|>=)_$/
 
-/** A comparison with such an operand costs the same, however long the other one is. */
+/**
+ * True for a constant, `size()` or `type()`. Comparing with such an operand costs the same, however
+ * large the other operand is.
+ */
 export function isScalar(node: Node): boolean {
   return node.k === 'const' || (node.k === 'call' && ['size', 'type'].includes(node.fn))
 }
@@ -132,7 +145,7 @@ function getSize(node: Node, scope: Scope): Size {
   }
 }
 
-/** Nothing limits a number that is read from the object. */
+/** Estimates the size of `lists.range(end)`, which is unbounded if `end` comes from the object. */
 function getRangeSize(end: Node | undefined, { items }: Scope): Size {
   if (end?.k === 'const' && 'int' in end.value) return { count: Number(end.value.int) }
   return { count: end && isScalar(end) ? items : Number.MAX_SAFE_INTEGER }

@@ -2,8 +2,8 @@ import type { CallNode, FoldNode, Node } from '../../../../cel/ast.ts'
 import { macroShape } from '../../../../cel/macro-shape.ts'
 import { getChildren } from '../../../../cel/tree.ts'
 
-// A deletion has no `object`, so reading a field of it is an error. These functions follow an
-// expression as far as the operation and the missing object decide it.
+// A deletion has no `object`, so reading a field of it is an error. These functions partially
+// evaluate an expression, knowing only that the operation is DELETE and that `object` is null.
 
 /** What an expression gives for every deletion. */
 interface Outcome {

@@ -5,8 +5,9 @@ import { guardCondition, type Outcomes, Unguarded } from './guarded.ts'
 import { and, FALSE, not, or, TRUE } from './text.ts'
 
 /**
- * Puts a policy's exceptions before the CEL that says whether it passes. That CEL then decides only
- * where the functions evaluate the policy too. Throws `NotCopied`.
+ * Adds a policy's exceptions to `passes`, the CEL that is true if the policy passes. `passes` then
+ * counts only for requests for which the functions would evaluate the policy too. Throws
+ * `NotCopied`.
  */
 export function addExceptions(passes: string, form: CompiledPolicy, mayDelete: boolean): string {
   const copies = form.exceptions.map((exception) => {
@@ -15,7 +16,8 @@ export function addExceptions(passes: string, form: CompiledPolicy, mayDelete: b
     const skipsPolicy = exception.images === undefined && exception.allowedValues === undefined
     return {
       exempts: skipsPolicy ? and(isValid, isTrue) : FALSE,
-      // An exception that names images or values changes nothing here, unless its error denies.
+      // This is true if the policy is certainly evaluated despite the exception. An exception for
+      // images or values never skips the policy, so it matters only if it ends in an error.
       isClear: or(hasEnded, isFalse, skipsPolicy ? FALSE : isTrue),
     }
   })
@@ -47,7 +49,11 @@ function copyConditions(
   }
 }
 
-/** Only a creation has a clock: the timestamp that the API server sets, in whole seconds. */
+/**
+ * Returns CEL that compares an exception's expiry with the current time. A match condition knows
+ * the time only from a new object's `creationTimestamp`, in whole seconds. So both tests are false
+ * for other requests.
+ */
 function compareTime({ expiresAt }: CompiledException): { isValid: string; hasEnded: string } {
   if (expiresAt === undefined) return { isValid: TRUE, hasEnded: FALSE }
   const compare = (operator: string) =>
@@ -55,7 +61,10 @@ function compareTime({ expiresAt }: CompiledException): { isValid: string; hasEn
   return { isValid: compare('<'), hasEnded: compare('>') }
 }
 
-/** What a list assumes of each exception, so that a refresh ends the list once one is deleted. */
+/**
+ * Serializes each exception as an assumption for `hashList`. Once an exception is deleted, a
+ * refresh then removes the entry of the webhooks that still apply it.
+ */
 export function describeExceptions(policy: CompiledPolicy): string[] {
   return policy.exceptions.map(({ matchConditions, images, allowedValues, expiresAt }) => {
     const conditions = matchConditions.map(({ expression }) => expression.source)

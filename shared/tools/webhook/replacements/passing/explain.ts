@@ -21,7 +21,10 @@ export type NotPassing =
   /** The policy fails or ends in an error, and no exception certainly skips it. */
   | { kind: 'not-passed'; policy: CompiledPolicy }
 
-/** Empty if the condition skips the creation of this Pod, ReplicaSet or Job at that time. */
+/**
+ * Lists why the creation of this Pod, ReplicaSet or Job at that time would go to the functions.
+ * Empty if the condition skips the webhook.
+ */
 export type PassingTest = (object: JsonObject, user: UserInfo, time: number) => NotPassing[]
 
 /** Evaluates the parts of a list's condition as the API server does. Selectors are not applied. */
@@ -53,7 +56,10 @@ function toProgram(source: string): Program {
   return planned.program
 }
 
-/** The API server has named and dated the object before it calls a validating webhook. */
+/**
+ * Builds the CEL variables for a creation. It adds a name and a `creationTimestamp`, as the API
+ * server does before it calls a validating webhook.
+ */
 function toActivation(written: JsonObject, userInfo: UserInfo, time: number) {
   const metadata = (key: string) => stringAt(written, 'metadata', key)
   const name = metadata('name') || `${metadata('generateName')}x7k2p`

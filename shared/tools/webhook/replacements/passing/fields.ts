@@ -1,23 +1,26 @@
 import { spellField } from '../../../../cel/compile/parse/lexer.ts'
 import { quote } from './text.ts'
 
-/** A part of an expression, with what must hold for it not to end in an error. */
+/** A CEL subexpression, with the guards that must be true for it not to end in an error. */
 export interface Value {
   text: string
-  /** Each may rely on those before it. */
+  /** CEL tests in order. Each guard may assume that the earlier ones are true. */
   guards: readonly string[]
   type?: 'string' | 'bool' | 'int' | 'double' | 'list' | 'map' | 'optional' | undefined
   /** The variable and the fields that lead to it. */
   path?: readonly string[]
-  /** The functions show an exception another value here, of which only single fields can be read. */
+  /**
+   * True if the functions merge the Pod template into this value before they evaluate an exception.
+   * The copy can then read single fields of the value, but not the value as a whole.
+   */
   isOverlaid?: boolean
 }
 
 /** What an exception's condition is evaluated on. */
 export interface Place {
   /**
-   * As in `matchException`, a workload is also shown with the spec of its Pod template, and then
-   * with that template's metadata too.
+   * `written` is the object as it is. As in `matchException`, `spec` adds the fields of the Pod
+   * template's spec to a workload, and `pod` also uses the template's labels and annotations.
    */
   view: 'written' | 'spec' | 'pod'
   /** The request may be a deletion, which has no `object`. */
@@ -44,7 +47,7 @@ const ALWAYS: ReadonlyMap<string, Value['type']> = new Map([
   ['request userInfo username', 'string'],
 ])
 
-/** Undefined for a variable that a match condition lacks. */
+/** Returns `object`, `oldObject` or `request` as a value. Undefined for any other variable. */
 export function readRoot(name: string, { view }: Place): Value | undefined {
   if (name !== 'request' && !OBJECTS.includes(name)) return undefined
   return { text: name, guards: [], path: [name], isOverlaid: view !== 'written' }
@@ -88,7 +91,10 @@ export function selectField(
   }
 }
 
-/** A test for a field is false for a text, a number or null, but it is an error for a list. */
+/**
+ * Returns the guard that the value is not a list. `has()` is false on a string, a number or null,
+ * but it is an error on a list.
+ */
 function excludeList({ text, type, path = [] }: Value): string[] {
   const isMap = /^(request( .*)?|\w+( spec| metadata( labels| annotations)?)?)$/.test(
     path.join(' '),
@@ -103,7 +109,10 @@ function isNullable([root]: readonly string[], { mayDelete }: Place): boolean {
   return root === 'oldObject' || (root === 'object' && mayDelete)
 }
 
-/** The map in which the functions look this field of a workload's `spec` or `metadata` up. */
+/**
+ * Returns the map from which the functions would read this field of a workload's `spec` or
+ * `metadata`: the workload's own, or its Pod template's.
+ */
 function overlay(operand: Value, field: string, place: Place): Value | undefined {
   const [root, part] = operand.path ?? []
   const template = `${root}.spec.template`

@@ -9,7 +9,7 @@ import { and, FALSE, not, or, quote, TRUE } from './text.ts'
 // CEL cannot catch an error, and an error in a match condition refuses the request. So an
 // exception's condition is rewritten to test first that each field is there and has the right type.
 
-/** Two expressions that never end in an error. Where the original does, both are false. */
+/** Two expressions that never end in an error. Both are false where the original would. */
 export interface Outcomes {
   isTrue: string
   isFalse: string
@@ -23,7 +23,7 @@ interface Scope extends Place {
   loops: readonly string[]
 }
 
-/** Throws `Unguarded`. */
+/** Rewrites a condition so that it cannot end in an error. Throws `Unguarded` if that fails. */
 export function guardCondition({ ast, source }: CheckedExpression, place: Place): Outcomes {
   return decide(ast, { ...place, source, loops: [] })
 }
@@ -57,14 +57,14 @@ function decideLoop(node: Extract<Node, { k: 'fold' }>, scope: Scope): Outcomes 
   }
 }
 
-/** A value that is used as a whole. */
+/** Translates a value that is used as a whole, which an overlaid value cannot be. */
 function read(node: Node | undefined, scope: Scope): Value {
   const value = follow(node, scope)
   if (value.isOverlaid) throw new Unguarded()
   return value
 }
 
-/** A value from which a field may still be selected. */
+/** Translates a value that may be overlaid, so that the caller can select a field from it. */
 function follow(written: Node | undefined, scope: Scope): Value {
   const node = written && selectInBranches(written)
   switch (node?.k) {
@@ -115,7 +115,7 @@ function readConstant({ value, pos }: Extract<Node, { k: 'const' }>, { source }:
   return orThrow('null' in value ? combine('null', undefined, []) : undefined)
 }
 
-/** The functions on strings that cannot fail, each with the type of its result. */
+/** The CEL string functions that cannot fail, each with the type of its result. */
 const ON_STRINGS: Readonly<Record<string, Value['type']>> = {
   startsWith: 'bool',
   endsWith: 'bool',
@@ -202,7 +202,7 @@ function wrapInDyn(value: Value): Value {
 }
 
 function readOptional(fn: string, target: Value, fallback: Value | undefined): Value {
-  // The functions let `orValue` pass on a value that is not optional.
+  // In the functions, `orValue` on a value that is not an optional returns that value.
   if (target.type !== 'optional') return orThrow(fallback && target)
   if (fallback === undefined) return combine(`${target.text}.${fn}()`, 'bool', [target])
   if (fallback.type === 'optional') throw new Unguarded()

@@ -22,10 +22,10 @@ export interface PassingList extends VerifiedList {
 
 export interface Member {
   source: PolicySource
-  /** Its forms for those kinds, with the exceptions that the cluster has. */
+  /** The policy and its autogen variants for those kinds, with only the cluster's exceptions. */
   forms: readonly CompiledPolicy[]
   copy: CopiedPolicy
-  /** The copy that it would have without exceptions. Undefined if it would have none. */
+  /** The copy of the policy without its exceptions. Undefined if even that cannot be made. */
   plain: CopiedPolicy | undefined
   /** Why its requests go to the functions, if they do. */
   cause: Cause | undefined
@@ -36,13 +36,15 @@ export interface PassingPlan {
   causes: ReadonlyMap<PolicySource, Cause>
 }
 
-/** Policies share a webhook for as long as it can evaluate an object with so many items. */
+/**
+ * Policies share a webhook only if its condition can still evaluate an object of this many items.
+ */
 const SHARED_ITEMS = 200
 
-/** Exceptions may add this share to the length and the cost of a shared condition. */
+/** Exceptions may add this fraction to the length and the cost of a shared condition. */
 const ROOM = 0.25
 
-/** A policy that cannot evaluate an ordinary Pod, with so many items, does not qualify. */
+/** The items of an ordinary Pod. A policy that is too costly even for this many is not copied. */
 const MIN_ITEMS = 25
 
 /** Finds the webhooks of ValidatingPolicies that may skip the owned objects which pass them. */
@@ -105,9 +107,9 @@ function toMember(
 }
 
 /**
- * Divides the policies of one webhook among as few as fit. They are first divided without their
- * exceptions and with room for them, so that an added exception seldom moves a policy, which would
- * end the list.
+ * Splits one webhook's policies into as few groups as fit into a match condition each. They are
+ * first split without their exceptions, leaving room for them. So a new exception seldom moves a
+ * policy to another group, which would change the hashes and invalidate their entries.
  */
 function divide(members: readonly Member[]): Member[][] {
   return pack(members, ({ plain, copy }) => plain ?? copy, 1).flatMap((part) =>
@@ -142,7 +144,10 @@ export function findPassingList(
   return passing.find(({ members }) => members.some(({ source }) => sources.includes(source)))
 }
 
-/** Gives each list a webhook of its own. The first keeps the name, and the policies without a list. */
+/**
+ * Splits a webhook so that each list has its own. The first webhook keeps the original name, and
+ * also gets the policies that are in no list.
+ */
 export async function splitByLists(
   entry: Entry,
   passing: readonly PassingList[],

@@ -16,7 +16,9 @@ import { and, FALSE, not, or } from './text.ts'
 import { testUpdate } from './updates.ts'
 import { copyValidations } from './validations.ts'
 
-/** A policy as parts of a match condition. It admits a request for which all of them are true. */
+/**
+ * A policy translated into CEL terms for a match condition. It admits a request if all are true.
+ */
 export interface CopiedPolicy {
   key: string
   /** These parts cost the same for every object. */
@@ -29,7 +31,7 @@ export interface CopiedPolicy {
   readsDeletedPod: boolean
 }
 
-/** The forms of a policy that match a Pod, a ReplicaSet or a Job. */
+/** Lists the policy and its autogen variants, as far as they match Pods, ReplicaSets or Jobs. */
 export function listOwnedForms(source: PolicySource): CompiledPolicy[] {
   return getForms(source).filter((form) => listActions(form).length > 0)
 }
@@ -71,7 +73,8 @@ function copyForm(form: CompiledPolicy, minor: number) {
   const deletions = actions.filter(({ operation }) => operation === 'DELETE')
   const mayDelete = deletions.length > 0
   const validations = copyValidations(form)
-  // The functions name the policy in their message, which the API server's own refusal does not.
+  // If the policy may end in an error for a deletion, deletions go to the functions. Their message
+  // names the policy, and the API server's error would not.
   const readsObject = mayDelete && evaluateForDeletion(compileFor(minor, validations)).readsObject
   const guarded = readsObject ? and("(request.operation != 'DELETE')", validations) : validations
   const passes = addExceptions(guarded, form, mayDelete)
@@ -84,13 +87,16 @@ function copyForm(form: CompiledPolicy, minor: number) {
   }
 }
 
-/** Stands for a policy that only the functions can evaluate, so that they get all its requests. */
+/**
+ * Returns a placeholder for a policy that cannot be copied. It is false for every request that the
+ * policy matches, so those go to the functions.
+ */
 export function leaveToFunctions(forms: readonly CompiledPolicy[]): CopiedPolicy {
   const fixed = forms.map((form) => not(matchActions(form, listActions(form))))
   return { key: getKey(forms), fixed, verdicts: [], reads: [], readsDeletedPod: false }
 }
 
-/** The whole condition nests a part this much deeper, and the parser has a limit for that. */
+/** The full condition nests each term this much deeper, which counts towards the parser's limit. */
 const NESTING = 12
 
 function compileFor(minor: number, text: string): Node {
@@ -98,7 +104,8 @@ function compileFor(minor: number, text: string): Node {
   const attempt = (each: number) => compile(source, getAdmissionEnvironment(each, 'check', false))
   const compiled = attempt(minor)
   if (compiled.ok) {
-    // The API server evaluates constants in advance, such as a variable that was written in.
+    // The API server evaluates constant subexpressions in advance, such as an inlined variable, so
+    // planning can fail too.
     const planned = getPlanner(minor)(compiled.checked)
     if (!planned.ok) throw causes.doesNotCompile(planned.message)
     return compiled.checked.ast

@@ -18,7 +18,7 @@ export interface Read {
   use: 'items' | 'text' | 'compared'
 }
 
-/** The parts of a request that a value may be. */
+/** The paths in the request from which a value may come. */
 interface Origin {
   paths: readonly Path[]
   /** The origin of the contents, if the expression has built this list or map. */
@@ -66,13 +66,15 @@ function traceLoop(node: FoldNode, scope: Scope): Origin {
   return trace(node.result, { ...scope, names: names.set(node.accuVar, unite([start, step])) })
 }
 
-/** These calls cost the same for every value, and return nothing of it. */
+/** These calls cost the same for any operand, and their result contains no part of it. */
 const TESTS = /^(_&&_|_\|\|_|!_|-_|_[-*/%]_|@not_strictly_false|size|type|hasValue)$/
 
-/** These calls cost the same for every value, and may return it. */
+/** These calls cost the same for any operand, and may return that operand. */
 const PASSES_ON = /^(dyn|or|orValue|value|optional\.of|optional\.ofNonZeroValue)$/
 
-/** These calls visit no items. Every other function is taken to visit those of a list. */
+/**
+ * These calls iterate over no list. Every other function is assumed to iterate over its operands.
+ */
 const ON_TEXT =
   /^(_\+_|matches|find|findAll|contains|startsWith|endsWith|split|replace|substring|trim|lowerAscii|upperAscii|string|int|double|quantity|isQuantity)$/
 

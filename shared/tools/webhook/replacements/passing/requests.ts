@@ -2,7 +2,7 @@ import type { CompiledPolicy, ResourceRule } from '../../../../policy/types.ts'
 import { matchesWorkload, PODS, type Workload } from '../../workloads.ts'
 import { and, FALSE, isOneOf, not, or, TRUE } from './text.ts'
 
-/** What a controller has to write for a Pod to come back. */
+/** The resources that controllers have to write in order to replace a Pod. */
 export const OWNED_WORKLOADS: readonly Workload[] = [
   PODS,
   { group: 'apps', resource: 'replicasets' },
@@ -27,7 +27,7 @@ export function matchesOwnedWorkloads(rules: readonly ResourceRule[]): boolean {
 /** The condition binds `action` to this value. */
 export const ACTION = "request.operation + ' ' + request.resource.resource"
 
-/** The actions for which the policy matches at least some names. */
+/** Lists the actions that the policy's rules match, if only for some `resourceNames`. */
 export function listActions(form: CompiledPolicy): Action[] {
   return ACTIONS.filter((action) => matchNames(form, action) !== FALSE)
 }
@@ -45,7 +45,10 @@ export function matchActions(form: CompiledPolicy, actions: readonly Action[]): 
   )
 }
 
-/** CEL on the object's name, which a validating webhook is told even if it was generated. */
+/**
+ * Returns CEL that is true if the policy's rules match this action and the object's name. A
+ * validating webhook gets the name even if it comes from `generateName`.
+ */
 export function matchNames({ matchConstraints }: CompiledPolicy, action: Action): string {
   const match = (rules: readonly ResourceRule[]) =>
     or(

@@ -34,8 +34,9 @@ export function estimateCountingCost(reads: readonly Read[]): number {
 const isLoop = (step: string | undefined) => step === EACH_ITEM || step === EACH_VALUE
 
 /**
- * Counting costs something too. So each pass but the last only counts the lists that the next one
- * goes through, from the outermost inwards.
+ * Splits the count into passes, because counting a huge object could itself exceed the cost limit.
+ * Each pass but the last checks the sizes of the lists that the next pass iterates over, from the
+ * outermost inwards.
  */
 function listPasses(reads: readonly Read[]): (readonly Read[])[] {
   const passes: Read[][] = []
@@ -47,12 +48,13 @@ function listPasses(reads: readonly Read[]): (readonly Read[])[] {
   return reads.length === 0 ? [] : [...passes, reads]
 }
 
-/** No Pod, ReplicaSet or Job has a list under these names, so a field of them can be tested for. */
+/** These fields are never lists in a Pod, ReplicaSet or Job, so `.?` on them cannot fail. */
 const MAPS = ['.spec', '.template', '.metadata']
 
 /**
- * Parts that are read alike, such as the containers of a Pod and of a template, share their text.
- * `steps` collects the body of each loop over a request's items.
+ * Returns CEL that adds up the items of all reads. Parts that are read in the same way, such as the
+ * containers of a Pod and of a template, share one subexpression. `steps` collects the body of each
+ * generated loop.
  */
 function countInRoots(reads: readonly Read[], steps: string[]): string {
   const split = reads.map(({ path, use }) => {
@@ -117,7 +119,7 @@ function countEach(reads: readonly Read[], value: string, depth: number, steps: 
   return `${value}.map(${item}, ${add(terms)}).sum()`
 }
 
-/** The reads whose paths go on with this step, without it. */
+/** Returns the reads whose paths start with this step, with the step removed. */
 function enter(reads: readonly Read[], step: string): Read[] {
   return reads.flatMap(({ path, use }) => (path[0] === step ? [{ path: path.slice(1), use }] : []))
 }

@@ -1,6 +1,7 @@
 import { tokenize } from '../../../../cel/compile/parse/lexer.ts'
 
-// These functions write CEL. Each takes and returns texts that need no parentheses as an operand.
+// These functions generate CEL. Their arguments and results can be used as operands without further
+// parentheses.
 
 export const TRUE = 'true'
 export const FALSE = 'false'
@@ -11,12 +12,14 @@ function join(terms: readonly string[], operator: string, neutral: string, decis
   return kept.length > 1 ? `(${kept.join(` ${operator} `)})` : (kept[0] ?? neutral)
 }
 
-/** A false term decides, even beside one that ends in an error. */
+/**
+ * Joins terms with `&&`. In CEL, one false term makes it false even if another ends in an error.
+ */
 export function and(...terms: readonly string[]): string {
   return join(terms, '&&', TRUE, FALSE)
 }
 
-/** A true term decides, even beside one that ends in an error. */
+/** Joins terms with `||`. In CEL, one true term makes it true even if another ends in an error. */
 export function or(...terms: readonly string[]): string {
   return join(terms, '||', FALSE, TRUE)
 }

@@ -6,14 +6,14 @@ import { PODS } from '../../workloads.ts'
 import { type Action, matchNames } from './requests.ts'
 import { and, FALSE, quote } from './text.ts'
 
-// The functions do not evaluate a policy for some updates. The condition must not either, because
-// its error would refuse them.
+// For some updates, the functions do not evaluate a policy. The match condition must skip the
+// policy for those too, or an error in its copy would deny an update that the functions admit.
 
 /** Two tests of an update, as CEL. If both are false, the update goes to the functions. */
 export interface UpdateTests {
-  /** The functions admit it, since it leaves alone all fields that decide the policy. */
+  /** The update changes no field that the policy depends on, so the functions admit it. */
   isExcused: string
-  /** If it is not excused so, the functions certainly evaluate the policy. */
+  /** The functions certainly evaluate the policy for this update, unless `isExcused` is true. */
   isEvaluated: string
 }
 
@@ -34,7 +34,8 @@ export function testUpdate(form: CompiledPolicy, update: Action): UpdateTests {
     const selection = path.map((key) => `[?${quote(key)}]`).join('')
     return `(object${selection} == oldObject${selection})`
   })
-  // A change of a shortened path need not be one of the field that the policy reads.
+  // If a path was shortened, a change under it may not affect the field that the policy reads. Only
+  // the functions can then decide whether to evaluate the policy.
   const isExact = outermost.every((path) => read.some((each) => isJsonEqual([...each], [...path])))
   return {
     isExcused: and(isCreated, ...comparisons.sort()),
@@ -56,8 +57,8 @@ function isInside(path: readonly string[], other: readonly string[]): boolean {
 const countFinalizers = (root: string) => `size(${root}.metadata.?finalizers.orValue([]))`
 
 /**
- * CEL that is false for the other updates that the functions may excuse from any policy: those that
- * remove a finalizer, and those of a ReplicaSet that start no Pod.
+ * CEL that is false for two kinds of update that the functions may admit without evaluating a
+ * policy: removing a finalizer, and changing a ReplicaSet so that no Pod starts.
  */
 const IS_NEVER_EXCUSED = and(
   `(${countFinalizers('object')} >= ${countFinalizers('oldObject')})`,

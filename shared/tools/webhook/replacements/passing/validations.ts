@@ -25,7 +25,8 @@ export function copyValidations(policy: CompiledPolicy): string {
     bindings: variables.bindNeeded(expression),
     text: variables.copy(expression, `spec.validations[${at}].expression`),
   }))
-  // The value of an audit annotation decides nothing, but an error or another type denies.
+  // An audit annotation's value does not affect the verdict. But the functions deny if it ends in
+  // an error, or is neither a string nor null.
   const annotations = policy.auditAnnotations
     .map(({ valueExpression }, at) => ({ valueExpression, at }))
     .filter(({ valueExpression: { ast, type } }) => ast.k !== 'const' || type !== 'string')
@@ -42,9 +43,10 @@ export function copyValidations(policy: CompiledPolicy): string {
 }
 
 /**
- * The functions evaluate a variable when it is first read, and a binding evaluates it at once. So a
- * variable is bound from the first validation that its error would end in an error too. Until then
- * it is written in where it is read.
+ * Translates a policy's variables. The functions evaluate a variable lazily, but `bind` evaluates
+ * it at once, which could raise an error that the functions never see. So a variable is inlined
+ * until the first validation that would certainly end in its error anyway, and is bound from there
+ * on.
  */
 class Variables {
   readonly #policy: CompiledPolicy
@@ -71,7 +73,7 @@ class Variables {
       })
   }
 
-  /** The expression in parentheses, as the API server can read it. */
+  /** Returns the expression in parentheses, rewritten so that the API server can evaluate it. */
   copy(expression: CheckedExpression, path: string): string {
     const { source, ast } = expression
     checkExpression(expression, path, this.#policy)
@@ -80,7 +82,7 @@ class Variables {
         throw causes.readsVariablesWhole(path)
       return { pos: first.pos, text: this.#read(first.key, path) }
     })
-    // Only Kyverno has the objects in `request` too.
+    // `request.object` and `request.oldObject` exist only in Kyverno, so the prefix is dropped.
     const ofRequest = findAllChains(ast, 'request').flatMap(({ steps: [first, second], test }) => {
       const isObject = first?.key === 'object' || first?.key === 'oldObject'
       return isObject && !first.optional && (second || !test)
@@ -157,7 +159,7 @@ type Needs = ReadonlyMap<string, readonly string[]>
 /** These calls may have a result although an operand after the first ends in an error. */
 const LAZY = ['or', 'orValue', '_[_]', '_[?_]', '_?._']
 
-/** The variables whose error is an error of this expression. */
+/** Lists the variables for which an error certainly makes this expression end in an error too. */
 function listNeeded(node: Node, needs: Needs): string[] {
   const ofChild = (child: Node) => listNeeded(child, needs)
   if (node.k === 'select' && node.operand.k === 'ident' && node.operand.name === 'variables')
