@@ -16,7 +16,7 @@ import type { AppliedWebhooks, ProbeTarget } from './types.ts'
 const WITH_KUBECTL = 'if you apply the webhooks yourself, use `kubectl replace -f -`'
 
 const LIST_UNUSED = 'the verified list is not used, so no Pod comes back during an outage'
-const EARLIER_COPY =
+const OUTDATED_POLICY_COPY =
   'the API server uses an outdated copy of the policies or exceptions to admit objects that have an owner'
 
 const CHECK = 'coverage'
@@ -144,7 +144,7 @@ function findOtherCopy({ webhook }: NeededWebhook, webhooks: readonly WebhookRea
   const applied = webhooks.flatMap((each) => findNotPassing(each)?.expression ?? [])
   if (needed === undefined || webhooks.length === 0) return []
   if (applied.length === 0) return [LIST_UNUSED]
-  return applied.every((each) => each === needed) ? [] : [EARLIER_COPY]
+  return applied.every((each) => each === needed) ? [] : [OUTDATED_POLICY_COPY]
 }
 
 /** Without cluster access, only the webhook enforces the policy's namespace selector. */

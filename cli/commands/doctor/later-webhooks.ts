@@ -7,7 +7,7 @@ import {
   describeUntested,
   listLaterWebhooks,
   noteLaterWebhooks,
-  noteNotLast,
+  noteListBlockedByLaterWebhooks,
 } from '#shared/tools/fleet/inspect/dry-run/later-webhooks.ts'
 import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
 import { lastConfigurationName } from '#shared/tools/webhook/names.ts'
@@ -36,7 +36,8 @@ export function checkIsLast({
     ({ phase, webhook }) => phase === 'mutate' && findNotListed(webhook),
   )
   const name = lastConfigurationName(cluster.webhooks?.baseName)
-  const problem = skips && noteNotLast(stored?.all ?? applied?.configurations ?? [], name)
+  const problem =
+    skips && noteListBlockedByLaterWebhooks(stored?.all ?? applied?.configurations ?? [], name)
   return problem ? [warn(CHECK, problem.message, problem.fix ?? '')] : []
 }
 

@@ -127,7 +127,7 @@ export async function checkOtherGroups(
 }
 
 /** What does not fit between the files and the audit annotations of a response. */
-function judgeAnnotations(
+function compareAnnotationsWithFiles(
   annotations: Readonly<Record<string, unknown>>,
   { config, cluster, policySet }: ProbeTarget,
 ): Problem[] {
@@ -149,7 +149,9 @@ export function diagnosePolicySet(
 ): Diagnosis {
   if (typeof annotations[AUDIT_POLICY_SET] !== 'string')
     return fail(check, 'the response has no policy set', 'deploy the functions of this version')
-  const other = judgeAnnotations(annotations, target).find(({ type }) => type === 'other-policies')
+  const other = compareAnnotationsWithFiles(annotations, target).find(
+    ({ type }) => type === 'other-policies',
+  )
   if (!other) return ok(check, `policy set ${target.policySet}, matching the local files`)
   const order = target.hasUrlHashes
     ? ''
@@ -165,7 +167,9 @@ function diagnosePolicies(check: string, reviewed: Reviewed, target: ProbeTarget
 
 function diagnoseMode(reviewed: Reviewed, target: ProbeTarget): Diagnosis | undefined {
   const annotations = reviewed.status === 'answered' ? reviewed.response.auditAnnotations : {}
-  const other = judgeAnnotations(annotations, target).find(({ type }) => type === 'other-mode')
+  const other = compareAnnotationsWithFiles(annotations, target).find(
+    ({ type }) => type === 'other-mode',
+  )
   if (other) return fail('mode', other.message, other.fix ?? '')
   if (target.cluster.mode !== 'audit') return undefined
   return warn(

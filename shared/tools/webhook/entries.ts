@@ -131,7 +131,7 @@ export async function groupIntoEntries(policies: readonly Prepared[]): Promise<E
       const shared = basic.filter((policy) => !shadowed.includes(policy))
       return [
         ...fine.filter(({ sharesConditions }) => !sharesConditions).map(fineEntry),
-        ...(await conditionEntries(fine.filter(({ sharesConditions }) => sharesConditions))),
+        ...(await groupByConditions(fine.filter(({ sharesConditions }) => sharesConditions))),
         ...basicEntries(shared),
         ...(await shadowedEntries(shadowed)),
       ]
@@ -190,7 +190,7 @@ async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> 
  * Gives one webhook to the policies that have the same selectors and match conditions, as one
  * team's policies often do. The shared webhook gets the same requests as separate ones would.
  */
-async function conditionEntries(policies: readonly Prepared[]): Promise<Entry[]> {
+async function groupByConditions(policies: readonly Prepared[]): Promise<Entry[]> {
   const groups = await groupByHash(policies, ({ hash, conditions, source }) => {
     const forms = getForms(source)
     return [hash, conditions, mayConvert(forms) ? toWebhookRules(forms) : []]

@@ -5,7 +5,7 @@ import { markTrial } from '../../policy/url-hashes.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
 import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
-import { longUrls, manyClients, tooLargeToApply } from './limits.ts'
+import { checkClientCount, checkSizeForApply, checkUrlLengths } from './limits.ts'
 import { findLockoutRisks } from './lockout.ts'
 import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
@@ -54,8 +54,8 @@ export async function generateWebhooks(
   notes.push(...plan.obstacles.map(noteObstacle))
   for (const configuration of all) {
     errors.push(...validateWebhookConfiguration(configuration, options))
-    errors.push(...longUrls(configuration))
-    notes.push(...manyClients(configuration), ...tooLargeToApply(configuration))
+    errors.push(...checkUrlLengths(configuration))
+    notes.push(...checkClientCount(configuration), ...checkSizeForApply(configuration))
   }
   errors.push(...findRejected(prepared, inMutate(prepared, options), options))
   const others = prepared.filter(({ source }) => !checksImages(source))

@@ -10,7 +10,7 @@ import type { WebhookConfiguration, WebhookNote } from './types.ts'
 const WEBHOOK_CLIENTS = 200
 
 /** URLs that gateways in front of functions would refuse. */
-export function longUrls({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
+export function checkUrlLengths({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
   return webhooks.flatMap(({ name, clientConfig }, index) => {
     const { length } = clientConfig.url ?? clientConfig.service?.path ?? ''
     if (length <= MAX_WEBHOOK_URL_CHARS) return []
@@ -23,7 +23,7 @@ export function longUrls({ kind, webhooks }: WebhookConfiguration): WebhookNote[
 const MAX_ANNOTATION_BYTES = 256 * KIB
 
 /** `kubectl apply` keeps a copy of the object in an annotation, which long conditions can overfill. */
-export function tooLargeToApply(configuration: WebhookConfiguration): WebhookNote[] {
+export function checkSizeForApply(configuration: WebhookConfiguration): WebhookNote[] {
   if (utf8(JSON.stringify(configuration)).length < MAX_ANNOTATION_BYTES - KIB) return []
   const message =
     'is too large for the annotation of kubectl apply: use `kubectl apply --server-side` or `countersign sync`'
@@ -31,7 +31,7 @@ export function tooLargeToApply(configuration: WebhookConfiguration): WebhookNot
 }
 
 /** Warns if there are more distinct client configs than the API server caches clients for. */
-export function manyClients({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
+export function checkClientCount({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
   const called = new Set(webhooks.map(({ clientConfig }) => JSON.stringify(clientConfig)))
   if (called.size <= WEBHOOK_CLIENTS) return []
   const message = `${called.size} webhooks are more than the ${WEBHOOK_CLIENTS} that an API server keeps connections for: policies without timeouts, match conditions and matchPolicy of their own share one`

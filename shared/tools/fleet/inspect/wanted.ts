@@ -15,7 +15,7 @@ import { findNotListed } from '../../webhook/replacements/conditions.ts'
 import { resolveTarget } from '../../webhook/target.ts'
 import type { GeneratedWebhooks, WebhookOptions } from '../../webhook/types.ts'
 import { parseMinor } from '../../webhook/version.ts'
-import { noteNotLast } from './dry-run/later-webhooks.ts'
+import { noteListBlockedByLaterWebhooks } from './dry-run/later-webhooks.ts'
 import { formatProblem, type Problem } from './problems.ts'
 
 /** One cluster of a deployment. */
@@ -76,7 +76,7 @@ export async function generateObjects(
     ...(caBundle !== undefined && { caBundle }),
   })
   const policies = selectPolicies(deployment, cluster, hash)
-  const { notLast, ...generated } = await generateBeside(stored, policies, options)
+  const { notLast, ...generated } = await generateForStoredWebhooks(stored, policies, options)
   const { mutating, pinning = mutating, configurations, risks, errors } = generated
   const companion = cluster.webhooks?.companion
     ? await generateCompanionPolicies(pinning, options)
@@ -96,7 +96,7 @@ export async function generateObjects(
   return { wanted, warnings: [...warnings, formatProblem(notLast)], notLast }
 }
 
-async function generateBeside(
+async function generateForStoredWebhooks(
   stored: readonly JsonObject[],
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
@@ -104,7 +104,8 @@ async function generateBeside(
   const generated = await generateWebhooks(policies, options)
   const { pinning } = generated
   const notLast =
-    pinning?.webhooks.some(findNotListed) && noteNotLast(stored, pinning.metadata.name)
+    pinning?.webhooks.some(findNotListed) &&
+    noteListBlockedByLaterWebhooks(stored, pinning.metadata.name)
   if (!notLast || !options.replacements) return generated
   const replacements = { ...options.replacements, skipsNoPod: true } as const
   return { ...(await generateWebhooks(policies, { ...options, replacements })), notLast }

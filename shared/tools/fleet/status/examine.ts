@@ -31,7 +31,7 @@ import { type Commands, fail, type Problem, unknown } from '../inspect/problems.
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import { listSettingsProblems } from './differences.ts'
-import { examineVerifiedList, STATIC_SKIP_NOTHING } from './replacements.ts'
+import { examineVerifiedList, STATIC_WEBHOOKS_IGNORE_LIST } from './replacements.ts'
 import type { ClusterStatus, ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
 import { examineStaticWebhooks, examineWebhooks } from './webhooks.ts'
@@ -196,7 +196,7 @@ async function testStaticWebhooks(
   if (has('answered', 'call-failed', 'not-evaluated')) {
     const { problems, ...ofFunctions } = describeComparison(run, comparison)
     const ofStatic = examineStaticWebhooks(comparison.reports, cluster)
-    const ofList = cluster.replacements ? [STATIC_SKIP_NOTHING] : []
+    const ofList = cluster.replacements ? [STATIC_WEBHOOKS_IGNORE_LIST] : []
     return {
       ...ofFunctions,
       webhooks: 'static',

@@ -33,7 +33,7 @@ import type { ListStatus } from './report.ts'
 
 const VERIFIED_LIST = 'the verified list'
 
-export const STATIC_SKIP_NOTHING = note(
+export const STATIC_WEBHOOKS_IGNORE_LIST = note(
   'replacements-blocked',
   'static webhooks do not use the verified list, so no Pod comes back during an outage',
   'replace them with those of `countersign sync`, or remove clusters[].replacements from the config',

@@ -7,7 +7,7 @@ import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts
 import { groupWebhooks } from '../inspect/dry-run/webhook-groups.ts'
 import { type Deployed, describeFiles, differsIn } from '../inspect/functions/compare.ts'
 import { askDirectly, type Credentials } from '../inspect/functions/direct.ts'
-import { askThroughCluster, isAboutOtherFiles } from '../inspect/functions/through-cluster.ts'
+import { askThroughCluster, isPolicyOrModeMismatch } from '../inspect/functions/through-cluster.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import type { Findings, SyncRun } from './types.ts'
 
@@ -44,10 +44,14 @@ export async function checkThroughCluster(
 ): Promise<Answer> {
   const { mode = 'apply' } = run
   if (stored.length === 0) return { deployed: [] }
-  const { state, reports, problems, outcomes } = await askStored(run, stored, namespaces)
+  const { state, reports, problems, outcomes } = await askThroughStoredWebhooks(
+    run,
+    stored,
+    namespaces,
+  )
   // When it writes, a sync sends its own dry-run Pod afterwards, and reports that Pod's failures.
   const told = problems.filter(
-    mode === 'apply' ? isAboutOtherFiles : ({ level }) => level !== 'note',
+    mode === 'apply' ? isPolicyOrModeMismatch : ({ level }) => level !== 'note',
   )
   const onlyMutates = outcomes.every(({ group }) => group.webhooks.every(runsMutations))
   const isComplete = onlyMutates || reports.some(({ phase }) => phase === 'validate')
@@ -70,13 +74,14 @@ export async function areTokensDeployed(
   const direct = await askDirectly(run, credentials)
   // The check that follows, with the token that is chosen, reports any other obstacle.
   if (direct.obstacle?.type === 'token') return false
-  const { reports } = direct.reports.length > 0 ? direct : await askStored(run, stored)
+  const { reports } =
+    direct.reports.length > 0 ? direct : await askThroughStoredWebhooks(run, stored)
   const files = describeFiles(run)
   const known = reports.filter(({ config }) => config !== undefined)
   return known.length === 0 ? undefined : !known.some((each) => differsIn(each, files, 'access'))
 }
 
-async function askStored(
+async function askThroughStoredWebhooks(
   run: SyncRun,
   stored: readonly JsonObject[],
   listed?: readonly Namespace[],

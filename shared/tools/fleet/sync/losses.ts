@@ -23,7 +23,7 @@ const ALL = '*'
 /**
  * Describes the loss if the new webhooks enforce less, and the functions may have newer policies.
  */
-export function describeLoss(
+export function describeWeakening(
   run: SyncRun,
   { stored, wanted }: Plan,
   deployed: readonly Deployed[],
@@ -31,7 +31,7 @@ export function describeLoss(
   const { platform } = run.cluster
   const why = explainMayBeNewer(run, deployed)
   const applied = stored.map((each) => getContent(each, { platform, wanted }))
-  const losing = why === undefined ? [] : findLosingPolicies(applied, wanted)
+  const losing = why === undefined ? [] : findWeakenedPolicies(applied, wanted)
   if (losing.length === 0) return undefined
   return `the new webhooks enforce less for ${losing.join(', ')}, and ${why}`
 }
@@ -57,7 +57,7 @@ function explainMayBeNewer(run: SyncRun, deployed: readonly Deployed[]): string 
  * webhooks. A webhook does not say which of its rules a policy needs, so each policy is assumed to
  * need all of them.
  */
-export function findLosingPolicies(
+export function findWeakenedPolicies(
   applied: readonly JsonObject[],
   wanted: readonly JsonObject[],
 ): string[] {

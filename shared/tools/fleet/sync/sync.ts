@@ -17,7 +17,7 @@ import {
   refresh,
   removeList,
 } from './list.ts'
-import { describeLoss, warnOfUncovered } from './losses.ts'
+import { describeWeakening, warnOfUncovered } from './losses.ts'
 import { describeApplied, record, runSteps, write } from './run.ts'
 import { chooseSyncToken } from './token.ts'
 import type { Findings, Plan, RemovalOptions, SyncOptions, SyncResult, SyncRun } from './types.ts'
@@ -152,8 +152,8 @@ async function preview(
     const { deployed: _, ...found } = await checkThroughCluster(run, plan.stored)
     record(result, found)
   }
-  const loss = plan.deployed.length > 0 && describeLoss(run, plan, plan.deployed)
-  if (loss) record(result, warnOfLoss(loss))
+  const loss = plan.deployed.length > 0 && describeWeakening(run, plan, plan.deployed)
+  if (loss) record(result, warnOfWeakening(loss))
   return result.changes.length > 0 || !plan.isTokenCurrent ? 'drift' : 'unchanged'
 }
 
@@ -174,13 +174,13 @@ async function apply(
   record(result, found)
   // Even without a change, the controller must not go on to audit with an older bundle.
   refuseOlderBundle(sequence, deployed)
-  const loss = (isController || hasChanges) && describeLoss(run, plan, deployed)
+  const loss = (isController || hasChanges) && describeWeakening(run, plan, deployed)
   if (loss && isController) {
     const warning = `nothing was written, because ${loss}: if the change is intended, run \`countersign sync\``
     record(result, { warnings: [warning] })
     return 'drift'
   }
-  if (loss) record(result, warnOfLoss(loss))
+  if (loss) record(result, warnOfWeakening(loss))
   if (hasChanges) record(result, await prepareList(run, applied, deployed))
   record(result, await write(run, plan, namespaces))
   if (result.error !== undefined) return 'failed'
@@ -190,6 +190,6 @@ async function apply(
 }
 
 /** The command line only warns, because files may be synced before they are deployed. */
-function warnOfLoss(loss: string): Findings {
+function warnOfWeakening(loss: string): Findings {
   return { warnings: [`${loss}: if these files are outdated, sync the current ones`] }
 }

@@ -78,7 +78,7 @@ export async function planLists(
     .filter(({ base, failure }) => failure === 'ignore' && mayWriteImages(base))
     .map(({ base }) => base)
   const judged = await Promise.all(
-    policies.filter(({ source }) => matchesPods(source, 'CREATE')).map(judgePolicy),
+    policies.filter(({ source }) => matchesPods(source, 'CREATE')).map(analyzePolicy),
   )
   const lists: PlannedList[] = []
   for (const phase of [policies, pinning]) {
@@ -139,14 +139,14 @@ export function findList(
   return lists.find((list) => sources.every((source) => list.sources.includes(source)))
 }
 
-interface Judged {
+interface AnalyzedPolicy {
   source: PolicySource
   /** Why the policy needs the functions even for listed Pods. ValidatingPolicies have none here. */
   causes: Cause[]
   fallible: WebhookCondition[]
 }
 
-async function judgePolicy({ source, conditions }: Prepared): Promise<Judged> {
+async function analyzePolicy({ source, conditions }: Prepared): Promise<AnalyzedPolicy> {
   const { base } = source
   if (mutates(source)) return { source, causes: [describeMutating(base)], fallible: [] }
   if (!checksImages(source)) return { source, causes: [], fallible: [] }

@@ -26,11 +26,11 @@ export function describeFindings(
     const [first] = finding.evidence
     if (first === undefined || isExplainedByKey(finding, all)) return []
     if (finding.type === 'seal' || finding.type === 'secret')
-      return describeShared(finding, first, policies, subject)
+      return describeSealOrSecretFinding(finding, first, policies, subject)
     const policy = policies.find((each) => policyId(each) === finding.name)
     if (policy === undefined) return []
     const level = denies(policy, subject) ? getLevel(finding) : note
-    return level(...describeOfPolicy(finding, first, policy, subject))
+    return level(...describePolicyFinding(finding, first, policy, subject))
   })
   // A Pod with images of two registries is in the findings of both.
   return [...new Map(problems.map((each) => [each.level + each.message, each])).values()]
@@ -59,7 +59,7 @@ function nameFunctions({ evidence }: CheckFinding): string {
   return other === undefined ? `the ${phase} function` : 'the functions'
 }
 
-function describeShared(
+function describeSealOrSecretFinding(
   finding: CheckFinding,
   first: Evidence,
   policies: readonly CompiledPolicy[],
@@ -90,7 +90,7 @@ function describeShared(
 /** Kyverno's words before every error of a policy. A problem says that in its own sentence. */
 const POLICY_ERROR_PREFIX = /^failed to evaluate policy: /
 
-function describeOfPolicy(
+function describePolicyFinding(
   finding: CheckFinding,
   first: Evidence,
   policy: CompiledPolicy,

@@ -67,7 +67,10 @@ export function listLaterWebhooks(
  * verified list must not skip it then: a later webhook could add a tag, and the API server never
  * reinvokes a webhook that it has skipped.
  */
-export function noteNotLast(all: readonly JsonObject[], name: string): Problem | undefined {
+export function noteListBlockedByLaterWebhooks(
+  all: readonly JsonObject[],
+  name: string,
+): Problem | undefined {
   const later = listWebhooksAfter(all, name).map((each) => each.name)
   if (later.length === 0) return undefined
   return note(

@@ -87,7 +87,7 @@ export async function testWebhooks(
     }
     open = failed.map(({ group }) => group)
     const isReached = ({ name }: Namespace) =>
-      outcomes.some((each) => each.namespace === name && hasGotThrough(each))
+      outcomes.some((each) => each.namespace === name && hasReachedWebhooks(each))
     namespaces = namespaces.toSorted((a, b) => Number(isReached(b)) - Number(isReached(a)))
     await options.settle()
   }
@@ -158,25 +158,25 @@ async function testGroup(
       generate(namespaces.filter(({ name }) => name === namespace)),
     )
     const again = await tryPods(group, running, send, isMatched, FIRST_REFUSALS)
-    if (again && hasGotThrough(again)) tried = again
+    if (again && hasReachedWebhooks(again)) tried = again
   }
   // An exception in another controller's own policies shows in no selector. But a webhook that is
   // down is down for every namespace, and each call to it could last until its timeout.
   if (tried?.result === 'refused' && triesAll && !refusing.hasFailedCall) {
-    const rest = sendAhead(generate(namespaces), send)
+    const rest = sendInBatches(generate(namespaces), send)
     const again = await tryPods(group, rest, send, isMatched, Number.POSITIVE_INFINITY)
-    if (again && hasGotThrough(again)) tried = again
+    if (again && hasReachedWebhooks(again)) tried = again
   }
   const text = `the ${group.name} webhooks were not tested: ${explainNoPod(forPods, namespaces)}`
   return tried ?? { group, result: 'not-sent', text, reports: [] }
 }
 
-function hasGotThrough({ result }: DryRunOutcome): boolean {
+function hasReachedWebhooks({ result }: DryRunOutcome): boolean {
   return result !== 'refused' && result !== 'not-allowed'
 }
 
 /** Sends the Pods in batches, and yields each Pod once `send` has its result. */
-async function* sendAhead(
+async function* sendInBatches(
   pods: AsyncIterable<JsonObject>,
   send: Sender['send'],
 ): AsyncGenerator<JsonObject> {
@@ -228,7 +228,7 @@ async function tryPods(
       logins: listLoginResults(run.warnings, group.isOwnReport),
       ...(otherCallers && { otherCallers }),
     }
-    if (hasGotThrough(outcome)) return outcome
+    if (hasReachedWebhooks(outcome)) return outcome
     // The advice names the first namespace that refused, because the next run tries that one first.
     if (found === undefined || (result === 'refused' && refusals === 0)) found = outcome
     if (result === 'refused' && ++refusals === maxRefusals) break

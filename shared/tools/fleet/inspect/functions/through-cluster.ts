@@ -155,12 +155,12 @@ function describeDifferences(report: Deployed, files: Files): Problem[] {
   return problems
 }
 
-export function isAboutOtherFiles({ type }: Problem): boolean {
+export function isPolicyOrModeMismatch({ type }: Problem): boolean {
   return type === 'other-policies' || type === 'other-mode'
 }
 
 export function getFunctionsState(problems: readonly Problem[]): FunctionsState {
   if (problems.some(({ type }) => type === 'functions-down')) return 'down'
-  if (problems.some(isAboutOtherFiles)) return 'other-policies'
+  if (problems.some(isPolicyOrModeMismatch)) return 'other-policies'
   return problems.every(({ level }) => level === 'note') ? 'current' : 'unknown'
 }

@@ -37,7 +37,7 @@ export function toListedName(
     !isUsual(image) ||
     !filter.policies.every((policy) =>
       filter.terms.some(
-        (term) => term.policy === policy && sparesImage(term, { namespace, image, time }),
+        (term) => term.policy === policy && excludesImage(term, { namespace, image, time }),
       ),
     )
   return formatEntryName(
@@ -72,7 +72,7 @@ export interface CreatedImage {
   time: number
 }
 
-export function sparesImage(term: FilterTerm, { namespace, image, time }: CreatedImage): boolean {
+export function excludesImage(term: FilterTerm, { namespace, image, time }: CreatedImage): boolean {
   if ((term.namespace ?? namespace) !== namespace || time >= (term.until ?? Infinity)) return false
   if (term.kind === 'named') return toFullName(image) === term.pattern
   const isExempt = term.kind === 'exempt'

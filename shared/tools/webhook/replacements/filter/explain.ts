@@ -8,7 +8,7 @@ import {
   policyKey,
 } from '../../../../policy/types.ts'
 import type { ImageList } from '../lists.ts'
-import { type CreatedImage, isUsual, sparesImage } from './apply.ts'
+import { type CreatedImage, excludesImage, isUsual } from './apply.ts'
 import { listNamespaces } from './namespaces.ts'
 import { listExemptTerms, seesEveryImage } from './plan.ts'
 
@@ -35,7 +35,9 @@ export function explainKept(
   const created = { namespace, image, time }
   const spares = (policy: CompiledPolicy) =>
     isUsual(image) &&
-    list.filter.terms.some((term) => term.policy === policyId(policy) && sparesImage(term, created))
+    list.filter.terms.some(
+      (term) => term.policy === policyId(policy) && excludesImage(term, created),
+    )
   const found = list.policies.flatMap((policy) =>
     policy.exceptions
       .filter((each) => (list.exceptions?.has(each.name) ?? true) && mayExempt(each, created))
@@ -105,7 +107,7 @@ function explainCause(
       'write its registry in lower case and without :443, or sign the image',
     ]
   }
-  return listExemptTerms(policy, exception).some((term) => sparesImage(term, created))
+  return listExemptTerms(policy, exception).some((term) => excludesImage(term, created))
     ? [
         "the patterns of the policies' exceptions are too long for a match condition",
         'delete the exceptions that have expired, or cover several repositories with one pattern',
