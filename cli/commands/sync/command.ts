@@ -167,7 +167,8 @@ right on webhooks. With --dry-run, it shows what a refresh would change.
 On a terminal, --remove asks first.
 
 Exit codes: 0 done, 1 drift (--check, or the webhooks have the older token of a rotation) or
-workloads missing from the verified list (--refresh-only), 2 a cluster or a refresh failed, or bad input.
+workloads missing from the verified list (--refresh-only), 2 a cluster or a refresh failed,
+or bad input.
 
 Examples:
   $ countersign sync
