@@ -162,7 +162,7 @@ async function reportSharedFailures({ job, baseline: { serving }, print }: Run):
     print(faults, 'error: the previous version now fails too')
     if (faults.length === 0) return
     job.io.err(
-      'Both versions have lost a permission or a stored secret, so a rollback would not help. Restore the permission or the secret now.\n',
+      'Both versions fail, so a rollback would not help. Either a service is down, or the deployment has removed a permission or a stored secret. If it has, restore that now.\n',
     )
   } catch (thrown) {
     job.io.err(
