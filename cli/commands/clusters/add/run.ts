@@ -66,7 +66,7 @@ export async function addClusters(
   return carryOut(io, plans, flags, {
     done: 'saved',
     ask: (count) =>
-      `After the next sync, webhooks that fail closed decide on the Pods of these clusters.\nMake these changes for ${count}?`,
+      `After the next sync, these clusters call the functions, and a policy that denies can stop their Pods.\nMake these changes for ${count}?`,
     next: (changed) =>
       changed.some((name) => run.toDeploy.has(name))
         ? 'Next: deploy, then run `countersign sync`.'

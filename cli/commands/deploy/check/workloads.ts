@@ -86,7 +86,7 @@ export class Workloads {
       )
     let done = 0
     const showProgress = () =>
-      io.status?.(`what-if: ${done} of ${counted(changed.size, 'cluster')}`)
+      io.status?.(`comparing workloads: ${done} of ${counted(changed.size, 'cluster')}`)
     showProgress()
     const lists = await Promise.all(
       [...changed].map(async ([read, changes]) => {
