@@ -13,7 +13,10 @@ export interface ControllerNamespace {
   namespace: string
   /** The name of one of the controller's webhooks. */
   webhook: string
-  /** True if the webhook gets the Pods of any new namespace, and not those of this one. */
+  /**
+   * True if the webhook skips this namespace but covers new ones, which suggests that the namespace
+   * is the controller's own.
+   */
   isOwn: boolean
 }
 

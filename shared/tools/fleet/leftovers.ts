@@ -128,8 +128,8 @@ async function listReports(
 }
 
 /**
- * Deletes the accounts first and then lists the reports again, so that no new report is left
- * behind.
+ * Deletes the leftovers. The service accounts go first and the reports are listed afterwards, so
+ * that a report which an account writes meanwhile is not left behind.
  */
 export async function removeLeftovers(
   client: KubeClient,

@@ -14,9 +14,7 @@ export interface PluginNamespace {
   isWellKnown: boolean
 }
 
-/**
- * For each namespace, this has the plugin that installs itself there, and the name of its workload.
- */
+/** Maps a namespace to the plugin that installs itself there, and the name of its workload. */
 const WELL_KNOWN = new Map<string, readonly [plugin: string, workload: RegExp]>([
   ['calico-apiserver', ['Calico', /^calico-apiserver$/]],
   ['calico-system', ['Calico', /^calico-node$/]],

@@ -10,8 +10,8 @@ export { findPluginNamespaces, type PluginNamespace } from './plugins.ts'
 const ADMISSION = '/apis/admissionregistration.k8s.io/v1'
 
 /**
- * The platform of a cluster, if it shows one, and its version as `1.34`. Signs that the login may
- * not read are ignored. Throws if the cluster does not answer.
+ * Detects a cluster's platform, if possible, and its version as `1.34`. Signs of a platform that
+ * the login may not read are ignored. Throws if the cluster does not answer.
  */
 export async function recognizeCluster(
   client: KubeClient,
@@ -22,7 +22,7 @@ export async function recognizeCluster(
   return { ...(platform && { platform }), kubernetes }
 }
 
-/** Lists every platform whose signs the cluster shows, in the order of `PLATFORMS`. */
+/** Lists every platform that the cluster appears to run on, in the order of `PLATFORMS`. */
 export async function listShownPlatforms(
   client: KubeClient,
   server?: URL,

@@ -54,8 +54,8 @@ export type ProblemType =
 
 export interface Problem {
   /**
-   * `fail` means that the cluster is not protected and up to date, and `unknown` that this could
-   * not be told.
+   * `fail` means that the cluster is unprotected or out of date, and `unknown` that this could not
+   * be determined.
    */
   level: 'fail' | 'unknown' | 'note'
   type: ProblemType

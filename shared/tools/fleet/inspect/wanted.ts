@@ -33,7 +33,7 @@ export function rankToken({ cluster, hash }: Subject, token: string): number {
   return cluster.tokens.indexOf(toTokenHash(token, hash))
 }
 
-/** A token as `clusters[].tokens` has it. */
+/** Hashes a token into the form that `clusters[].tokens` stores. */
 export function toTokenHash(token: string, hash: HashPort): string {
   return toHex(hash.sha256(utf8(token)))
 }
@@ -84,8 +84,8 @@ export async function generateObjects(
   const refused = [...errors, ...companion.errors].map(({ path, message }) => `${path}: ${message}`)
   if (refused.length > 0) throw new AdmissionError('CONFIG_INVALID', refused.join('; '))
   const objects = JSON.parse(JSON.stringify([...configurations, ...companion.objects]))
-  // The label is also set under Kyverno's names, so that a configuration without webhooks is still
-  // known as ours.
+  // The cluster label is set even if the configurations have Kyverno's names, so that one without
+  // webhooks is still recognized as ours.
   const wanted = objectsAt(objects).map((object) =>
     withMetadata(object, {
       labels: { ...objectAt(object, 'metadata', 'labels'), [CLUSTER_LABEL]: cluster.name },

@@ -77,8 +77,8 @@ function createSubject({ subject, hasToken }: Account, labels: Record<string, st
   }
   return [
     ...(isOurs ? [{ apiVersion: 'v1', kind: 'Namespace', metadata }] : []),
-    // An account elsewhere may belong to a Helm chart, so it must neither lose its labels nor be
-    // removed with ours.
+    // A service account outside our namespace gets no labels. It may belong to a Helm chart, so it
+    // must neither lose its own labels nor be deleted with our objects.
     {
       apiVersion: 'v1',
       kind: subject.kind,

@@ -15,7 +15,10 @@ function allowOn(resource: string, name: string, verbs: readonly string[]): Rule
   return { apiGroups: [RBAC_GROUP], resources: [resource], resourceNames: [name], verbs }
 }
 
-/** No login gets `create`, so none can undo the deletion of the binding. */
+/**
+ * The rights on the verified list's ClusterRole and binding, by task. No login gets `create`, so
+ * none can restore a binding that an administrator has deleted to revoke the list.
+ */
 export const LIST_RULES = {
   replacements: [
     allowOn('clusterroles', VERIFIED_ROLE, ['get', 'update']),

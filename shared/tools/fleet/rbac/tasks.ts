@@ -69,9 +69,9 @@ export function getTaskRights(options: RbacOptions): Rights {
 }
 
 /**
- * Returns the separate role for the verified list. If a policy denies its wildcard, the other roles
- * are still applied. The role also stays when `replacements` is removed from the config, so that
- * sync can still delete the mutating configuration that sorts last. These rules alone cannot admit
+ * Returns the role for the verified list. It is separate so that the other roles are still applied
+ * if a policy denies its wildcard. It also stays in the cluster when `replacements` is removed from
+ * the config, so that sync can still delete the pinning configuration. Its rules alone cannot admit
  * anything.
  */
 function getVerifiedListRole({ tasks, hasList, webhooks }: RbacOptions): Grant[] {
@@ -102,8 +102,8 @@ function describeNotGranted(options: RbacOptions): string[] {
 }
 
 /**
- * An audit lists the objects that policies match. The event sink gets one to see that it was
- * stored.
+ * Lists the resources that the tasks must be able to read. An audit lists the objects that policies
+ * match, and the event sink reads an admitted object to confirm that it was stored.
  */
 function listTaskNeeds({ tasks, policies, sinkReports }: RbacOptions): ResourceNeed[] {
   if (tasks.includes('events')) {

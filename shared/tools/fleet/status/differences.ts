@@ -58,8 +58,9 @@ export function listSettingsProblems(
 }
 
 /**
- * The hash of the settings leaves `replacements` out, because the list works without a deployment.
- * Only the pinning of old tags needs one, and that changes no verdict.
+ * Notes if `replacements` differs between the files and the functions. The settings hash omits it,
+ * because the verified list works without a redeployment. Only the pinning of a workload's old tags
+ * needs one, and that changes no verdict.
  */
 function noteOldTags(reports: readonly FunctionReport[], { cluster }: Subject): Problem | false {
   const isSet = cluster.replacements !== undefined

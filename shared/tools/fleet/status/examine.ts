@@ -50,14 +50,14 @@ export interface StatusOptions extends Caller, CodeVersion {
   commands: Commands
   /** Epoch milliseconds. */
   now: number
-  /** The time for everything that is asked about this cluster. */
+  /** The timeout for all requests about this cluster together. */
   timeoutMs: number
 }
 
 interface Run extends StatusOptions {
   client: KubeClient
   mask: TokenMask
-  /** The policies that stop listed Pods during an outage. The files alone tell that. */
+  /** The policies that stop listed Pods during an outage, as computed from the files. */
   obstacles: ListStatus['obstacles']
 }
 
@@ -145,7 +145,10 @@ async function checkVerifiedList(run: Run, { own }: Applied): Promise<Findings> 
   return { replacements: { ...list, obstacles }, problems }
 }
 
-/** Functions that are down, too old or those of another cluster are asked nothing more. */
+/**
+ * Examines the running Pods, unless the functions are down or too old, or answer as another
+ * cluster.
+ */
 async function checkRunningPods(
   run: Run,
   comparison: DryRunComparison,
@@ -181,7 +184,10 @@ function sendDryRun(run: Run, groups: readonly WebhookGroup[], namespaces: reado
   return askThroughCluster(run, groups, namespaces, { triesLogins })
 }
 
-/** A cluster that stores no webhooks may have static ones, which only a Pod can show. Returns `comparison` if it has. */
+/**
+ * Tests a cluster without stored webhooks for static ones, which only a dry-run Pod can detect. The
+ * result has `comparison` if there are any.
+ */
 async function testStaticWebhooks(
   run: Run,
   applied: Applied,
@@ -247,7 +253,7 @@ function describeComparison(
 ): Pick<ClusterStatus, 'dryRun' | 'functions' | 'logins' | 'problems'> {
   const { deployment, cluster, now } = run
   const tried = outcomes.flatMap(({ logins = [] }) => logins)
-  // If no function has answered, that is the problem, and not the logins that were not tried.
+  // If no function has answered, only that is reported, and not each untried login as well.
   const logins =
     reports.length > 0
       ? examineFunctionLogins(tried, { config: deployment.config, cluster, now })

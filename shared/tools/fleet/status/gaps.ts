@@ -63,7 +63,10 @@ export function listUnlistedPolicies({ deployment, cluster }: Subject): Compiled
 
 export const LIST_POLICY = "add it to the cluster's policies in the config, then deploy and sync"
 
-/** A project without any image policy is taken to be about other things, and gets no note. */
+/**
+ * Notes that no image policy of the cluster applies to new Pods. A project without any image policy
+ * gets no note, because it is presumably not meant to verify images.
+ */
 function noteNoImagePolicy(subject: Subject, own: readonly CompiledPolicy[]): Problem[] {
   if (own.some(({ matchConstraints }) => matchesPodCreation(matchConstraints))) return []
   if (own.length > 0)

@@ -119,8 +119,8 @@ export async function examineVerifiedList(
     )
     return { list: { ...list, state: 'unbound' }, problems: [problem, ...problems] }
   }
-  // If no webhook uses the list, the cause is drift, static webhooks, a later webhook or a policy.
-  // Each of those has a problem of its own.
+  // An unused list is not reported here. Its cause is drift, static webhooks, a later webhook or a
+  // policy, and each of those is reported separately.
   const older = found.entries.map(({ hash }) => hash).filter((hash) => isUsable(hash, files))
   const isAsked = [...new Set([...hashes, ...older])].some((hash) => asksFor(stored, hash))
   const grant = await reviewGrant(client, found.entries, listVerifiedListConditions(stored))
@@ -132,7 +132,10 @@ export async function examineVerifiedList(
   }
 }
 
-/** A review that cannot be made is only a note, because no role of `countersign rbac` has that right. */
+/**
+ * Turns the result of the SubjectAccessReview into a problem. If the review could not be made, that
+ * is only a note, because no role of `countersign rbac` may create one.
+ */
 function describeGrant(grant: Grant, { name }: ClusterConfig): Problem | undefined {
   if (grant.status === 'granted') return undefined
   if (grant.status === 'unknown') {

@@ -7,8 +7,8 @@ import type { Problem } from '../inspect/problems.ts'
 /** What `countersign status -o json` prints. */
 export interface StatusReport {
   /**
-   * It is 0 if every cluster is protected and up to date, 1 if one is not, and 2 if that could
-   * not be told.
+   * It is 0 if every cluster is protected and up to date, 1 if one is not, and 2 if that could not
+   * be determined.
    */
   exitCode: 0 | 1 | 2
   /** When the clusters were asked, RFC 3339. */
@@ -19,7 +19,7 @@ export interface StatusReport {
 export interface ClusterStatus {
   name: string
   status: 'protected' | 'not-protected' | 'unknown'
-  /** What the cluster does about images, whether or not it is as the files say. */
+  /** Whether the cluster denies unverified images, even if it differs from the files. */
   enforcement: Enforcement
   /** It is absent if no Pods could be read, or if the functions run other policies than the files. */
   coverage?: Coverage
@@ -60,9 +60,9 @@ export type Enforcement = 'denies' | 'audits' | 'covers-nothing' | 'unknown'
 export interface Coverage {
   /** The running images that status has looked at. */
   images: number
-  /** Those that a denying image policy covers in each Pod that runs them. */
+  /** The images that a denying image policy covers in every Pod that runs them. */
   denying: number
-  /** Those that one covers in only some of their Pods. */
+  /** The images that such a policy covers in only some of their Pods. */
   partly: number
   /** The cluster has more Pods than were read. */
   isSample: boolean
@@ -98,7 +98,7 @@ export type WebhooksState =
   | 'paused'
   | 'unknown'
 
-/** One failure makes the cluster not protected, even if other things could not be told. */
+/** One failure makes the cluster `not-protected`, even if other results are unknown. */
 export function getStatus(problems: readonly Problem[]): ClusterStatus['status'] {
   const has = (level: Problem['level']) => problems.some((each) => each.level === level)
   if (has('fail')) return 'not-protected'

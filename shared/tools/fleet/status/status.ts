@@ -63,7 +63,7 @@ function describeError(
   { kubectl, doctor }: Commands,
 ): Problem {
   const { message, reason } = toAdmissionError(thrown, 'reading the cluster')
-  // The cluster has answered the earlier requests, so it is probably waiting for the functions.
+  // The API server answered the earlier requests, so it is probably waiting for the functions.
   if (reason === 'timeout' && webhooks !== 'unknown')
     return unknown(
       'not-tested',

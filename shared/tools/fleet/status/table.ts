@@ -20,7 +20,7 @@ const COLUMNS = [
 /** The word in the column `Status`. It tells apart clusters that have the same `status` in JSON. */
 export type StatusLabel = ClusterStatus['status'] | 'audit-only' | 'covers-nothing' | 'differs'
 
-/** These failures say only that the cluster or its functions are not as the files are. */
+/** These failures mean only that the cluster or its functions differ from the files. */
 const DIFFERENCES: readonly ProblemType[] = [
   'webhooks-drifted',
   'other-policies',
@@ -39,7 +39,7 @@ export function getStatusLabel({ status, enforcement, problems }: ClusterStatus)
   return status === 'not-protected' && enforcement === 'denies' && onlyDiffers ? 'differs' : status
 }
 
-/** How the summary calls the clusters of each label, and whether it also says that there are none. */
+/** Each label's wording in the summary, and whether it is printed even with a count of zero. */
 const SUMMARY: readonly [StatusLabel, string, isAlwaysShown?: true][] = [
   ['protected', 'protected and up to date', true],
   ['differs', 'enforcing but out of date'],

@@ -76,7 +76,7 @@ function noteUntried({ subject, sample, answers, findings, outcomes }: Asked): P
       : [note('policy-not-tried', `${why}: ${policyKeys(some).join(', ')}`, fix)]
   const rbac = `countersign rbac --cluster ${subject.cluster.name} --for sync audit`
   const results = answers.flatMap((each) => each.results)
-  // Functions that report their build also answer checks.
+  // Functions that report no build are too old to answer checks.
   const isOld = ({ result, reports }: DryRunOutcome) =>
     result === 'answered' && reports.every(({ build }) => build === undefined)
   if (results.length === 0)

@@ -62,8 +62,8 @@ export function examineWebhooks(
 }
 
 /**
- * Static webhooks cannot be read, but the functions can tell from their URLs that they were made
- * for a trial, and so fail open.
+ * Reports static webhooks that still fail open after a trial has ended. They cannot be read, but
+ * the functions recognize a trial's webhooks by their URLs.
  */
 export function examineStaticWebhooks(
   reports: readonly FunctionReport[],

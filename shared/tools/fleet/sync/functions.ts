@@ -72,7 +72,7 @@ export async function areTokensDeployed(
   stored: readonly JsonObject[],
 ): Promise<boolean | undefined> {
   const direct = await askDirectly(run, credentials)
-  // The check that follows, with the token that is chosen, reports any other obstacle.
+  // Other obstacles are ignored here, because `checkFunctions` reports them once a token is chosen.
   if (direct.obstacle?.type === 'token') return false
   const { reports } =
     direct.reports.length > 0 ? direct : await askThroughStoredWebhooks(run, stored)

@@ -78,7 +78,8 @@ export async function dropOlderHashes(
   const files = await findReplacementLists(run)
   const own = listHashes(files)
   const store = new ListStore({ ...run, ...run.refresher })
-  // Such entries admit nothing that the new ones do not, so a failure leaves them to the next sync.
+  // The older entries admit nothing that the new ones do not, so a failure is ignored, and the next
+  // sync removes them.
   const left = await store
     .remove(({ entries }) =>
       entries.filter(({ hash }) => own.includes(hash) || !isUsable(hash, files)),
@@ -97,7 +98,8 @@ export async function finishList(
   prepared: ListResult | undefined,
 ): Promise<Findings> {
   const { mode = 'apply', signal } = run
-  // The old webhooks may have kept the functions from answering.
+  // If the functions seemed down, the refresh is repeated, because the old webhooks may have been
+  // the cause.
   const isDone = prepared && prepared.functions !== 'down'
   return isDone || signal.aborted ? {} : refresh(run, mode === 'apply' ? mode : 'check', applied)
 }

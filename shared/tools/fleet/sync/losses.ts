@@ -17,7 +17,7 @@ import type { Plan, SyncRun } from './types.ts'
 
 // These functions find out what the stored webhooks enforce and the new ones would not.
 
-/** This stands for all policies, which a webhook URL without names evaluates. */
+/** The placeholder for a webhook URL without policy names, which evaluates all policies. */
 const ALL = '*'
 
 /**
@@ -40,8 +40,7 @@ export function describeWeakening(
 function explainMayBeNewer(run: SyncRun, deployed: readonly Deployed[]): string | undefined {
   if (deployed.length === 0)
     return 'the functions did not say which policies they run, directly or to a dry-run Pod'
-  // An instance without a bundle tells nothing about the other instances, which may have any
-  // bundle.
+  // If the instance that answered has no bundle, other instances may still run a newer one.
   if (deployed.some(({ source }) => source === 'fallback' || source === 'none'))
     return 'a function has not loaded its policy bundle'
   const { sequence } = run

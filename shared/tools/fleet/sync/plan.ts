@@ -105,9 +105,9 @@ function withOldWebhooks(after: JsonObject, before: JsonObject | undefined): Jso
 }
 
 /**
- * The webhooks of MutatingPolicies divide the policies among them, so old and new ones are never
- * mixed. If policies are only removed, the old ones stay, since validate may still require what
- * they add.
+ * Chooses either the old or the new webhooks of MutatingPolicies for the time of a change. They are
+ * never mixed, because each set divides all policies among its webhooks. If policies are only
+ * removed, the old webhooks stay, since validate may still require what those policies add.
  */
 function chooseMutations(after: JsonObject, before: JsonObject | undefined): JsonObject[] {
   const wanted = getWebhooks(after).filter(runsMutations)

@@ -113,7 +113,8 @@ async function syncWebhooks(
 /** Generates the cluster's objects, and checks that they may replace the stored ones. */
 async function planSync(run: SyncRun, applied: Applied, result: SyncResult): Promise<SyncPlan> {
   const { cluster, mask, mode = 'apply' } = run
-  // A refusal stops a sync that would write. A preview only warns, since it comes before the deployment.
+  // A refusal stops a sync that would write. A preview only warns, because it is often run before
+  // the functions are deployed.
   const refuse = (refusal: string | undefined, prefix = '') => {
     if (refusal === undefined) return
     if (mode === 'apply') throw new AdmissionError('CONFIG_INVALID', refusal)
@@ -189,7 +190,10 @@ async function apply(
   return hasChanges ? 'synced' : 'unchanged'
 }
 
-/** The command line only warns, because files may be synced before they are deployed. */
+/**
+ * Warns of weaker webhooks. Unlike the controller, the command line still writes them, because
+ * users may sync their files before they deploy them.
+ */
 function warnOfWeakening(loss: string): Findings {
   return { warnings: [`${loss}: if these files are outdated, sync the current ones`] }
 }

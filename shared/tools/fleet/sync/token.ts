@@ -56,7 +56,8 @@ export async function chooseSyncToken(
   }
   const warning =
     'the given token counts as the older one, because the config lists its hash first, so `countersign tokens revoke` would revoke it. Sync the newer token first. If this token is the newer one, list its hash last'
-  // A user who replaces the newer token by hand has chosen this one, so nothing is left to sync.
+  // If the newer token is applied and the user passes the older one, that is deliberate, so the
+  // rotation is not reported as unfinished.
   return { token: given, isCurrent: hasNewer, warnings: [warning] }
 }
 
@@ -70,8 +71,8 @@ async function chooseSaved(
   const saved = chooseToken(run, tokens.filter(isUrlToken))
   const hasWebhooks = listUrls(stored).length > 0
   const file = savedTokens.find(({ token }) => token === saved?.token)?.file
-  // The order in which tokens were saved shows their age better than the order of hashes in the
-  // config.
+  // If the applied token is also the one that was saved last, it counts as the newest, whatever the
+  // order of the hashes in the config.
   const mayBeOlder = applied?.isSuperseded && applied.token !== tokens[0]
   const isNewer = saved && (!applied || (mayBeOlder && !saved.isSuperseded))
   if (saved !== undefined) mask.add(saved.token)
@@ -79,8 +80,8 @@ async function chooseSaved(
   if (isNewer && hasWebhooks) {
     // The order of the hashes tells nothing if these files are outdated, or not yet deployed.
     const isDeployed = await areTokensDeployed(run, { token: saved.token, caBundle }, stored)
-    // If the functions do not answer, an applied token that the config does not list is replaced
-    // anyway, because it may be the reason.
+    // If the functions do not answer and the config does not list the applied token, that token is
+    // replaced anyway, because it may be why they do not answer.
     if (!(isDeployed ?? applied === undefined)) {
       const why = `the token in ${file} is not written to the webhooks, because the functions ${isDeployed === false ? 'run another config' : 'did not say which config they run'}: update these files if they are outdated, or else deploy them first. To write the token anyway, pass it with --token-file`
       if (applied !== undefined) return { token: applied.token, isCurrent: false, warnings: [why] }

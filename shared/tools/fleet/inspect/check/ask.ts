@@ -31,10 +31,7 @@ export type SendPod = (pod: JsonObject) => Promise<CheckReply>
 
 export interface AskOptions {
   send: SendPod
-  /**
-   * Recognizes the answers of these functions by their `hashCaller`. If it is absent, all answers
-   * count.
-   */
+  /** Recognizes this deployment's answers by their `hashCaller`. If absent, all answers count. */
   isOwn?: (hash: string) => boolean
   /**
    * A namespace from which a dry run is known to reach the functions. It is used if a Pod's own
@@ -93,7 +90,8 @@ export async function askForChecks(
       if (!asksAll && isSettled(group, answers)) continue
       const pod = group.pods.find((each) => !answers.has(each))
       if (pod === undefined || (!wanted.has(pod) && left-- <= 0)) continue
-      // No Pod is asked about twice, so its answer has to serve every group that has it.
+      // No Pod is sent twice, so its one answer has to cover the policies of all groups that have
+      // it.
       const sharing = groups.filter(({ pods }) => pods.includes(pod))
       wanted.set(pod, [...new Set(sharing.map(({ policy }) => policy))])
     }
@@ -127,7 +125,10 @@ const OUTAGES = [
   'KMS_UNAVAILABLE',
 ]
 
-/** Further Pods are worth asking about only while the policy rejects or fails. */
+/**
+ * True if no more Pods of this group need to be sent: one has passed the policy, or the functions
+ * cannot answer because of an outage, the rate limit or a refused dry run.
+ */
 function isSettled(
   { policy, pods }: SampleGroup,
   answers: ReadonlyMap<AskedPod, PodAnswer>,
@@ -173,12 +174,13 @@ async function askAbout(
     return { ...reply, pod, results }
   }
   const own = await askIn(pod.namespace.name)
-  // Pod Security is checked between the phases, and may refuse what an injector has added.
+  // The Pod may never reach validate, because Pod Security is checked between the two phases and
+  // can deny what a sidecar injector has added.
   const hasValidate = own.results.some(({ phase }) => phase === 'validate')
   const isAnswered = policies.every(
     (policy) =>
       (hasValidate || (policy.startsWith('mpol:') && own.results.length > 0)) &&
-      // A test Pod need not match its policies.
+      // A test Pod may not match its policies, so only a running Pod must have a result.
       (!isRunning(pod) || listResults(own, policy).length > 0),
   )
   if (isAnswered || isLimited(own) || fallback === undefined || fallback === pod.namespace.name)

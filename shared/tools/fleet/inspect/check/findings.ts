@@ -21,8 +21,9 @@ import { getRegistry, listPodPolicies } from './sampled-pod.ts'
 export interface CheckFinding {
   id: string
   /**
-   * A `registry` is that of one policy's running images. A `rewrite` stands for the images that
-   * MutatingPolicies send to a new place, as far as one policy verifies them.
+   * A `registry` finding is about one registry of the running images that a policy covers. A
+   * `rewrite` finding is about the images that MutatingPolicies redirect and that one policy
+   * verifies.
    */
   type: 'key' | 'seal' | 'secret' | 'registry' | 'rewrite' | 'policy'
   /** A `policyId`, or the variable of a secret. */
@@ -36,7 +37,7 @@ export interface CheckFinding {
    * other Pods.
    */
   state: 'ok' | 'fails' | 'rejects-all' | 'rejects-some' | 'doubtful' | 'not-tried'
-  /** It is only `doubtful` because the functions have had too many checks. */
+  /** True if the state is `doubtful` only because the functions' rate limit left Pods untried. */
   isLimited?: boolean
   /** The results that led to a state other than `ok`, each with its Pod. */
   evidence: Evidence[]
@@ -122,23 +123,25 @@ function lacksVerdict(answer: PodAnswer, policy: string): boolean {
 }
 
 /**
- * False for a result that comes from the way in which the question was asked, and so says nothing
- * about the policy.
+ * False for a result that is a side effect of the check itself, such as a missing pull secret in
+ * the fallback namespace, and so says nothing about the policy.
  */
 function isMeaningful(result: Evidence, policy: CompiledPolicy, { cluster }: Subject): boolean {
   const { state, code, cause, phase, answer } = result
   if (state === 'withheld' || state === 'exempt') return false
-  // A running image may have left its registry, but the target of a rewrite has to exist.
+  // A running image may have been deleted from its registry since it was pulled, which is no fault
+  // of the policy. But the image that a rewrite produces has to exist.
   if (cause === 'image-not-found') return answer.pod.rewrites !== undefined
-  // The test Pod's image is in no registry.
+  // The test Pod's image is in no registry, so only an error of the policy itself counts.
   if (isImagePolicy(policy) && !isRunning(answer.pod)) return state === 'error' && !code
-  // The validate phase has less time than the mutate phase, and usually needs no registry because
-  // of the seal.
+  // A timeout in validate is ignored if mutate has a result. Validate has less time than mutate,
+  // and for real Pods the seal usually saves it from calling a registry.
   const hasMutateResult = answer.results.some(
     (each) => each.phase === 'mutate' && each.type === 'policy' && each.name === result.name,
   )
   if (code === 'DEADLINE_EXCEEDED' && phase === 'validate' && hasMutateResult) return false
-  // An extractor may read the variables and arguments that were left out.
+  // In the fallback namespace the Pod's environment values and arguments are blanked, and an image
+  // extractor may depend on them.
   if (result.isRelayed && policy.images.length > 0 && state !== 'ok') return false
   const lacksPullSecrets =
     result.isRelayed && cluster.pullSecrets?.namespaces.includes(answer.pod.namespace.name)
@@ -174,8 +177,9 @@ function summarizeRegistry(
     return { ...about, state: results.length > 0 ? 'ok' : 'not-tried', evidence }
   const pods = evidence.map(({ answer }) => answer.pod)
   const isAll = !isIncomplete && results.every(({ answer }) => pods.includes(answer.pod))
-  // A registry may answer for a repository that has never existed as it does for a wrong password.
-  // And if it withholds one image on purpose, that says nothing about the other images.
+  // The registry counts as failing only for images that are known to exist, because it may answer
+  // for an unknown repository as it does for a wrong password. And if it refuses one image on
+  // purpose, that says nothing about the other images.
   const isLost = evidence.some(
     ({ code, answer: { pod } }) =>
       (code !== 'REGISTRY_REFUSED' &&
@@ -204,7 +208,7 @@ function summarizeRewrite(
   const evidence = asked.filter(isDueToRewrite)
   if (evidence.length === 0)
     return { ...about, state: asked.length > 0 ? 'ok' : 'not-tried', evidence }
-  // An image that has never been pulled may have a mistyped tag of its own.
+  // If the original image was never pulled, its tag may be mistyped, and the rewrite not at fault.
   const hasRun = evidence.some(({ answer }) => answer.pod.hasDigests)
   const isCertain = hasRun && !isIncomplete && !asked.some(({ state }) => state === 'ok')
   return { ...about, state: isCertain ? 'fails' : 'doubtful', evidence }
@@ -242,7 +246,8 @@ function summarizePolicy(
     return isAll ? { state: 'rejects-all', evidence } : { state: 'ok', evidence: [] }
   }
   const areOld = evidence.every((each) => each.cause === 'unsigned' && !wasVerified(each))
-  // Among workloads that were not tried, there may be a signed one.
+  // Images that were never signed do not prove the policy wrong if only one workload was tried, or
+  // if an untried workload may be signed.
   const isWeak = areOld && (evidence.length === 1 || hasMore)
   return { state: isWeak ? 'doubtful' : 'rejects-all', evidence }
 }
@@ -258,7 +263,7 @@ function readsCreator(policy: CompiledPolicy): boolean {
 function isIndependentOfPod({ cause, code, status, answer }: Evidence, policy: CompiledPolicy) {
   if (code !== undefined) return isRunning(answer.pod) || status === 401 || status === 403
   if (namesUnknownField(policy)) return true
-  // A patch may rightly count on a list that real Pods have.
+  // A mutation may fail only because the tried Pod lacks a list that other Pods have.
   const isAboutShape = cause === 'missing-field' || policy.mutations !== undefined
   return (
     !isAboutShape ||

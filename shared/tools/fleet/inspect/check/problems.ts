@@ -87,7 +87,7 @@ function describeSealOrSecretFinding(
       )
 }
 
-/** Kyverno's words before every error of a policy. A problem says that in its own sentence. */
+/** Kyverno's prefix for a policy's errors. It is removed, because our message says the same. */
 const POLICY_ERROR_PREFIX = /^failed to evaluate policy: /
 
 function describePolicyFinding(

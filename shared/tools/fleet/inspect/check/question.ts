@@ -79,8 +79,8 @@ export function createCheckPod(asked: AskedPod, namespace: string): JsonObject {
 }
 
 /**
- * Blanks variables and arguments. They may hold secrets, which the webhooks of another namespace
- * must not see.
+ * Blanks environment values, commands and arguments. They may hold secrets, which the webhooks of
+ * another namespace must not see.
  */
 function withoutValues(object: JsonObject): JsonObject {
   const blank = (key: string, value: JsonValue): JsonValue => {

@@ -34,12 +34,12 @@ const PAGE_PODS = 500
 const MAX_FURTHER_NAMESPACES = 10
 const NAMESPACE_PODS = 30
 
-/** In such a cluster, this many namespaces that the webhooks leave out are looked into as well. */
+/** In a cluster with more Pods, this many namespaces that the webhooks exclude are read as well. */
 const MAX_EXCLUDED_NAMESPACES = 10
 
 /**
- * This many workloads are kept for one policy and registry. That is enough to tell one old workload
- * from a wrong key.
+ * This many workloads are sampled for each policy and registry. That is enough to distinguish one
+ * old, unsigned workload from a wrong key, which fails them all.
  */
 export const MAX_SAMPLED_WORKLOADS = 5
 
@@ -58,7 +58,7 @@ export interface Sample {
   groups: SampleGroup[]
   /** `all` running Pods were seen, only `some`, or `none` because the login may not list them. */
   seen: 'all' | 'some' | 'none'
-  /** How many running Pods were seen that the selectors of the webhooks match. */
+  /** The number of Pods that were read and that match the webhooks' selectors. */
   pods: number
   /** The image policies that match no image of those Pods. An exempt image counts as matched. */
   idle: CompiledPolicy[]
@@ -125,7 +125,7 @@ export async function chooseSample(
   const covered = workloads.flatMap(([pod]) => cover(pod).map((each) => ({ ...each, pod })))
   const evaluated = covered.filter(isEvaluated)
   for (const { pod, policy, wasVerified } of evaluated) if (wasVerified) pod.verifiedBy.add(policy)
-  // The Pods of a group pass or fail together, so each target of a rewrite has its own group.
+  // One passing Pod settles its whole group, so each target of a rewrite needs its own group.
   const getGroup = ({ policy, registry, pod }: (typeof evaluated)[number]) =>
     [policy, registry, ...(registry ? listRewriteTargets(pod) : [])].join(' ')
   const groups = [...grouped(evaluated, getGroup).values()].map((same) => ({
@@ -182,8 +182,8 @@ async function listSomePods(
   const { client } = reader
   const first = await listPage(client, '', PAGE_PODS)
   if (first?.isAll) return { stored: first.items, seen: 'all' }
-  // The API server sorts a list by namespace. A login that may not list all Pods may still list
-  // those of some namespaces.
+  // The API server sorts Pods by namespace, so only the namespaces after the first page are unread.
+  // If the login may not list all Pods, it may still list those of single namespaces.
   const last = stringAt(first?.items.at(-1), 'metadata', 'namespace')
   const isUnread = ({ name }: Namespace) => name > last
   const further = [

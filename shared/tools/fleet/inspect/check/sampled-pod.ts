@@ -29,7 +29,7 @@ const DROPPED_ANNOTATIONS = [
   'kubectl.kubernetes.io/last-applied-configuration',
 ]
 
-/** A Pod as it would be created again. */
+/** A running Pod, in the form in which it would be submitted if it were created again. */
 export interface SampledPod {
   /** `namespace/name`. */
   name: string
@@ -43,7 +43,7 @@ export interface SampledPod {
   sealedImages: string[]
   /** The `policyId` of each policy that matches only sealed images of the Pod. */
   verifiedBy: Set<string>
-  /** Each image was pinned or pulled, and so has existed. */
+  /** True if every image was pinned or pulled, which proves that it once existed. */
   hasDigests: boolean
   created: string
   /** It is set if MutatingPolicies would give the next Pod other images than those that run. */
@@ -130,7 +130,7 @@ export interface Covered {
   isExempt: boolean
   /** The images that an image policy matches. */
   matched: readonly string[]
-  /** Those among them that it verifies, because no exception exempts them. */
+  /** The images in `matched` that the policy verifies, because no exception exempts them. */
   images: readonly string[]
   /** The exceptions that exempt the Pod, or may exempt some of its images. */
   exceptions: readonly string[]

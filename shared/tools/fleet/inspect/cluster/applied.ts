@@ -28,7 +28,7 @@ import { findObject, getContent, getKind, getWebhooks, isSameContent } from './o
 export interface Applied extends Installation {
   /** All objects of the kinds that a sync writes, whoever made them. */
   all: JsonObject[]
-  /** The newest token of our webhooks that the config lists. */
+  /** The newest token that is both in our webhooks' URLs and listed in the config. */
   listed: ListedToken | undefined
   /** The CA of our webhooks, as base64 of PEM. */
   caBundle: string | undefined
@@ -47,8 +47,8 @@ export interface Differences {
   /** What a sync would change. */
   changes: Change[]
   /**
-   * The choices in the applied webhooks that the config does not mention. A sync stops until it
-   * does.
+   * Settings of the applied webhooks that were made with flags and are missing from the config. A
+   * sync refuses to run until the config states them.
    */
   unstated: string[]
 }

@@ -32,7 +32,7 @@ export async function listAdmissionObjects(client: KubeClient): Promise<JsonObje
   return (await Promise.all(lists)).flat()
 }
 
-/** The facts by which our objects are told apart from those of others. */
+/** What distinguishes our objects in a cluster from those of other tools and deployments. */
 export interface Identity {
   cluster: string
   /** The names of all clusters in the config. */
@@ -79,8 +79,8 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
     throw refusal(
       `${describeObject(ofOtherDeployment)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it`,
     )
-  // Some companion policies have the same name under every base name, so only the config tells
-  // whose they are.
+  // Some companion policies have the same name under every base name. If another deployment shares
+  // the cluster, those count as ours only if our config asks for companion policies.
   const isOthers = (name: string) =>
     others.some((other) => name.endsWith(`.${getName(other)}`)) ||
     (others.length > 0 &&
@@ -107,7 +107,10 @@ export function splitByDeployment(
   return { own, others: named.filter((each) => !own.includes(each)) }
 }
 
-/** The configurations of a base name are looked at together, because one may have no webhooks. */
+/**
+ * Lists the mutating and validating configurations with this object's base name. They are
+ * identified together, because one of them may have no webhooks to identify it by.
+ */
 function listPair(object: JsonObject, configurations: readonly JsonObject[]): JsonObject[] {
   return configurations.filter((each) => getPairName(each) === getPairName(object))
 }

@@ -4,8 +4,8 @@ import type { JsonObject } from '../../../../json.ts'
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
 
 /**
- * The limit for that annotation, in characters. All annotations of an object may have 256 KiB
- * together.
+ * The size limit for kubectl's last-applied annotation, in characters. All annotations of an object
+ * may have 256 KiB together.
  */
 const MAX_LAST_APPLIED_CHARS = 200_000
 
@@ -35,8 +35,8 @@ export function recordLastApplied(webhooks: readonly JsonObject[]): JsonObject {
 }
 
 /**
- * Returns that annotation for a companion policy. It holds only the namespace selector, because
- * nothing else is read again.
+ * Returns the last-applied annotation for a companion policy. It holds only the namespace selector,
+ * because nothing else is read back.
  */
 export function recordSelector(policy: JsonObject): JsonObject {
   const { namespaceSelector } = objectAt(policy, 'spec', 'matchConstraints')

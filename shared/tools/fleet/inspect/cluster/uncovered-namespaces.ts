@@ -31,8 +31,8 @@ export function listBreakGlass(
 }
 
 /**
- * The Helm chart's namespace always has the label, so that the server's own Pods can start while it
- * is down.
+ * The Helm chart's namespace. It always has the break-glass label, so that the server's own Pods
+ * can start while the server is down.
  */
 export const SERVER_NAMESPACE = 'countersign'
 

@@ -32,7 +32,7 @@ interface SearchOptions extends Omit<DryRunOptions, 'settle'> {
   cluster: string
   /** The configurations of other deployments that have a cluster of the same name. */
   others?: readonly JsonObject[]
-  /** An image that the policies match, because no other image is pinned. */
+  /** The image for the dry runs. A policy must match it, or it would not be pinned. */
   image: string | undefined
   signal: AbortSignal
 }

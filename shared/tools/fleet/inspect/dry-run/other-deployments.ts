@@ -1,22 +1,24 @@
 import { type FunctionReport, listFunctionReports } from '../../../../admission/dry-run/report.ts'
 
-// Every deployment with webhooks in a cluster answers the dry-run Pod, and all may know the cluster
-// by one name. A reader that has not seen the webhooks' URLs tells them apart by what they report.
+// Every deployment with webhooks in a cluster answers the dry-run Pod, and all may use the same
+// cluster name. If the webhooks' URLs cannot be read, the deployments can be distinguished only by
+// the reports in their warnings.
 
 /** What the functions of these files would report. */
 export interface OwnReport extends Pick<FunctionReport, 'policySet' | 'config'> {
   baseName: string
 }
 
-/** A warning of the functions: what it is, the hash of its path or caller, and the rest. */
+/** Captures a warning of the functions: its kind, the hash of its path or caller, and its text. */
 const WARNING = /countersign (answered|reports|login) ([0-9a-f]+)([^"\n]*)/g
 
 /** The rank of a report that is certainly another deployment's. */
 const FOREIGN = 0
 
 /**
- * Ranks how surely a report comes from these files' webhooks. Two deployments cannot share a base
- * name, but the functions know theirs only as of their last deployment, and older ones report none.
+ * Ranks how likely a report is to come from our deployment, where higher is more likely. The base
+ * name is unique in a cluster but not conclusive: the functions report the one that they were last
+ * deployed with, and older functions report none.
  */
 function rankReport(report: FunctionReport, own: OwnReport): number {
   const hasOwnTokens = report.config !== undefined && report.config === own.config
@@ -31,8 +33,9 @@ export function isSurelyOwn(report: FunctionReport, own: OwnReport): boolean {
 }
 
 /**
- * Takes the warnings of other deployments out of a dry run's warnings, and returns their callers.
- * One caller is one token, so instances that differ during a rollout all count.
+ * Removes other deployments' warnings from a dry run's warnings, and returns their caller hashes. A
+ * caller hash identifies a token, so all of our instances are kept even if their reports differ
+ * during a rollout.
  */
 export function dropOtherDeployments(
   warnings: string,
@@ -50,7 +53,8 @@ export function dropOtherDeployments(
   const callers = new Set(reports.filter(({ rank }) => rank === best).map(({ hash }) => hash))
   const ownReports = reports.filter(({ hash, rank }) => callers.has(hash) && rank !== FOREIGN)
   if (ownReports.length === reports.length) return { warnings, otherCallers: [] }
-  // An answer has the hash of a whole path. Only the report that follows it says whose it is.
+  // An `answered` warning has the hash of the URL's path instead of the caller's. So only the
+  // report that follows it identifies its deployment.
   const kept = lines.filter((line, index) => {
     if (line.kind === 'reports') return ownReports.includes(line)
     if (line.kind === 'login') return callers.has(line.hash)

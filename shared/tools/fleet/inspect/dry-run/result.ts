@@ -8,8 +8,8 @@ import type { WebhookGroup } from './webhook-groups.ts'
 // This file tells from the API server's response what has happened to a dry-run Pod.
 
 /**
- * The text of a refusal by RBAC. Such refusals are quick and are not counted, because a role may
- * allow only a single namespace.
+ * The text of a refusal by RBAC. Such refusals do not count towards the limit on tries, because
+ * they are quick, and a role may allow only one of many namespaces.
  */
 const NOT_ALLOWED = 'cannot create resource "pods"'
 

@@ -74,7 +74,8 @@ export async function testWebhooks(
   let open = groupWebhooks(stored, options.hash)
   let { namespaces } = options
   for (let round = 1; ; round++) {
-    // The rounds between these two only wait for the API servers to see the new webhooks.
+    // Only the first and the last round try all namespaces. The rounds in between just wait for the
+    // API servers to see the new webhooks.
     const triesAll = round === 1 || round === MAX_ROUNDS
     const outcomes = await testGroups(open, { ...options, namespaces }, { triesAll })
     untested.push(...outcomes.filter(({ result }) => result === 'not-sent').map(({ text }) => text))
@@ -147,7 +148,8 @@ async function testGroup(
   }
   const pods = refusing.putSkippedFirst(generate(namespaces))
   let tried = await tryPods(group, pods, sendAndLearn, isMatched, FIRST_REFUSALS)
-  // The only namespace that the other webhook skips may be one that ours leave out.
+  // Another webhook has refused the Pod, and may skip only namespaces that ours skip too. So try
+  // images that already run, which that webhook has probably admitted before.
   if (tried?.result === 'refused' && !refusing.isEmpty) {
     const uncovered = all
       .filter(
@@ -160,8 +162,9 @@ async function testGroup(
     const again = await tryPods(group, running, send, isMatched, FIRST_REFUSALS)
     if (again && hasReachedWebhooks(again)) tried = again
   }
-  // An exception in another controller's own policies shows in no selector. But a webhook that is
-  // down is down for every namespace, and each call to it could last until its timeout.
+  // Try all other namespaces, because the other controller's policies may exempt one without any
+  // selector saying so. This is skipped if its webhook is down, since every call would then fail
+  // and could last until its timeout.
   if (tried?.result === 'refused' && triesAll && !refusing.hasFailedCall) {
     const rest = sendInBatches(generate(namespaces), send)
     const again = await tryPods(group, rest, send, isMatched, Number.POSITIVE_INFINITY)

@@ -38,7 +38,10 @@ export function describeOwnReport(subject: Subject): OwnReport {
   return { baseName: subject.cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME, policySet, config }
 }
 
-/** One base name may end in another, as `audit.countersign.dev` does. */
+/**
+ * True if a webhook's name has exactly this base name. A suffix test would not do, because
+ * `audit.countersign.dev` ends in `countersign.dev`.
+ */
 function hasBaseName(webhook: string, baseName: string): boolean {
   return ['mutate', 'validate'].some((phase) => {
     const rest = webhook.split(`.${phase}.${baseName}`)[1]

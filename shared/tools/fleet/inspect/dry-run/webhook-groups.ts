@@ -17,7 +17,10 @@ export interface WebhookGroup extends Pick<WebhookUrl, 'phase'> {
   name: string
   webhooks: readonly JsonObject[]
   isStatic?: true
-  /** Set if the token is unknown, so that only the reports tell deployments apart. */
+  /**
+   * What our functions would report. It is set if the token is unknown, because deployments can
+   * then be distinguished only by their reports.
+   */
   ownReport?: OwnReport
   /** Tells the group's answers from those of other webhooks, by the hash in their warning. */
   isOwnAnswer: (hash: string) => boolean

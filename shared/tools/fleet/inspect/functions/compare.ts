@@ -25,7 +25,7 @@ export interface Files extends Partial<CodeVersion> {
 }
 
 export type Difference =
-  /** The function took the caller for another cluster. */
+  /** The function identified the caller as another cluster. */
   | 'cluster'
   | 'policy-set'
   | 'mode'

@@ -218,7 +218,10 @@ async function comparePolicies(
   return stop('other-policies', fail('other-policies', message, fix), reports)
 }
 
-/** The endpoint has answered on another route, so an HTTP error other than throttling is about the route. */
+/**
+ * Sends a review to one route, and returns an HTTP error as a string. The endpoint has already
+ * answered on another route, so any error but throttling means that this route is not served.
+ */
 function reviewRoute(call: Call, phase: Phase, named: NamedPolicies): ReturnType<Ask> {
   return review(call, phase, named).catch((thrown: unknown) => {
     if (thrown instanceof AdmissionError && thrown.status && thrown.status !== 429)

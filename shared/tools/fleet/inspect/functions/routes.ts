@@ -33,8 +33,8 @@ export function listNamedPolicies(names: ClusterPolicies['names']): NamedPolicie
 }
 
 /**
- * Returns the function that denies for the policies of a scope. That function reports which of them
- * it lacks.
+ * Returns the phase that denies requests for the policies of a scope. Its function is the one that
+ * reports whether any of those policies is not deployed.
  */
 export function getDecidingPhase(scope: NamedPolicies['scope']): Phase {
   return POLICY_KINDS[toClusterScope(scope)].decidingPhase
@@ -50,8 +50,8 @@ export function withHashes(named: NamedPolicies, hashes: string): NamedPolicies 
 }
 
 /**
- * Tries one URL for each scope of the cluster's ValidatingPolicies and MutatingPolicies. A gateway
- * or a deployment from before that kind lacks these routes, although it answers those of image policies.
+ * Tries one URL for each scope of the cluster's ValidatingPolicies and MutatingPolicies. An older
+ * gateway or deployment may lack these routes, although it serves those of image policies.
  */
 export async function* tryRoutes(
   groups: readonly NamedPolicies[],
@@ -91,7 +91,9 @@ export function getWebhookPath(
 export const POLICIES_UNKNOWN = 'the validate function did not report its policies'
 
 export interface Undeployed {
-  /** The policies that the functions lack. They are absent if a response did not tell. */
+  /**
+   * The policies that are not deployed. Absent if a response was unusable, so that it is unknown.
+   */
   lacking?: string[]
   /**
    * The functions treated a URL as that of a stale webhook, and evaluated all their policies

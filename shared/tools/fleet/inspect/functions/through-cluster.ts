@@ -70,8 +70,8 @@ function findOutcomeProblem(
   switch (result) {
     case 'answered':
       if (reports.length > 0) return undefined
-      // The answers of static webhooks cannot be told apart, so this one may have come from the
-      // other phase.
+      // The answers of static webhooks cannot be distinguished, so this answer may be the other
+      // phase's. If that phase sent a report, this one is down rather than too old to send one.
       return all.some((each) => each.reports.length > 0) && group.isStatic
         ? fail('functions-down', `the ${group.phase} function did not answer a dry-run Pod`, doctor)
         : describeTooOld()

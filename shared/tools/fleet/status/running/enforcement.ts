@@ -19,7 +19,7 @@ import type { Coverage, Enforcement } from '../report.ts'
 import type { createAskOptions } from '../verdicts.ts'
 import type { Survey, SurveyedPod } from './survey.ts'
 
-/** The Pods that are tried until one is denied. Each counts towards the functions' limit on checks. */
+/** The most Pods that are tried. Each counts towards the functions' rate limit on checks. */
 const MAX_TRIED_PODS = 4
 
 /** No manifest has this digest, so nobody has signed it. */
@@ -29,7 +29,10 @@ function denies({ validationActions }: CompiledPolicy): boolean {
   return validationActions.includes('Deny')
 }
 
-/** Counts the running images. `unchecked` has the Pods that nothing denies, whatever their policies. */
+/**
+ * Counts the running images that a denying policy covers. The Pods in `unchecked` count as
+ * uncovered, because the webhooks miss them or the cluster is in audit mode.
+ */
 export function countCoverage(survey: Survey, unchecked: ReadonlySet<SampledPod>): Coverage {
   const denying = new Set(survey.policies.filter(denies).map(policyId))
   const [covered, open] = [new Set<string>(), new Set<string>()]
@@ -52,7 +55,7 @@ export function countCoverage(survey: Survey, unchecked: ReadonlySet<SampledPod>
   }
 }
 
-/** Tells what functions in enforce mode do that run the policies of the files. */
+/** Returns the enforcement of a cluster whose functions run the files' policies in enforce mode. */
 export function getEnforcement(
   subject: Subject & { now: number },
   { policies }: Survey,
@@ -69,8 +72,9 @@ export function getEnforcement(
 }
 
 /**
- * The files say nothing about functions that run other policies. This asks the functions whether they
- * would deny a running Pod if its images had digests that nobody has signed.
+ * Asks the functions whether they would deny a running Pod if its images had digests that nobody
+ * has signed. This is for functions whose policies differ from the files, so that the answer cannot
+ * be computed locally.
  */
 export async function deniesUnsignedImage(
   subject: Subject,
@@ -85,7 +89,8 @@ export async function deniesUnsignedImage(
         (await send(createCheckPod(asked, namespace))).warnings,
         isOwn,
       )
-      // Only the validate phase denies. The ID of an image policy is the only one without a prefix.
+      // Only the validate phase denies, so without its result the next namespace is tried. An image
+      // policy is recognized by its ID, which has no prefix such as `mpol:`.
       if (!results.some(({ phase }) => phase === 'validate')) continue
       if (results.some(({ name, effect }) => effect === 'deny' && !name.includes(':'))) return true
       break
@@ -94,7 +99,10 @@ export async function deniesUnsignedImage(
   return false
 }
 
-/** One Pod for each set of registries, or the test Pods if no Pod is known to run. */
+/**
+ * Lists the Pods to try, starting with one for each set of registries. If no Pod is known to run,
+ * it lists test Pods instead.
+ */
 function listCandidates(
   subject: Subject,
   survey: Survey,

@@ -36,7 +36,7 @@ export interface Known {
   namespaces: readonly Namespace[]
   /** All webhook configurations of the cluster, whoever has made them. */
   stored: readonly JsonObject[]
-  /** Countersign's objects in the cluster. Static webhooks are taken to be the wanted ones. */
+  /** Countersign's objects in the cluster. Static webhooks are assumed to equal `wanted`. */
   applied: readonly JsonObject[]
   wanted: readonly JsonObject[]
   outcomes: readonly DryRunOutcome[]
@@ -44,13 +44,16 @@ export interface Known {
 
 type Examined = Pick<ClusterStatus, 'enforcement' | 'coverage' | 'checks' | 'problems'>
 
-/** Reads the running Pods, tells what the policies cover of them, and has the functions verify some. */
+/**
+ * Reads the running Pods, computes the policies' coverage, and has the functions verify a sample.
+ */
 export async function examineRunningPods(reader: Reader, known: Known): Promise<Examined> {
   const { namespaces, stored, outcomes } = known
   const isSystem = createSystemTest(reader, stored)
   const running = await readRunningPods(reader, namespaces, (each) => !isSystem(each))
   const distinct = groupsOf(running.pods, getPodKey).map(([pod]) => pod)
-  // Mutations that are not deployed say nothing about the Pods that the cluster makes today.
+  // The files' MutatingPolicies are applied to the Pods only if the functions run the same
+  // policies. Otherwise the result would not be what the cluster creates today.
   const mutable = hasSamePolicies(reader, known)
     ? distinct.filter((pod) => findExclusion(reader, pod) === undefined)
     : []
@@ -72,7 +75,9 @@ export async function examineRunningPods(reader: Reader, known: Known): Promise<
   }
 }
 
-/** The replicas of a workload are alike, but Pods without an owner may differ in their labels. */
+/**
+ * Gives all replicas of a workload one key. Pods without an owner are also keyed by their labels.
+ */
 function getPodKey({ workload, images, object }: SampledPod): string {
   return JSON.stringify([workload, images, findController(object) ? {} : labelsIn(object)])
 }
@@ -117,7 +122,7 @@ async function measureEnforcement(
 async function hasGap(subject: Subject, known: Known, { pods }: Survey): Promise<boolean> {
   const { applied, wanted, namespaces } = known
   const { platform, webhooks } = subject.cluster
-  // The terms that a platform adds are no drift, and have a note of their own.
+  // Selector terms that a platform has added are not drift, and are reported separately.
   const own = applied.map((each) => getContent(each, { platform, wanted }))
   const isMissed = createMissTest(own, wanted, hasSamePolicies(subject, known))
   const labels = chooseLabels(webhooks?.objectSelector ?? {})

@@ -11,7 +11,10 @@ export function listSome(all: readonly string[]): string {
   return names.slice(0, MAX_NAMES).join(', ') + more
 }
 
-/** Names the selectors of the webhooks that match nothing, and the images that they keep from a policy. */
+/**
+ * Notes webhook selectors that match no Pod, and images that a policy matches but that run
+ * unverified because a selector excludes their Pods.
+ */
 export function noteExclusions(survey: Survey, { sync }: Commands): Problem[] {
   const pods = survey.pods.filter(({ isSystem }) => !isSystem)
   const where = survey.seen === 'all' ? 'running Pods' : 'Pods that were read'
@@ -41,7 +44,7 @@ export function noteExclusions(survey: Survey, { sync }: Commands): Problem[] {
     )
   }
   const widen = `let the selector match them, and run \`${sync}\``
-  // A break-glass label has a problem of its own.
+  // Namespaces under break-glass are reported separately.
   return [
     noteUnused('namespaceSelector', outsideSafe),
     noteLeftOut('namespaceSelector', 'webhooks.namespaceSelector leaves out', widen),
@@ -50,7 +53,10 @@ export function noteExclusions(survey: Survey, { sync }: Commands): Problem[] {
   ].filter((problem) => problem !== undefined)
 }
 
-/** A policy for all images also matches those of the cluster itself, which are left out on purpose. */
+/**
+ * Lists the images of an excluded Pod that a policy would have verified. For system Pods, which are
+ * excluded on purpose, policies that match every image are ignored.
+ */
 function listLostImages({ pod, covered, isSystem }: SurveyedPod, survey: Survey) {
   const verifying = covered.filter(({ images }) => images.length > 0)
   const catchAll = isSystem && verifying.length > 0 ? survey.listCatchAll(pod) : []

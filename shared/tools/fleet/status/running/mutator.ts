@@ -13,7 +13,10 @@ import type { Subject } from '../../inspect/wanted.ts'
 export interface Mutated {
   /** It is undefined if a policy denies the Pod or ends in an error. */
   pod: JsonObject | undefined
-  /** The MutatingPolicy that is denied because it takes an image out of its image policy. */
+  /**
+   * Set if the Pod is denied because this MutatingPolicy rewrites an image so that its image policy
+   * no longer covers it.
+   */
   denial?: { policy: string; message: string } | undefined
 }
 
@@ -47,7 +50,10 @@ function needsLogins(policy: CompiledPolicy): boolean {
   )
 }
 
-/** Returns undefined if there is nothing to run, or if the images of a Pod cannot be told here. */
+/**
+ * Returns undefined if there is no policy to run, or if a policy that may rewrite images needs the
+ * functions' logins, so that a Pod's final images cannot be computed here.
+ */
 export async function createMutator(
   reader: Subject & { client: KubeClient; now: number; signal: AbortSignal },
 ): Promise<Mutator | undefined> {
@@ -64,7 +70,8 @@ export async function createMutator(
     return async (sent: JsonObject, kind: string) => {
       const mutated = await run?.({ pod: sent }, kind)
       const findings = mutated?.verdict.findings ?? []
-      // A rewrite that leaves a policy which only audits is no error, and names no policy.
+      // If a rewrite takes an image out of a policy that only audits, the finding has no `policy`,
+      // and is not a failure.
       const failure = findings.find(({ type, policy }) => type !== 'skip' && policy !== undefined)
       return { pod: mutated?.pod ?? sent, failure }
     }
@@ -80,7 +87,8 @@ export async function createMutator(
     async mutate(sent, kind) {
       const { pod, failure } = await checked(sent, kind)
       if (failure === undefined) return { pod }
-      // The functions' check reports errors. What remains without the image policies is an error.
+      // A failure that also occurs without the image policies is an error in a MutatingPolicy, and
+      // not a denial. The functions' check reports those.
       if ((await unchecked(sent, kind)).failure) return { pod: undefined }
       return { pod: undefined, denial: { policy: failure.policy ?? '', message: failure.message } }
     },

@@ -20,8 +20,8 @@ import {
 import { readOwners } from './owners.ts'
 import { noteUnusedTargets } from './rewrite-targets.ts'
 
-// Admission mutates a Pod first, and then verifies it. A running Pod shows what earlier policies
-// have made of it, so the Pod that would replace it is worked out from its owner's template.
+// Admission mutates a Pod first, and then verifies it. A running Pod was mutated by the policies of
+// its time, so its replacement is computed from its owner's template.
 
 /** The API server sets this annotation when a LimitRange has filled in resources. */
 const LIMIT_RANGER = 'kubernetes.io/limit-ranger'
@@ -32,7 +32,7 @@ export interface NextPods {
   problems: Problem[]
 }
 
-/** Works out what the MutatingPolicies of the files make of the Pods that replace these. */
+/** Applies the files' MutatingPolicies to the Pods that would replace these running Pods. */
 export async function mutatePods(
   reader: Subject & { client: KubeClient; now: number; signal: AbortSignal },
   pods: readonly SampledPod[],
@@ -88,7 +88,8 @@ async function replacePod(
   const sent = owner ? createNextPod(owner).pod : running.object
   const { pod: mutated, denial } = owner ? await mutator.mutate(sent, kind) : again
   if (mutated === undefined) return { denial }
-  // The running Pod also shows what others add, so it is used unless only the template can tell.
+  // The running Pod is the better base, because it includes what other webhooks and LimitRanges
+  // add. The template is used only if the running Pod is outdated and nothing else changes Pods.
   const isOutdated = again.pod !== undefined && !isJsonEqual(again.pod, running.object)
   const usesTemplate =
     owner && isOutdated && isAlone && !getAnnotation(running.object, LIMIT_RANGER)
@@ -99,7 +100,8 @@ async function replacePod(
     const [current, to] = [now.get(name), made.get(name)]
     const from = written.get(name) ?? current
     if (to === undefined) return current ?? image
-    // No policy rewrites this image now. An earlier policy has done so, or another webhook does.
+    // No current policy rewrites this image. If the running image differs from the template's, an
+    // earlier policy or another webhook may have rewritten it.
     if (to === from)
       return current && (!isAlone || getRepository(to) === getRepository(current)) ? current : to
     if (current && from && !isNewName(current, from, to)) return current
@@ -114,15 +116,15 @@ async function replacePod(
   return { next: { ...running, object, images, hasDigests } }
 }
 
-/** If no policy changes an image by itself, they do so together. */
+/** Names the policies that rewrite the Pod's images, or all of them if none does so alone. */
 async function findRewriters(pod: JsonObject, kind: string, mutator: Mutator): Promise<string[]> {
   const alone = (await mutator.listRewrites(pod, kind)).map(({ policy }) => policy)
   return policyKeys(alone.length > 0 ? alone : mutator.policies)
 }
 
 /**
- * Mutates a Pod that may have been mutated before. If the policies change their own result, as one
- * does that always adds a prefix, this would apply them twice, so no Pod is returned.
+ * Mutates a Pod that may have been mutated before. If the policies are not idempotent, as when one
+ * always adds a prefix, this would apply them twice, so no Pod is returned.
  */
 async function mutateAgain(pod: JsonObject, kind: string, mutator: Mutator): Promise<Mutated> {
   const once = await mutator.mutate(pod, kind)
@@ -131,7 +133,10 @@ async function mutateAgain(pod: JsonObject, kind: string, mutator: Mutator): Pro
   return twice.pod && isJsonEqual(twice.pod, once.pod) ? once : { pod: undefined }
 }
 
-/** False if the running image is at the same place, and only a rollout or a pin tells the two apart. */
+/**
+ * True if a rewrite gives an image another repository or tag than the running one. A tag that comes
+ * from the template, as during a rollout, or an added digest does not count.
+ */
 function isNewName(running: string, from: string, to: string): boolean {
   if (getRepository(to) !== getRepository(running)) return true
   const getTag = (image: string) => /:[^:/]+$/.exec(withoutDigest(image))?.[0]

@@ -8,18 +8,21 @@ import { getRepository } from '../../audit/pod-images.ts'
 import { WORKLOAD_RESOURCES } from '../../audit/resources.ts'
 import type { SampledPod } from '../../inspect/check/sampled-pod.ts'
 
-/** Each owner costs a request, so this many are read in one cluster, and this many at once. */
+/** The most owners that are read in one cluster, since each takes a request. */
 const MAX_OWNERS = 50
 const OWNERS_AT_ONCE = 8
 
 export interface Owners {
   /** The ReplicaSet, Job or other workload whose template has made each Pod. */
   byPod: ReadonlyMap<SampledPod, JsonObject>
-  /** The login may not list one of them. */
+  /** True if the login was forbidden to list at least one owner. */
   isForbidden: boolean
 }
 
-/** Reads the owners of these Pods. If there are too many, it takes Pods from different places first. */
+/**
+ * Reads the owners of these Pods. If there are too many, it prefers Pods whose images come from
+ * different registries and paths.
+ */
 export async function readOwners(client: KubeClient, pods: readonly SampledPod[]): Promise<Owners> {
   const owned = pods.flatMap((pod) => {
     const owner = findController(pod.object)
@@ -40,7 +43,7 @@ export async function readOwners(client: KubeClient, pods: readonly SampledPod[]
     const { apiVersion, kind, name } = owner
     const collection = { apiVersion, resource, namespace: pod.namespace.name }
     try {
-      // The role of an audit may list workloads, but not get them.
+      // This lists by name, because the audit's role has `list` on workloads but not `get`.
       const [found] = await client.list(collection, (item) => item, {
         fieldSelector: `metadata.name=${name}`,
       })

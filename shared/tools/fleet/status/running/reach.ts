@@ -16,8 +16,9 @@ export type MissTest = (pod: Placed) => Promise<boolean>
 const ANY_USER = { username: '', groups: [] }
 
 /**
- * Other policies are spread over other webhooks, and have other match conditions. So unless
- * `hasSamePolicies`, a Pod is missed only if no applied webhook selects it.
+ * Creates a `MissTest`. If the deployed policies differ from the files, their webhooks and match
+ * conditions cannot be compared one by one. So unless `hasSamePolicies`, a Pod counts as missed
+ * only if no applied webhook selects it.
  */
 export function createMissTest(
   applied: readonly JsonObject[],
@@ -28,7 +29,7 @@ export function createMissTest(
   const known = new Set(
     generated.flatMap(({ matchConditions }) => matchConditions.map((each) => each.expression)),
   )
-  // The conditions that both sides have make no difference between them.
+  // Conditions that the wanted webhooks have too cannot cause a gap, so they are not evaluated.
   const listAdded = (webhook: WebhookReach) =>
     webhook.matchConditions.filter(
       (each) => !known.has(each.expression) && each !== findNotListed(webhook),

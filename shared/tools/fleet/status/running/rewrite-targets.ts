@@ -6,15 +6,16 @@ import { note, type Problem } from '../../inspect/problems.ts'
 import { listSome } from './exclusions.ts'
 import { type Mutator, mayRewriteImages } from './mutator.ts'
 
-// A MutatingPolicy usually rewrites the templates of workloads too. Then nothing in the cluster has
-// the image as its manifest names it, and a mistake would show only when that is applied again.
+// A MutatingPolicy usually rewrites the templates of workloads too, so the cluster no longer has
+// the original image names to test it on. A mistake in the policy would then appear only when a
+// manifest is applied again.
 
 const TEST_NAME = 'countersign-test'
 
 /** Matches a quoted registry host with an optional path, such as `'ghcr.io/shop/'`. */
 const QUOTED_PREFIX = /['"]([a-z0-9-]+(?:\.[a-z0-9-]+)+(?::\d+)?(?:\/[\w.-]+)*)\/?['"]/g
 
-/** Names the policies that rewrite images to a place where none of the images of these Pods is. */
+/** Notes the policies that rewrite images to a registry path that none of these Pods uses. */
 export async function noteUnusedTargets(
   mutator: Mutator,
   pods: readonly SampledPod[],

@@ -19,7 +19,7 @@ import { getServiceNamespace } from '../../inspect/dry-run/refusing-webhooks.ts'
 import type { Subject } from '../../inspect/wanted.ts'
 import { isPluginNamespace } from '../../plugins.ts'
 
-/** The reason why the config keeps a Pod from all webhooks. */
+/** The setting or label that excludes a Pod from all webhooks. */
 export type Exclusion = 'safeSelectors' | 'namespaceSelector' | 'objectSelector' | 'breakGlass'
 
 export interface SurveyedPod {
@@ -27,7 +27,7 @@ export interface SurveyedPod {
   /** What the policies would do with the Pod if the webhooks got it. */
   covered: readonly Covered[]
   exclusion: Exclusion | undefined
-  /** The config leaves the Pod out, and it belongs to the cluster itself. */
+  /** True if the webhooks exclude the Pod and it is in a system namespace. */
   isSystem: boolean
 }
 
@@ -68,7 +68,7 @@ export async function surveyPods(
   }
 }
 
-/** Only a policy for all images matches an image that is in no registry. */
+/** Gives the Pod images from a made-up registry, which only a policy for all images matches. */
 export function withUnknownImages(pod: SampledPod): SampledPod {
   return { ...pod, object: withImages(pod.object, () => DRY_RUN_IMAGE) }
 }

@@ -7,21 +7,24 @@ import type { Subject } from '../../inspect/wanted.ts'
 import { LIST_POLICY, listUnlistedPolicies } from '../gaps.ts'
 import { type Survey, withUnknownImages } from './survey.ts'
 
-/** Names the project's policies that are written for running images which none of the cluster's covers. */
+/**
+ * Notes the project's policies that `clusters[].policies` omits, although they match running images
+ * that no policy of the cluster covers.
+ */
 export async function noteUnlistedPolicies(
   subject: Subject & { now: number },
   { pods, policies }: Survey,
 ): Promise<Problem[]> {
   const unlisted = listUnlistedPolicies(subject)
-  // A cluster without any image policy has a note of its own.
+  // A cluster without any image policy is reported separately.
   if (unlisted.length === 0 || !policies.some(isImagePolicy)) return []
   const cover = await createCoverage(unlisted, { now: subject.now, exceptions: undefined })
   const found = pods
     .filter(({ exclusion }) => exclusion === undefined)
     .flatMap(({ pod, covered }) => {
-      // An image that an exception exempts was not forgotten.
+      // An image that an exception exempts is unverified on purpose, so it counts as covered.
       const isKnown = (image: string) => covered.some(({ matched }) => matched.includes(image))
-      // A policy for all images is a stricter choice for other clusters.
+      // A policy for all images is ignored, because it is presumably meant for stricter clusters.
       const catchAll = cover(withUnknownImages(pod)).map(({ policy }) => policy)
       return cover(pod)
         .filter(({ policy }) => !catchAll.includes(policy))

@@ -19,11 +19,11 @@ import type { Survey } from './survey.ts'
 /** `now` is epoch milliseconds. */
 type Timed = Subject & { now: number }
 
-/** Names the policies that cover no running Pod, and the ended exceptions that one may still need. */
+/** Notes policies that cover no running Pod, and expired exceptions that a Pod may still need. */
 export function noteUnused(subject: Timed, survey: Survey, sample: Sample): Problem[] {
   const audit = `\`countersign audit --cluster ${subject.cluster.name}\``
   const unused = survey.policies
-    // An exception without conditions has a note of its own.
+    // A policy with an exception that exempts everything is reported separately.
     .filter((policy) => listWideExceptions(policy, subject).length === 0)
     .flatMap((policy) => {
       const found = explainUnused(policy, survey)
@@ -40,7 +40,7 @@ function explainUnused(
   { pods: all, seen, namespaces }: Survey,
 ): { why: string; fix: string; isCertain?: true } | undefined {
   const { namespaceSelector = {}, objectSelector = {} } = policy.matchConstraints
-  // A new cluster does not have its namespaces yet.
+  // A cluster with only system Pods is probably new, and may not have its namespaces yet.
   if (seen === 'all' && all.every(({ isSystem }) => isSystem)) return undefined
   if (!namespaces.some(({ labels }) => matchesLabels(namespaceSelector, labels)))
     return {
@@ -88,7 +88,10 @@ function isAboutPodsOnly({ kind, matchConstraints }: CompiledPolicy): boolean {
   )
 }
 
-/** If not all Pods were read, the note stays until the exception is deleted. */
+/**
+ * Notes the expired exceptions that would exempt a running Pod. If not all Pods were read, every
+ * expired exception gets a note, since an unread Pod may depend on it.
+ */
 function noteEnded(
   { cluster, now }: Timed,
   policies: readonly CompiledPolicy[],
