@@ -146,5 +146,8 @@ function startDeadline(ms: number, timer: Schedule): Deadline {
 }
 
 function throwDeadlineExceeded(): never {
-  throw new AdmissionError('DEADLINE_EXCEEDED', 'no verdict within the time the API server gave')
+  throw new AdmissionError(
+    'DEADLINE_EXCEEDED',
+    'could not decide within the timeout of the webhook',
+  )
 }

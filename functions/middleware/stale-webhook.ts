@@ -116,7 +116,7 @@ export function reportUnknownPolicies(
   if (names.length === 0) return decision
   const listed = names.slice(0, 5).map((name) => quote(name))
   const list = listed.join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
-  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded: an operator has to deploy it, or apply \`countersign webhooks\` without it`
+  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded; an operator has to deploy the policy, or run \`countersign sync\``
   const { allowed, status } = (decision.allowed && onAllowed?.(text)) || decision
   return {
     ...decision,

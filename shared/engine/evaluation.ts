@@ -7,6 +7,7 @@ import {
   type EvaluationResult,
   evaluate,
   matchConditions,
+  POLICY_ERROR,
   selectsNamespace,
 } from '../policy/evaluate.ts'
 import type { Exemption, PartialExemption } from '../policy/exemption.ts'
@@ -22,7 +23,7 @@ import type { Resolver } from './host-calls/resolver.ts'
 import { type Learned, type Settled, unreadOf } from './host-calls/settled.ts'
 import type { Pass } from './host-calls/types.ts'
 import type { FailureCause, ImageFailure } from './messages/failure.ts'
-import { describeCause, describeNotFound } from './messages/outage.ts'
+import { describeCause, describeNotFound, prependCauses } from './messages/outage.ts'
 
 /** Why a signature or attestation did not verify, for the reader of a denial. */
 export interface Reason {
@@ -186,7 +187,7 @@ export async function evaluateAll(
   }
   return policies.map((prepared) => {
     const found = findings.get(prepared)
-    const endless = `failed to evaluate policy: image function calls are nested more than ${MAX_SETTLE_ROUNDS} levels deep`
+    const endless = `${POLICY_ERROR}: image function calls are nested more than ${MAX_SETTLE_ROUNDS} levels deep`
     return found ?? finding(prepared, 'error', endless)
   })
 }
@@ -213,7 +214,7 @@ function evaluateOnce(
   if (high.status === 'pending') return undefined
   if (high.status === low.status) return certain()
   const answer = toHostError([...without.seen, ...withThem.seen])
-  const message = `failed to evaluate policy: ${answer.message}`
+  const message = `${POLICY_ERROR}: ${answer.message}`
   const found = failed(
     prepared,
     { status: 'error', message, fault: { kind: 'host', answer } },
@@ -254,7 +255,12 @@ function failed(
     const isNew = error && found.causes?.includes(error) && error.code !== 'REGISTRY_NOT_FOUND'
     return isNew ? describeCause(error, query.image) : ''
   })
-  return { ...found, message: `${[...new Set(outages)].join('')}${found.message}`, learned }
+  // "could not verify image …" is a whole message, to which Kyverno's prefix adds only a colon.
+  const isUnverified = learned.some(
+    ({ settled }) => settled.status === 'inconclusive' && found.causes?.includes(settled.error),
+  )
+  const message = isUnverified ? found.message.replace(`${POLICY_ERROR}: `, '') : found.message
+  return { ...found, message: prependCauses(outages, message), learned }
 }
 
 function hostOf({ policy }: PreparedPolicy, callCache: CallCache, pass: Pass): Host {
@@ -317,7 +323,7 @@ function reasonOf(settled: Settled, image: string): string | undefined {
 
 export function errorFinding(prepared: PreparedPolicy, error: EvaluationError): Finding {
   const causes = listHostErrors(error.fault).flatMap((each) => each.causes ?? [])
-  const message = describeNotFound(causes) + error.message
+  const message = prependCauses(causes.map(describeNotFound), error.message)
   return { ...finding(prepared, 'error', message), ...error, message, causes }
 }
 

@@ -91,7 +91,7 @@ export function joinSentences(results: readonly PolicyResult[], maxChars: number
     const first = summary && results.slice(0, at).find((each) => each.summary === summary)
     // The advice to try again is given once, and only if an outage is why every policy failed.
     const { isOutage, ...rest } = result
-    if (first) return { ...rest, summary: `as for policy ${first.policy}` }
+    if (first) return { ...rest, summary: `same cause as policy ${first.policy}` }
     return results.every((each) => each.isOutage) ? result : rest
   })
   const whole = distinct.map(sentence).join('; ')

@@ -175,7 +175,7 @@ function evaluateValidating(
 }
 
 /** How Kyverno begins an error of a policy, and one of a ValidatingPolicy outside its validations. */
-const POLICY_ERROR = 'failed to evaluate policy'
+export const POLICY_ERROR = 'failed to evaluate policy'
 const CONTEXT_ERROR = 'failed to load context'
 
 const NO_EXCEPTIONS: PartialExemption['variable'] = { allowedImages: [], allowedValues: [] }

@@ -50,7 +50,7 @@ export function checkNotFound(response: GuardedResponse, what: string): Admissio
   if (ABSENT.test(String(code)) && !isRefusedType) return undefined
   const why = isRefusedType
     ? 'because it did not get the Accept header; let the proxy in front of it pass that header on'
-    : 'which does not say that it is absent'
+    : 'which does not prove that the content is missing'
   const message = `${what}: answered 404${describeErrorCode(response)}, ${why}`
   return new UnprovenAbsence('REGISTRY_UNREACHABLE', message, { status: response.status })
 }

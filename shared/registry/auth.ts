@@ -211,7 +211,7 @@ class ReviewAuth implements SessionAuth {
     this.#cache.delete(login.key)
     const isAnswered = early && refused === undefined && isSameDemand(early.demand, demand)
     const issued = await (isAnswered ? early.answer : this.#answer(where, login, demand))
-    if (issued.header === refused) throw unauthorized(where, 'the credential for it was refused')
+    if (issued.header === refused) throw unauthorized(where, 'the registry rejected the login')
     this.#keep(where, login, demand, issued, false)
     return issued.header
   }

@@ -108,7 +108,7 @@ class RequestCircuitBreaker implements CircuitBreaker {
       const waitedMs = this.#recall(this.#state.silent, name)
       if (waitedMs !== undefined) this.targets.set(name, waitedMs)
       if (this.targets.has(name)) {
-        const message = `${what}: skipped after a recent timeout`
+        const message = `${what}: not tried, because of a recent timeout`
         throw new AdmissionError(code, message, { host, reason: 'skipped' })
       }
     }

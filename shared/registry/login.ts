@@ -46,7 +46,7 @@ export async function answerDemand(
     return { header: basicHeader(credential), expiresAt: lasting }
   }
   throw credential === undefined
-    ? unauthorized(where, 'there is no credential for it', 'no-credential')
+    ? unauthorized(where, 'the registry requires a login, and none is configured', 'no-credential')
     : unauthorized(where, 'it requires an unsupported authentication scheme')
 }
 

@@ -77,7 +77,7 @@ async function generateMac(
     mac = await kms.generateMac(key, concat(utf8(LABEL), hour), signal)
   } catch (thrown) {
     const cause = toAdmissionError(thrown, 'GenerateMac')
-    throw unavailable(`the key of the seal cannot be derived: ${cause.message}`, cause)
+    throw unavailable(`the sealing key cannot be derived; ${cause.message}`, cause)
   }
   if (mac.length !== MAC_BYTES) {
     throw unavailable(`KMS returned a MAC of ${mac.length} bytes, expected ${MAC_BYTES}`)

@@ -46,8 +46,8 @@ export function conclude(
   const store = subject.store ? ` in ${subject.store.host}/${subject.store.repository}` : ''
   const summary =
     candidates.length === 0
-      ? `no signature found${others.length === 0 ? store : `: ${absent}`}`
-      : `no valid signature: ${summarizeCandidates(candidates)}`
+      ? `no signature found${others.length === 0 ? store : `; ${absent}`}`
+      : `no valid signature (${summarizeCandidates(candidates)})`
   return { status: 'rejected', reason, summary, candidates }
 }
 

@@ -65,7 +65,7 @@ describeCluster('pull secrets, under the rights that rbac prints', () => {
     expect(await shop.refusal('create -f -', unsigned)).toContain(DENIED)
     const pinned = pod(locked(images.signed.pinned), {}, NAMED)
     expect(await rival.refusal('create -f -', pinned)).toContain('tried: rival/regcred')
-    expect(await unlisted.refusal('create -f -', pinned)).toContain('no credential for it')
+    expect(await unlisted.refusal('create -f -', pinned)).toContain('the registry requires a login')
     const gone = { imagePullSecrets: [{ name: 'gone' }] }
     expect(
       await shop.refusal('create -f -', pod(locked(images.signed.tag), { name: 'gone' }, gone)),

@@ -1,6 +1,6 @@
-/** The parentheses after a policy's message, with one level of parentheses inside. */
+/** The parentheses after a policy's message, with two levels of parentheses inside. */
 const SUMMARY =
-  / \((?:images? |no (?:valid )?(?:signature|attestation)|attest(?:or|ation) |as for policy |it has a signature|registry \S+ |the key service )(?:[^()]|\([^()]*\))*\)/g
+  / \((?:images? |no (?:valid )?(?:signature|attestation)|attest(?:or|ation) |same cause as policy |it has a signature|registry \S+ |the key service )(?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)/g
 
 /** The remarks that share those parentheses. */
 const REMARKS = /; ((?:exception \S+ ended|already failing|admitted, because).*)\)$/

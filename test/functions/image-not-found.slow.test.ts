@@ -84,7 +84,9 @@ describe.each<[string, Scene]>([
     await world.push('shop/api', ['release'])
     const { message, line } = await deny(scene, [name])
     expect(message).toMatch(
-      new RegExp(`Policy \\w+( error)?: ${kind} not found: (could not verify image|failed to) `),
+      new RegExp(
+        `Policy \\w+( error)?: ${kind} not found(, so Countersign could not verify image|; failed to) `,
+      ),
     )
     expect(line).toMatchObject({ cause: 'image-not-found' })
   })
@@ -118,7 +120,7 @@ test.each<[string, Scene]>([
 ])('an unsupported signature is no outage in a cluster that %s', async (_, scene) => {
   await pushWithFutureBundle(world, 'shop/future')
   const { message, line } = await deny(scene, ['shop/future:1.0'])
-  expect(message).toContain(' error: a signature is not supported: ')
+  expect(message).toContain(' error: a signature is not supported, so ')
   expect(line).toMatchObject({ cause: 'signature-unsupported' })
 })
 

@@ -148,7 +148,7 @@ describe('what stands in the way', () => {
     const answer = await ask([signed.pinned])
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(answer.reason).toMatch(
-      /^Policy signed error: registry \S+ is unavailable: could not verify/,
+      /^Policy signed error: registry \S+ is unavailable, so Countersign could not verify/,
     )
     expect(lastRequestIn(lines)).toMatchObject({ phase: 'image-review', cause: 'inconclusive' })
   })

@@ -17,7 +17,7 @@ const SLSA = 'https://slsa.dev/provenance/v1'
 const SIGNATURES = 'verifyImageSignatures(i, [attestors.a])'
 const ATTESTATIONS = 'verifyAttestationSignatures(i, attestations.a, [attestors.a])'
 const NAMED =
-  /^[^|]*error: a transparency log is not in the trusted root: .*unknown transparency log, with ID [0-9a-f]{16}: .*`countersign trust`/
+  /^[^|]*error: a transparency log is not in the trusted root, so .*unknown transparency log, with ID [0-9a-f]{16}; .*`countersign trust`/
 
 let world: World
 let pushes = 0

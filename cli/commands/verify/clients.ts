@@ -127,7 +127,7 @@ async function loginsOf(
     return { credentials: docker, credentialsFor: () => docker, tokenHosts: {} }
   const said = new Set<string>()
   const unused = (why: string) => {
-    if (!said.has(why)) warn(`a credential of the config is not used: ${why}`)
+    if (!said.has(why)) warn(`skipped a registry login in the config: ${why}`)
     said.add(why)
   }
   const orDocker =

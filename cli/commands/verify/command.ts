@@ -129,7 +129,9 @@ function notesOn(attestor: Attestor): string[] {
   const starred = identities
     .flatMap(({ subject, issuer }) => [subject, issuer])
     .filter((text) => text?.includes('*'))
-    .map((text) => `${text} is compared exactly, so its * is no wildcard: use a regular expression`)
+    .map(
+      (text) => `${text} is compared exactly, so its * is not a wildcard; use a regular expression`,
+    )
   const notes = [...starred, expiryNote(attestor, Date.now()) ?? []].flat()
   return notes.map((note) => `attestor ${attestor.name}: ${note}`)
 }

@@ -92,11 +92,11 @@ async function aboutImage(
     if (match.matched) matching.push(policy)
   }
   if (matching.length > 0 || policies.length === 0) return matching
-  const none = `the matchImageReferences of no policy in ${where} match ${image}`
+  const none = `no policy in ${where} has matchImageReferences that match ${image}`
   const isSingle = policies.length === 1 && (await stat(where)).isFile()
   if (attestor === undefined && !isSingle)
     throw invalid(`${none}, so admission would verify nothing`)
-  warn(`${none}: admission would not run these checks`)
+  warn(`${none}, so admission would not run these checks`)
   return policies
 }
 

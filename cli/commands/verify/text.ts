@@ -17,27 +17,33 @@ export function formatReport(io: Io, report: ImageReport, error?: AdmissionError
     validations = [],
   } = report
   const parts = [
-    ...[...attestors, ...attestations].map((each) => attestorLines(io, each)),
+    ...[...attestors, ...attestations].map((each) => formatAttestor(io, each)),
     ...validations.map(({ policy, status, detail }) => [
-      `${word(io, status)}  ${bold(policy)}  ${dim('validations')}`,
+      `${formatStatus(io, status)}  ${bold(policy)}  ${dim('validations')}`,
       ...(status === 'verified' ? [] : [`  ${detail}`]),
     ]),
   ]
   // Each part has its own reason.
-  const because = parts.length === 0 ? `: ${reason}${error ? plainHttpHint(error) : ''}` : ''
+  const because = parts.length === 0 ? `: ${reason}${error ? advise(error) : ''}` : ''
   const head = [
-    `${word(io, verdict)}: ${bold(image)}`,
+    `${formatStatus(io, verdict)}: ${bold(image)}`,
     ...(digest === undefined ? [] : [dim(digest)]),
   ]
-  return `${[head, ...parts, [`${word(io, verdict)}${because}`]].map((lines) => lines.join('\n')).join('\n\n')}\n`
+  return `${[head, ...parts, [`${formatStatus(io, verdict)}${because}`]].map((lines) => lines.join('\n')).join('\n\n')}\n`
 }
 
-function word({ colors }: Io, status: Status): string {
+function advise(error: AdmissionError): string {
+  return error.code === 'REGISTRY_UNAUTHORIZED'
+    ? '. Check the image name, then run `docker login` or see docs/guides/private-registries.md'
+    : plainHttpHint(error)
+}
+
+function formatStatus({ colors }: Io, status: Status): string {
   if (status === 'inconclusive') return colors.yellow('could not tell')
   return status === 'verified' ? colors.green(status) : colors.red(status)
 }
 
-function attestorLines(io: Io, report: AttestorReport): string[] {
+function formatAttestor(io: Io, report: AttestorReport): string[] {
   const { bold, dim, green, red } = io.colors
   const { attestor, policy, attestation, type, key, status, detail, newest, signatures } = report
   const name = policy === undefined ? attestor : `${policy}/${attestor}`
@@ -47,7 +53,10 @@ function attestorLines(io: Io, report: AttestorReport): string[] {
   const checked = `no valid ${attestation === undefined ? 'signature' : 'attestation'} (${signatures.length} checked)`
   const summary = status === 'rejected' && signatures.length > 0 ? checked : detail
   const aside = report.decides === false ? dim('  (does not affect the result)') : ''
-  const lines = [`${word(io, status)}  ${bold(name)}  ${dim(key)}${what}${aside}`, `  ${summary}`]
+  const lines = [
+    `${formatStatus(io, status)}  ${bold(name)}  ${dim(key)}${what}${aside}`,
+    `  ${summary}`,
+  ]
   const mark = (isRight: boolean) => (isRight ? green('✓') : red('✗'))
   for (const { source, location, verified, detail: said, checks = [] } of signatures) {
     lines.push(
@@ -58,7 +67,7 @@ function attestorLines(io: Io, report: AttestorReport): string[] {
     }
     if (checks.length === 0) lines.push(`      ${said}`)
   }
-  return report.index === undefined ? lines : [...lines, '', ...indexLines(io, report.index)]
+  return report.index === undefined ? lines : [...lines, '', ...formatIndex(io, report.index)]
 }
 
 const SIGNED: Record<Status, string> = {
@@ -67,7 +76,7 @@ const SIGNED: Record<Status, string> = {
   inconclusive: 'could not tell',
 }
 
-function indexLines({ colors }: Io, { images, omitted = 0, command }: IndexReport): string[] {
+function formatIndex({ colors }: Io, { images, omitted = 0, command }: IndexReport): string[] {
   const total = images.length + omitted
   const signed = images.filter(({ status }) => status === 'verified').length
   const which =

@@ -47,7 +47,7 @@ export function splitValidations(
     const needs = [...dependencies.of(expression.ast)].join(' and ')
     if (needs !== '')
       warn(
-        `policy ${policyKey(policy)}: validations[${index}] is not evaluated, as it reads ${needs}`,
+        `policy ${policyKey(policy)}: validations[${index}] is skipped, because it reads ${needs}, which only admission can provide`,
       )
     return needs === ''
   })

@@ -164,7 +164,7 @@ async function tryPins(view: RequestView, run: EngineRun): Promise<Trial> {
     ) ?? (await findValidatingDenial(pinned, run))
   return failed === undefined
     ? { digests }
-    : { obstacle: `policy ${policyKey(failed.prepared.policy)} does not pass its images` }
+    : { obstacle: `its images do not pass policy ${policyKey(failed.prepared.policy)}` }
 }
 
 /**

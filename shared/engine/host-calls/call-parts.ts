@@ -33,7 +33,7 @@ export const TOO_MANY = failure(`more than ${MAX_HOST_CALLS} image checks in one
 
 /** The message for an image that the seal does not cover under `onMissing: deny`. */
 export function describeUncovered(image: string): string {
-  return `image ${image} is not covered by the sealed outcomes of the mutate phase`
+  return `the mutate phase sealed no result for image ${image}`
 }
 
 /** True for a signature or attestation that was verified, live or by the seal. */

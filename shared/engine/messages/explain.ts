@@ -119,14 +119,16 @@ async function whyUnsealed({
   instance: { options },
   call,
 }: Circumstances): Promise<string | undefined> {
-  if (use.status === 'unavailable') return `the key service is unavailable: ${use.reason}`
+  const start = 'the key service is unavailable, so the'
+  if (use.status === 'unavailable') return `${start} seal cannot be checked (${use.reason})`
   if (!getAnnotation(request.object, OUTCOMES_ANNOTATION)?.includes(NO_SEALING_KEY))
     return undefined
+  const unsealed = `${start} mutate phase could not seal its results`
   try {
     await options.keyRing?.current(options.now(), call.signal)
-    return NO_SEALING_KEY
+    return unsealed
   } catch (thrown) {
-    return `${NO_SEALING_KEY}: ${toPublicError(toAdmissionError(thrown, 'sealing')).message}`
+    return `${unsealed} (${toPublicError(toAdmissionError(thrown, 'sealing')).message})`
   }
 }
 

@@ -34,7 +34,7 @@ export function withFailingImages(findings: readonly Finding[], evaluated: Evalu
 function listOtherTags({ prepared, images, image }: Finding, { view }: Evaluated): ImageFailure[] {
   return images
     .filter((each) => each !== image && !isPinned(each) && isNewImage(prepared, view, each))
-    .map((each) => ({ image: each, reason: 'no digest either' }))
+    .map((each) => ({ image: each, reason: 'it has no digest either' }))
 }
 
 /** Explains a failure under `required`, whose evidence may come from another policy. */
@@ -208,6 +208,6 @@ function toFailure({ query: { image, attestor, attestation }, settled }: Learned
   if (settled.status === 'rejected')
     return [{ ...about, reason: settled.summary ?? settled.reason, isUnsigned: true }]
   if (settled.status === 'uncovered')
-    return [{ image, reason: 'it is not covered by the sealed outcomes of the mutate phase' }]
+    return [{ image, reason: 'the mutate phase sealed no result for it' }]
   return 'error' in settled ? [{ ...about, error: settled.error }] : []
 }

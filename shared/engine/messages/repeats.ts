@@ -6,9 +6,9 @@ export function describeRepeats(
 ): string[] {
   return results.flatMap(({ policy, mutatesAgain, breaksPin }) => {
     if (mutatesAgain)
-      return `MutatingPolicy ${policy} changes its own result again, so an object that passes it twice, as a template and its Pod do, is changed twice: make it skip what it has changed already`
+      return `MutatingPolicy ${policy} changes its own result again, so a Pod is changed twice, first in its template; make the policy skip what it has already changed`
     return breaksPin === undefined
       ? []
-      : `MutatingPolicy ${policy} ${breaksPin}; the Pods of a pinned template have such images: keep the end of the image, as in c.image.startsWith('OLD/') ? c.image.replace('OLD/', 'NEW/', 1) : c.image, or leave it as it is if c.image.contains('@')`
+      : `MutatingPolicy ${policy} ${breaksPin}. Pods from a pinned template have such images, so keep the digest, as in c.image.startsWith('OLD/') ? c.image.replace('OLD/', 'NEW/', 1) : c.image, or skip the image if c.image.contains('@')`
   })
 }

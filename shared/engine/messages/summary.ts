@@ -4,7 +4,7 @@ import { shortenImages } from '../../policy/denial-message.ts'
 import { truncate, truncateMiddle } from '../../truncate.ts'
 import type { Finding } from '../evaluation.ts'
 import { type FailureCause, type ImageFailure, isNotFound } from './failure.ts'
-import { describeCause } from './outage.ts'
+import { appendDetail, describeCause } from './outage.ts'
 import { withoutDigests } from './reporting.ts'
 
 // A summary is what the author of a Pod is told: which images failed, why, and what to do. It says
@@ -52,7 +52,7 @@ export function withFailures(
   const isError = finding.status === 'error'
   const parts = [
     ...describeGroups(failures, finding),
-    ...(hidden ? [`the policy fails in any case: ${hidden}`] : []),
+    ...(hidden ? [`even without this error the policy fails (${hidden})`] : []),
     ...advise(failures, causes),
   ]
   return {
@@ -71,6 +71,8 @@ export function listCauses(failures: readonly ImageFailure[]): FailureCause[] {
 interface Group {
   /** The start of the text, if an error is the reason. */
   cause: string | undefined
+  /** The attestation and attestors that the error is about. A rejection has them in `detail`. */
+  scope: string
   detail: string
   images: string[]
 }
@@ -79,23 +81,24 @@ function describeGroups(failures: readonly ImageFailure[], finding: Finding): st
   const groups = groupByReason(failures, finding)
   const isNamed = (image: string) => finding.status === 'fail' && finding.message.includes(image)
   const [first] = groups
-  if (groups.length === 1 && first?.images.every(isNamed))
-    return first.cause || first.detail ? [`${first.cause ?? ''}${first.detail}`] : []
+  if (groups.length === 1 && first?.scope === '' && first.images.every(isNamed))
+    return first.cause || first.detail ? [appendDetail(first.cause ?? '', first.detail)] : []
   const shown = new Set<string>()
   const name = (image: string) => {
     const isRepeated = isNamed(image) || shown.has(image)
     shown.add(image)
     return isRepeated ? shortenImages(image) : image
   }
-  const texts = groups.slice(0, MAX_GROUPS).map(({ cause, detail, images }, at) => {
+  const texts = groups.slice(0, MAX_GROUPS).map(({ cause, scope, detail, images }, at) => {
     const before = groups[at - 1]
     const isSequel = before && isRejection(before) && before.images.join() === images.join()
     if (isSequel && detail !== '') return detail
     const names = images.slice(0, MAX_LISTED_ERRORS).map(name).join(', ')
     const more = images.length - MAX_LISTED_ERRORS
     const subject = `image${images.length > 1 ? 's' : ''} ${names}${more > 0 ? ` and ${more} more` : ''}`
-    const start = cause === undefined ? subject : `${cause}could not verify ${subject}`
-    return detail === '' ? start : `${start}: ${detail}`
+    if (cause === undefined) return detail === '' ? subject : `${subject}: ${detail}`
+    const start = cause && `${cause}, so Countersign `
+    return appendDetail(`${start}could not verify ${subject}${scope}`, detail)
   })
   const omitted = new Set(groups.slice(MAX_GROUPS).flatMap(({ images }) => images))
   const more = [...omitted].filter((image) => !shown.has(image)).length
@@ -125,10 +128,14 @@ function groupByReason(failures: readonly ImageFailure[], { prepared }: Finding)
       ...(attestation ? [`attestation ${attestation}`] : []),
       ...(attestors.size > 0 ? [`attestor ${[...attestors].join(' and ')}`] : []),
     ].join(', ')
-    const detail = truncateMiddle([whose, text].filter(Boolean).join(': '), MAX_DETAIL_CHARS)
+    const scope = error && whose ? ` for ${whose}` : ''
+    const detail = truncateMiddle(
+      [error ? '' : whose, text].filter(Boolean).join(': '),
+      MAX_DETAIL_CHARS,
+    )
     const cause = error && describeCause(error, image)
-    const key = JSON.stringify([cause, detail])
-    const group = groups.get(key) ?? { cause, detail, images: [] }
+    const key = JSON.stringify([cause, scope, detail])
+    const group = groups.get(key) ?? { cause, scope, detail, images: [] }
     group.images.push(image)
     groups.set(key, group)
   }
@@ -147,7 +154,8 @@ function describeError(error: AdmissionError, image: string): string {
   const repository = (called ?? named)?.replace(/^library\//, '')
   const isOwn = repository !== undefined && image.includes(repository) && isSameHost(host, image)
   if (!isOwn) return withoutDigests(message)
-  return withoutDigests(isNotFound(classifyError(error)) ? rest.replace(NOT_FOUND, '') : rest)
+  const detail = isNotFound(classifyError(error)) ? rest.replace(NOT_FOUND, '') : rest
+  return withoutDigests(detail.replace(/^answered /, 'the registry $&'))
 }
 
 /** `GET HOST/v2/REPOSITORY/manifests/TAG: `, or `HOST/REPOSITORY: ` with or without what was read. */

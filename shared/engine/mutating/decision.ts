@@ -55,7 +55,7 @@ export function toMutationDecision(
   const paths = truncate(dropped.join(', '), MAX_PATHS_CHARS)
   return withWarning(
     patched,
-    `MutatingPolicy ${names}: ${paths} not changed, because this update leaves that part of the ${request.kind.kind} as it runs`,
+    `MutatingPolicy ${names}: ${paths} not changed, because this update does not touch that part of the running ${request.kind.kind}`,
   )
 }
 

@@ -88,7 +88,7 @@ export class Fallback {
 /** Asks the origin, or throws `REGISTRY_FORBIDDEN_ADDRESS` if the config rules that out. */
 async function askOrigin<T>(route: Route, ask: () => Promise<T>): Promise<T> {
   if (route.askOrigin) return ask()
-  const message = `only ${formatRepository(route.origin)} itself can tell, and registries.mirrors has askOrigin: false for it`
+  const message = `${formatRepository(route.origin)} was not asked, because its entry in registries.mirrors has askOrigin: false`
   throw new AdmissionError('REGISTRY_FORBIDDEN_ADDRESS', message)
 }
 

@@ -95,9 +95,9 @@ function describeAge(dates: Dates): string {
   const at = timeOf(dates)
   if (at === undefined) return 'it has no date, so the order in the registry is used'
   const time = new Date(at).toISOString()
-  if (at === dates.stated?.at) return `${time}, by its ${dates.stated.field}`
-  if (at === dates.witnessedAt) return `${time}, by its log entry or timestamp`
-  return `${time}, by the annotation of its manifest, which is not signed`
+  if (at === dates.stated?.at) return `${time}, according to its ${dates.stated.field}`
+  if (at === dates.witnessedAt) return `${time}, according to its log entry or timestamp`
+  return `${time}, according to an unsigned annotation on its manifest`
 }
 
 /** The earlier one counts, since anyone can have an old signature logged or stamped again. */

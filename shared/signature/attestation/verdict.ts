@@ -79,6 +79,6 @@ function explain(
   }
   return {
     reason: `no valid attestation of ${type} for ${describeSubject(subject)} (${candidates.length} checked): ${describeCandidates(candidates)}`,
-    summary: `no valid attestation: ${summarizeCandidates(candidates)}`,
+    summary: `no valid attestation (${summarizeCandidates(candidates)})`,
   }
 }

@@ -89,7 +89,7 @@ export function verifyIdentity(
   if (isMatch) return found
   const reason =
     differing === undefined
-      ? `signed by ${JSON.stringify(names)} of ${JSON.stringify(issuer)}, expected another identity`
+      ? `signed by subject ${JSON.stringify(found.signer)} with issuer ${JSON.stringify(issuer)}, expected another identity`
       : describeExtensions(differing)
   throw new Refusal(reason, found)
 }

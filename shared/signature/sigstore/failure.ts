@@ -83,7 +83,7 @@ function findDoubt(
 ): AdmissionError | undefined {
   if (thrown instanceof UnknownLog) {
     const advice = 'if that log is new, update the trusted root, usually with `countersign trust`'
-    return new AdmissionError('SIGNATURE_LOG_UNKNOWN', `${thrown.message}: ${advice}`)
+    return new AdmissionError('SIGNATURE_LOG_UNKNOWN', `${thrown.message}; ${advice}`)
   }
   const reason = findUnread() ?? (thrown instanceof UnsupportedForm ? thrown.message : undefined)
   return reason === undefined ? undefined : toUnsupportedError(reason)

@@ -37,11 +37,11 @@ interface Outcome {
 const both = ['mutate', 'validate']
 const unsigned = (name: string) =>
   new RegExp(
-    `^${DENIED}Policy signed-images failed: not signed by the release key: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64} \\(no (signature found|valid signature: .*); sign the image as the policy requires\\)$`,
+    `^${DENIED}Policy signed-images failed: not signed by the release key: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64} \\(no (signature found|valid signature \\(.*\\)); sign the image as the policy requires\\)$`,
   )
 const unverifiable = (name: string, why: string) =>
   new RegExp(
-    `^${DENIED}Policy signed-images error: .*could not verify image 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}: .*${why}`,
+    `^${DENIED}Policy signed-images error: .*could not verify image 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64}(: | \\().*${why}`,
   )
 
 const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
@@ -55,7 +55,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
     allowed: false,
     phases: both,
     message: new RegExp(
-      `^${DENIED}Policy signed-images-keyless failed: not signed by the release workflow: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64} \\(no valid signature: `,
+      `^${DENIED}Policy signed-images-keyless failed: not signed by the release workflow: 127\\.0\\.0\\.1:\\d+/shop/${name}:1\\.0@sha256:[0-9a-f]{64} \\(no valid signature \\(`,
     ),
   })),
   sealed: [{ allowed: true, phases: both, seal: /^open$/, validate: { registry: 0, KMS: 0 } }],

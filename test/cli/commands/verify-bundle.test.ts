@@ -112,7 +112,7 @@ describe('verify-bundle exits with 1 and says why', () => {
         [...IDENTITY.slice(2), '--certificate-identity', 'me'],
         'artifact',
       ] as const,
-      says: `rejected: signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
+      says: `rejected: signed by subject "${SUBJECT}" with issuer "${ISSUER}", expected another identity`,
     },
     {
       name: 'for what is no bundle',

@@ -213,7 +213,7 @@ describe('verify asks what admission asks', () => {
     )
     expect(out).toContain('rejected  scans  validations\n  not as it should be\n')
     expect(err).toBe(
-      'countersign verify: policy scans: validations[2] is not evaluated, as it reads object\n',
+      'countersign verify: policy scans: validations[2] is skipped, because it reads object, which only admission can provide\n',
     )
   })
 
@@ -222,7 +222,7 @@ describe('verify asks what admission asks', () => {
     { name: 'one file is asked, with a note', args: '--policies $/policies/shop.json', code: 0 },
     { name: 'one attestor is asked, with a note', args: '--attestor theirs', code: 1 },
   ])('where no policy is about the image, $name', async ({ args, code }) => {
-    const err = expect.stringContaining('the matchImageReferences of no policy in')
+    const err = expect.stringContaining('has matchImageReferences that match')
     expect(await verify(`@local/api ${args}`)).toMatchObject({ code, err })
   })
 
@@ -267,7 +267,7 @@ describe('verify asks what admission asks', () => {
     expect(await verify('@shop/api', { DOCKER_CONFIG: path.join(folder, 'docker') })).toMatchObject(
       {
         code: 0,
-        err: 'countersign verify: a credential of the config is not used: variable REGISTRY_USER is not set\n',
+        err: 'countersign verify: skipped a registry login in the config: variable REGISTRY_USER is not set\n',
       },
     )
   })

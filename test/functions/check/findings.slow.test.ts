@@ -66,7 +66,7 @@ const ROWS: Row[] = [
     () => ({ policies: [signed()] }),
     () => pods('future'),
     ['fail policy-fails'],
-    /a signature is not supported: .*lists the images to sign again/,
+    /a signature is not supported[,;] .*lists the images to sign again/,
   ],
   [
     'an unsupported signature beside a valid one',
@@ -141,7 +141,7 @@ const ROWS: Row[] = [
     () => ({ policies: [signed()], platform: { fetch: withhold('/shop/old') } }),
     () => [...pods('signed'), sealed(running('old', images.old))],
     ['note registry-fails'],
-    /cannot verify Pod shop\/old: registry \S+ refuses the image: .*replace the image/,
+    /cannot verify Pod shop\/old: registry \S+ refuses the image[,;] .*replace the image/,
   ],
   [
     'a repository that refuses one old workload',

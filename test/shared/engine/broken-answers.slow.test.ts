@@ -125,7 +125,7 @@ describe.each([
       const verdict = async () =>
         said((await admit(engine, podWith([images[kind].tagged]))).validated)
       expect(await verdict()).toMatch(
-        /^Policy signed error: registry \S+ (is unavailable|sent a corrupt response): /,
+        /^Policy signed error: registry \S+ (is unavailable|sent a corrupt response), so /,
       )
       isBroken = false
       expect(await verdict()).toBe('admitted')

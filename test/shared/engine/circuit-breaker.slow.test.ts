@@ -79,7 +79,7 @@ describe('a registry that does not answer', () => {
         object = patched(object, mutated)
       }
       const validated = await (await instance()).validate(requestFor(object), callFor())
-      expect(said(validated)).toMatch(/^Policy first error: registry \S+ is unavailable: /)
+      expect(said(validated)).toMatch(/^Policy first error: registry \S+ is unavailable, so /)
       expect({ waits, changes }).toEqual({ waits: 1, changes: [true, true, false, false] })
     },
   )
@@ -120,8 +120,8 @@ describe('a registry that does not answer', () => {
     await admit(engine, podWith([slow.pinned]))
     const second = await admit(engine, podWith([signed.pinned]))
     const third = await admit(engine, podWith([`${world.registry.host}/third/app:1`]))
-    expect(said(second.validated)).toContain('skipped after a recent timeout')
-    expect(said(third.validated)).toContain('skipped after a recent timeout')
+    expect(said(second.validated)).toContain('not tried, because of a recent timeout')
+    expect(said(third.validated)).toContain('not tried, because of a recent timeout')
     expect(waits).toBe(2)
   })
 
@@ -153,7 +153,7 @@ describe('a repository that hangs', () => {
       admit(engine, podWith([slow[row.form]])),
       admit(engine, podWith([signed[row.form]])),
     ])
-    expect(said(retried.validated)).toContain('skipped after a recent timeout')
+    expect(said(retried.validated)).toContain('not tried, because of a recent timeout')
     expect([said(other.validated), waits]).toEqual(['admitted', 1])
   })
 

@@ -81,7 +81,8 @@ async function decide(images: readonly string[], setting: Setting = {}) {
 }
 
 const SIGN = 'sign the image as the policy requires'
-const DOWN = 'registry HOST is unavailable: could not verify image HOST/down:1.0: answered 503'
+const DOWN =
+  'registry HOST is unavailable, so Countersign could not verify image HOST/down:1.0: the registry answered 503'
 
 describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => {
   test.each<{ name: string; images: Name[]; text: string; setting?: Setting }>([
@@ -93,7 +94,7 @@ describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => 
     {
       name: 'a wrong key',
       images: ['foreign'],
-      text: `failed: not allowed (image HOST/foreign:1.0@D: no valid signature: signature does not match this ECDSA P-256 key; ${SIGN})`,
+      text: `failed: not allowed (image HOST/foreign:1.0@D: no valid signature (signature does not match this ECDSA P-256 key); ${SIGN})`,
     },
     {
       name: 'a cause that two images share once',
@@ -108,7 +109,7 @@ describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => 
         attestors: ['release', 'audit'],
         validations: rule(`images.containers.all(i, ${count('release')} + ${count('audit')} > 0)`),
       },
-      text: `failed: not allowed (image HOST/foreign:1.0@D: attestor release: no valid signature: signature does not match this ECDSA P-256 key; attestor audit: no valid signature: signature does not match this Ed25519 key; ${SIGN})`,
+      text: `failed: not allowed (image HOST/foreign:1.0@D: attestor release: no valid signature (signature does not match this ECDSA P-256 key); attestor audit: no valid signature (signature does not match this Ed25519 key); ${SIGN})`,
     },
     {
       name: "no image again that the policy's message has named",
@@ -139,7 +140,7 @@ describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => 
     {
       name: 'a missing tag',
       images: ['signed', 'missing'],
-      text: 'error: tag not found: could not verify image HOST/missing:1.0; correct the name, or push the image',
+      text: 'error: tag not found, so Countersign could not verify image HOST/missing:1.0; correct the name, or push the image',
     },
     { name: 'an outage', images: ['signed', 'down'], text: `error: ${DOWN}; try again later` },
     {
@@ -168,17 +169,17 @@ describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => 
     {
       name: 'a refused login',
       images: ['private'],
-      text: 'error: could not verify image HOST/private:1.0: answered 403; check the name, or give Countersign a login for that repository',
+      text: 'error: could not verify image HOST/private:1.0: the registry answered 403; check the name, or give Countersign a login for that repository',
     },
     {
       name: 'a signature that is not supported',
       images: ['future'],
-      text: 'error: a signature is not supported: could not verify image HOST/future:1.0@D: bundle media type is "application/vnd.dev.sigstore.bundle.v0.4+json", expected versions 0.1 to 0.3; sign the image again in a supported form, or upgrade Countersign',
+      text: 'error: a signature is not supported, so Countersign could not verify image HOST/future:1.0@D: bundle media type is "application/vnd.dev.sigstore.bundle.v0.4+json", expected versions 0.1 to 0.3; sign the image again in a supported form, or upgrade Countersign',
     },
     {
       name: "the registry's reason to refuse an image",
       images: ['withheld'],
-      text: `error: registry HOST refuses the image: could not verify image HOST/withheld:1.0: answered 412 DENIED: "it is vulnerable"; use another image, or ask the registry's administrator`,
+      text: `error: registry HOST refuses the image, so Countersign could not verify image HOST/withheld:1.0 (the registry answered 412 DENIED: "it is vulnerable"); use another image, or ask the registry's administrator`,
     },
   ])('a denial names $name, and no warning repeats it', async ({ images, text, setting }) => {
     const { mutated, validated } = await decide(images.map(tagOf), { ...setting, onMissing })
@@ -252,7 +253,7 @@ describe('of several policies', () => {
     const engine = await world.engine([only('a', 'down'), only('b', 'down')])
     const { validated } = await admit(engine, podWith([tagOf('down')]))
     expect(blank(validated.status?.message)).toBe(
-      `Policy a error: ${DOWN}; try again later; Policy b error: as for policy a`,
+      `Policy a error: ${DOWN}; try again later; Policy b error: same cause as policy a`,
     )
   })
 

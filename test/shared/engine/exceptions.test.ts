@@ -340,7 +340,7 @@ describe('an exception for images', () => {
     })
     expect(swapped.validated.allowed).toBe(false)
     expect(swapped.validated.warnings[0]).toBe(
-      `exception shop/let could not be evaluated and does not apply: image ${excused.pinned} is not covered by the sealed outcomes of the mutate phase`,
+      `exception shop/let could not be evaluated and does not apply: the mutate phase sealed no result for image ${excused.pinned}`,
     )
   })
 

@@ -74,7 +74,7 @@ describe('under onMissing: deny', () => {
     const engine = await world.engine([policyText(world.keys)], STRICT)
     for (const image of [signed.tagged, signed.pinned]) {
       const { validated } = await admit(engine, podWith([image]))
-      expect(said(validated)).toMatch(/^Policy signed error: registry \S+ is unavailable: /)
+      expect(said(validated)).toMatch(/^Policy signed error: registry \S+ is unavailable, so /)
     }
   })
 })
@@ -103,7 +103,7 @@ describe('the prefix that names a failing registry', () => {
   ])('is given if the error comes through $name', async ({ spec, expression }) => {
     world.registry.failures.add({ kind: 'down' })
     expect(await validate(spec, expression)).toContain(
-      `Policy signed error: registry ${world.registry.host} is unavailable: `,
+      `Policy signed error: registry ${world.registry.host} is unavailable, so `,
     )
   })
 
@@ -123,7 +123,7 @@ describe('the prefix that names a failing registry', () => {
     )
     const engine = await world.engine([policy], { live: async () => ({ registry, verifier }) })
     expect(said(await engine.validate(requestFor(podWith([signed.pinned])), callFor()))).toContain(
-      'Policy signed error: registry signatures.example.com is unavailable: ',
+      'Policy signed error: registry signatures.example.com is unavailable, so ',
     )
   })
 
@@ -136,7 +136,7 @@ describe('the prefix that names a failing registry', () => {
 
   test('says that the registry was late if the deadline ends its call', async () => {
     expect(await validate('', `${COUNT} > 0`, AbortSignal.abort())).toContain(
-      `Policy signed error: registry ${world.registry.host} did not answer in time: `,
+      `Policy signed error: registry ${world.registry.host} did not answer in time, so `,
     )
   })
 })
@@ -165,7 +165,7 @@ describe('where no seal carries the reason', () => {
       oldObject,
     })
     expect(said(await engine.validate(request, callFor()))).toMatch(
-      /^Policy signed error: registry \S+ is unavailable: /,
+      /^Policy signed error: registry \S+ is unavailable, so /,
     )
   })
 
@@ -173,7 +173,7 @@ describe('where no seal carries the reason', () => {
     world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)], sealingWith(NO_KMS))
     const { validated } = await admit(engine, podWith([signed.tagged]))
-    expect(said(validated)).toMatch(/^Policy signed error: registry \S+ is unavailable: /)
+    expect(said(validated)).toMatch(/^Policy signed error: registry \S+ is unavailable, so /)
   })
 
   test.each([[['mutate']], [['validate']], [['mutate', 'validate']]])(
@@ -187,7 +187,7 @@ describe('where no seal carries the reason', () => {
         })
       const { final } = await admit(await engine('mutate'), podWith([signed.tagged]))
       const validated = await (await engine('validate')).validate(requestFor(final), callFor())
-      expect(said(validated)).toMatch(/^Policy signed error: the key service is unavailable: /)
+      expect(said(validated)).toMatch(/^Policy signed error: the key service is unavailable, so /)
     },
   )
 })

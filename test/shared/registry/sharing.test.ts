@@ -133,5 +133,5 @@ test('a silent repository is remembered by the longest wait, not by the last', a
   const next = open().guard(call)
   now = 5000
   await Promise.allSettled([first, next])
-  await expect(open().guard(call)).rejects.toThrow('skipped after a recent timeout')
+  await expect(open().guard(call)).rejects.toThrow('not tried, because of a recent timeout')
 })

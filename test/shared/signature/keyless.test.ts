@@ -73,7 +73,7 @@ describe('an attestor of identities', () => {
         ...statement(image),
         leaf: { names: { uri: ['https://evil.test'] } },
       }),
-      says: 'signed by ["https://evil.test"]',
+      says: 'signed by subject "https://evil.test"',
     },
     {
       name: 'a statement about another image',

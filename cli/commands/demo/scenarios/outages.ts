@@ -65,7 +65,7 @@ export const OUTAGES: readonly Scenario[] = [
 
 function deniedByError(image: DemoImage, cause: RegExp): Check {
   const reference = image.pinned.replaceAll('.', '\\.')
-  const start = `^Policy signed-images error: .*could not verify image ${reference}: `
+  const start = `^Policy signed-images error: .*could not verify image ${reference}`
   return denied(new RegExp(`${start}.*${cause.source}`))
 }
 

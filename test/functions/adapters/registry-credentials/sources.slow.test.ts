@@ -289,7 +289,9 @@ describe('a secret', () => {
     const internet = await startInternet()
     await internet.registry(host, { kind: 'basic', username: 'x', password: 'x' })
     const told = await pull(internet.client({ credentials: ALL }), host)
-    expect(told).toMatch(/^REGISTRY_UNAUTHORIZED: .*there is no credential for it$/)
+    expect(told).toMatch(
+      /^REGISTRY_UNAUTHORIZED: .*the registry requires a login, and none is configured$/,
+    )
     expect(internet.sent.map(({ to }) => to)).toEqual([`${host}/v2/app/manifests/v1`])
   })
 

@@ -12,7 +12,7 @@ describe('when an outside call fails', () => {
     const { mutated, validated } = await admit(engine, podWith([signed.tagged]))
     expect([mutated.allowed, mutated.warnings, validated.warnings]).toEqual([true, [], []])
     expect(validated.status?.message).toMatch(
-      /^Policy signed error: registry \S+ is unavailable: could not verify image \S+: connection failed/,
+      /^Policy signed error: registry \S+ is unavailable, so Countersign could not verify image \S+: connection failed/,
     )
   })
 

@@ -148,7 +148,7 @@ describe('the seal', () => {
     expect(validated.allowed).toBe(allowed)
     if (!allowed) {
       expect(validated.status?.message).toMatch(
-        /^Policy signed error: registry \S+ is unavailable: could not verify image \S+: connection failed/,
+        /^Policy signed error: registry \S+ is unavailable, so Countersign could not verify image \S+: connection failed/,
       )
     }
   })

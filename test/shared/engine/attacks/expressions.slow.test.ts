@@ -70,7 +70,7 @@ describe('an inconclusive signature', () => {
     const { allowed, message } = await verdictOf(expression, half)
     expect(allowed).toBe(false)
     expect(message).toMatch(
-      /^Policy signed error: the key service is unavailable: could not verify images? .*: attestor audit: /,
+      /^Policy signed error: the key service is unavailable, so Countersign could not verify images? .* for attestor audit\b/,
     )
   })
 

@@ -35,7 +35,7 @@ describe('under onMissing: deny', () => {
       }),
     })
     expect(validated.status?.message).toBe(
-      `Policy signed error: failed to evaluate policy: image ${banned.pinned} is not covered by the sealed outcomes of the mutate phase`,
+      `Policy signed error: failed to evaluate policy: the mutate phase sealed no result for image ${banned.pinned}`,
     )
   })
 

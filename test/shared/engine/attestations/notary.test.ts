@@ -122,7 +122,7 @@ describe('referrers with Notary Project signatures of their own', () => {
     await refer(one, referrer({}, 'not JSON'))
     expect(await verdict(text(`${COUNT} > 0`), one)).toBe('admitted')
     expect(await verdict(text(), one)).toMatch(
-      /^Policy built error: could not verify image \S+: failed to get payload: failed to unmarshal json for attestation sbom: /,
+      /^Policy built error: could not verify image \S+ \(failed to get payload: failed to unmarshal json for attestation sbom: /,
     )
   })
 

@@ -150,7 +150,7 @@ describe('extractPayload', () => {
       world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\/referrers\// })
       const validations = [{ expression: `${COUNT} > 0` }, { expression: `${PAYLOAD} != null` }]
       expect(await verdict(policy({ validations }), one)).toMatch(
-        /^Policy built error: registry \S+ is unavailable: could not verify image \S+: answered 500/,
+        /^Policy built error: registry \S+ is unavailable, so Countersign could not verify image \S+: the registry answered 500/,
       )
       expect(await verdict(policy(only(`${COUNT} > 0`)), one)).toBe('admitted')
     })
@@ -188,7 +188,7 @@ describe('extractPayload', () => {
     expect(await verdict(policy({ attestors, ...only(`${count} > 0`) }), one)).toBe('admitted')
     const both = `${count} > 0 && ${PAYLOAD}.predicate.runs == 3`
     expect(await verdict(policy({ attestors, ...only(both) }), one)).toMatch(
-      /^Policy built error: the key service is unavailable: could not verify image \S+: attestation slsa, attestor unknown: no KMS here/,
+      /^Policy built error: the key service is unavailable, so Countersign could not verify image \S+ for attestation slsa, attestor unknown: no KMS here/,
     )
     // Nor while a signature is left out of a count: with it the payload might not have been asked for.
     const signed = await world.push('attested/signed', ['release'])

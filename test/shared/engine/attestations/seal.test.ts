@@ -142,7 +142,7 @@ describe('what the seal carries', () => {
     const { final, fresh } = await handedOver(one, policy())
     world.registry.failures.add({ kind: 'wrong-bytes' }, { on: /\/blobs\// })
     expect(said(await validate(fresh, final))).toMatch(
-      /^Policy built error: registry \S+ sent a corrupt response: could not verify image \S+: failed to get payload: .*(hashes to sha256:|expected sha256:|not \d+ bytes)/,
+      /^Policy built error: registry \S+ sent a corrupt response, so Countersign could not verify image \S+ \(failed to get payload: .*(hashes to sha256:|expected sha256:|not \d+ bytes)/,
     )
   })
 
@@ -156,7 +156,7 @@ describe('what the seal carries', () => {
       const { final, fresh } = await handedOver(one, policy(), options)
       world.registry.repositories.get(one.target.repository)?.blobs.delete(blobOf(one))
       expect(said(await validate(fresh, final))).toMatch(
-        /^Policy built error: could not verify image \S+: failed to get payload: .*does not exist$/,
+        /^Policy built error: could not verify image \S+ \(failed to get payload: .*does not exist\)$/,
       )
       expect(urls()).toEqual([
         expect.stringContaining('/blobs/'),

@@ -124,7 +124,7 @@ describe('an attestation that does not count', () => {
     {
       name: 'is about another image',
       prepare: () => attested({ statement: { subject: [subject(`sha256:${'c'.repeat(64)}`)] } }),
-      reason: /no valid attestation: statement is for sha256 "c{64}", expected [0-9a-f]{64}/,
+      reason: /no valid attestation \(statement is for sha256 "c{64}", expected [0-9a-f]{64}/,
     },
     {
       name: 'is about another image in a bundle',
@@ -144,7 +144,7 @@ describe('an attestation that does not count', () => {
       name: 'is by another key',
       prepare: () => attested({}, 'other'),
       reason:
-        /attestation slsa: no valid attestation: signature does not match this ECDSA P-256 key/,
+        /attestation slsa: no valid attestation \(signature does not match this ECDSA P-256 key/,
     },
     {
       name: 'is by another key in a bundle',
@@ -175,7 +175,7 @@ describe('an attestation that does not count', () => {
         await pushReferrer(one.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
         return one
       },
-      reason: /no valid attestation: .*JSON/,
+      reason: /no valid attestation \(.*JSON/,
     },
     {
       name: 'is attached to another image',
@@ -227,7 +227,7 @@ describe('an attestation that does not count', () => {
     },
   ])('$name, which is not supported', async ({ prepare, reason }) => {
     const found = await verdict(policy(), await prepare())
-    expect(found).toMatch(/^Policy built error: a signature is not supported: /)
+    expect(found).toMatch(/^Policy built error: a signature is not supported, so /)
     expect(found).toMatch(reason)
   })
 
@@ -244,7 +244,7 @@ describe('an attestation that does not count', () => {
         one,
       ),
     ).toMatch(
-      /^Policy built error: registry \S+ is unavailable: could not verify image \S+: answered 500/,
+      /^Policy built error: registry \S+ is unavailable, so Countersign could not verify image \S+: the registry answered 500/,
     )
   })
 

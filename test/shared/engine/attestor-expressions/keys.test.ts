@@ -169,8 +169,7 @@ describe('what the mutate phase sealed', () => {
       })
       expect(validated.allowed).toBe(false)
       expect(validated.record).toMatchObject({ seal: 'open' })
-      if (onMissing === 'deny')
-        expect(said(validated)).toMatch(/is not covered by the sealed outcomes/)
+      if (onMissing === 'deny') expect(said(validated)).toMatch(/the mutate phase sealed no result/)
     },
   )
 

@@ -192,7 +192,7 @@ describe('image.GetMetadata', () => {
     const { allowed, status } = await dataOf(at(':bad'), '"reached"')
     expect(allowed).toBe(false)
     expect(status?.message).toMatch(
-      /^Policy signed error: (tag not found: )?could not verify image \S+:bad/,
+      /^Policy signed error: (tag not found, so Countersign )?could not verify image \S+:bad/,
     )
     expect(status?.message).toContain(problem)
   })
@@ -205,9 +205,7 @@ describe('image.GetMetadata', () => {
     const outcomes = { onMissing: 'deny', lifetimeMs: 120_000 } as const
     const engine = await world.engine([text], { outcomes })
     const { validated } = await admit(engine, podWith([at(':strict')]))
-    expect(validated.status?.message).toMatch(
-      /is not covered by the sealed outcomes of the mutate phase$/,
-    )
+    expect(validated.status?.message).toMatch(/the mutate phase sealed no result for image \S+$/)
   })
 })
 

@@ -34,7 +34,7 @@ describe('an image volume', () => {
     {
       name: 'cannot be resolved',
       image: () => `${model.reference}:none`,
-      says: 'tag not found: could not verify image',
+      says: 'tag not found, so Countersign could not verify image',
     },
   ])('that $name is denied', async ({ image, says }) => {
     const engine = await world.engine([policy({ extractor: VOLUMES })])

@@ -47,7 +47,7 @@ describe.each(['verify', 'deny'] as const)(
         {
           name: 'one that cannot be resolved',
           image: () => `${signed.reference}:none`,
-          says: 'tag not found: could not verify image',
+          says: 'tag not found, so Countersign could not verify image',
         },
       ])('$name fails', async ({ image, says }) => {
         const sent = workload(kind, image())

@@ -92,29 +92,33 @@ describe.each(['verify', 'deny'] as const)('with a verified list (onMissing: %s)
   })
 
   test.each([
-    { name: 'is unsigned', images: () => [unsigned.tagged], why: 'policy signed does not pass' },
+    {
+      name: 'is unsigned',
+      images: () => [unsigned.tagged],
+      why: 'its images do not pass policy signed',
+    },
     { name: 'is gone', images: () => [`${signed.tagged}-gone`], why: 'could not be resolved' },
     {
       name: 'is beside an unsigned tag',
       images: () => [signed.tagged, unsigned.tagged],
-      why: 'policy signed does not pass',
+      why: 'its images do not pass policy signed',
     },
     {
       name: 'is beside an unsigned digest',
       images: () => [signed.tagged, unsigned.pinned],
-      why: 'policy signed does not pass',
+      why: 'its images do not pass policy signed',
     },
     { name: 'has no registry', isDown: true, why: 'could not be resolved' },
-    { name: 'fails another webhook', other: otherKey, why: 'policy second does not pass' },
+    { name: 'fails another webhook', other: otherKey, why: 'its images do not pass policy second' },
     {
       name: 'fails a policy whose namespaces cannot be looked up',
       other: () => selecting(otherKey()),
-      why: 'policy second does not pass',
+      why: 'its images do not pass policy second',
     },
     {
       name: 'is an old violation of a ValidatingPolicy',
       other: () => validating("c.image.startsWith('mirror.')"),
-      why: 'policy tags does not pass',
+      why: 'its images do not pass policy tags',
     },
   ])('a tag that $name stays, and the update is admitted', async (row) => {
     const { images = () => [signed.tagged], other } = row

@@ -71,7 +71,7 @@ test('a missing image denies, and the other images are still pinned', async () =
   const validated = await call('ivpol/validate', requestFor(final))
   const { message } = validated.status
   expect(message).toMatch(
-    /^Policy pin error: tag not found: could not verify image \S+shop\/gone:1\.0; correct the name, or push the image/,
+    /^Policy pin error: tag not found, so Countersign could not verify image \S+shop\/gone:1\.0; correct the name, or push the image/,
   )
   expect(validated.status.details.causes).toEqual([
     {

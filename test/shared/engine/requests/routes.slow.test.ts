@@ -34,7 +34,7 @@ describe('routes', () => {
   const notLoaded = (...names: string[]) =>
     names.length === 0
       ? undefined
-      : `not evaluated: the webhook URL names ${names.map((name) => JSON.stringify(name)).join(', ')}, but this cluster has no such policy loaded: an operator has to deploy it, or apply \`countersign webhooks\` without it`
+      : `not evaluated: the webhook URL names ${names.map((name) => JSON.stringify(name)).join(', ')}, but this cluster has no such policy loaded; an operator has to deploy the policy, or run \`countersign sync\``
   const podIn = (namespace?: string) =>
     requestFor(podWith([unsigned.tagged], { name: 'web', ...(namespace && { namespace }) }))
 

@@ -110,7 +110,7 @@ const MATERIALS: Readonly<Record<string, Material>> = {
     attestor: identityAttestor,
     signer: keylessSigner(world),
     wrong: keylessSigner(world, { leaf: { names: { uri: ['https://evil.test'] } } }),
-    says: `signed by ["https://evil.test"] of "${ISSUER}", expected another identity`,
+    says: `signed by subject "https://evil.test" with issuer "${ISSUER}", expected another identity`,
   },
   'an identity whose time an authority tells': {
     attestor: () => identityAttestor({ ignoreTlog: true }),

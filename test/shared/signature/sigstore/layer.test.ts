@@ -326,7 +326,7 @@ describe('a layer is rejected', () => {
     {
       name: 'with another identity',
       leaf: { names: { uri: ['https://evil.test'] } },
-      reason: `signed by ["https://evil.test"] of "${IDENTITY.issuer}", expected another identity`,
+      reason: `signed by subject "https://evil.test" with issuer "${IDENTITY.issuer}", expected another identity`,
     },
     {
       name: 'with the certificate of another key',

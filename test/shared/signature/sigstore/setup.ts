@@ -45,7 +45,7 @@ export const inUnknownLog = (signed: 'signature' | 'certificate') => ({
   status: 'inconclusive',
   error: {
     code: 'SIGNATURE_LOG_UNKNOWN',
-    message: expect.stringMatching(`^the ${signed} is in an unknown .*log, with ID [0-9a-f]{16}: `),
+    message: expect.stringMatching(`^the ${signed} is in an unknown .*log, with ID [0-9a-f]{16}; `),
   },
 })
 

@@ -443,22 +443,22 @@ describe('a bundle is rejected', () => {
     {
       name: 'another issuer',
       identities: [{ issuer: 'https://elsewhere.example.com', subject: SUBJECT }],
-      reason: `signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
+      reason: `signed by subject "${SUBJECT}" with issuer "${ISSUER}", expected another identity`,
     },
     {
       name: 'a subject that only begins with the name',
       identities: [{ issuer: ISSUER, subject: SUBJECT.slice(0, -1) }],
-      reason: `signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
+      reason: `signed by subject "${SUBJECT}" with issuer "${ISSUER}", expected another identity`,
     },
     {
       name: 'an exact subject read as an expression',
       identities: [{ issuer: ISSUER, subject: '.*' }],
-      reason: `signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
+      reason: `signed by subject "${SUBJECT}" with issuer "${ISSUER}", expected another identity`,
     },
     {
       name: 'an anchored RegExp of a part',
       identities: [{ issuer: ISSUER, subjectRegExp: '^shop/api$' }],
-      reason: `signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
+      reason: `signed by subject "${SUBJECT}" with issuer "${ISSUER}", expected another identity`,
     },
     {
       name: 'issuer of one identity and subject of another',
@@ -466,7 +466,7 @@ describe('a bundle is rejected', () => {
         { issuer: ISSUER, subject: 'x' },
         { issuer: 'y', subject: SUBJECT },
       ],
-      reason: `signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
+      reason: `signed by subject "${SUBJECT}" with issuer "${ISSUER}", expected another identity`,
     },
     {
       name: 'the right subject with other extensions',
@@ -479,12 +479,12 @@ describe('a bundle is rejected', () => {
     {
       name: 'another subject with other extensions',
       identities: [{ issuer: ISSUER, subject: 'x', extensions: { buildTrigger: 'push' } }],
-      reason: `signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
+      reason: `signed by subject "${SUBJECT}" with issuer "${ISSUER}", expected another identity`,
     },
     {
       name: 'a certificate without a name',
       bundle: { leaf: { names: {} } },
-      reason: `signed by [] of "${ISSUER}", expected another identity`,
+      reason: `signed by subject "" with issuer "${ISSUER}", expected another identity`,
     },
     {
       name: 'a key where an identity is expected',

@@ -425,7 +425,7 @@ describe('an error', () => {
     {
       name: 'an unsupported signature',
       push: () => pushWithFutureBundle(world, 'future'),
-      advice: /a signature is not supported: .*sign the image again/,
+      advice: /a signature is not supported[,;] .*sign the image again/,
     },
     {
       name: 'an image that its registry withholds',
@@ -433,7 +433,7 @@ describe('an error', () => {
         failRegistry(412)()
         return signed
       },
-      advice: /refuses the image: .*use another image/,
+      advice: /refuses the image[,;] .*use another image/,
     },
   ])('for $name keeps no entry, and the audit says what to do', async ({ push, advice }) => {
     const { lists, start } = await open([ownedPod('db', [(await push()).pinned])], {})
