@@ -4,7 +4,7 @@ import { COMMAND_GROUPS } from './commands.ts'
 import { resolveConfigOption } from './common/config-option.ts'
 import type { Cli, ExitCode, Io } from './common/io.ts'
 import { printError } from './common/output/print.ts'
-import { packageVersion } from './common/package.ts'
+import { describeManualFolder, packageVersion } from './common/package.ts'
 import { addFormerSpellings } from './common/renamed-option.ts'
 
 /** Runs one command line (without `node` and the script's name) and returns its exit code. Never throws, never exits. */
@@ -68,7 +68,7 @@ function createProgram(commands: readonly Command[], cli: Cli): Command {
     .version(packageVersion())
     .commandsGroup('Other:')
     .helpCommand('help [command]', 'Show the options and examples of a command')
-    .addHelpText('after', HELP)
+    .addHelpText('after', renderHelp)
   for (const command of commands) program.addCommand(command)
   for (const command of allCommands(program)) {
     addFormerSpellings(command)
@@ -98,7 +98,8 @@ function getPath(command: Command): string {
   return command.parent === null ? command.name() : `${getPath(command.parent)} ${command.name()}`
 }
 
-const HELP = `
+function renderHelp(): string {
+  return `
 See it work, without a cluster:
   $ countersign demo
 
@@ -116,7 +117,9 @@ Find what your policies would deny, and why:
 
 'countersign COMMAND --help' has the options of a command.
 docs/reference/commands.md says which command answers which question.
+${describeManualFolder()}
 
 Exit codes: 0 success, 1 denied or a check failed, 2 bad input, or the command could not finish or
 could not tell, as when a cluster does not answer.
 `
+}

@@ -7,7 +7,7 @@
 # Folder with the policy documents, relative to this file.
 policies: policies
 
-# Only Pods get digests, so Helm, Terraform and GitOps tools find their workloads as written.
+# Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
 # With workloads, their templates are pinned too. See docs/guides/pinning.md.
 pin: pods
 

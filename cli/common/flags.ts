@@ -15,7 +15,7 @@ export function repeatable(flags: string, description: string, renamed?: { from:
 /** The options that mean the same to every command that runs the admission chain. */
 export function createChainFlags() {
   return {
-    complete: new Option('--complete', 'the cluster holds nothing else, so assume nothing'),
+    complete: new Option('--complete', 'treat the given files as everything that the cluster has'),
     kubernetes: new Option(
       '--kubernetes <version>',
       'version of the API server (default: that of the config, or 1.34)',

@@ -18,6 +18,11 @@ export function packageRoot(): string {
   return folder
 }
 
+/** Messages name the manual's pages as `docs/…`, which is a folder of this package and not of the project. */
+export function describeManualFolder(): string {
+  return `The pages named docs/… are in ${path.join(packageRoot(), 'docs')}`
+}
+
 export function packageVersion(): string {
   const text = readFileSync(path.join(packageRoot(), 'package.json'), 'utf8')
   // It is our own manifest, and npm does not pack one without a version.

@@ -30,7 +30,7 @@ export function findPlaceholders(
         : `clusters[${config.clusters.indexOf(cluster)}].webhooks.endpoint`
     notes.set(
       path,
-      `${host} is a placeholder, and webhooks that call it block Pods: set it to the URL of the functions before you register the webhooks`,
+      `${host} is a placeholder, and webhooks that call it can block Pods. Set the endpoint to the URL of the functions before you register the webhooks`,
     )
   }
   return [...notes].map(([path, message]) => ({ path, message }))

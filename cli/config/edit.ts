@@ -57,7 +57,7 @@ function applyChange(file: string, text: string, { path, value }: ConfigChange):
   const where = path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')
   throw new AdmissionError(
     'CONFIG_INVALID',
-    `${file}: cannot change ${where.slice(1)}, because other values share it through a YAML anchor (&): write them out`,
+    `${file}: cannot change ${where.slice(1)}, because other values share it through a YAML anchor (&). Replace the aliases of that anchor with copies of the value`,
   )
 }
 

@@ -65,14 +65,14 @@ export function findLoginErrors({ clusters }: Config): Diagnostic[] {
     const path = `${each.path}.${eks ? 'eks' : 'tokenFile'}`
     if (eks && !(eks.cluster && eks.region)) {
       const message = getEksCluster(each.cluster)
-        ? 'is for another server than the cluster: give it its own cluster and region'
-        : "does not know the EKS cluster: set eks: {cluster, region} beside the cluster's name"
+        ? 'this login has a different server than the cluster, so set eks.cluster and eks.region in the login'
+        : "the EKS cluster of this login is not known. Set eks: {cluster, region} beside the cluster's name"
       return [{ path, message }]
     }
     const other = named.slice(0, index).find((earlier) => shareIdentity(earlier, each))
     if (other === undefined) return []
     const fix = tokenFile ? 'the token of a service account' : 'a roleArn'
-    const message = `logs in as ${other.path} does, so each would have the rights of both: give it ${fix} of its own`
+    const message = `uses the same identity as ${other.path}, so each login would have the rights of both: give this login ${fix} of its own`
     return [{ path, message }]
   })
 }

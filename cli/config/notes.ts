@@ -43,7 +43,7 @@ function askOriginNotes(
   return mirrors.flatMap(({ origin, askOrigin }, index) =>
     clusters.flatMap(({ name, mode }) => {
       if (askOrigin !== false || mode !== 'audit') return []
-      const message = `cluster ${name} has mode: audit, which leaves tags unpinned, and only ${origin} may resolve those, so they are inconclusive: name images by digest, or remove one of the two settings`
+      const message = `cluster ${name} has mode: audit, which leaves tags unpinned. Only ${origin} may resolve those tags, and askOrigin: false forbids calling it, so the images are inconclusive. Name images by digest, or remove one of the two settings`
       return [{ path: `registries.mirrors[${index}].askOrigin`, message }]
     }),
   )

@@ -120,7 +120,7 @@ function checkKubernetesSink({ clusters: listed, events }: Record<string, unknow
   }
   if (first === undefined) return issues
   if (clusters.every((cluster) => valueAt(cluster, 'events') === undefined))
-    add('has no login at any cluster: set clusters[].events', 'events', 'sinks', first)
+    add('this sink has no login to any cluster: set clusters[].events', 'events', 'sinks', first)
   const phases = valueAt(events, 'phases')
   if (Array.isArray(phases) && !phases.includes('validate'))
     add('must include validate, which the kubernetes sink reports on', 'events', 'phases')

@@ -1,5 +1,5 @@
 policies: policies
-# Only Pods get digests, so Helm, Terraform and GitOps tools find their workloads as written.
+# Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
 pin: pods
 # Replace this with the URL of your deployment.
 endpoint: https://admission.example.com

@@ -4,7 +4,7 @@ kind: ImageValidatingPolicy
 metadata:
   name: signed-images
 spec:
-  # Deny rejects unsigned images. Audit admits them and reports them in audit annotations and logs.
+  # With Deny, unsigned images are denied. Audit admits them and reports them in audit annotations and logs.
   validationActions: [Deny]
   failurePolicy: Fail
   matchConstraints:

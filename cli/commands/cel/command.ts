@@ -36,7 +36,9 @@ interface CelOptions {
 /** `countersign cel`: one expression for people, or NDJSON from standard input for programs. */
 export function celCommand(cli: Cli): Command {
   return new Command('cel')
-    .description('Evaluate CEL as the API server does: value, type, exact cost, every error.')
+    .description(
+      'Evaluate CEL as the API server does, and print the value, type and cost, or every error.',
+    )
     .argument('[expression]', 'an expression; without one, NDJSON is read from standard input')
     .option('--object <file>', 'YAML or JSON of `object`; - is standard input')
     .option('--old-object <file>', 'of `oldObject`')
@@ -169,11 +171,11 @@ const HELP = `
 Profiles: kubernetes is the API server's environment; kyverno is that of an image policy, without
 cluster, registry, network and random functions; spec is cel-go with all of its extensions.
 
-Without --kubernetes an expression has the libraries of 1.37, and runs and costs as in policies.
-docs/reference/limits.md#kubernetes-versions says where each version differs from that.
+Without --kubernetes, an expression has the libraries of 1.37, and gives the same result and cost as
+in a policy. docs/reference/limits.md#kubernetes-versions lists how each version differs.
 
-An input that is not given is null once any is given; before that, no name is bound. YAML is read as
-kubectl sends it, so 1.0 is an int there; in JSON it is a double.
+If you give any input, the other inputs are null. If you give none, no name is bound. YAML is read
+as kubectl sends it, so 1.0 is an int in YAML and a double in JSON.
 
 NDJSON: each line is an object, and each result is a line in the same order.
   in   {expr, input?: {object, oldObject, request, params, namespaceObject},

@@ -101,7 +101,7 @@ export function completionCommand(cli: Cli): Command {
 }
 
 const HELP = `
-The script asks the countersign on your PATH at each Tab, so it stays right after an upgrade.
+The script asks the countersign on your PATH at each Tab, so it needs no update after an upgrade.
 In ~/.bashrc:                 eval "$(countersign completion bash)"
 In ~/.zshrc, after compinit:  eval "$(countersign completion zsh)"
 

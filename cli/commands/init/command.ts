@@ -62,14 +62,17 @@ export function initCommand(cli: Cli): InitCommand {
       'region of the keys in AWS KMS (default: that of ECR in --images, of --public-key, or eu-central-1)',
     )
     .option('--certificate-arn <arn>', 'ACM certificate of the endpoint, for aws and terraform')
-    .option('--package <spec>', 'Countersign to pin: git+URL#COMMIT, or a .tgz (default: this one)')
+    .option(
+      '--package <spec>',
+      'the Countersign to install in the project: git+URL#COMMIT or a .tgz (default: this one)',
+    )
     .addOption(
       new RenamedOption('--local-key', 'generate a local test key pair instead of using AWS KMS', {
         from: '--key',
       }).conflicts(SIGNER_OPTIONS),
     )
     .addOption(
-      new Option('--example <name>', 'copy an example with signed images instead, to try offline')
+      new Option('--example <name>', 'copy an example with signed images, which works offline')
         .choices(EXAMPLES)
         .conflicts([
           'target',
@@ -154,7 +157,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   const next = steps
     ? formatSteps(io, folder, steps)
     : [
-        `${bold('token')} of ${project.cluster}: ${token}  ${dim('the config stores its hash')}`,
+        `${bold('token')} of ${project.cluster}: ${token}  ${dim('the config stores only its hash')}`,
         `Next: run countersign dev --config ${configFile}, then follow the steps in ${path.join(folder, guide)}.`,
       ]
   print(io, options.output, data, () =>
@@ -216,7 +219,7 @@ function changeDirectory(folder: string): NextStep[] {
   return [{ text: 'Change to the project folder.', commands: [`cd ${quoted}`] }]
 }
 
-const AUDIT_NOTE = `The policy starts with the action Audit. Set its validationActions to [Deny] to reject unsigned images.
+const AUDIT_NOTE = `The policy starts with the action Audit. Set its validationActions to [Deny] to deny unsigned images.
 Until then it only warns, and Pods are admitted even while the functions are down.
 `
 

@@ -75,13 +75,13 @@ kms:
         env: ${SEAL_VARIABLE}`
   return `# Countersign configuration. It contains no secrets. Check it with \`countersign lint\`.
 policies: policies
-# Only Pods get digests, so Helm, Terraform and GitOps tools find their workloads as written.
+# Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
 pin: pods
 # Lets you deploy changed policies and update the clusters' webhooks in either order.
 staleWebhooks: evaluate
-# A policy that does not deny stops nothing: it warns, and its webhooks fail open.
+# Until a policy has the action Deny, it only warns, and its webhooks fail open.
 trialUntilDeny: true
-# A deployment fails if the new version cannot verify what the serving one can.
+# \`countersign deploy\` fails if the new version cannot verify images that the current one can.
 deployCheck: stop
 # The URL that clusters call.
 endpoint: ${endpoint}
@@ -89,7 +89,7 @@ outcomes:
   # The key of the seal, which carries verification results from mutate to validate.
   key:
     ${key}
-${registries.yaml}# Add clusters with \`countersign clusters add\`. Their tokens stand here as SHA-256 hashes.
+${registries.yaml}# Add clusters with \`countersign clusters add\`. Only the SHA-256 hashes of their tokens are stored.
 ${caFile === undefined ? '' : "# webhooks.caFile is the CA of the endpoint's certificate. Remove it for a public CA.\n"}clusters:
   - name: ${JSON.stringify(cluster)}
 ${caFile === undefined ? '' : `    webhooks:\n      caFile: ${caFile}\n`}    tokens:
@@ -132,11 +132,11 @@ export const GUIDE_INTRO = `# Image verification
 export function describeAddingClusters(cluster: string, program: string): NextStep {
   return cluster === PLACEHOLDER_CLUSTER
     ? {
-        text: 'Add the clusters of your kubeconfig. The command lists them and asks first. To take only some, name them in the place of --all.',
+        text: 'Add the clusters of your kubeconfig. The command lists them and asks first. To add only some of them, give their names instead of --all.',
         commands: [`${program} clusters add --all`],
       }
     : {
-        text: `Look at the cluster in the kubectl context ${cluster}, and record its platform. If the context has another name, add --context NAME.`,
+        text: `Connect to the cluster of the kubectl context ${cluster}, and record its platform in the config. If the context has another name, add --context NAME.`,
         commands: [`${program} clusters add ${cluster}`],
       }
 }
@@ -164,7 +164,7 @@ export function renderGuide(project: Project): string {
     `Build the functions: \`countersign build ${config} --out dist\`. Deploy them (\`countersign init --target\` writes deployment templates), and set \`endpoint\` to their URL.`,
     `Register the webhooks: \`countersign sync ${config}\``,
     `See that the clusters are protected: \`countersign status ${config}\``,
-    `To deny unsigned images, set \`validationActions: [Deny]\` in \`${POLICY_FILE}\`. Sign or exempt what this lists, until it exits with 0: \`countersign audit ${config} --policies policies\`. Then build, deploy and sync again.`,
+    `To deny unsigned images, set \`validationActions: [Deny]\` in \`${POLICY_FILE}\`. Then list the workloads that would be denied, and sign or exempt their images until the command exits with 0: \`countersign audit ${config} --policies policies\`. After that, build, deploy and sync again.`,
   ]
   return `${GUIDE_INTRO}
 

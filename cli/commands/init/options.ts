@@ -134,7 +134,7 @@ function checkLogins({ registryLogin = [], images = ['*'] }: InitOptions): Diagn
       return "ECR's passwords expire, so the functions log in with AWS credentials. Name the registry in --images, and leave out this option"
     return named.includes(host) || named.includes(undefined)
       ? undefined
-      : `--images has no image of this registry. Name one of ${listRegistries(images).join(', ')}`
+      : `no glob of --images names this registry. Name one of ${listRegistries(images).join(', ')}`
   }
   return registryLogin.flatMap((host, index) => {
     const message = explain(host)

@@ -1,4 +1,6 @@
+import path from 'node:path'
 import { stringify } from 'yaml'
+import { packageRoot } from '#cli/common/package.ts'
 import { SECRETS_FILE } from '#cli/common/variable-files.ts'
 import { CONFIG_FILE, type NextStep, type RegistrySetup } from './files.ts'
 import { findProvider, findRegistry, isPrivateHost, listRegistries } from './images.ts'
@@ -23,7 +25,7 @@ const LOGINS = {
 
 const ECR_ACTIONS = 'ecr:GetAuthorizationToken, ecr:BatchGetImage and ecr:GetDownloadUrlForLayer'
 
-const GUIDE = 'node_modules/countersign/docs/reference/configuration.md#registry-credentials'
+const GUIDE = 'docs/reference/configuration.md#registry-credentials'
 
 /**
  * Sets up the registries that the options name: their logins, and the rights to reach them. The
@@ -119,7 +121,7 @@ function describeAmazonLogin(
   const parts = ['ACCESS_KEY_ID', 'SECRET_ACCESS_KEY']
   return [
     {
-      text: `A Worker has no IAM role, so save a key for it. First set ${parts.map((part) => `${prefix}_${part}`).join(' and ')} in your shell to the key of a user that has only ${rights}.`,
+      text: `A Worker has no IAM role, so save an AWS access key for it. First set ${parts.map((part) => `${prefix}_${part}`).join(' and ')} in your shell to the key of an IAM user that has only ${rights}.`,
       commands: parts.map((part) => formatSave(options, `AWS_${part}`, `${prefix}_${part}`)),
     },
   ]
@@ -135,14 +137,16 @@ function listNotes(
     ...hosts.filter((host) => findProvider(host) === undefined),
     ...unnamed.map((glob) => `the ${registryLogin ? 'other ' : ''}registries of '${glob}'`),
   ]
+  // Only a project with a target has Countersign in its node_modules.
+  const guide = path.posix.join(target ? 'node_modules/countersign' : packageRoot(), GUIDE)
   const inside = privateHosts.join(', ')
   const route =
     target === 'cloudflare'
       ? 'A Worker reaches only public addresses, so it needs a public mirror in registries.mirrors.'
-      : `The functions need a route to it${isOnAws(target) ? ', such as a VPC' : ''}, and a private CA goes into registries.tls. Without TLS, the host goes into registries.plainHttp.`
+      : `The functions need a network route to it${isOnAws(target) ? ', such as a VPC' : ''}. If it has a private CA, add that CA to registries.tls. If it has no TLS, add the host to registries.plainHttp.`
   return [
     anonymous.length > 0 &&
-      `Images are read without a login from ${anonymous.join(', ')}. For private ones, add a login to registries.credentials in ${CONFIG_FILE}, such as \`{provider: amazon, hosts: [HOST]}\` for ECR. See ${GUIDE}.`,
+      `Images are read without a login from ${anonymous.join(', ')}. For private ones, add a login to registries.credentials in ${CONFIG_FILE}, such as \`{provider: amazon, hosts: [HOST]}\` for ECR. See ${guide}.`,
     inside !== '' && `${inside} is not a public host. ${route}`,
   ].filter((note) => note !== false)
 }

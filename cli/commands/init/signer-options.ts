@@ -16,7 +16,7 @@ const KEY = /\.(pub|pem|key)$|^[a-z]+:\/\//
 function takeOnce(value: string, earlier: string | undefined): string {
   if (earlier === undefined) return value
   throw new InvalidArgumentError(
-    'Give one signer, and add further attestors to the policy afterwards.',
+    'Give one signer only. To trust more, add attestors to the policy afterwards.',
   )
 }
 

@@ -109,12 +109,15 @@ async function readIdentityPattern(subjectRegExp: string, options: InitOptions):
       site === undefined
         ? 'your domain or account'
         : `the owner of your repositories, as in ^${site.replaceAll('.', '\\.')}OWNER/`
-    throw refuse(option, `this pattern would trust strangers. Spell out ${what}${advice}`)
+    throw refuse(
+      option,
+      `this pattern would trust strangers, because it also matches their identities. Name ${what}${advice}`,
+    )
   }
   if (isGitHub && !/workflows|[*+]/.test(unescaped))
     throw refuse(
       option,
-      `GitHub Actions signs as a workflow, and this pattern matches none${advice}`,
+      `GitHub Actions signs as a workflow, and this pattern matches no workflow${advice}`,
     )
   return { identity }
 }

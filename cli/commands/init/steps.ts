@@ -111,7 +111,9 @@ function renderSteps(
 
 ## Deploy
 
-Run the commands in this folder. \`countersign\` stands for \`${COUNTERSIGN}\`, the version that \`package.json\` pins. Never install it by name: the package of that name on the public registry is not this project.
+Run the commands in this folder. \`countersign\` stands for \`${COUNTERSIGN}\`, the version that \`package.json\` pins. Never install it by name, because the package of that name on the public registry is not this project.
+
+The manual is installed with it. When a message names a page under \`docs/\`, look in \`node_modules/countersign/docs/\`.
 
 ${[...steps, ...registries.notes].join('\n\n')}
 
@@ -119,7 +121,7 @@ ${[...steps, ...registries.notes].join('\n\n')}
 
 The policy starts with the action Audit. ${signing}
 
-To deny unsigned images, set \`validationActions: [Deny]\` in that file. The what-if then lists what runs, or waits to run, and would be denied. Sign or exempt that, until it exits with 0:
+To deny unsigned images, set \`validationActions: [Deny]\` in that file. Before you deploy that change, list the workloads that it would deny. Sign or exempt their images, and repeat the command until it exits with 0:
 
 ${block([`${COUNTERSIGN} audit --policies policies`])}
 

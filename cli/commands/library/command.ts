@@ -31,7 +31,7 @@ export function libraryCommand(cli: Cli): Command {
     .description('Print a built-in policy library with its bindings, for kubectl apply.')
     .argument('[name]', 'the library; without one, all are listed')
     .addOption(repeatable('--action <action>', 'Deny, Warn or Audit (default: Warn and Audit)'))
-    .addOption(repeatable('--param <key=list>', 'set a param to a list with commas'))
+    .addOption(repeatable('--param <key=list>', 'set a param to a comma-separated list'))
     .addOption(repeatable('--skip <policy>', 'leave out this policy, by name or control id'))
     .addOption(
       repeatable('--only-namespace <name>', 'check only this namespace', { from: '--namespace' }),
@@ -65,7 +65,8 @@ function printLibrary(io: Io, name: string, flags: LibraryFlags): ExitCode {
   const namespaceSelector = createSelector(flags)
   io.out(renderLibrary({ ...library, controls }, { actions, params, namespaceSelector }))
   const note = (text: string) => io.err(`countersign library: ${text}\n`)
-  if (flags.action === undefined) note('the bindings only warn and audit; --action Deny enforces')
+  if (flags.action === undefined)
+    note('the bindings only warn and audit; use --action Deny to enforce the policies')
   for (const { id, param } of controls) {
     if (param?.isRequired && !/[^,\s]/.test(params.get(param.key) ?? ''))
       note(`${id} checks nothing until you give --param ${param.key}=LIST`)
@@ -82,7 +83,7 @@ function chooseControls({ name, controls }: BuiltinLibrary, skip: readonly strin
     throw badInput(`--skip ${typed}: no policy of ${name} has this name or control id`)
   })
   const chosen = controls.filter((each) => !skipped.includes(each))
-  if (chosen.length === 0) throw badInput('--skip leaves no policy')
+  if (chosen.length === 0) throw badInput('--skip leaves no policy to print')
   return chosen
 }
 
@@ -134,7 +135,7 @@ function createSelector(flags: LibraryFlags): LabelSelector | undefined {
 }
 
 const HELP = `
-"scan --library builtin:NAME" uses what this prints with --action Deny.
+"countersign scan --library builtin:NAME" evaluates the same policies, with the action Deny.
 See docs/reference/library.md.
 
 Examples:

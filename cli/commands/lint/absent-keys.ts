@@ -8,13 +8,13 @@ const SAFER_KEYS = [
     key: 'pin',
     value: 'pods',
     otherwise:
-      'digests are also written into workloads, which Helm, Terraform and GitOps tools can see as drift',
+      'images are also pinned to digests in workloads such as Deployments, and Helm, Terraform and GitOps tools can report that as drift',
   },
   {
     key: 'staleWebhooks',
     value: 'evaluate',
     otherwise:
-      'a webhook that names a policy which is not deployed denies every request, so the order of deploy and sync matters',
+      'a webhook denies every request if it names a policy that is not deployed, so you must run deploy and sync in the right order',
   },
   {
     key: 'trialUntilDeny',
@@ -24,7 +24,8 @@ const SAFER_KEYS = [
   {
     key: 'deployCheck',
     value: 'stop',
-    otherwise: 'deploy only warns when the new version fails its check, and gives it the traffic',
+    otherwise:
+      'a new version that fails the check of `countersign deploy` still gets the traffic, with only a warning',
   },
 ]
 

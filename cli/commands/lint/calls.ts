@@ -25,13 +25,13 @@ const CAUSES: Readonly<Record<Cause, { field: string; reason: string; fix: strin
   matchConditions: {
     field: 'spec.matchConditions',
     reason: 'policies with match conditions',
-    fix: 'Move those into the validations, unless they spare requests that must work during an outage.',
+    fix: 'Move the conditions into the validations, unless they skip requests that must work during an outage.',
   },
   // The condition that `init` writes lets workloads scale during an outage, so it has to stay.
   imageConditions: {
     field: 'spec.matchConditions',
     reason: 'image policies with match conditions',
-    fix: 'Join those that have the same conditions into one policy with several attestors.',
+    fix: 'Merge the policies that have the same conditions into one policy with several attestors.',
   },
   timeout: {
     field: 'spec.webhookConfiguration.timeoutSeconds',
@@ -46,12 +46,12 @@ const CAUSES: Readonly<Record<Cause, { field: string; reason: string; fix: strin
   reinvocation: {
     field: 'spec.reinvocationPolicy',
     reason: 'policies with reinvocationPolicy: IfNeeded',
-    fix: 'Remove it, or join those policies.',
+    fix: 'Remove that field, or merge those policies.',
   },
   settings: {
     field: 'spec.matchConstraints',
     reason: 'policies with another kind, selector or failurePolicy',
-    fix: 'Policies share a webhook if these are equal.',
+    fix: 'Policies share one webhook if they have the same kind, selectors and failurePolicy.',
   },
 }
 
@@ -68,7 +68,7 @@ export async function findCostlyPods(
   const byCause = groupsOf(most.calls, ({ cause }) => cause)
     .filter((calls) => calls[0].cause !== 'settings' || calls.length > USUAL_CALLS)
     .sort((a, b) => b.length - a.length)
-  const cost = `a new Pod${most.where} costs ${most.calls.length} calls of the functions, since each webhook is called by itself.`
+  const cost = `a new Pod${most.where} costs ${most.calls.length} calls of the functions, because the API server calls each webhook separately.`
   const message = [cost, ...byCause.map(describe)].join(' ')
   return byCause.slice(0, 1).map(([{ policies, cause }]) => ({
     path: `${policies[0]?.source}:1`,

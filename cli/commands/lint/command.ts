@@ -4,7 +4,7 @@ import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output/file.ts'
 import { formatOption } from '#cli/common/output/print.ts'
 import { escapeOutput, getSafeIo } from '#cli/common/output/terminal.ts'
-import { packageVersion } from '#cli/common/package.ts'
+import { describeManualFolder, packageVersion } from '#cli/common/package.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { isRecord, type JsonValue, stringifyJson } from '#shared/json.ts'
@@ -32,7 +32,7 @@ interface LintOptions {
 export function lintCommand(cli: Cli): Command {
   return new Command('lint')
     .description(
-      'Check policies, exceptions and config: report each error and warning with its line.',
+      'Check policies, exceptions and the config, and report each error and warning with its line.',
     )
     .argument('[path...]', "files and folders (default: the config's policies)")
     .addOption(configOption('optional'))
@@ -55,6 +55,8 @@ async function lint(
 ): Promise<ExitCode> {
   const result = await lintPaths(paths, config, isNearest)
   for (const { path, message } of result.notes) io.err(`note: ${path}: ${message}\n`)
+  if (result.notes.some(({ message }) => message.includes('docs/')))
+    io.err(`${describeManualFolder()}\n`)
   const diagnostics = strict ? result.diagnostics.map(asError) : result.diagnostics
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const counts = { errors, warnings: diagnostics.length - errors }
@@ -162,14 +164,14 @@ unless --config is used with paths other than its policy folder.
 
 Warnings are about valid but suspicious things: globs and resources that match nothing, fields that
 do not exist or have no effect, gaps in what a policy covers, and mutations that break a pinned
-image. A field that Countersign enforces and Kyverno ignores gets a note, which fails nothing.
-So does each safer key that \`countersign init\` writes and that the config lacks.
+image. Notes never fail the command. A field gets a note if Countersign enforces it and Kyverno
+ignores it. A config gets a note for each safer key of \`countersign init\` that it lacks.
 
 A folder with a config in it is checked as a project: the config, its policies, and its test files.
 Deployment templates and other files outside the policy folder are skipped.
 
--o yaml prints every policy that can be read with its status.autogen, the policies for Pod
-controllers that follow from it; findings go to stderr. -o sarif is for code hosts.
+-o yaml prints every readable policy with its status.autogen, which holds the policies generated for
+Pod controllers. Findings then go to stderr. -o sarif is for code scanning, such as GitHub's.
 
 Exit codes: 0 no errors, 1 errors (with --strict also warnings), 2 something could not be read.
 

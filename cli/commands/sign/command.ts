@@ -18,7 +18,7 @@ export function signCommand(cli: Cli): Command {
   const command = new PlainHttpCommand('sign')
     .description('Sign images with a key or keyless, in the formats of cosign.')
     .argument('<image...>', 'image references; a digest is safer than a tag, which can move')
-    .addOption(repeatable('-a, --annotation <key=value>', 'signed along with the image'))
+    .addOption(repeatable('-a, --annotation <key=value>', 'add this annotation to what is signed'))
     .option('--force', 'sign even if the image is already signed with this key')
   return withSigningOptions(command)
     .addHelpText('after', `${HELP}${SIGN_EXAMPLES}`)

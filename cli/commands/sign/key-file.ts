@@ -75,7 +75,9 @@ function readBox(base64: string, name: string) {
   }
   if (128 * N * r > MAX_SCRYPT_BYTES || p > MAX_SCRYPT_PASSES) {
     const bound = `${MAX_SCRYPT_BYTES} bytes or ${MAX_SCRYPT_PASSES} passes`
-    throw invalid(`${name} takes more than ${bound} of scrypt to open`)
+    throw invalid(
+      `${name} cannot be decrypted, because its scrypt parameters need more than ${bound}`,
+    )
   }
   return { salt, nonce, ciphertext: getBytes(fieldAt(box, 'ciphertext')), cost: { N, r, p } }
 }

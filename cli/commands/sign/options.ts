@@ -58,13 +58,16 @@ export function withSigningOptions(command: Command): Command {
   const keyless = (flags: string, description: string) =>
     new Option(flags, description).conflicts('key')
   const options = [
-    new Option('--layout <layout>', 'a Sigstore bundle as cosign 3, or a tag as cosign 2')
+    new Option(
+      '--layout <layout>',
+      'store a Sigstore bundle as cosign 3 does, or a tag as cosign 2 does',
+    )
       .choices(['bundle', 'tag'])
       .default('bundle'),
-    new Option('-r, --recursive', 'also every image of an index'),
+    new Option('-r, --recursive', 'also sign every image of an index'),
     new Option(
       '--signature-repository <name>',
-      "write there, not to the image's repository (default: $COSIGN_REPOSITORY)",
+      "push to this repository instead of the image's (default: $COSIGN_REPOSITORY)",
     ),
     plainHttpOption(),
     configOption('optional', 'the config for registries.plainHttp and noReferrersApi'),
@@ -104,7 +107,9 @@ export function withSigningOptions(command: Command): Command {
   ]
   const services = [
     new Option('--tlog-upload', 'record the signature in a log (default for keyless only)'),
-    new Option('--no-tlog-upload', "leave out the instance's log").conflicts('rekorUrl'),
+    new Option('--no-tlog-upload', 'do not record the signature in a transparency log').conflicts(
+      'rekorUrl',
+    ),
     new Option('-y, --yes', "publish in Sigstore's public logs without asking"),
     new Option('--signing-config <file>', 'the services of a Sigstore instance').conflicts(URLS),
     new Option(
@@ -121,7 +126,7 @@ export function withSigningOptions(command: Command): Command {
     new Option('--rekor-version <version>', 'API of --rekor-url (default: 1)').choices(['1', '2']),
     new Option(
       '--trusted-root <file>',
-      'verify before pushing (default: that of the TUF repository)',
+      'the trusted root to verify with before pushing (default: that of the TUF repository)',
     ),
   ]
   const groups = { 'Key:': key, 'Keyless:': identity, 'Sigstore services:': services }

@@ -97,7 +97,9 @@ function refuseUnloggable({ claim, key, instance, layout }: SigningPlan): void {
     )
   }
   if (layout === 'tag' && claim.command === 'sign' && !/^(ECDSA P-256|RSA )/.test(key.name)) {
-    throw badInput(`--layout tag cannot be logged with this ${key.name} key: use --layout bundle`)
+    throw badInput(
+      `with --layout tag, a signature by this ${key.name} key cannot be recorded in Rekor: use --layout bundle`,
+    )
   }
 }
 

@@ -42,7 +42,10 @@ export function testCommand(cli: Cli): Command {
       '--registry <folder>',
       'OCI layouts in place of registries: <folder>/<host>/<repository>',
     )
-    .option('--record <folder>', 'record registry responses as such layouts')
+    .option(
+      '--record <folder>',
+      'save the images that the tests read to this folder, as OCI layouts',
+    )
     .option('--offline', 'make no network calls; an image without a layout is inconclusive')
     .option('--pin', 'pin images first, as the mutating webhook does in a cluster')
     .option('--strict', 'fail an expected pass or skip if the policy does not match the resource')
@@ -153,7 +156,7 @@ policies. A resource that the policy does not match passes, as in Kyverno, excep
 Beside kyverno-test.yaml, which Kyverno has to read as well, there may be a countersign-test.yaml:
   apiVersion: countersign.dev/v1
   kind: TestSettings
-  registry: images                # a folder as for --registry, seen from this file
+  registry: images                # a folder as for --registry, relative to this file
   now: 2026-11-30T12:00:00Z       # the time at which certificates and exceptions are checked
 
 Put an image with its signatures and attestations into a layout with --record, cosign save, or oras

@@ -12,7 +12,7 @@ export interface BuiltinLibrary {
 export const LIBRARIES: readonly BuiltinLibrary[] = [
   {
     name: 'baseline',
-    description: 'Pod Security Standards 1.34: no known way onto the node',
+    description: 'Pod Security Standards 1.34: prevents known privilege escalations',
     controls: BASELINE,
   },
   {

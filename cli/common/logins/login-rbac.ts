@@ -111,7 +111,9 @@ function getRights(
   if (tasks.length === 0)
     throw badInput(`cluster ${name} has no controller: name the tasks with --for`)
   if (tasks.some((task) => task === 'replacements') && cluster.replacements === undefined)
-    throw badInput(`cluster ${name} has no list to refresh: set replacements in its entry first`)
+    throw badInput(
+      `cluster ${name} has no verified list to refresh: set replacements in its entry first`,
+    )
   return getTaskRights({
     tasks,
     policies,

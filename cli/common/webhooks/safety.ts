@@ -31,7 +31,7 @@ export function getSafetyNotes(
     notes.push(
       key === NAMESPACE_NAME_LABEL
         ? `images in ${title}'s own namespaces (${values.join(', ')}) are not verified: restrict who can create namespaces of these names`
-        : `images in namespaces labelled ${key}: ${values.join(' or ')}, as ${title}'s own are, are not verified`,
+        : `images in namespaces labelled ${key}: ${values.join(' or ')} are not verified. ${title} puts that label on its own namespaces`,
     )
   }
   if (safeSelectors && policies.some(({ kind }) => isValidatingKind(kind))) {
@@ -55,11 +55,13 @@ export function getSafetyNotes(
   const onTrial = policyKeys(policies.filter((each) => isOnTrial(each, cluster)))
   if (onTrial.length > 0 && !forceIgnore) {
     notes.push(
-      `the webhooks of ${onTrial.join(', ')} fail open while their policies do not deny: regenerate the webhooks when you go to Deny`,
+      `the webhooks of ${onTrial.join(', ')} fail open while their policies do not deny: regenerate the webhooks when you switch those policies to Deny`,
     )
   }
   if (onTrial.length > 0 && imagePolicy) {
-    notes.push('ImagePolicyWebhook has no trial: it refuses Pods while the functions are down')
+    notes.push(
+      'ImagePolicyWebhook denies Pods while the functions are down, even if no policy has the action Deny yet',
+    )
   }
   if (mode === 'audit' && !forceIgnore) {
     notes.push(

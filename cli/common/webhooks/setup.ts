@@ -226,7 +226,7 @@ const NO_MUTATING =
   'no policy needs a MutatingWebhookConfiguration: if the cluster has one from earlier image policies, delete it after you apply this'
 
 const NO_STATIC_LIST =
-  "static webhooks skip no listed Pod, although the cluster has replacements: they are called before any injector, and no object in the API is meant to switch them off. Use --flavour url or kustomize, or remove the cluster's replacements"
+  "static webhooks ignore the cluster's verified list, because they are called before any sidecar injector, and no object in the API may switch them off. Use --flavour url or kustomize, or remove replacements from the cluster's config"
 
 /** The `path` of the notes that are about the cluster as a whole. */
 export function getClusterNotePath({ name }: { name: string }): string {

@@ -274,7 +274,7 @@ const CLUSTER_FIELDS = z.strictObject({
     .enum(PLATFORM_NAMES)
     .exactOptional()
     .describe(
-      "What the cluster runs on. The webhooks then leave out the platform's own namespaces, and nothing is sent that it refuses.",
+      "What the cluster runs on. The webhooks then leave out the platform's own namespaces, and any setting that the platform does not accept.",
     ),
   kubernetes: VERSION.exactOptional().describe(
     'Version of the API server, as quoted major.minor. Determines which features `countersign webhooks` uses.',
@@ -286,7 +286,7 @@ const CLUSTER_FIELDS = z.strictObject({
     'Settings for the webhook configurations that `countersign sync` applies and `countersign webhooks` prints.',
   ),
   replacements: REPLACEMENTS.exactOptional().describe(
-    "Let the API server itself admit a controller's Pod whose images a recent refresh has verified, so that it comes back during an outage.",
+    'Turns on the verified list. The API server then admits the replacement Pods of recently verified workloads without calling the functions, so they also start during an outage.',
   ),
   imageReview: z
     .union([z.literal(true), IMAGE_REVIEW], 'expected true or an object')

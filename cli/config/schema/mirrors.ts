@@ -24,13 +24,13 @@ export const MIRRORS = listBy(
       .min(1)
       .max(MAX_ENDPOINTS)
       .describe(
-        'What takes the place of origin, as host or host/prefix, in the order of asking. Their logins come from credentials.',
+        'The mirrors that replace origin, as host or host/prefix, in the order in which they are tried. Their logins come from credentials.',
       ),
     askOrigin: z
       .boolean()
       .exactOptional()
       .describe(
-        'False never calls the origin: what only it can tell is inconclusive. Defaults to true.',
+        'With false, the origin is never called, and an image is inconclusive if the mirrors cannot answer for it. Defaults to true.',
       ),
   }),
 ).min(1)

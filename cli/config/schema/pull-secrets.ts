@@ -17,7 +17,7 @@ export function checkPullSecrets(document: Record<string, unknown>): Issue[] {
     const issues: Issue[] = []
     if (!hasSecondFactor(cluster)) {
       const message =
-        'needs bearer (other than the URL token), mtls or cidrs (none wider than /8, or /16 for IPv6): whoever has the URL token can write a review for any namespace'
+        'needs bearer, mtls or cidrs in this cluster, because anyone with the URL token could otherwise send a review for any namespace. The bearer token must differ from the URL token, and no range may be wider than /8, or /16 for IPv6'
       issues.push({ path, message })
     }
     if (others.some(({ name }) => name === tokenEnv)) {

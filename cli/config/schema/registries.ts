@@ -163,7 +163,7 @@ export const REGISTRIES = z
     noReferrersApi: set(HOST)
       .exactOptional()
       .describe(
-        `Registries and mirrors without the referrers API, whose referrers are read from the fallback tag alone. Needed only where that API's path gives a page or a refusal. Defaults to [${DEFAULT_NO_REFERRERS_API.join(', ')}].`,
+        `Registries and mirrors without the referrers API, whose referrers are read from the fallback tag alone. Needed only if a registry answers that API with a web page or denies access to it. Defaults to [${DEFAULT_NO_REFERRERS_API.join(', ')}].`,
       ),
     tagCacheSeconds: integer(0, MAX_TAG_TTL_MS / 1000)
       .exactOptional()

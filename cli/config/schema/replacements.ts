@@ -14,7 +14,9 @@ export const DEFAULT_VALID_HOURS = 24
 export const REPLACEMENTS = z.strictObject({
   validHours: integer(MIN_VALID_HOURS, MAX_VALID_HOURS)
     .default(DEFAULT_VALID_HOURS)
-    .describe('How long a Pod stays listed after the last refresh that verified its images.'),
+    .describe(
+      'How long a Pod stays on the verified list after the last refresh that verified its images.',
+    ),
 })
 
 /** Checks what `replacements` needs of other keys, and they of it. */
@@ -22,11 +24,11 @@ export function checkReplacements({ clusters, outcomes }: Record<string, unknown
   return (Array.isArray(clusters) ? clusters : []).flatMap((cluster: unknown, at): Issue[] => {
     if (valueAt(cluster, 'replacements') === undefined) {
       const path = ['clusters', at, 'controller', 'replacements']
-      const message = `has no list to refresh: set clusters[${at}].replacements`
+      const message = `the cluster has no verified list to refresh: set clusters[${at}].replacements`
       return valueAt(cluster, 'controller', 'replacements') === true ? [{ path, message }] : []
     }
     const message =
-      'cannot be used with outcomes.onMissing: deny, which would deny a Pod whose entry has expired, because mutate skips it and makes no seal: set outcomes.onMissing: verify'
+      'cannot be used with outcomes.onMissing: deny. Mutate skips a Pod that is on the verified list and makes no seal, so validate would deny that Pod once its entry has expired. Set outcomes.onMissing to verify'
     const isDenying = valueAt(outcomes, 'onMissing') === 'deny'
     return isDenying
       ? [{ path: ['clusters', at, 'replacements'], message }]
@@ -41,6 +43,6 @@ function checkInterval(cluster: unknown, at: number): Issue[] {
   if (valueAt(cluster, 'controller', 'replacements') !== true) return []
   if (typeof validHours !== 'number' || typeof minutes !== 'number') return []
   if (2 * minutes * 60 <= getLeastSeconds({ validHours })) return []
-  const message = `the list would expire before two runs of the controller have passed: with intervalMinutes: ${minutes}, set at least ${Math.ceil((2 * minutes) / 60) + 1}`
+  const message = `the verified list would expire before the controller has run twice. With intervalMinutes: ${minutes}, set at least ${Math.ceil((2 * minutes) / 60) + 1}`
   return [{ path: ['clusters', at, 'replacements', 'validHours'], message }]
 }

@@ -74,7 +74,7 @@ export const CONFIG = z
       ),
     exceptions: EXCEPTIONS.exactOptional().describe('Restricts which policy exceptions apply.'),
     pin: PIN.exactOptional().describe(
-      'Where tags are pinned to digests. With pods, a workload keeps the images that were written wherever the same policy pins its Pods. Defaults to workloads.',
+      'Where tags are pinned to digests. With pods, the images of a workload are left as written if the same policy pins its Pods. Defaults to workloads.',
     ),
     staleWebhooks: z
       .enum(['evaluate', 'deny'])
@@ -92,7 +92,7 @@ export const CONFIG = z
       .enum(['stop', 'warn'])
       .exactOptional()
       .describe(
-        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, denies a workload that the serving version admits, or refuses a cluster that calls. With stop, the command fails, and the serving version stays where the platform allows that. Defaults to warn.',
+        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, denies a workload that the current version admits, or does not accept the calls of a cluster. With stop, the command fails, and the current version keeps the traffic if the platform allows that. Defaults to warn.',
       ),
     endpoint: ENDPOINT.describe(
       'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',

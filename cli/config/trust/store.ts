@@ -123,7 +123,7 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
     return getRootHash(
       await readBounded(
         resolveFrom(folder, entry.root),
-        'it is 1.root.json or a later one of the mirror',
+        "download the mirror's 1.root.json, or a later root",
       ),
       entry.root,
     )

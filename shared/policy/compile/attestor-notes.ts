@@ -107,7 +107,7 @@ function* notesOf(cosign: CosignSpec): Generator<[Path, string]> {
       if (!identity[field]?.includes('*')) continue
       yield [
         ['keyless', 'identities', index, field],
-        `${field} is compared exactly, so its * is no wildcard and matches only a *: use ${field}RegExp for a pattern`,
+        `${field} is compared exactly, so its * is not a wildcard: use ${field}RegExp for a pattern`,
       ]
     }
   }
@@ -126,7 +126,7 @@ function* notesOf(cosign: CosignSpec): Generator<[Path, string]> {
   if (tuf !== undefined && isGiven(trustedRoot)) {
     yield [
       ['tuf'],
-      `the trusted root is that of trustedRoot.${trustedRoot?.value === undefined ? 'expression' : 'value'}, so that this is not used`,
+      `this field is not used, because the trusted root comes from trustedRoot.${trustedRoot?.value === undefined ? 'expression' : 'value'}`,
     ]
   }
 }

@@ -143,7 +143,7 @@ function sourceOf({ source = {} }: CosignSpec): SignatureSource | undefined {
   }
   // A prefix that yields an invalid tag would make every image look unsigned.
   if (tagPrefix !== undefined && !TAG_PREFIX.test(tagPrefix)) {
-    const reason = `${JSON.stringify(tagPrefix)} cannot begin a tag of a digest`
+    const reason = `${JSON.stringify(tagPrefix)} is not a valid prefix for a signature tag`
     throw new FieldDiagnostic(['cosign', 'source', 'tagPrefix'], invalid(reason))
   }
   const found = {
@@ -234,7 +234,7 @@ async function checkTufRoot(tuf: CosignSpec['tuf'], sources: TrustSources): Prom
   throw invalid(
     known === undefined
       ? 'no TUF root of this mirror is in the config; run countersign trust'
-      : 'the trusted root of this mirror descends from another TUF root',
+      : 'the saved trusted root of this mirror was fetched with a different TUF root',
   )
 }
 

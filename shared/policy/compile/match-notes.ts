@@ -47,7 +47,7 @@ function addRuleNotes(
       note(
         'resourceNames',
         index,
-        'names are compared exactly: test request.name in a match condition',
+        'names are compared exactly. For a pattern, test request.name in a match condition',
       )
   }
 }
@@ -55,13 +55,13 @@ function addRuleNotes(
 /** Why this kind of policy gets none of the requests that the entry matches. */
 function explainKind(policy: CompiledPolicy, rule: ResourceRule, entry: string) {
   if (policy.mutations && rule.operations.every((each) => each === 'DELETE' || each === 'CONNECT'))
-    return 'only CREATE and UPDATE are mutated: add one of them to operations'
+    return 'only CREATE and UPDATE are mutated, so add one of them to operations'
   if (policy.namespace === undefined || entry.startsWith('*')) return undefined
   const named = listNamedResources(rule.apiGroups, entry)
   // A namespaced policy sees its own Namespace.
   const isOutside = named.every((each) => !each.isNamespaced && each.resource !== 'namespaces')
   return named.length > 0 && isOutside
-    ? `it belongs to no namespace: use the kind ${policy.kind.replace('Namespaced', '')}`
+    ? `this resource is cluster-scoped, so use the kind ${policy.kind.replace('Namespaced', '')}`
     : undefined
 }
 
@@ -89,6 +89,6 @@ export function addExceptionImageNotes(
 function explainReviews({ apiGroups }: ResourceRule, entry: string) {
   const named = mayNameCustom(apiGroups, entry) ? [] : listNamedResources(apiGroups, entry)
   return named.length > 0 && named.every(isReview)
-    ? `from Kubernetes 1.${UNSENT_REVIEWS_MINOR} on, the API server sends token and access reviews to no webhook: remove it, and limit it with RBAC`
+    ? `from Kubernetes 1.${UNSENT_REVIEWS_MINOR} on, the API server does not send token and access reviews to webhooks. Remove this resource, and restrict it with RBAC`
     : undefined
 }

@@ -84,13 +84,13 @@ export async function compilePolicy(
   if (spec.evaluation?.admission?.enabled === false) {
     const at = [...specPath, 'evaluation', 'admission', 'enabled']
     if (policy.background !== false && !isMutatingKind(kind) && !isJsonMode(value)) {
-      addNote(notes, at, 'the policy is switched off at admission, so only an audit judges by it')
+      addNote(notes, at, 'the policy is switched off at admission, so only an audit evaluates it')
       return compileForBackground(policy, value, document, builder)
     }
     const more = spec.evaluation.mutateExisting?.enabled
       ? ', and existing objects are not mutated'
       : ''
-    addNote(notes, at, `the policy is switched off at admission${more}, so it is left out`)
+    addNote(notes, at, `the policy is switched off at admission${more}, so it is not loaded`)
     return []
   }
   if (kind === 'MutatingPolicy' && valueAt(value, 'metadata', 'namespace')) {

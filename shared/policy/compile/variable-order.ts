@@ -34,8 +34,8 @@ export class VariableOrder {
       const cycle = this.#pathTo(name, use.name)
       const message =
         cycle === undefined
-          ? `variable ${JSON.stringify(use.name)} comes later: a variable sees only those before it`
-          : `variables need each other: ${[name, ...cycle].join(' → ')}`
+          ? `variable ${JSON.stringify(use.name)} is defined later, and a variable can use only the variables before it`
+          : `variables depend on each other: ${[name, ...cycle].join(' → ')}`
       errors.report({ code: 'CEL_CHECK', path, message, offset: use.offset })
     }
     return early.length > 0

@@ -28,7 +28,7 @@ export function addWriteNotes(
     addNote(
       notes,
       [...path, 'spec', 'matchConstraints', 'resourceRules', ruleIndex],
-      `the policy reads ${formatField(field)} but does not match ${sent}, so ${request.sender} goes past it: ${advise(policy, write, autogen)}`,
+      `the policy reads ${formatField(field)} but does not match ${sent}, so ${request.sender} bypasses the policy: ${advise(policy, write, autogen)}`,
     )
   }
 }

@@ -117,7 +117,7 @@ describe('verify with the trusted root of a mirror', () => {
     const { code, err } = await verify('released', tuf, ...configured())
     expect({ code, err }).toEqual({
       code: 2,
-      err: expect.stringContaining('descends from another TUF root'),
+      err: expect.stringContaining('was fetched with a different TUF root'),
     })
   })
 

@@ -121,7 +121,7 @@ describe('init --images', () => {
     ['terraform', [], 'provider: amazon'],
     ['aws', ['shop/*'], 'without a login from docker.io'],
     ['aws', ['*.azurecr.io/*'], "without a login from the registries of '*.azurecr.io/*'"],
-    ['aws', ['10.0.0.7/*'], 'need a route to it, such as a VPC'],
+    ['aws', ['10.0.0.7/*'], 'need a network route to it, such as a VPC'],
     ['cloudflare', ['10.0.0.7/*'], 'A Worker reaches only public addresses'],
     ['server', [`${ECR}/*`], 'Give Countersign an AWS role'],
   ])('for %s and %j says what is left to the user', async (target, globs, note) => {

@@ -337,7 +337,10 @@ test.each([
     '--certificate-identity-regexp ^\\S+$ --certificate-oidc-issuer https://id.example.com',
     'would trust strangers',
   ],
-  [`--certificate-identity-regexp ^https://github.com/example/shop/$ ${ISSUER}`, 'matches none'],
+  [
+    `--certificate-identity-regexp ^https://github.com/example/shop/$ ${ISSUER}`,
+    'matches no workflow',
+  ],
   [`--certificate-identity ${RELEASE} ${ISSUER.replace('https', 'http')}`, `give ${GITHUB_ISSUER}`],
   [`${BY_KEY} ${BY_KEY}`, 'Give one signer'],
   [`${BY_WORKFLOW} --certificate-identity ${RELEASE}`, 'Give one signer'],

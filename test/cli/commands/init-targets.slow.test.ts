@@ -85,7 +85,7 @@ describe('init --target', () => {
   test('says that nothing checks a server that is restarted by hand', async () => {
     await init('--target server --endpoint https://admission.shop.test')
     expect(await read('COUNTERSIGN.md')).toMatch(
-      /audit --policies policies.*# Nothing checks a restarted server.* serve .*countersign status/s,
+      /audit --policies policies.*# A restarted server gets traffic without a check.* serve .*countersign status/s,
     )
   })
 

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { CONFIG, PROJECT, saved } from './saved-project.ts'
 
@@ -33,6 +34,11 @@ test('a note names the config, the key and what happens without it', async () =>
   expect((await lint('', '@')).err).toContain(
     'note: @/countersign.yaml: without `trialUntilDeny: true`, a policy that only audits can still block Pods while the functions are down. See ',
   )
+})
+
+test('the notes say where their pages are', async () => {
+  const folder = /^The pages named docs\/… are in (.+)$/m.exec((await lint('', '@')).err)?.[1]
+  expect(existsSync(`${folder}/guides/upgrading.md`)).toBe(true)
 })
 
 test('notes are no findings, even with --strict', async () => {

@@ -39,7 +39,7 @@ test.each<[string, SavedFiles, string]>([
   [
     'match conditions',
     validating(6, notIn),
-    '@/policies/p0.json:1:1: warning: spec.matchConditions: a new Pod costs 6 calls of the functions, since each webhook is called by itself. 6 calls are for policies with match conditions (p0, p1, p2 and 3 more). Move those into the validations',
+    '@/policies/p0.json:1:1: warning: spec.matchConditions: a new Pod costs 6 calls of the functions, because the API server calls each webhook separately. 6 calls are for policies with match conditions (p0, p1, p2 and 3 more). Move the conditions into the validations',
   ],
   [
     'timeouts',
@@ -72,7 +72,7 @@ test.each<[string, SavedFiles, string]>([
         `${POLICY.replace('ours', name)}  matchConditions: [{ name: new, expression: oldObject == null }]\n`,
       ]),
     ),
-    '6 calls are for image policies with match conditions (a, b, c). Join those',
+    '6 calls are for image policies with match conditions (a, b, c). Merge the policies',
   ],
   [
     'both phases of an image policy, in the cluster where they add up',

@@ -176,7 +176,7 @@ describe('rbac', () => {
     [{}, '--for pull-secrets events', 'must stand alone'],
     [{}, '--for pull-secrets', 'has no pullSecrets'],
     [{}, '--for audit --service-account a', 'expected namespace/name'],
-    [{}, '--for replacements', 'has no list to refresh'],
+    [{}, '--for replacements', 'has no verified list to refresh'],
     [
       { replacements: {} },
       '--for audit --name countersign-verified',

@@ -101,7 +101,7 @@ describe('countersign webhooks', () => {
         const text = await readFile(path.join(out, file), 'utf8')
         expect(documents(text).map(({ metadata }) => metadata.name)).toEqual(names)
         expect(text.includes('countersign.dev/not-listed')).toBe(skips)
-        expect(said.includes('static webhooks skip no listed Pod')).toBe(!skips)
+        expect(said.includes("static webhooks ignore the cluster's verified list")).toBe(!skips)
       },
     )
 

@@ -141,14 +141,18 @@ describe('logins with eks or tokenFile', () => {
   })
 
   const secrets = (login: object) => ({ pullSecrets: { ...login, namespaces: ['shop'] } })
-  const SHARED = 'logs in as clusters[0].api does'
+  const SHARED = 'uses the same identity as clusters[0].api'
 
   test.each<[string, object, string?]>([
-    ['no EKS cluster', { eks: undefined, api: OWN }, 'api.eks: does not know the EKS cluster'],
+    [
+      'no EKS cluster',
+      { eks: undefined, api: OWN },
+      'api.eks: the EKS cluster of this login is not known',
+    ],
     [
       'another server',
       { api: { ...OWN, server: `${server}/b` } },
-      'api.eks: is for another server',
+      'api.eks: this login has a different server',
     ],
     ['two credentials', { api: { ...OWN, tokenFile: '/a' } }, 'api: give either tokenEnv, or'],
     ['a relative file', { api: { tokenFile: 'token' } }, 'api.tokenFile: expected an absolute'],
@@ -179,7 +183,7 @@ describe('logins with eks or tokenFile', () => {
         replacements: { validHours: 4 },
         controller: { ...OWN, replacements: true, intervalMinutes: 91 },
       },
-      'replacements.validHours: the list would expire before two runs of the controller have passed: with intervalMinutes: 91, set at least 5',
+      'replacements.validHours: the verified list would expire before the controller has run twice. With intervalMinutes: 91, set at least 5',
     ],
     [
       'a list that outlasts two runs',

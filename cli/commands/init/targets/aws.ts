@@ -19,7 +19,7 @@ export const STACK_KEYS = {
 const TEMPLATES = 'node_modules/countersign'
 
 function renderServerless(frontDoor: string): string {
-  return `# The functions, their roles and their alarms follow from the output of \`countersign build\`.
+  return `# The functions, their roles and their alarms are generated from the output of \`countersign build\`.
 # ${TEMPLATES}/serverless.yml lists the parameters.
 service: countersign
 plugins:

@@ -43,11 +43,11 @@ export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
     ],
     redeploy: [
       `# With Helm: ${DEPLOY}. Otherwise stop the server, and start it again as below.`,
-      '# Nothing checks a restarted server before it gets traffic, so never skip the what-if or status.',
+      '# A restarted server gets traffic without a check, so always run the audit before and status after.',
       serve,
     ],
     upgrade: {
-      text: `With Helm, the code that runs is that of the image in ${VALUES_FILE}, and the pin does not change it. Build an image of the new version, push it, and name its tag in ${VALUES_FILE}. Under systemd, install the new packed file on each machine. See ${PACKAGE}/docs/guides/server.md#upgrade-the-server.`,
+      text: `With Helm, the server runs the image that ${VALUES_FILE} names, so a new version in package.json does not upgrade it. Build an image of the new version, push it, and name its tag in ${VALUES_FILE}. Under systemd, install the new packed file on each machine. See ${PACKAGE}/docs/guides/server.md#upgrade-the-server.`,
       commands: [
         `podman build -f ${PACKAGE}/infra/server/Containerfile -t REPOSITORY:TAG .`,
         'podman push REPOSITORY:TAG',

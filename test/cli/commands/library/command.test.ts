@@ -84,7 +84,7 @@ test.each(['restricted', 'good-practices'])(
     }
     expect(await lint(out)).toEqual([])
     expect(await lint(out.replaceAll('pods/ephemeralcontainers', 'pods/log'))).toContainEqual(
-      expect.stringContaining('kubectl debug goes past it'),
+      expect.stringContaining('kubectl debug bypasses the policy'),
     )
   },
 )

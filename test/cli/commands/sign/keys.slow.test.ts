@@ -90,7 +90,7 @@ test.each<[string, Partial<Io>, string]>([
   ['~/cosign.key', wrong, 'wrong password for'],
   ['~/locked.key', wrong, 'wrong password for'],
   ['~/cosign.key', {}, 'is encrypted: set COSIGN_PASSWORD'],
-  ['~/costly.key', right, 'takes more than 268435456 bytes'],
+  ['~/costly.key', right, 'need more than 268435456 bytes'],
   ['~/cut.key', right, 'is damaged'],
   ['~/short.key', {}, 'truncated or damaged'],
   ['~/ssh.key', {}, "in OpenSSH's format"],

@@ -109,7 +109,7 @@ describe('which services see a signature', () => {
     [`${KEY} --rekor-version 2`, 'needs --rekor-url'],
     [`${KEY} --layout tag --rekor-url URL --rekor-version 2`, 'cannot hold an entry of Rekor v2'],
     [`--key ~/edwards.key ${CONFIG}`, 'Rekor v2 does not support Ed25519 keys'],
-    [`--key ~/edwards.key ${CONFIG} --layout tag`, 'cannot be logged with this Ed25519 key'],
+    [`--key ~/edwards.key ${CONFIG} --layout tag`, 'Ed25519 key cannot be recorded in Rekor'],
   ])('none with %j', async (flags, message) => {
     expect(await sign(flags)).toEqual(refused(message))
     expect(services.calls).toEqual([])

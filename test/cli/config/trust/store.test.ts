@@ -157,7 +157,7 @@ describe('loadTrust names every error, where', () => {
   test.each([
     {
       root: 'nowhere.json',
-      message: /^no file .*nowhere\.json; it is 1\.root\.json or a later one of the mirror$/,
+      message: /^no file .*nowhere\.json; download the mirror's 1\.root\.json, or a later root$/,
     },
     {
       root: 'root.json',

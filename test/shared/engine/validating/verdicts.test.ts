@@ -290,7 +290,7 @@ describe('loading a ValidatingPolicy', () => {
     [
       'a policy that is switched off',
       { evaluation: { admission: { enabled: false } } },
-      ['so only an audit judges by it'],
+      ['so only an audit evaluates it'],
     ],
   ])('warns of %s', async (_, spec, messages) => {
     const { errors, warnings } = await load([validatingDocument(spec)])

@@ -267,7 +267,7 @@ describe('what is wrong with an attestor', () => {
     {
       cosign: { ...KEYLESS, tuf: { mirror: MIRROR, root: { data: btoa('another') } } },
       path: 'tuf.root.data',
-      says: 'the trusted root of this mirror descends from another TUF root',
+      says: 'the saved trusted root of this mirror was fetched with a different TUF root',
     },
     {
       cosign: { ...KEYLESS, tuf: { root: { data: TUF_ROOT } } },
@@ -357,7 +357,7 @@ describe('what is wrong with an attestor', () => {
     {
       cosign: { ...KEY, source: { tagPrefix: 'a/b' } },
       path: 'source.tagPrefix',
-      says: '"a/b" cannot begin a tag of a digest',
+      says: '"a/b" is not a valid prefix for a signature tag',
     },
     {
       cosign: { ...KEY, source: { PullSecrets: [{ name: 'regcred' }] } },
@@ -414,7 +414,7 @@ describe('an operator is told', () => {
         keyless: { identities: [IDENTITY, { ...IDENTITY, [field]: 'https://ci.test/*' }] },
       },
       path: `keyless.identities[1].${field}`,
-      says: `${field} is compared exactly, so its * is no wildcard and matches only a *: use ${field}RegExp for a pattern`,
+      says: `${field} is compared exactly, so its * is not a wildcard: use ${field}RegExp for a pattern`,
     })),
     {
       name: 'whose authorities count',
@@ -432,7 +432,7 @@ describe('an operator is told', () => {
       name: 'which of two roots is used',
       cosign: { ...KEYLESS, trustedRoot: { value: ROOT }, tuf: { mirror: MIRROR } },
       path: 'tuf',
-      says: 'the trusted root is that of trustedRoot.value, so that this is not used',
+      says: 'this field is not used, because the trusted root comes from trustedRoot.value',
     },
   ])('$name', async ({ cosign, path, says }) => {
     const { errors, warnings } = await load([documentOf(cosign)], CONFIG)

@@ -231,7 +231,7 @@ describe('expressions', () => {
       is: at(
         'spec.variables[0].expression',
         'CEL_CHECK',
-        'variable "b" comes later: a variable sees only those before it',
+        'variable "b" is defined later, and a variable can use only the variables before it',
       ),
     },
     {
@@ -245,13 +245,13 @@ describe('expressions', () => {
       is: at(
         'spec.variables[0].expression',
         'CEL_CHECK',
-        'variable "b" comes later: a variable sees only those before it',
+        'variable "b" is defined later, and a variable can use only the variables before it',
       ),
     },
     {
       name: 'a variable cannot need itself',
       spec: { variables: [{ name: 'a', expression: '[1].all(i, variables.a)' }] },
-      is: at('spec.variables[0].expression', 'CEL_CHECK', 'variables need each other: a → a'),
+      is: at('spec.variables[0].expression', 'CEL_CHECK', 'variables depend on each other: a → a'),
     },
     {
       name: 'variables cannot need each other',
@@ -266,12 +266,12 @@ describe('expressions', () => {
         ...at(
           'spec.variables[0].expression',
           'CEL_CHECK',
-          'variables need each other: a → b → c → a',
+          'variables depend on each other: a → b → c → a',
         ),
         ...at(
           'spec.variables[1].expression',
           'CEL_CHECK',
-          'variables need each other: b → c → a → b',
+          'variables depend on each other: b → c → a → b',
         ),
       ],
     },

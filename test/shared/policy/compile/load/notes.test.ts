@@ -77,7 +77,7 @@ describe('notes', () => {
       name: `${resource} in ${group}, which newer clusters do not send`,
       spec: rule({ apiGroups: [group], resources: [resource] }),
       notes: [
-        `"${resource}" matches no request: from Kubernetes 1.37 on, the API server sends token and access reviews to no webhook: remove it, and limit it with RBAC`,
+        `"${resource}" matches no request: from Kubernetes 1.37 on, the API server does not send token and access reviews to webhooks. Remove this resource, and restrict it with RBAC`,
       ],
     })),
     {
@@ -115,8 +115,8 @@ describe('notes', () => {
   })
 
   test.each([
-    [true, 'only an audit judges by it', ['Audit']],
-    [false, 'it is left out', undefined],
+    [true, 'only an audit evaluates it', ['Audit']],
+    [false, 'it is not loaded', undefined],
   ])(
     'a policy that is switched off at admission, with background %s, decides no request',
     async (enabled, effect, actions) => {

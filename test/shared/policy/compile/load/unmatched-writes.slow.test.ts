@@ -253,7 +253,7 @@ test.each<[string, object[], string]>([
   [
     'autogen and exceptions',
     [policy(PODS, [LABELLED, SMALL]), EXCEPTION],
-    'the policy reads spec.containers[*].resources but does not match pods/resize, so a resize goes past it: copy the policy within this file, since a second rule would turn off autogen; give the copy another name, replace its rules with {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [pods/resize]}, keep only validations[1], and name the copy in the exceptions of the policy',
+    'the policy reads spec.containers[*].resources but does not match pods/resize, so a resize bypasses the policy: copy the policy within this file, since a second rule would turn off autogen; give the copy another name, replace its rules with {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [pods/resize]}, keep only validations[1], and name the copy in the exceptions of the policy',
   ],
   [
     'the user',

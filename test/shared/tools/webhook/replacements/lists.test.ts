@@ -325,7 +325,7 @@ test.each<[string, Settings, string]>([
         controller: { server: 'https://api.test', tokenEnv: 'K', replacements: true },
       },
     },
-    'clusters[0].controller.replacements: has no list to refresh',
+    'clusters[0].controller.replacements: the cluster has no verified list to refresh',
   ],
 ])('a config with %s is refused', async (_, settings, message) => {
   await expect(subjectOf([imagePolicy()], settings)).rejects.toThrow(message)
