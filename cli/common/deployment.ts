@@ -31,7 +31,7 @@ export async function readDeployment(configFile: string): Promise<DeploymentFile
   const notes: Diagnostic[] = []
   try {
     const files = await loadDeployment(configFile, (note) => notes.push(toDiagnostic(note)))
-    const deployment = await portable(files.deployment, path.dirname(configFile))
+    const deployment = await withRelativeSources(files.deployment, path.dirname(configFile))
     return { ...files, deployment, warnings: [...notes, ...files.warnings] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError) || notes.length === 0) throw thrown
@@ -45,7 +45,7 @@ export async function readDeployment(configFile: string): Promise<DeploymentFile
  * bundles do not depend on the location of the project or the working directory. A policy for the
  * background is shipped only if a controller audits or the config names it or its exceptions.
  */
-function portable(
+function withRelativeSources(
   { config, policies, background = [] }: Deployment,
   folder: string,
 ): Promise<Deployment> {

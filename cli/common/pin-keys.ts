@@ -45,7 +45,7 @@ export async function pinKeys(
     ...[...policies, ...background].flatMap(listKeyUses),
     ...(ofBundles && 'kms' in ofBundles ? [{ reference: ofBundles.kms, allVersions: false }] : []),
   ]
-  const pins = await fetchUsed(all, config, ports, '--pin-keys: ')
+  const pins = await fetchUsedKeys(all, config, ports, '--pin-keys: ')
   return createDeployment({ ...config, kms: { ...config.kms, pinned: pins } }, policies, background)
 }
 
@@ -55,10 +55,10 @@ export function fetchKeys(
   config: Config,
   ports: KeyPorts,
 ): Promise<PinnedKeys> {
-  return fetchUsed(policies.flatMap(listKeyUses), config, ports, '')
+  return fetchUsedKeys(policies.flatMap(listKeyUses), config, ports, '')
 }
 
-async function fetchUsed(
+async function fetchUsedKeys(
   all: ReturnType<typeof listKeyUses>,
   config: Config,
   { kms, cloud, now }: KeyPorts,

@@ -13,7 +13,7 @@ export const SIGNER_OPTIONS = ['publicKey', ...KEYLESS_OPTIONS]
 const KEY = /\.(pub|pem|key)$|^[a-z]+:\/\//
 
 /** Commander would keep only the last value, and the policy would then deny the other signer's images. */
-function takeOnce(value: string, earlier: string | undefined): string {
+function refuseSecondValue(value: string, earlier: string | undefined): string {
   if (earlier === undefined) return value
   throw new InvalidArgumentError(
     'Give one signer only. To trust more, add attestors to the policy afterwards.',
@@ -29,7 +29,7 @@ export class InitCommand extends Command {
         'trust your own cosign key: a PEM public key, or an awskms:// reference',
       )
         .conflicts(KEYLESS_OPTIONS)
-        .argParser(takeOnce),
+        .argParser(refuseSecondValue),
     )
       .addOption(
         new Option(
@@ -37,17 +37,17 @@ export class InitCommand extends Command {
           'keyless: trust this identity, such as a GitHub workflow, matched exactly',
         )
           .conflicts('certificateIdentityRegexp')
-          .argParser(takeOnce),
+          .argParser(refuseSecondValue),
       )
       .option(
         '--certificate-identity-regexp <regexp>',
         'keyless: trust the identities that match this RE2 pattern, written as ^…$',
-        takeOnce,
+        refuseSecondValue,
       )
       .option(
         '--certificate-oidc-issuer <url>',
         'keyless: the OIDC issuer, matched exactly',
-        takeOnce,
+        refuseSecondValue,
       )
   }
 

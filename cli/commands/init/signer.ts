@@ -36,7 +36,7 @@ export async function readSigner(options: InitOptions): Promise<Signer | undefin
   if (certificateIdentityRegexp !== undefined)
     return readIdentityPattern(certificateIdentityRegexp, options)
   if (options.certificateOidcIssuer === undefined) return undefined
-  throw refuse(
+  throw invalidValue(
     '--certificate-oidc-issuer',
     'an issuer alone would trust all of its users. Add --certificate-identity or --certificate-identity-regexp',
   )
@@ -45,7 +45,7 @@ export async function readSigner(options: InitOptions): Promise<Signer | undefin
 async function readKeyFile(file: string): Promise<Signer> {
   const { text } = await checkValue('--public-key', () => readText(file, 'KEY_INVALID'))
   if (text.includes('PRIVATE KEY')) {
-    throw refuse(
+    throw invalidValue(
       '--public-key',
       `${file} is a private key, which must not go into a policy. Give the public key, which \`cosign public-key --key ${file}\` prints`,
     )
@@ -58,14 +58,14 @@ async function readKeyFile(file: string): Promise<Signer> {
 async function readKmsReference(kmsKey: string, options: InitOptions): Promise<Signer> {
   const reference = await checkValue('--public-key', () => parseKmsReference(kmsKey))
   if (!('keyId' in reference) || reference.endpoint !== undefined) {
-    throw refuse(
+    throw invalidValue(
       '--public-key',
       `the functions would need further settings to reach this key service. Run \`cosign public-key --key ${kmsKey} > cosign.pub\` and give that file. To use the reference later, see docs/guides/keys.md`,
     )
   }
   const takesRegion = options.target === undefined || isOnAws(options.target)
   if (reference.region === undefined && !(takesRegion && findRegion(options) !== undefined)) {
-    throw refuse(
+    throw invalidValue(
       '--public-key',
       `the key's region is not known. Name the key by its ARN, as in awskms:///arn:aws:kms:…${takesRegion ? ', or add --region' : ''}`,
     )
@@ -76,15 +76,15 @@ async function readKmsReference(kmsKey: string, options: InitOptions): Promise<S
 function readIdentity(subject: string, options: InitOptions): Signer {
   const issuer = readIssuer(options)
   if (!/^[^\s*]+$/.test(subject)) {
-    throw refuse(
+    throw invalidValue(
       '--certificate-identity',
       'expected one exact name, without spaces or *. For a pattern, use --certificate-identity-regexp',
     )
   }
   if (issuer === GITHUB_ISSUER && !GITHUB_WORKFLOW.test(subject)) {
-    throw refuse(
+    throw invalidValue(
       '--certificate-identity',
-      `GitHub Actions signs as a workflow on a branch or tag, such as ${locateWorkflows(subject)}/release.yaml@refs/heads/main. ${suggestPattern(subject)}`,
+      `GitHub Actions signs as a workflow on a branch or tag, such as ${getWorkflowsUrl(subject)}/release.yaml@refs/heads/main. ${suggestPattern(subject)}`,
     )
   }
   return { identity: { issuer, subject } }
@@ -97,7 +97,7 @@ async function readIdentityPattern(subjectRegExp: string, options: InitOptions):
   const unescaped = subjectRegExp.replaceAll(/\\([./-])/g, '$1')
   const advice = isGitHub ? `. ${suggestPattern(unescaped.replace(/^\^/, ''))}` : ''
   if (!isAnchored(subjectRegExp)) {
-    throw refuse(
+    throw invalidValue(
       option,
       `the pattern has to describe the whole identity. Start it with ^, end it with $, and put any | inside parentheses${advice}`,
     )
@@ -109,13 +109,13 @@ async function readIdentityPattern(subjectRegExp: string, options: InitOptions):
       site === undefined
         ? 'your domain or account'
         : `the owner of your repositories, as in ^${site.replaceAll('.', '\\.')}OWNER/`
-    throw refuse(
+    throw invalidValue(
       option,
       `this pattern would trust strangers, because it also matches their identities. Name ${what}${advice}`,
     )
   }
   if (isGitHub && !/workflows|[*+]/.test(unescaped))
-    throw refuse(
+    throw invalidValue(
       option,
       `GitHub Actions signs as a workflow, and this pattern matches no workflow${advice}`,
     )
@@ -132,13 +132,13 @@ function hasLiteralText(pattern: string): boolean {
   return /[a-z0-9]/i.test(pattern.replaceAll(/\\.|\[.*?\]/g, ''))
 }
 
-function locateWorkflows(identity: string): string {
+function getWorkflowsUrl(identity: string): string {
   const repository = GITHUB_REPOSITORY.exec(identity)?.[1] ?? 'OWNER/REPOSITORY'
   return `https://github.com/${repository}/.github/workflows`
 }
 
 function suggestPattern(identity: string): string {
-  const workflows = locateWorkflows(identity).replaceAll('.', '\\.')
+  const workflows = getWorkflowsUrl(identity).replaceAll('.', '\\.')
   return `To trust all workflows of the repository on main, use --certificate-identity-regexp '^${workflows}/[^@]+@refs/heads/main$'`
 }
 
@@ -154,7 +154,7 @@ function readIssuer({ certificateOidcIssuer: issuer = '' }: InitOptions): string
   const corrected = issuer.replace(/\/+$/, '').replace(/^http:/, 'https:')
   const isMistyped = issuer !== GITHUB_ISSUER && corrected === GITHUB_ISSUER
   if (/^https?:\/\/[^\s*]+$/.test(issuer) && !isMistyped) return issuer
-  throw refuse(
+  throw invalidValue(
     '--certificate-oidc-issuer',
     `an identity needs the exact URL of its issuer. For GitHub Actions, give ${GITHUB_ISSUER}`,
   )
@@ -165,10 +165,10 @@ async function checkValue<T>(option: string, check: () => T | Promise<T>): Promi
   try {
     return await check()
   } catch (thrown) {
-    throw thrown instanceof AdmissionError ? refuse(option, thrown.message) : thrown
+    throw thrown instanceof AdmissionError ? invalidValue(option, thrown.message) : thrown
   }
 }
 
-function refuse(option: string, message: string): CommandError {
+function invalidValue(option: string, message: string): CommandError {
   return new CommandError(`invalid value for ${option}`, { errors: [{ path: option, message }] })
 }

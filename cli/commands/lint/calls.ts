@@ -56,7 +56,7 @@ const CAUSES: Readonly<Record<Cause, { field: string; reason: string; fix: strin
 }
 
 /** Warns if a new Pod would cost many calls of the functions, in the cluster where it costs most. */
-export async function findCostlyPods(
+export async function warnAboutManyCalls(
   policies: readonly CompiledPolicy[],
   deployment: Deployment | undefined,
 ): Promise<Diagnostic[]> {

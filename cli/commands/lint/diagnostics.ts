@@ -111,8 +111,8 @@ async function lintCalls(
   deployment: Deployment | undefined,
 ): Promise<LintDiagnostic[]> {
   if (new Set(policies.map(policyId)).size <= 2) return []
-  const { findCostlyPods } = await import('./calls.ts')
-  const notes = await findCostlyPods(policies, deployment)
+  const { warnAboutManyCalls } = await import('./calls.ts')
+  const notes = await warnAboutManyCalls(policies, deployment)
   return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
 

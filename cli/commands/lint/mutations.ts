@@ -1,7 +1,7 @@
 import type { Diagnostic } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { findUnverifiedRewrites } from '#shared/tools/fleet/rewrites.ts'
-import { findBrokenPins } from './pinned.ts'
+import { findPinBreakingMutations } from './pinned.ts'
 
 export interface MutationNote extends Diagnostic {
   /** Admission denies good Pods because of it. */
@@ -10,7 +10,7 @@ export interface MutationNote extends Diagnostic {
 
 /** Finds the mistakes in MutatingPolicies that compile, and otherwise show only at admission. */
 export async function findMutationNotes(all: readonly CompiledPolicy[]): Promise<MutationNote[]> {
-  const broken = (await findBrokenPins(all)).map((each) => ({ ...each, isDenied: false }))
+  const broken = (await findPinBreakingMutations(all)).map((each) => ({ ...each, isDenied: false }))
   const found = [...broken, ...(await findUnverifiedRewrites(all, Date.now()))]
   return found.map(({ policy, message, isDenied }) => ({
     path: `${policy.source}:1`,

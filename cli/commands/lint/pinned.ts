@@ -23,7 +23,7 @@ const IMAGE_START = /^([\w-]+([.:][\w-]+)+(\/[\w./-]*)?|[\w/-]+\/)$/
  * Finds the MutatingPolicies that break a pinned image, by trying each on a plain Pod or workload.
  * Nothing is looked up.
  */
-export async function findBrokenPins(
+export async function findPinBreakingMutations(
   all: readonly CompiledPolicy[],
 ): Promise<{ policy: CompiledPolicy; message: string }[]> {
   const found = all

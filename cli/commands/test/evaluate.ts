@@ -16,8 +16,8 @@ import {
   policyKey,
   policyKeys,
 } from '#shared/policy/types.ts'
+import type { EvaluatedResource, Verdicts } from './compare.ts'
 import type { Inputs } from './inputs.ts'
-import type { JudgedResource, Verdicts } from './judge.ts'
 import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.ts'
 
 export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
@@ -25,7 +25,7 @@ export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 /** The settings of a cluster that say where tags are pinned. */
 export type PinSettings = Pick<EngineCall, 'pin' | 'trialUntilDeny'>
 
-interface JudgeOptions {
+interface EvaluateOptions {
   operation: TestOperation
   /** The kind of the policies. */
   scope: ClusterScope
@@ -41,11 +41,11 @@ interface JudgeOptions {
  * Evaluates each resource and each payload. As in Kyverno's CLI, payloads go to the policies with
  * `evaluation.mode: JSON`, and a ValidatingPolicy in that mode also takes resources as plain JSON.
  */
-export async function judgeAll(
+export async function evaluateAll(
   policies: readonly CompiledPolicy[],
   inputs: Inputs,
-  { operation, scope, mutating, options, pinning, signal }: JudgeOptions,
-): Promise<JudgedResource[]> {
+  { operation, scope, mutating, options, pinning, signal }: EvaluateOptions,
+): Promise<EvaluatedResource[]> {
   const isValidating = scope === 'vpol'
   const mutations = new TestEngine(mutating, options, signal)
   const forRequests = policies.filter(({ mode }) => mode !== 'JSON')
@@ -54,14 +54,14 @@ export async function judgeAll(
   const payloads = new TestEngine(forJson, options, signal)
   // Kyverno's CLI sends an empty user. Tests of image policies have always had an administrator.
   const userInfo = inputs.userInfo ?? (scope === 'ivpol' ? undefined : {})
-  const judged: JudgedResource[] = []
+  const evaluated: EvaluatedResource[] = []
   for (const object of inputs.resources) {
     const sent = toTestRequest(object, operation, userInfo)
     const { request, decisions } = await mutations.mutate(sent)
     if (scope === 'mpol') {
       const applied = decisions.flatMap(appliedIn)
       const verdicts = [...applied, ...listSkipped(policies, applied, sent, inputs)]
-      judged.push({ object, verdicts, mutated: request.object ?? object })
+      evaluated.push({ object, verdicts, mutated: request.object ?? object })
       continue
     }
     const verdicts = [...(await requests.evaluate(request, isValidating ? undefined : pinning))]
@@ -69,15 +69,15 @@ export async function judgeAll(
       verdicts.push(...listSkipped(forRequests, verdicts, request, inputs))
       if (forJson.length > 0) verdicts.push(...(await payloads.evaluate(toPayloadRequest(object))))
     }
-    judged.push({ object, verdicts })
+    evaluated.push({ object, verdicts })
   }
   for (const { name, value: object } of inputs.payloads) {
     const request = toPayloadRequest(object)
     const verdicts = await payloads.evaluate(request)
     const skipped = isValidating ? listSkipped(forJson, verdicts, request, inputs) : []
-    judged.push({ object, name, verdicts: [...verdicts, ...skipped] })
+    evaluated.push({ object, name, verdicts: [...verdicts, ...skipped] })
   }
-  return judged
+  return evaluated
 }
 
 /** Kyverno reports `skip` where a policy's constraints match and its conditions do not. */

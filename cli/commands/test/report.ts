@@ -3,7 +3,7 @@ import { listErrors } from '#cli/common/output/print.ts'
 import { counted } from '#shared/numbers.ts'
 import { withLineEnds } from '#shared/tools/reports/chunks.ts'
 import { type JunitCase, writeJunit } from '#shared/tools/reports/junit.ts'
-import type { Row } from './judge.ts'
+import type { Row } from './compare.ts'
 import type { TestRun } from './run.ts'
 
 export interface Totals {

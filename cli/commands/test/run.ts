@@ -22,9 +22,9 @@ import {
   isMutatingKind,
   policyKeys,
 } from '#shared/policy/types.ts'
-import { judgeAll, type PinSettings, type TestEngineOptions } from './evaluate.ts'
+import { compareResult, type EvaluatedResource, keysNamed, type Row } from './compare.ts'
+import { evaluateAll, type PinSettings, type TestEngineOptions } from './evaluate.ts'
 import { type Inputs, readInputs } from './inputs.ts'
-import { compareResult, type JudgedResource, keysNamed, type Row } from './judge.ts'
 import { readPatched } from './patched.ts'
 import { withRecordedAnswers } from './recorded.ts'
 
@@ -100,8 +100,8 @@ async function evaluateTest(
   const families = FAMILIES.map((family) => {
     const policies = all.filter((each) => getClusterScope(each) === family.scope)
     const keys = policyKeys(policies)
-    const judged = new Map<TestOperation, JudgedResource[]>()
-    return { ...family, policies, keys, judged }
+    const evaluated = new Map<TestOperation, EvaluatedResource[]>()
+    return { ...family, policies, keys, evaluated }
   })
   const mutating = all.filter(({ kind }) => isMutatingKind(kind))
   const rows: Row[] = []
@@ -111,23 +111,23 @@ async function evaluateTest(
     if (isIgnored) warn(NOT_OPTED_IN)
     const meant = isIgnored ? [] : selectFamilies(result, families, found.others)
     if (meant.length === 0) others++
-    for (const { policies, keys, noun, scope, judged: known } of meant) {
+    for (const { policies, keys, noun, scope, evaluated: known } of meant) {
       const operation =
         result.operation ?? (scope === 'ivpol' ? undefined : inputs.operation) ?? 'CREATE'
       const how = { operation, scope, mutating, options, pinning, signal }
-      const judged = known.get(operation) ?? (await judgeAll(policies, inputs, how))
-      known.set(operation, judged)
+      const evaluated = known.get(operation) ?? (await evaluateAll(policies, inputs, how))
+      known.set(operation, evaluated)
       const unscored = found.unscored[scope === 'ivpol' ? 'image' : 'validating']
       const isMutating = scope === 'mpol'
       // Kyverno's CLI does not look for the file of a policy that matches nothing.
-      const hasRun = judged.some(({ verdicts }) => verdicts.length > 0)
+      const hasRun = evaluated.some(({ verdicts }) => verdicts.length > 0)
       const patched = isMutating && hasRun ? await readPatched(result, test, warn) : undefined
       rows.push(
         ...compareResult(result, {
           keys,
           noun,
           unscored,
-          judged,
+          evaluated,
           strict,
           isMutating,
           patched,
@@ -136,7 +136,7 @@ async function evaluateTest(
       )
     }
   }
-  const resources = families.flatMap(({ judged }) => [...judged.values()].flat())
+  const resources = families.flatMap(({ evaluated }) => [...evaluated.values()].flat())
   for (const note of describeRepeats(resources.flatMap(({ verdicts }) => verdicts))) warn(note)
   if (rows.length > 0 || (others > 0 && all.length === 0)) return { rows, others }
   const error = 'the test has no expected result for its policies, so it could never fail'

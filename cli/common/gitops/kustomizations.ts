@@ -43,7 +43,7 @@ export function findKustomizationFiles(folder: string): string[] {
 }
 
 /** True if Flux would find a manifest or a kustomization in a folder that the scan has not seen. */
-export function hasUnseen(folder: string, isSeen: (real: string) => boolean): boolean {
+export function hasUnscannedManifests(folder: string, isSeen: (real: string) => boolean): boolean {
   const [kustomization] = findKustomizationFiles(folder)
   if (kustomization) return !isSeen(resolveRealPath(kustomization))
   try {
@@ -52,7 +52,7 @@ export function hasUnseen(folder: string, isSeen: (real: string) => boolean): bo
       if (!entry.isDirectory()) return entry.isFile() && /\.ya?ml$/.test(real) && !isSeen(real)
       // The scan reports the hidden folders that it skips, and renders a chart as a whole.
       const isAside = /^(\.|node_modules$)/.test(entry.name) || isChart(real)
-      return !isAside && hasUnseen(real, isSeen)
+      return !isAside && hasUnscannedManifests(real, isSeen)
     })
   } catch {
     return true

@@ -49,7 +49,7 @@ export async function linkToken(
   createLink: (target: string, link: string) => Promise<void> = symlink,
 ): Promise<boolean> {
   const [file, link] = [getTokenFile(configFile, name), getTokenLink(configFile, name)]
-  if (await isThere(link)) return follows(link, file)
+  if (await isThere(link)) return isLinkOrCopy(link, file)
   try {
     await createLink(path.relative(path.dirname(link), file), link)
   } catch {
@@ -61,7 +61,7 @@ export async function linkToken(
 }
 
 /** Whether `link` is a symbolic link to `file`, even a dangling one, or a copy in the place of that. */
-async function follows(link: string, file: string): Promise<boolean> {
+async function isLinkOrCopy(link: string, file: string): Promise<boolean> {
   const target = await readlink(link).catch(() => undefined)
   if (target === undefined) return isCopy(link, file)
   return path.resolve(path.dirname(link), target) === path.resolve(file)
@@ -122,7 +122,7 @@ export async function readSavedTokens(
   const saved: SavedToken[] = []
   const link = getTokenLink(configFile, name)
   for (const file of await listFiles(configFile, name)) {
-    if (file === link && (await follows(link, getTokenFile(configFile, name)))) continue
+    if (file === link && (await isLinkOrCopy(link, getTokenFile(configFile, name)))) continue
     await readSaved(file).then(
       (each) => saved.push(each),
       (thrown: Error) => warn(thrown.message),

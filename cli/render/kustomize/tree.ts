@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { findKustomizationFiles, hasUnseen } from '#cli/common/gitops/kustomizations.ts'
+import { findKustomizationFiles, hasUnscannedManifests } from '#cli/common/gitops/kustomizations.ts'
 import {
   type DiskPath,
   isWithin,
@@ -152,7 +152,9 @@ export class KustomizationTree {
   /** True if a folder has scanned files, and Flux would apply none in it that the scan has not seen. */
   isWhole(folder: string, isSeen: (real: string) => boolean): boolean {
     if (!this.#children.has(folder)) return false
-    return hasKustomization(folder) ? this.#isScanned(folder) : !hasUnseen(folder, isSeen)
+    return hasKustomization(folder)
+      ? this.#isScanned(folder)
+      : !hasUnscannedManifests(folder, isSeen)
   }
 
   /** The root that an Application builds, also outside the scanned paths. */

@@ -39,7 +39,7 @@ function addRuleNotes(
   for (const [index, entry] of rule.resources.entries()) {
     const reason =
       explainDeadEntry(rule, entry) ??
-      (policy && (explainKind(policy, rule, entry) ?? explainReviews(rule, entry)))
+      (policy && (explainKind(policy, rule, entry) ?? explainUnsentReviews(rule, entry)))
     if (reason !== undefined) note('resources', index, reason)
   }
   for (const [index, name] of (rule.resourceNames ?? []).entries()) {
@@ -86,7 +86,7 @@ export function addExceptionImageNotes(
  * Warns of an entry that matches only token and access reviews. The warning does not depend on the
  * cluster's version, since every cluster will eventually be upgraded.
  */
-function explainReviews({ apiGroups }: ResourceRule, entry: string) {
+function explainUnsentReviews({ apiGroups }: ResourceRule, entry: string) {
   const named = mayNameCustom(apiGroups, entry) ? [] : listNamedResources(apiGroups, entry)
   return named.length > 0 && named.every(isReview)
     ? `from Kubernetes 1.${UNSENT_REVIEWS_MINOR} on, the API server does not send token and access reviews to webhooks. Remove this resource, and restrict it with RBAC`

@@ -48,7 +48,7 @@ export function findUnmatchedWrites(
           .map((entry) => toRule(rule, request.operation ?? 'UPDATE', parent.group, entry))
           .filter((needed) => !isMatched(policy, needed))
           .filter((needed) => !isExcluded(policy, needed))
-          .filter((needed) => !isJudgedBy(others, needed, request, reads))
+          .filter((needed) => !isCoveredBy(others, needed, request, reads))
           .flatMap((needed) => changed.map((each) => ({ ...each, needed })))
       })
       const [first] = found
@@ -113,8 +113,8 @@ function listParents(
   )
   return [...parents, ...possible].filter(({ group, resource }) =>
     ['CREATE', 'UPDATE'].some((operation) => {
-      const judged = toRule(rule, operation, group, bypasses ? `${resource}/${bypasses}` : resource)
-      return covers(anywhere(rule), judged) && !isExcluded(policy, judged)
+      const target = toRule(rule, operation, group, bypasses ? `${resource}/${bypasses}` : resource)
+      return covers(anywhere(rule), target) && !isExcluded(policy, target)
     }),
   )
 }
@@ -144,21 +144,21 @@ function isExcluded({ matchConstraints }: CompiledPolicy, needed: ResourceRule):
 }
 
 /** True if other policies match the request, and read the same fields or forbid it by name. */
-function isJudgedBy(
+function isCoveredBy(
   others: readonly CompiledPolicy[],
   needed: ResourceRule,
   { subresource, otherKind }: WriteRequest,
   reads: readonly PolicyRead[],
 ): boolean {
-  const judging = others.filter((each) => isMatched(each, needed) && !isExcluded(each, needed))
+  const matching = others.filter((each) => isMatched(each, needed) && !isExcluded(each, needed))
   const forbids = (other: CompiledPolicy) =>
     other.validations.length > 0 &&
     listReads(other).length === 0 &&
     other.matchConstraints.resourceRules.some(({ resources }) =>
       needed.resources.every((entry) => resources.includes(entry)),
     )
-  if (subresource !== '' && judging.some(forbids)) return true
-  const theirs = judging.flatMap(listReads)
+  if (subresource !== '' && matching.some(forbids)) return true
+  const theirs = matching.flatMap(listReads)
   return (otherKind ? [otherKind] : reads).every(({ path }) =>
     theirs.some(
       (each) =>

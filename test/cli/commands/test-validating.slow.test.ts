@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest'
-import type { Row } from '#cli/commands/test/judge.ts'
+import type { Row } from '#cli/commands/test/compare.ts'
 import { pod, policy, run, testFile, USUAL, useRegistry } from './test-project.ts'
 import { getExpected, getRowFiles, getRowName, VALIDATING_ROWS } from './validating-rows.ts'
 

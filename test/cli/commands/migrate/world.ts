@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { stringify } from 'yaml'
 import type { Report } from '#cli/commands/migrate/report.ts'
-import type { Row } from '#cli/commands/test/judge.ts'
+import type { Row } from '#cli/commands/test/compare.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { keyPair, pemOf } from '#test/shared/signature/setup.ts'
 

@@ -24,7 +24,7 @@ export interface Row {
   message: string
 }
 
-export interface JudgedResource {
+export interface EvaluatedResource {
   object: JsonObject
   /** The file name, for a JSON payload. */
   name?: string
@@ -41,7 +41,7 @@ export interface TestEvaluation {
   noun: string
   /** Keys of policies whose failures are only warnings (`policies.kyverno.io/scored: "false"`). */
   unscored: ReadonlySet<string>
-  judged: readonly JudgedResource[]
+  evaluated: readonly EvaluatedResource[]
   /** A resource that the policy does not match satisfies neither `pass` nor `skip`. */
   strict: boolean
   isMutating: boolean
@@ -76,7 +76,7 @@ export function compareResult(result: ExpectedResult, evaluation: TestEvaluation
   }
   const selectors = getSelectors(result)
   return selectors.flatMap(({ text, matches }) => {
-    const found = evaluation.judged.filter(matches)
+    const found = evaluation.evaluated.filter(matches)
     if (found.length === 0) return [nothing(`the test has no resource ${text}`, text)]
     return keys.flatMap((key) =>
       found.flatMap((each) =>
@@ -89,7 +89,7 @@ export function compareResult(result: ExpectedResult, evaluation: TestEvaluation
 /** Kyverno's CLI passes over a resource that the patched file lacks, and published tests rely on that. */
 function comparePatched(
   row: Row,
-  { object, mutated = object }: JudgedResource,
+  { object, mutated = object }: EvaluatedResource,
   { failOnMissingResources }: ExpectedResult,
   { patched, strict, warn }: TestEvaluation,
 ): Row[] {
@@ -109,12 +109,12 @@ function comparePatched(
 
 function toRow(
   key: string,
-  judged: JudgedResource,
+  evaluated: EvaluatedResource,
   expected: ExpectedStatus,
   { strict, unscored }: TestEvaluation,
 ): Row {
-  const about = { policy: key, resource: getName(judged), expected }
-  const verdict = judged.verdicts.find(({ policy }) => policy === key)
+  const about = { policy: key, resource: getName(evaluated), expected }
+  const verdict = evaluated.verdicts.find(({ policy }) => policy === key)
   if (verdict === undefined) {
     const ok = !strict && (expected === 'pass' || expected === 'skip')
     return { ...about, got: 'excluded', ok, message: 'the policy does not match this resource' }
@@ -135,31 +135,31 @@ export function keysNamed(
 
 interface Selector {
   text: string
-  matches: (judged: JudgedResource) => boolean
+  matches: (evaluated: EvaluatedResource) => boolean
 }
 
 /** Selects an expected result's resources: those it lists, or else all of its kind. */
 function getSelectors(result: ExpectedResult): Selector[] {
   const { kind, resources = [], resourceSpecs = [], resource } = result
-  const isKind = ({ object, name }: JudgedResource) =>
+  const isKind = ({ object, name }: EvaluatedResource) =>
     kind === undefined || kind === '' || name !== undefined || textAt(object, 'kind') === kind
   const named = [...resources, ...(resource === undefined ? [] : [resource])].map(
     (text): Selector => ({
       text: kind === undefined ? text : `${kind}/${text}`,
-      matches: (judged) => isKind(judged) && isNamed(judged, text),
+      matches: (evaluated) => isKind(evaluated) && isNamed(evaluated, text),
     }),
   )
   const specified = resourceSpecs.map(
     (spec): Selector => ({
       text: `${spec.resource ?? kind ?? 'resource'}/${spec.name}`,
-      matches: (judged) => isKind(judged) && fits(judged.object, spec),
+      matches: (evaluated) => isKind(evaluated) && fits(evaluated.object, spec),
     }),
   )
   const all = [...named, ...specified]
   return all.length > 0 ? all : [{ text: kind ?? 'resource', matches: isKind }]
 }
 
-function isNamed({ object, name: file }: JudgedResource, text: string): boolean {
+function isNamed({ object, name: file }: EvaluatedResource, text: string): boolean {
   const metadata = objectAt(object, 'metadata')
   const name = textAt(metadata, 'name') ?? textAt(metadata, 'generateName')
   const namespace = textAt(metadata, 'namespace') ?? 'default'
@@ -183,7 +183,7 @@ function fits(
   )
 }
 
-function getName({ object, name: file }: JudgedResource): string {
+function getName({ object, name: file }: EvaluatedResource): string {
   if (file !== undefined) return path.basename(file)
   const metadata = objectAt(object, 'metadata')
   const name = textAt(metadata, 'name') ?? textAt(metadata, 'generateName') ?? '-'
