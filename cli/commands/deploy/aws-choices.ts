@@ -5,7 +5,10 @@ import { CommandError } from '#cli/common/errors.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import type { Job } from './job.ts'
 
-/** Where osls is told to deploy. The keys' stack and our own calls have to go there too. */
+/**
+ * Where osls is told to deploy. The CDK's stack of keys and our own calls to AWS must use the same
+ * stage, region and profile.
+ */
 export interface AwsChoices {
   stage?: string | undefined
   region?: string | undefined
@@ -65,7 +68,10 @@ export function toCdkArguments({ stage, region, profile }: AwsChoices): string[]
   ]
 }
 
-/** The profile for the build, which may pin keys. An empty key counts as absent. */
+/**
+ * The variables that make the build use the profile when it fetches keys to pin. The access key is
+ * set to an empty string, which counts as unset.
+ */
 export function toEnvironment({ profile }: AwsChoices): Record<string, string> {
   return profile === undefined ? {} : { AWS_PROFILE: profile, AWS_ACCESS_KEY_ID: '' }
 }

@@ -17,7 +17,7 @@ import type { AtVersion, LambdaFunction } from './lambda/functions.ts'
 import { runWithTerminalFallback } from './lambda/run-tool.ts'
 import type { LambdaTemplate, Promotion } from './lambda/template.ts'
 
-/** By key in `endpoint`: what the names of a function's outputs start with. */
+/** For each key of the config's `endpoint`, the prefix of that function's stack outputs. */
 const IDS = { mutate: 'Mutate', validate: 'Validate', imageReview: 'ImageReview' }
 
 const OUTPUTS = z.record(z.string(), z.string())
@@ -29,7 +29,7 @@ const LISTED = z.object({
     .default([]),
   /** The folder of the build. */
   bundles: z.string().default('dist'),
-  /** The executions that all functions of the template reserve. */
+  /** The sum of the reserved concurrency of the template's functions. */
   reserved: z.number().optional(),
 })
 
@@ -56,7 +56,10 @@ class Stacks implements LambdaTemplate<LambdaFunction> {
   readonly region: string | undefined
   readonly #job: Job
   readonly #choices: AwsChoices
-  /** Both runs of osls package the same time. With two, the second would publish another version. */
+  /**
+   * osls runs twice, to publish and to promote. Both runs must package the same timestamp, or the
+   * second would publish another version.
+   */
   readonly #packagedAt = new Date().toISOString()
   #listed = LISTED.parse({})
   #outputs: Record<string, string> = {}
@@ -77,7 +80,10 @@ class Stacks implements LambdaTemplate<LambdaFunction> {
     }))
   }
 
-  /** The versions are those of this deployment's own outputs, whatever another one has published. */
+  /**
+   * The versions come from the stack outputs that our own run of osls returned, so they cannot be
+   * those of a concurrent deployment.
+   */
   listPublished(): Promise<LambdaFunction[]> {
     return this.listFunctions()
   }
@@ -108,7 +114,10 @@ class Stacks implements LambdaTemplate<LambdaFunction> {
     await this.#deployFunctions(kept, [])
   }
 
-  /** CloudFormation moves all aliases or none, and only then deletes the rights that were kept. */
+  /**
+   * CloudFormation moves all aliases or none, and only then removes the permissions that were kept
+   * for the previous version.
+   */
   promote({ serving, checked }: Promotion<LambdaFunction>): Promise<void> {
     return this.#deployFunctions(serving, checked)
   }
@@ -133,7 +142,7 @@ class Stacks implements LambdaTemplate<LambdaFunction> {
     return ENDPOINT.safeParse(Object.fromEntries(urls)).data
   }
 
-  /** Returns what the package's plugin for osls has written. */
+  /** Runs osls, and returns the JSON that our osls plugin wrote to the outputs file. */
   #runOsls(args: string[], variables: Record<string, string>, cleansUp = false): Promise<unknown> {
     const job = this.#job
     return withScratchFile('outputs.json', async (file) => {

@@ -15,7 +15,8 @@ import { createFaultPrinter } from './check/faults.ts'
 import { CheckFailed } from './check.ts'
 import type { Job } from './job.ts'
 
-// A version that passes its check is of no use to a cluster that can no longer reach it or trust it.
+// A new version can pass its check and still lock a cluster out, if its address or certificate
+// changes. This file finds the addresses that the clusters call, so that the targets can test them.
 
 /** An address that a cluster's API server calls. */
 export interface CalledAddress {
@@ -25,8 +26,10 @@ export interface CalledAddress {
   /** The CAs that the API server trusts for it, as PEM. Without them, it trusts the public ones. */
   ca: string | undefined
   /**
-   * `webhooks`: the applied webhooks say so. `config`: the cluster has none, but may have static ones.
-   * `unread`: its webhooks could not be read, so the config stands in for them too.
+   * Where the address comes from:
+   * - `webhooks`: the cluster's applied webhooks.
+   * - `config`: the config, because the cluster has no applied webhooks. It may have static ones.
+   * - `unread`: the config, because the cluster's webhooks could not be read.
    */
   source: 'webhooks' | 'config' | 'unread'
 }

@@ -10,7 +10,9 @@ import type { NewVersion, Rollout } from './rollout.ts'
 
 /** The check has stopped the deployment, and has printed why. */
 export class CheckFailed extends Error {
-  /** 2 if all that has stopped it is something that could not be looked at. */
+  /**
+   * 2 if the check stopped only because it could not read or evaluate something, and otherwise 1.
+   */
   readonly exitCode: 1 | 2
 
   constructor(faults: readonly Fault[] = []) {
@@ -58,7 +60,7 @@ interface State {
   /** The target was told to deploy. */
   hasBegun: boolean
   version?: NewVersion | undefined
-  /** What to do, if the new version keeps the traffic although it has failed. */
+  /** Advice for the user, set if the new version failed its check but was not rolled back. */
   advice?: string | undefined
 }
 
@@ -80,7 +82,8 @@ async function deployOrStop(run: Run, state: State): Promise<void> {
     if (version.promote !== undefined) {
       await version.promote()
       hasTraffic = true
-      // Only now has the role lost the rights that were kept for the previous version.
+      // Promotion removes the permissions that were kept for the previous version. The sample is
+      // checked again, in case the new version relied on them.
       stopFor(run, selectStopping((await checkSample(job, version, baseline)).faults, job))
     }
   } catch (thrown) {
@@ -107,7 +110,10 @@ function stopFor({ job, print }: Run, faults: readonly Fault[]): void {
   throw new CheckFailed(stopping)
 }
 
-/** Nothing that goes wrong with the check may change what a project without `deployCheck` does. */
+/**
+ * Deploys without `deployCheck: stop`. A check that fails or cannot run only prints a warning, and
+ * never stops the deployment.
+ */
 async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
   const { io } = job
   const print = createFaultPrinter(job)
@@ -133,7 +139,10 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
   }
 }
 
-/** Gives the traffic back if that undoes no revocation. Otherwise it returns what to do. */
+/**
+ * Rolls back to the previous version, unless that could bring back a revoked key, token or
+ * exception. If it does not roll back, it returns advice for the user.
+ */
 async function goBack(baseline: Baseline, version: NewVersion): Promise<string | undefined> {
   if (baseline.serving === undefined)
     return 'There is no earlier version to roll back to. Fix the errors, and deploy again.'
@@ -148,7 +157,10 @@ async function goBack(baseline: Baseline, version: NewVersion): Promise<string |
   return undefined
 }
 
-/** The two versions share their rights and stored secrets, so the deployment may have hurt both. */
+/**
+ * Reports if the previous version now fails too. Both versions share their permissions and stored
+ * secrets, so the deployment may have broken both.
+ */
 async function reportSharedFailures({ job, baseline: { serving }, print }: Run): Promise<void> {
   if (serving?.reply.state !== 'answered') return
   const { version, reply } = serving
@@ -157,7 +169,7 @@ async function reportSharedFailures({ job, baseline: { serving }, print }: Run):
     return compareReplies(reply, now).filter(({ kind }) => kind === 'broken')
   }
   try {
-    // One failed call is no reason for an alarm.
+    // A single failure may be transient, so faults are reported only if a second try fails too.
     const faults = (await listLosses()).length > 0 ? await listLosses() : []
     print(faults, 'error: the previous version now fails too')
     if (faults.length === 0) return
@@ -178,7 +190,10 @@ function describeEnd({ io }: Job, { hasBegun, advice }: State, thrown: unknown):
   return io.signal.aborted ? 'The deployment was interrupted' : 'The deployment did not finish'
 }
 
-/** A tool may have stopped halfway, and others may have deployed, so the platform is asked what serves. */
+/**
+ * Cleans up after a failed deployment, and prints which version is serving. That is read from the
+ * platform, because a tool may have stopped halfway or somebody else may have deployed.
+ */
 async function reportEnd({ job, rollout, baseline }: Run, { version, advice }: State, end: string) {
   const { io } = job
   const before = baseline.serving?.version.name

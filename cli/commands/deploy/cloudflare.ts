@@ -19,7 +19,8 @@ export async function deployCloudflare(job: Job): Promise<Deployed> {
       `${flag} would also apply to the controller's Worker: leave it out. Each Worker has its own settings, in wrangler.jsonc and secrets.env, or in wrangler.controller.jsonc and controller.env`,
     )
   }
-  // The copy with the recorded endpoint needs a check of its own only if a cluster calls already.
+  // A repeat deployment only adds the recorded endpoint. It is checked again only if a cluster
+  // already has webhooks that call the functions.
   const isCalled =
     job.isRepeat && (await listCalledAddresses(job)).some(({ source }) => source === 'webhooks')
   return withFolderLock(job.folder, () =>
@@ -40,7 +41,7 @@ async function deployWorkers(job: Job): Promise<Deployed> {
   try {
     await deployChecked(job, rollout)
   } catch (thrown) {
-    // The Worker keeps its address, and the next deployment asks it there.
+    // The Worker keeps its address after a failure, and the next deployment's check needs it.
     await job.recordEndpoint?.(rollout.getEndpoint())
     throw thrown
   }

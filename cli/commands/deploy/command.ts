@@ -59,8 +59,9 @@ async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitC
 }
 
 /**
- * npm puts every argument after the script's `--`. Without `deployCheck: stop` there is nothing to
- * force, so osls and Helm still get their own flag of that name.
+ * Takes `--force` out of the tool's arguments, where `npm run deploy -- --force` puts it. Without
+ * `deployCheck: stop` there is no check to override, so it is left for osls and Helm, which have a
+ * `--force` of their own.
  */
 function takeForce(
   args: readonly string[],
@@ -83,7 +84,10 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
       'The build will note that the endpoint is a placeholder. Leave it: the URL that the platform assigns is recorded for you.\n',
     )
   }
-  /** Replaces the placeholders, and says what follows from that. False if there are none. */
+  /**
+   * Replaces the placeholder endpoint in the config with the assigned URLs, and prints the next
+   * step. Returns false if there was no placeholder to replace.
+   */
   const record = async (assigned: Deployed['endpoint'], next: string) => {
     const changes = assigned === undefined ? [] : planEndpoint(config.endpoint, assigned)
     if (changes.length === 0) return false

@@ -8,7 +8,10 @@ import { readTextIfThere } from '#cli/files/read.ts'
 /** It holds the process's ID and the machine's name. Git ignores its folder. */
 const LOCK_FILE = 'dist/deploy.lock'
 
-/** Runs `work` unless another deployment runs in the folder, whose build it would replace. */
+/**
+ * Runs `work` under a lock on the folder, because two deployments there would overwrite each
+ * other's build. Throws if the lock is taken.
+ */
 export async function withFolderLock<Result>(
   folder: string,
   work: () => Promise<Result>,

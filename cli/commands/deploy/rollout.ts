@@ -11,7 +11,10 @@ export interface Rollout {
   readServing(): Promise<string | undefined>
   /** Deploys. With `keepsServing`, the serving version keeps its traffic if the platform allows that. */
   deploy(keepsServing: boolean): Promise<void>
-  /** What `deploy` has made. There is none if the tool has made no function that can be asked. */
+  /**
+   * Returns the version that `deploy` created, or undefined if it has no function that the check
+   * can call.
+   */
   findNew(): Promise<NewVersion | undefined>
   /** Why the serving version cannot be asked about this cluster. It is called after `findServing`. */
   findObstacle?(cluster: ClusterConfig): Promise<string | undefined>
@@ -22,15 +25,21 @@ export interface Rollout {
   discard(): Promise<void>
 }
 
-/** Its calls throw `VersionDown`, or else `AdmissionError` if this machine cannot ask. */
+/**
+ * A deployed version of the functions. Its methods throw `VersionDown` if it crashes, and
+ * `AdmissionError` if this machine cannot call it.
+ */
 export interface Version {
   /** As the platform calls it, such as `countersign-prod-mutate:4, countersign-prod-validate:4`. */
   name: string
-  /** Has it review a dry-run Pod. A version of an earlier release replies without a warning. */
+  /**
+   * Has the version review a dry-run Pod. The results are in the reply's warnings, so a release
+   * that does not support checks replies without any.
+   */
   send(cluster: ClusterConfig, pod: JsonObject): Promise<CheckReply>
   /**
-   * Asks each function the question `trusted`, and returns the answers as they are. If they do not
-   * say what the version accepts, `goBack` is never used to bring it back.
+   * Asks each function which keys, tokens and exceptions it trusts, and returns the raw answers.
+   * `deploy` never rolls back to a version that does not report them.
    */
   describe?(): Promise<unknown[]>
 }
@@ -46,13 +55,22 @@ export interface NewVersion extends Version {
   promote?(): Promise<void>
   /** Gives the traffic back to the version that served before. Absent if the platform cannot. */
   goBack?(): Promise<void>
-  /** What it takes back that no function can report, such as "the secret COUNTERSIGN_SEAL". */
+  /**
+   * What this version revokes that the functions cannot report themselves, such as "the secret
+   * COUNTERSIGN_SEAL".
+   */
   revoked?: readonly string[]
-  /** How long its new rights may take to work, milliseconds. A failed check is repeated after that. */
+  /**
+   * How long its new permissions may need to take effect, milliseconds. A failed check is repeated
+   * after that time.
+   */
   settleMs?: number
 }
 
-/** The answer to the question `check`. An earlier release does not give it. */
+/**
+ * A function's answer to `{ countersign: 'check' }`. Any other answer, such as that of an earlier
+ * release, is parsed as a denial without results.
+ */
 export const CHECKED = z
   .object({ allowed: z.boolean(), message: z.string(), warnings: z.string() })
   .catch({ allowed: false, message: '', warnings: '' })

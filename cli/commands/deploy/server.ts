@@ -56,7 +56,8 @@ export async function deployServer(job: Job): Promise<Deployed> {
       await secrets.write()
       const input = toInput(await secrets.readVersions())
       io.err('waiting for Helm and for the new Pods\n')
-      // Helm's errors and warnings are on its other stream, as is the login of a kubeconfig's plugin.
+      // Only standard output is captured. Helm's errors and warnings, and the login prompt of a
+      // kubeconfig's plugin, go to standard error and still reach the user.
       const printed = await tools.read('helm', upgrade, input)
       const revision = /^REVISION: (\d+)/m.exec(printed)?.[1]
       if (revision !== undefined) io.out(`Helm has deployed revision ${revision} of ${RELEASE}.\n`)

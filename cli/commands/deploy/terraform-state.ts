@@ -3,7 +3,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import { STAGE_VARIABLE } from '#functions/middleware/metrics.ts'
 import type { LambdaFunction } from './lambda/functions.ts'
 
-/** A function of the package's module. */
+/** A Lambda function that our Terraform module created. */
 export interface ModuleFunction extends LambdaFunction {
   /** Its zip file, relative to the project. */
   zip: string
@@ -31,7 +31,7 @@ const FUNCTION = z.object({
   version: z.string(),
   filename: z.string(),
   code_sha256: z.string().optional().catch(undefined),
-  // This variable tells the module's functions from the user's own.
+  // This variable distinguishes the module's functions from the user's own.
   environment: z.tuple([z.object({ variables: z.object({ [STAGE_VARIABLE]: z.string() }) })]),
 })
 const ALIAS = z.object({ name: z.string() })
@@ -39,7 +39,10 @@ const FUNCTION_URL = z.object({ function_url: z.string() })
 const ROLE_POLICY = z.object({ policy: z.string() })
 const POLICY = z.object({ Statement: z.array(z.looseObject({ Sid: z.string().optional() })) })
 
-/** Finds the functions that have their alias in the output of `state pull`, which is empty at first. */
+/**
+ * Lists the module's functions that have an alias, from the output of `state pull`. That output is
+ * empty before the first apply.
+ */
 export function listModuleFunctions(text: string): ModuleFunction[] {
   const instances = parse(STATE, text.trim() || '{}').resources.flatMap(
     ({ module, type, name, instances }) =>

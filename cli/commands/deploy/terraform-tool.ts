@@ -12,7 +12,7 @@ const QUESTION =
 const SUMMARY =
   /^(│ )?(Plan:|Apply complete!|Warning:)|^ {2}# .* (will be destroyed|(must|will) be replaced)/
 
-/** The lines in which Terraform tells of each resource that it reads or changes. */
+/** Matches Terraform's progress lines for each resource that it reads or changes. */
 const PROGRESS =
   /^\S.*: (Refreshing state|Reading|Creating|Modifying|Destroying|Still \w+)\.\.\.|^\S.*: (Read|Creation|Modifications|Destruction) complete after /
 
@@ -88,7 +88,7 @@ export async function planReserved(job: Job, program: string, region: string) {
     return show(file)
   }
   const shown = hasSavedPlan(args) ? show(args.at(-1) ?? '') : withScratchFile('plan', planAndShow)
-  // The apply meets the same error, and shows it.
+  // A failed plan is not reported here, because the apply will print the same error.
   const plan = await shown.then((text) => PLAN.parse(JSON.parse(text))).catch(() => undefined)
   refuseInterrupted(io.signal)
   if (plan === undefined) return undefined

@@ -25,7 +25,7 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
   readonly plainCommand: string
   readonly #job: Job
   readonly #program: string
-  /** The places of serving.json in the builds that the state has named. */
+  /** The path of serving.json in each build folder that the Terraform state refers to. */
   readonly #servingFiles = new Set<string>()
 
   constructor(job: Job, program: string) {
@@ -47,7 +47,10 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
     return functions
   }
 
-  /** Terraform's lock ends with the apply, so another one may have written the state since. */
+  /**
+   * Terraform releases its lock after the apply, so another apply may have written the state since.
+   * The hashes of the code are compared with our own zip files to detect that.
+   */
   async listPublished(): Promise<ModuleFunction[]> {
     const functions = await this.listFunctions()
     for (const { zip, codeHash, arn } of functions) {
@@ -84,16 +87,21 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
     await runApply(this.#job, this.#program)
   }
 
-  /** An apply would take the kept rights away before it moves the aliases, so Lambda is called. */
+  /**
+   * Moves the aliases through Lambda's API. An apply would remove the previous version's
+   * permissions before it moved the aliases, while that version still serves.
+   */
   async promote({ checked, moveAliases }: Promotion<ModuleFunction>): Promise<void> {
     const { io } = this.#job
-    // A later apply has changed the roles, whose rights the check has tried.
+    // If somebody else has applied since, the roles may no longer have the permissions that were
+    // checked.
     if (!(await this.#isLastApplied(checked)))
       throw createConflictError('published another version, or changed its permissions,')
     await moveAliases()
     if (!checked.some(({ statements }) => statements.some(({ Sid }) => Sid?.startsWith('Serving'))))
       return
-    // A deployment that has begun since then needs its own rights, and removes the kept ones later.
+    // If another deployment has applied since, one more apply would remove its permissions. That
+    // deployment removes the previous version's permissions itself.
     if (!(await this.#isLastApplied(checked))) return
     io.out(
       'The aliases have moved. One more apply removes the permissions of the previous version.\n',

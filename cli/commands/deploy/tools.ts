@@ -26,7 +26,10 @@ interface RunOptions {
 }
 
 interface QuietOptions extends RunOptions {
-  /** The lines of either stream that are shown. With it, a terminal also shows the latest line. */
+  /**
+   * Matches the lines of stdout and stderr that are printed. If it is set, the other lines appear
+   * briefly in the terminal's status line.
+   */
   summary?: RegExp
   /** Matches the standard error of a failure that the caller deals with, which is then not shown. */
   expected?: RegExp
@@ -35,7 +38,10 @@ interface QuietOptions extends RunOptions {
 /** How many of its last lines a failed program shows. Its errors come last, after a plan or a table. */
 const SHOWN_LINES = { stdout: 20, stderr: 200 }
 
-/** Of the styles in a plan, this is the one that a terminal would be shown as escaped text. */
+/**
+ * The escape sequence for underlining. It is removed from a plan, because our output would print it
+ * as escaped text, unlike the plan's other styles.
+ */
 const UNDERLINE = '\u001b[4m'
 
 /** A program that ran quietly has failed. */
@@ -119,11 +125,11 @@ export class Tools {
     throw new ToolFailed(failure, errors)
   }
 
-  /** Like `run`, but the lines that match `progress` only pass by in a terminal's last line. */
+  /** Like `run`, but shows the lines that match `progress` only in the terminal's status line. */
   async runWithoutProgress(name: string, args: readonly string[], progress: RegExp): Promise<void> {
     const { out, status } = this.#io
     const child = this.#start(name, args, ['inherit', 'pipe', 'inherit'], {})
-    // A question does not end with a line break, so nothing waits for one.
+    // Output is passed on in chunks and not in lines, because a prompt does not end with a newline.
     child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
       for (const text of chunk.split(/(?<=\n)/)) {
         const line = stripVTControlCharacters(text)
@@ -136,7 +142,7 @@ export class Tools {
     if (failure !== undefined) throw new CommandError(failure)
   }
 
-  /** Starts a program whose three streams are the caller's. */
+  /** Starts a program, and leaves its stdin, stdout and stderr to the caller as pipes. */
   open(name: string, args: readonly string[]): ChildProcessWithoutNullStreams {
     return this.#start(name, args, 'pipe', {}) as ChildProcessWithoutNullStreams
   }

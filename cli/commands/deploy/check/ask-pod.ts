@@ -6,7 +6,7 @@ import { listImages } from '#shared/tools/fleet/audit/pod-images.ts'
 import { type AskedPod, createCheckPod } from '#shared/tools/fleet/inspect/check/question.ts'
 import { type Version, VersionDown } from '../rollout.ts'
 
-/** Pods that a version is asked about at once. The questions take concurrency from real reviews. */
+/** How many Pods a version checks at once. Checks use up concurrency that real reviews need. */
 export const PODS_AT_ONCE = 8
 
 export interface PodReply {
@@ -40,7 +40,10 @@ export async function askAboutPod(
   }
 }
 
-/** Validate has less time than mutate, and needs none of it for what mutate has sealed. */
+/**
+ * Returns the results that deny the Pod. A timeout in validate is ignored if mutate evaluated the
+ * same policy: validate has less time, but in a real review it reads mutate's seal instead.
+ */
 export function listDenying(results: readonly CheckResult[]): CheckResult[] {
   const isLate = ({ phase, code, name }: CheckResult) =>
     phase === 'validate' &&

@@ -47,7 +47,10 @@ export async function readBaseline(job: Job, rollout: Rollout): Promise<Baseline
   }
 }
 
-/** A cluster without our webhooks may be another one than the config means, as with a wrong kubeconfig. */
+/**
+ * Marks a cluster as unread if it has none of our webhooks, and its kubeconfig context has changed
+ * or points to another server than the config names. It may be the wrong cluster.
+ */
 async function distrustWrongContext(
   job: Job,
   read: ReadCluster,
@@ -72,7 +75,10 @@ async function distrustWrongContext(
   )
 }
 
-/** Finds the faults that show without the new version, so that those change nothing on the platform. */
+/**
+ * Finds the faults that can be detected before the new version is uploaded, so that they can stop
+ * the deployment before it changes anything on the platform.
+ */
 export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]> {
   const { deployment, files, clusters, serving, workloads } = baseline
   const answered = clusters.filter((read) => getAdmission(serving, read) !== 'none')
@@ -98,7 +104,8 @@ export function listChanges(
   const entries = clusters.flatMap((read): [ReadCluster, Changes][] => {
     const admission = getAdmission(serving, read)
     if (admission === 'none') return []
-    // Where the webhooks fail open today, nothing that the serving version holds is enforced.
+    // If the cluster's calls fail and its webhooks fail open, it enforces no policy today. So every
+    // policy of the new version counts as new.
     const before = admission === 'answered' ? serving?.description : undefined
     const changes = findChanges(before, after, read.subject.cluster.name, Date.now())
     return changes ? [[read, changes]] : []
@@ -106,7 +113,10 @@ export function listChanges(
   return new Map(entries)
 }
 
-/** What the serving version accepts and the new files do not. Undefined if the former cannot say. */
+/**
+ * Lists the keys, tokens and exceptions that the serving version accepts and the new files do not.
+ * Undefined if the serving version does not report them.
+ */
 export function listRevoked({ deployment, serving }: Baseline): string[] | undefined {
   return serving?.trusted && findRevoked(serving.trusted, listTrusted(deployment, nodeHash))
 }

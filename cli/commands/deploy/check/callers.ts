@@ -102,7 +102,10 @@ function describeCondition(what: string): Found {
   }
 }
 
-/** A token that the serving version refuses too is an outage from before. */
+/**
+ * Finds tokens in the applied webhooks that the new config does not list. If the serving version
+ * refuses them too, the fault is not caused by this deployment.
+ */
 function findRefusedToken(read: ReadCluster, serving: Serving): Found[] {
   const { name, tokens } = read.subject.cluster
   const refused = listAppliedTokens(read).filter((token) => !tokens.includes(token))
@@ -118,7 +121,8 @@ function findRefusedToken(read: ReadCluster, serving: Serving): Found[] {
 function compareTokens({ subject }: ReadCluster, serving: Serving) {
   const { deployment, cluster } = subject
   const { name, tokens } = cluster
-  // A version that is down accepts no token, and any other that cannot say may lose one.
+  // The serving version does not report its tokens, so the new config may be removing one. That
+  // does not matter if the version is down, because it then accepts none.
   if (serving.trusted === undefined)
     return { isAnyRemoved: serving.reply.state !== 'down', isAnyKept: true }
   const old = findCluster(serving.description, name)
@@ -130,7 +134,10 @@ function compareTokens({ subject }: ReadCluster, serving: Serving) {
   return { isAnyRemoved, isAnyKept: tokens.some((token) => acceptsToken(serving, name, token)) }
 }
 
-/** The conditions for callers that an API server meets in its own files, which nobody can read. */
+/**
+ * Lists what the new config requires of callers that the old one did not, such as a new client
+ * certificate. The check cannot read an API server's own setup to see whether it complies.
+ */
 function listNewConditions(old: DescribedCluster, next: ClusterConfig): string[] {
   const isReplaced = (before?: readonly string[], after?: readonly string[]) =>
     after !== undefined && !before?.some((each) => after.includes(each))

@@ -23,7 +23,7 @@ import type { Job } from '../job.ts'
 
 /** Clusters that are read at once. Each costs a kubectl process. */
 export const CLUSTERS_READ_AT_ONCE = 20
-/** For the login to one cluster, its webhooks and a sample of its Pods, milliseconds. */
+/** The timeout for logging in to one cluster and reading its webhooks and Pods, milliseconds. */
 const READ_TIMEOUT_MS = 30_000
 
 /** Where the functions treat several clusters alike, Pods are sampled from this many of them. */
@@ -63,7 +63,10 @@ export async function readClusters(job: Job, deployment: Deployment): Promise<Re
   return deduplicateSamples(clusters)
 }
 
-/** The functions answer alike for clusters with the same policies and no login of their own. */
+/**
+ * Drops the samples of a policy and registry that enough other clusters already cover. Clusters
+ * with the same policies and no login of their own get the same answers from the functions.
+ */
 function deduplicateSamples(clusters: readonly ReadCluster[]): ReadCluster[] {
   const counts = new Map<string, number>()
   return clusters.map((read) => {
@@ -85,7 +88,7 @@ function deduplicateSamples(clusters: readonly ReadCluster[]): ReadCluster[] {
   })
 }
 
-/** True for the cluster that a config has before the first real one is added. It calls nothing. */
+/** True for the placeholder cluster that `init` writes, which never calls the functions. */
 export async function isPlaceholder(
   { io }: Job,
   { name, context }: Pick<ClusterConfig, 'name' | 'context'>,
@@ -119,7 +122,8 @@ async function readCluster(subject: Subject, client: KubeClient): Promise<ReadCl
   const webhooks = await readApplied(subject, client).then(
     ({ own }) => ({ applied: own }),
     (thrown) => {
-      // A login need not have the right to read webhooks, which hold the token.
+      // A login may be forbidden to read webhook configurations, because they hold the cluster
+      // token. Its Pods can still be sampled.
       if (!isForbidden(thrown)) throw thrown
       return { unreadWebhooks: toAdmissionError(thrown, 'reading them').message }
     },

@@ -10,8 +10,10 @@ import type { Fault } from './faults.ts'
 import { type ClusterAnswers, hasResults, type Reply } from './sample.ts'
 
 /**
- * Lists the faults of a version. Without an answer from `before`, they are those that `status` finds.
- * In a cluster that does not call yet, and while the serving version is down, only its keys and secrets must work.
+ * Lists the faults in the reply `after`, compared with the serving version's reply `before`. If
+ * `before` has no answers, the faults are those that `status` would report. Policy and registry
+ * failures are only notes while the serving version is down, and in a cluster for which `isIdle` is
+ * true because it does not call yet.
  */
 export function compareReplies(
   before: Reply | undefined,
@@ -34,7 +36,10 @@ export function compareReplies(
   })
 }
 
-/** A serving version that is down cannot show that a key service was down before. */
+/**
+ * True if a service was unavailable or timed out. While the serving version is down, such a failure
+ * is excused, because the check cannot find out whether it is new.
+ */
 function isOutage({ evidence }: CheckFinding): boolean {
   return evidence.every(
     ({ code = '' }) => code.endsWith('_UNAVAILABLE') || code === 'DEADLINE_EXCEEDED',
@@ -87,13 +92,16 @@ function toFindings({ subject, sample, answers }: ClusterAnswers): CheckFinding[
   return listFindings(subject, sample, answers)
 }
 
-/** What the serving version has said. Only the results name the policies that the files have dropped. */
+/**
+ * The serving version's answers. Findings cover only the policies of the new files, so the raw
+ * results are kept for policies that were removed or renamed.
+ */
 interface Earlier {
   findings: readonly CheckFinding[]
   results: readonly CheckResult[]
 }
 
-/** `isFailure` says that `status` would exit with 1 for it. */
+/** Decides which kind of fault a finding is. `isFailure` is true if it would fail `status`. */
 function classify(
   finding: CheckFinding,
   isFailure: boolean,
@@ -106,14 +114,16 @@ function classify(
   if (type === 'registry' && hasWorked) return 'broken'
   if (!isFailure) return 'note'
   if (state === 'fails') return 'broken'
-  // Where the serving version has answered, the Pods themselves are compared.
+  // If the serving version answered, `listNewDenials` compares the two versions Pod by Pod, so this
+  // finding is only a note.
   return before === undefined ? 'denial' : 'note'
 }
 
 function wasFailing({ id, type, evidence: [now] }: CheckFinding, before: Earlier): boolean {
   const old = before.findings.find((each) => each.id === id && each.state !== 'not-tried')
   if (old !== undefined) return old.evidence[0]?.state === now?.state
-  // An outage of a key service or a registry is the same one for a policy that is new or renamed.
+  // A new or renamed policy has no earlier finding. Its failure is still an old one if any policy
+  // got the same error from the same key service or registry.
   return before.results.some(
     (was) =>
       was.state === 'error' &&

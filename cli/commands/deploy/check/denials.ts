@@ -3,20 +3,26 @@ import { groupsOf } from '#shared/tools/grouped.ts'
 import type { Job } from '../job.ts'
 import type { Fault } from './faults.ts'
 
-/** Workloads that one line names. The what-if of `audit` lists all of them. */
+/** The most workloads that one message names. `audit --policies` lists all of them. */
 const MAX_NAMED = 20
 
-/** A workload that the new version denies, or about which it has said nothing. */
+/** A workload that the new version denies, or failed to evaluate. */
 export interface Outcome {
   cluster: string
   /** Such as `Deployment shop/web`. */
   workload: string
   /**
-   * The serving version has `admitted` it, is `failing` for it, or could not say (`unasked`).
-   * `unsent`: the webhooks do not send it today. `unanswered`: the new version has evaluated nothing.
+   * - `admitted`: the serving version admits the workload.
+   * - `unsent`: the webhooks do not send it to the functions today.
+   * - `failing`: the serving version does not admit it either, because of an error.
+   * - `unasked`: the serving version's verdict is unknown.
+   * - `unanswered`: the new version failed to evaluate it.
    */
   state: 'admitted' | 'unsent' | 'failing' | 'unasked' | 'unanswered'
-  /** The deployment could deny more in this cluster. Otherwise only a certain denial stops it. */
+  /**
+   * True if the deployment could make this cluster deny more. If false, a missing verdict is only a
+   * note, and does not stop the deployment.
+   */
   couldDenyMore: boolean
   policy?: string
   message: string
@@ -64,7 +70,10 @@ export function describeWorkloads(all: readonly Outcome[], job: Job): Fault[] {
   )
 }
 
-/** `--force` accepts only what was named, so it gets the whole list. */
+/**
+ * Joins the names, and shortens a long list. With `--force` the list is complete, so that the user
+ * sees every workload whose denial is accepted.
+ */
 function listNames(names: readonly string[], { config, isForced }: Job): string {
   if (isForced || names.length <= MAX_NAMED) return names.join(', ')
   const named = names.slice(0, MAX_NAMED).join(', ')

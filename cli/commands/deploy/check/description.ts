@@ -7,7 +7,10 @@ import { distinct } from '#shared/tools/grouped.ts'
 export interface Described {
   /** Absent for functions of 0.4.0 and earlier, and for a Worker that `deploy` cannot call directly. */
   trusted?: Trusted[]
-  /** Absent for those too, for functions of 0.5.0, and if the functions run different versions. */
+  /**
+   * Absent whenever `trusted` is, for functions of 0.5.0, and if the functions describe different
+   * versions.
+   */
   description?: Description
 }
 
@@ -56,7 +59,7 @@ const ANSWERS = z
   )
   .min(1)
 
-/** Joins the answers of a version's functions to the question `trusted`. */
+/** Merges what each function of a version answered to `{ countersign: 'trusted' }`. */
 export function readAnswers(answers: unknown): Described {
   const parsed = ANSWERS.safeParse(answers).data
   if (parsed === undefined) return {}
@@ -72,7 +75,10 @@ export function readAnswers(answers: unknown): Described {
   return { trusted, description: { ...first, variables: Object.fromEntries(variables) } }
 }
 
-/** Undefined if the version cannot say. Functions of 0.5.0 name their clusters only in `trusted`. */
+/**
+ * Lists the clusters that a version knows, or returns undefined if it does not report them.
+ * Functions of 0.5.0 name their clusters only in `trusted`.
+ */
 export function listClusterNames({ trusted, description }: Described): string[] | undefined {
   if (description !== undefined) return description.clusters.map(({ name }) => name)
   const names = trusted?.flatMap(({ name }) => /^a token of cluster (.+)$/.exec(name)?.[1] ?? [])

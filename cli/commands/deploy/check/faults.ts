@@ -17,7 +17,7 @@ export interface Fault {
   message: string
 }
 
-/** The faults that `--force` accepts, each with the case in which that is right. */
+/** The kinds of fault that `--force` accepts. Each text tells the user when forcing is right. */
 const FORCEABLE: Partial<Record<Fault['kind'], string>> = {
   denial: 'those workloads are meant to be denied (for example because you revoked a key)',
   caller:
@@ -37,7 +37,10 @@ export function adviseOnForce(faults: readonly Fault[]): string | undefined {
   return `If ${[...reasons].join(', and if ')}, run \`npm run deploy -- --force\`.`
 }
 
-/** Returns the function that prints faults. It prints each once, and one line for all of its clusters. */
+/**
+ * Returns a function that prints faults. It never repeats a fault, and prints one line for all
+ * clusters that have the same fault.
+ */
 export function createFaultPrinter(job: Job) {
   const printed = new Set<string>()
   const getLabel = (fault: Fault) => {

@@ -5,7 +5,10 @@ import { wait } from '#shared/timeout.ts'
 import type { Job } from '../job.ts'
 import type { NewVersion } from '../rollout.ts'
 
-/** Returns after the time that a version's new rights need, if one of these errors may be due to them. */
+/**
+ * Waits for a version's new permissions to take effect, if one of these errors may be caused by a
+ * missing permission.
+ */
 export type WaitForRights = (results: readonly CheckResult[]) => Promise<void>
 
 /** The function that it returns waits only the first time. */
@@ -17,7 +20,10 @@ export function createWaitForRights({ io }: Job, { settleMs = 0 }: NewVersion): 
   }
 }
 
-/** No right of a role decides whether a variable is set, or what a registry outside AWS answers. */
+/**
+ * True if a missing IAM permission could have caused the error. It cannot cause an unset variable,
+ * or an error of a registry outside AWS.
+ */
 function mayLackRight({ code, host }: CheckResult): boolean {
   if (code === undefined || code === 'CONFIG_INVALID') return false
   const isOutsideAws = host !== undefined && !/\.(amazonaws\.com(\.cn)?|aws)$/.test(host)

@@ -12,7 +12,9 @@ import { askVersion, listResults } from './sample.ts'
 import { confirmOutages, getAdmission } from './serving.ts'
 import { listUntried, summarize } from './summary.ts'
 
-/** Checks the new version with its own rights, says how much it was asked, and returns its faults. */
+/**
+ * Runs the check on the new version, prints a summary of what was checked, and returns the faults.
+ */
 export async function checkNewVersion(
   job: Job,
   version: NewVersion,
@@ -48,8 +50,9 @@ export async function checkSample(
   const { serving } = baseline
   const isIdle = (read: ReadCluster) =>
     serving !== undefined && getAdmission(serving, read) === 'none'
-  // The comparison of all workloads knows better than a running Pod what the next Pod meets, unless
-  // the policies come from a bundle.
+  // A sampled Pod's denial is dropped if all of the cluster's workloads were compared, because that
+  // predicts new Pods better than a running Pod does. It is kept if the policies come from a
+  // bundle, because the comparison uses the policies in the files.
   const isOverruled = ({ kind, cluster = '' }: Fault) =>
     kind === 'denial' &&
     baseline.deployment.config.policyBundle === undefined &&
@@ -63,18 +66,22 @@ export async function checkSample(
   }
   const first = await ask()
   if (selectStopping(first.faults, job).length === 0) return first
-  // One failed call, or a right that is seconds old, is no reason to stop.
+  // The failure may be transient, or a new permission may not have taken effect yet. So the version
+  // gets a second try before the deployment is stopped.
   await waitForRights(listResults(first.reply))
   return ask()
 }
 
-/** Throws if the platform has published something else than these files, as another deployment can cause. */
+/**
+ * Throws if the new version has other policies or clusters than the local files, for example
+ * because the files were edited during the deployment.
+ */
 function refuseOtherFiles(
   { name }: NewVersion,
   { files: own }: Baseline,
   found: Description | undefined,
 ): void {
-  // Other code may compile the same policies differently.
+  // Another release or build may compile the same policies to other hashes, so nothing is compared.
   if (found?.version !== own.version || found.build !== own.build) return
   const select = (description: Description, name: string) => {
     const cluster = findCluster(description, name)

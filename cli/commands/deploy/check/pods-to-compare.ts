@@ -17,14 +17,15 @@ import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import type { ReadCluster } from './clusters.ts'
 
 // The what-if runs on this machine, with this machine's logins. The functions are asked only about
-// what it has denied or could not tell, and about one Pod of each repository for their own rights.
+// the Pods that it denied or could not decide, and about one Pod for each image repository, which
+// tests the functions' own access to that repository.
 
 /** A policy's reason for denying a Pod. */
 export interface Denial {
   /** A `policyId`. */
   policy: string
   message: string
-  /** The policy has rejected the Pod, and has not merely failed to reach something. */
+  /** True if the policy rejected the Pod. False for an error, such as an unreachable registry. */
   isRejection: boolean
 }
 
@@ -39,11 +40,17 @@ export interface PodToCompare {
   denial: Denial | undefined
   /** The policies whose result counts. All count if this is absent. */
   policies: readonly string[] | undefined
-  /** The new version gives one answer to all questions with this object and the same images. */
+  /**
+   * A cache key. Pods with the same `sameAs` and the same images get the same answer from the new
+   * version, so only one of them is sent.
+   */
   sameAs: object
 }
 
-/** Selects the Pods of one cluster to ask about. `tried` collects the repositories of the whole fleet. */
+/**
+ * Selects the Pods of one cluster to send to the functions. `tried` is shared by all clusters, and
+ * records the image repositories for which a Pod is already selected.
+ */
 export function selectPodsToCompare(
   read: ReadCluster,
   changes: Changes,
@@ -103,7 +110,10 @@ export function selectPodsToCompare(
   })
 }
 
-/** A missing tag is not certain, because a registry may hide a repository from this machine. */
+/**
+ * True if the functions would deny the Pod just as the what-if did. A tag that was not found does
+ * not count, because the registry may hide the repository from this machine only.
+ */
 function isCertain({ type, policy, reasons }: PodFinding): boolean {
   return (
     policy !== undefined && (type === 'fail' || (type === 'cannot-restart' && reasons.length > 0))
@@ -120,7 +130,11 @@ function getPolicyId({ policy, policyKind }: PodFinding): string | undefined {
   return isValidatingKind(policyKind) ? policy && `vpol:${policy}` : policy
 }
 
-/** Until the next sync, other Pods may be sent than the files say. Undefined if no webhooks were read. */
+/**
+ * Returns a test of whether the applied webhooks send a Pod to the functions. Until the next sync,
+ * that may differ from the files. The test returns undefined if no denying webhook for Pods was
+ * read.
+ */
 function createWebhookMatcher({ applied = [] }: ReadCluster): (pod: NewPod) => boolean | undefined {
   const webhooks = selectForPods(listDenyingWebhooks(applied))
   return (pod) =>
@@ -128,8 +142,9 @@ function createWebhookMatcher({ applied = [] }: ReadCluster): (pod: NewPod) => b
 }
 
 /**
- * An earlier rewrite may have put a running Pod's images where no new Pod will look. Such a Pod gets
- * the images of its template, and keeps the containers that other webhooks have added.
+ * Predicts the images of new Pods when the MutatingPolicies change. An old policy may have
+ * rewritten a running Pod's images to a repository that new Pods will not use. Such a Pod gets the
+ * images of its template, and keeps the containers that other webhooks have added.
  */
 function withNextImages(all: readonly NewPod[], { hasOtherMutations }: Changes): readonly NewPod[] {
   if (!hasOtherMutations) return all

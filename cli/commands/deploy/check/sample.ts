@@ -6,10 +6,10 @@ import { type Version, VersionDown } from '../rollout.ts'
 import type { ReadCluster } from './clusters.ts'
 import { type Described, readAnswers } from './description.ts'
 
-/** Clusters that a version is asked about at once. The questions take concurrency from real reviews. */
+/** How many clusters a version checks at once. Checks use up concurrency that real reviews need. */
 const CLUSTERS_ASKED_AT_ONCE = 2
 
-/** `too-old`: the version is of a release that knows no checks. `down`: it crashes or cannot start. */
+/** `too-old`: the version's release does not support checks. `down`: it crashes or cannot start. */
 export type Reply =
   | ({ state: 'answered'; clusters: ClusterAnswers[] } & Described)
   | { state: 'too-old' }

@@ -14,7 +14,7 @@ import { getAdmission, type Serving } from './serving.ts'
 /** Asks the serving version whether a denial is new, and keeps its replies for the rest of the check. */
 export class ServingVerdicts {
   readonly #serving: Serving | undefined
-  /** Those of the new files. */
+  /** The IDs of the policies in the new files. */
   readonly #policyIds: ReadonlySet<string>
   readonly #replies = new Map<JsonObject, Promise<PodReply>>()
 
@@ -23,7 +23,7 @@ export class ServingVerdicts {
     this.#policyIds = new Set(policies.map(policyId))
   }
 
-  /** Tells what the serving version does with a Pod that the new one denies. */
+  /** Returns what the serving version does with a Pod that the new version denies. */
   async ask(
     { read, changes, pod, isSent }: PodToCompare,
     denial: Denial,
@@ -52,20 +52,26 @@ export class ServingVerdicts {
     if (!isExact) return 'unasked'
     if (denying.some(({ state, cause }) => state === 'rejected' || cause === 'image-not-found'))
       return 'denied'
-    // An outage passes, and a stricter policy's rejection stays.
+    // The serving version fails only with an error, which may be temporary. If a changed policy
+    // rejects the Pod, that denial would outlast the error, so it is not excused as an old failure.
     return denial.isRejection && changes.policies.has(denial.policy) ? 'unasked' : 'failing'
   }
 
   /**
-   * A check has another creator than a real Pod, and may lack what other webhooks add. So another
-   * ValidatingPolicy's denial may not be a real one, unless the files have renamed that policy.
+   * Whether the serving version's denial by `policy` proves that the Pod is denied today. A checked
+   * Pod is created by another user than a real one, and may lack what other webhooks add. So a
+   * denial by another ValidatingPolicy may be false. It counts only if the new files lack that
+   * policy, which may have been renamed.
    */
   #excuses(policy: string, denial: Denial): boolean {
     return policy === denial.policy || !policy.startsWith('vpol:') || !this.#policyIds.has(policy)
   }
 }
 
-/** The Pods that the serving version may make of this one. `isExact` is false if it may make another. */
+/**
+ * Lists the forms that this Pod may have after the serving version's mutations. `isExact` is false
+ * if the real form may be missing from the list.
+ */
 function listCandidates(
   pod: NewPod,
   denial: Denial,

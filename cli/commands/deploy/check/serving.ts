@@ -21,13 +21,16 @@ export interface Serving extends Described {
   reply: Reply
   /** By cluster: why this machine cannot ask the version about it. */
   obstacles: ReadonlyMap<string, string>
-  /** The registries that do not answer it. */
+  /** The registries that the serving version cannot reach. */
   unreachableRegistries: ReadonlySet<string>
-  /** The clusters that it can be asked about, with their whole samples. */
+  /**
+   * The clusters that the version can be asked about. Their samples still include the Pods of
+   * unreachable registries.
+   */
   asked: readonly ReadCluster[]
 }
 
-/** After these errors, each further Pod of the registry would only wait as long. */
+/** These errors mean that a registry did not answer, so each further Pod would wait for it too. */
 const NO_ANSWER = ['DEADLINE_EXCEEDED', 'REGISTRY_UNREACHABLE']
 
 /** How many Pods must get no answer from a registry before it counts as down. */
@@ -57,7 +60,8 @@ export async function askServing(
   }))
   let reply = await askVersion(version, clusters.filter(canAsk))
   if (countFailures(reply) > 0) {
-    // Whatever fails here is excused in the new version, so one failed call must not count.
+    // Any failure of the serving version excuses the same failure in the new version. So it is
+    // asked again, to keep a transient failure from hiding a real fault.
     const again = await askVersion(version, clusters.filter(canAsk))
     if (countFailures(again) < countFailures(reply)) reply = again
   }
@@ -86,8 +90,9 @@ export async function askServing(
 }
 
 /**
- * Throws if an outage for which the check was cut short has ended meanwhile. A registry's does not
- * matter to a deployment that `isLenient`, which could not deny more.
+ * Throws if the serving version or a registry was down when the check began and is up again,
+ * because part of the check was skipped for it. `isLenient` means that the deployment cannot deny
+ * more than before, and then registries are ignored.
  */
 export async function confirmOutages(serving: Serving, isLenient: boolean): Promise<void> {
   const { version, reply, asked, unreachableRegistries } = serving
@@ -103,7 +108,10 @@ export async function confirmOutages(serving: Serving, isLenient: boolean): Prom
   if (back !== undefined) throw refuse(`registry ${back}`)
 }
 
-/** An emergency deployment must not wait for a registry that is down once for each Pod of the fleet. */
+/**
+ * Finds the registries that do not answer the version, so that the check can skip their Pods.
+ * Otherwise an urgent deployment would wait for one timeout for each Pod.
+ */
 async function findUnreachableRegistries(version: Version, clusters: readonly ReadCluster[]) {
   const pods = clusters.flatMap(({ subject, sample }) =>
     sample.groups.flatMap(({ registry, pods }) =>
@@ -140,8 +148,10 @@ export function listAppliedTokens({ applied = [] }: Pick<ReadCluster, 'applied'>
 }
 
 /**
- * What a cluster's Pods meet today. `answered`: the serving version decides. `ignored`: the call
- * fails, and the webhooks admit. `none`: the cluster does not call, or gets no Pod in any case.
+ * Returns how a cluster's Pods are admitted today:
+ * - `answered`: the serving version decides.
+ * - `ignored`: the call to the functions fails, and the webhooks fail open.
+ * - `none`: the cluster does not call, or its calls fail and it already denies the Pods.
  */
 export function getAdmission(
   serving: Serving | undefined,

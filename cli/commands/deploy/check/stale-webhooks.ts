@@ -31,7 +31,7 @@ import type { Fault } from './faults.ts'
 
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
 
-/** Finds what the new version would deny only because the applied webhooks are not its own. */
+/** Finds what the new version would deny only because the applied webhooks are not synced yet. */
 export function checkAppliedWebhooks(
   read: ReadCluster,
   before: Description | undefined,
@@ -71,7 +71,8 @@ export function checkAppliedWebhooks(
       ),
     ]
   }
-  // The serving version could not tell the new webhooks' namespaces either.
+  // If the serving version also has a policy that selects namespaces by label, syncing first would
+  // make that version deny Pods in the same way.
   const firstStep = enforced.some(({ labelWebhook }) => labelWebhook)
     ? 'Set clusters[].api. Without it, some Pods are denied whether you deploy or sync first, so deploy with --force and sync at once'
     : 'Run `countersign sync` first, or set clusters[].api'
@@ -108,7 +109,10 @@ export function checkAppliedWebhooks(
   ]
 }
 
-/** The policies of the serving version that the new one lacks, where a webhook that names one denies. */
+/**
+ * Lists the serving version's policies that the new one lacks, because a webhook that still names
+ * one would deny every request. Empty under `staleWebhooks: evaluate`.
+ */
 function listRemoved({ deployment, cluster, hash }: Subject, was: readonly DescribedPolicy[]) {
   if (deployment.config.staleWebhooks === 'evaluate') return []
   const kept = selectPolicies(deployment, cluster, hash).map(policyId)
@@ -130,14 +134,18 @@ function listMissingPolicies(subject: Subject, webhooks: readonly JsonObject[]):
   const lost = webhooks.flatMap((webhook) => {
     const url = readUrl(subject, webhook)
     if (url === undefined) return []
-    // Without hashes, a webhook of MutatingPolicies runs what it names, as under `deny`.
+    // If the URL of a webhook for MutatingPolicies has no hashes, the functions run exactly the
+    // policies that it names, as under `staleWebhooks: deny`.
     const isEvaluated = !isMutatingScope(url.scope) || url.hashes !== undefined
     return evaluates && isEvaluated ? [] : url.unknown
   })
   return [...new Set(lost)]
 }
 
-/** The URLs of those webhooks for Pods on which the new version would evaluate all of its policies. */
+/**
+ * Returns the URLs of the Pod webhooks that were generated for another set of policies. Under
+ * `staleWebhooks: evaluate`, the new version evaluates its own policies for their calls.
+ */
 function selectForStale(subject: Subject, webhooks: readonly JsonObject[]): StaleUrl[] {
   const { deployment, cluster, hash } = subject
   if (deployment.config.staleWebhooks !== 'evaluate') return []
@@ -184,7 +192,10 @@ function findOwnShare({ deployment, cluster, hash }: Subject, url: StaleUrl) {
   return findShare(url, [...names[url.scope]], hash)
 }
 
-/** Validate evaluates a new image policy on any route, but only the route of image policies pins. */
+/**
+ * Lists the policies that would deny every tag until the next sync. A stale validating webhook
+ * already evaluates a new image policy, but no applied mutating webhook pins images for it yet.
+ */
 function listUnpinned(
   subject: Subject,
   applied: readonly JsonObject[],

@@ -14,13 +14,19 @@ import { groupStaticWebhooks } from '#shared/tools/fleet/inspect/dry-run/static-
 import { generateObjects, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from '../job.ts'
 
-// An API server keeps static webhooks and ImagePolicyWebhook in its own files, so no object shows them.
+// Static webhooks and ImagePolicyWebhook are configured in the API server's own files. No
+// Kubernetes object lists them, so they have to be detected indirectly.
 
-/** For the API server's metrics, which grow with its CRDs to tens of megabytes. */
+/**
+ * The timeout for reading the API server's metrics, which reach tens of megabytes with many CRDs.
+ */
 const METRICS_TIMEOUT_MS = 30_000
 const MAX_METRICS_BYTES = 256 * MIB
 
-/** Sends a dry-run Pod, and tells whether the functions answer it as this cluster. Throws if it is refused. */
+/**
+ * Detects static webhooks by sending a dry-run Pod, and seeing whether the functions answer for
+ * this cluster. Throws if the result is unclear, as when the Pod is refused.
+ */
 export async function hasStaticWebhooks(subject: Subject, client: KubeClient): Promise<boolean> {
   const { cluster } = subject
   const [{ wanted }, stored, namespaces] = await Promise.all([

@@ -6,7 +6,10 @@ import { isRunning } from '#shared/tools/fleet/inspect/check/question.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import type { ClusterAnswers } from './sample.ts'
 
-/** Says how much the new version was asked, and how many workloads of the `changed` clusters were compared. */
+/**
+ * Returns the summary line: how many keys, secrets, registries and Pods were checked, and how many
+ * workloads were compared. `changed` is the number of clusters whose admission changes.
+ */
 export function summarize(
   clusters: readonly ClusterAnswers[],
   workloads: ReadonlyMap<string, number>,

@@ -53,7 +53,8 @@ export function createWhatIf({ io }: Job, deployment: Deployment) {
         getWebhooks: () => ({ addedTerms }),
       })
     } catch (thrown) {
-      // A bug is not an unread cluster, which `--force` would accept.
+      // Any other error is a bug. It must not be reported as an unread cluster, because `--force`
+      // would accept that.
       if (!(thrown instanceof AdmissionError)) throw thrown
       return { pods: [], gaps: [thrown.message] }
     }
@@ -67,7 +68,10 @@ export function createWhatIf({ io }: Job, deployment: Deployment) {
   }
 }
 
-/** A CronJob gets its Pod through a Job. */
+/**
+ * Whether the policy can keep a Pod from being created. A policy for Jobs can too, because a
+ * CronJob creates its Pods through a Job.
+ */
 function canStopPods(policy: CompiledPolicy): boolean {
   if (policy.autogen !== undefined) return false
   if (matchesPodCreation(policy.matchConstraints) || isMutatingKind(policy.kind)) return true

@@ -31,9 +31,9 @@ interface Next {
 
 export interface Comparison {
   faults: Fault[]
-  /** By cluster whose workloads were compared: how many it has. */
+  /** The number of workloads in each cluster that was compared. */
   workloads: ReadonlyMap<string, number>
-  /** How many workloads only the new version can tell about, if there is none yet. */
+  /** How many workloads cannot be decided until the new version is uploaded. 0 after the upload. */
   open: number
 }
 
@@ -53,7 +53,7 @@ export class Workloads {
     this.#verdicts = new ServingVerdicts(serving, deployment)
   }
 
-  /** Without a new version, it finds only what the what-if is certain of. */
+  /** Without `next`, it finds only the denials that the local what-if is certain of. */
   async compare(changed: ReadonlyMap<ReadCluster, Changes>, next?: Next): Promise<Comparison> {
     const { io } = this.#job
     try {
@@ -119,7 +119,8 @@ export class Workloads {
     const { io } = this.#job
     const limit = pLimit(PODS_AT_ONCE)
     const askNext = next && cacheAnswers(next)
-    // Where the new version has replaced the serving one, a question to either would reach the new one.
+    // If the new version already has the traffic, a call to the serving version would reach the new
+    // one instead.
     const canAskServing = next === undefined || next.version.promote !== undefined
     let done = 0
     const compare = async (podToCompare: PodToCompare): Promise<Outcome[]> => {

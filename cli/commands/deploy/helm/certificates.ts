@@ -6,8 +6,9 @@ import type { CalledAddress } from '../called.ts'
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
- * Says why an API server that accepts the serving certificate would refuse the new one. Both are the
- * text of a tls.crt. A certificate for another name is never shown to it, since a proxy ends its TLS.
+ * Says why an API server that accepts the serving certificate would refuse the new one. Both texts
+ * are the contents of a tls.crt. If the serving certificate is not for the host that is called, a
+ * proxy must be terminating TLS, and nothing is reported.
  */
 export function explainRefusedCertificate(
   { url, ca, source }: CalledAddress,
@@ -16,7 +17,7 @@ export function explainRefusedCertificate(
   const [before, after] = [parseCertificates(texts.before), parseCertificates(texts.after)]
   const [old, leaf] = [before[0], after[0]]
   const host = url.hostname.replace(/^\[|\]$/g, '')
-  // The check's Pod names what is wrong with a file that has no certificate.
+  // A file without a certificate is reported later, by the check's Pod.
   if (old === undefined || leaf === undefined || !isForHost(old, host)) return undefined
   if (!isForHost(leaf, host))
     return `the webhooks call ${host}, and the new certificate is not for that name. Issue a certificate that includes the name`
@@ -26,7 +27,7 @@ export function explainRefusedCertificate(
     'put both CAs into the file of webhooks.caFile, run `countersign sync`, and then deploy'
   if (trustsOld && !trustsNew)
     return `the webhooks would not trust the new certificate: it is from another CA, or an intermediate certificate is missing or not valid now. To change the CA, ${fix}`
-  // A CA file that was replaced together with the certificate has not reached the API server yet.
+  // If the CA file was replaced together with the certificate, the API server still has the old CA.
   const isReplaced = !trustsOld && trustsNew && ca !== undefined
   if (source === 'config' && isReplaced)
     return `webhooks.caFile has only the CA of the new certificate, which static webhooks would not trust yet; give them both CAs first`

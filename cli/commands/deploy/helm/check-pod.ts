@@ -88,7 +88,10 @@ export async function deleteCheckPods(
   await tools.read('kubectl', [...args, ...place.kubectl], { cleansUp: true })
 }
 
-/** Names the checks that a killed command has left. A younger one may be that of another deployment. */
+/**
+ * Lists the check Pods that a killed command left behind. Recent ones are left out, because they
+ * may belong to a deployment that is still running.
+ */
 async function listAbandoned(job: Job, place: Place): Promise<string[]> {
   const objects = await readObjects(job, place, ['get', KINDS, `--selector=${LABEL}`])
   const getAge = (object: JsonObject) =>
@@ -161,7 +164,8 @@ export async function waitForCheckPod(
     const unmet = objectsAt(pod, 'status', 'conditions').find((each) => each.status === 'False')
     const state = terminated ?? waiting ?? unmet ?? objectAt(pod, 'status')
     const why = [stringAt(state, 'reason'), stringAt(state, 'message')].filter(Boolean).join(': ')
-    // The Pod itself has a reason if its node has evicted or refused it, which says nothing of the version.
+    // `status.reason` is set if the node evicted or refused the Pod. That is not the version's
+    // fault, so it is not reported as `VersionDown`.
     const ended = stringAt(pod, 'status', 'phase') === 'Failed' && stringAt(pod, 'status', 'reason')
     if (ended) throw new CommandError(`the cluster has terminated the Pod ${name}: ${ended}`)
     if (terminated || STUCK.includes(stringAt(waiting, 'reason')))

@@ -7,19 +7,19 @@ import { type Place, RELEASE } from './place.ts'
 
 const HISTORY = z.array(z.object({ revision: z.number(), status: z.string() }))
 
-/** What Helm 3 and 4 say if the Pods are from plain manifests, or there are none. */
+/** Helm 3 and 4 print this if nothing is installed, or the Pods come from plain manifests. */
 const NO_RELEASE = /\brelease: not found/
 
 export interface History {
   /** The number of the newest revision, whatever became of it, or 0. */
   latest: number
-  /** True if Helm is at work on the newest revision, or was killed at it. */
+  /** True if Helm is still applying the newest revision, or was killed while it did. */
   isPending: boolean
   /** The number of the newest revision that has succeeded. */
   deployed: number | undefined
 }
 
-/** Throws `CommandError` if Helm cannot tell. It works after an interruption too. */
+/** Reads the release's history, even after Ctrl-C. Throws `CommandError` if Helm fails. */
 export async function readHistory({ tools }: Job, { helm }: Place): Promise<History> {
   const command = ['history', RELEASE, '--output=json', ...helm]
   const printed = await tools

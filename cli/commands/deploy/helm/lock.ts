@@ -4,14 +4,18 @@ import type { Job } from '../job.ts'
 import { ToolFailed } from '../tools.ts'
 import { type Place, RELEASE, toList } from './place.ts'
 
-// Helm refuses a second upgrade at the same time, but the Secrets are written before it runs. Two
-// deployments could so leave the files of one with the Secrets of the other, which nobody has checked.
+// Helm refuses concurrent upgrades, but the Secrets are written before Helm runs. Without this
+// lock, one deployment's files could end up with another's Secrets, a combination that nobody has
+// checked.
 
 const NAME = `${RELEASE}-deploy-lock`
 const HOLDER_LABEL = 'countersign.dev/deploy'
 const IS_TAKEN = /\(AlreadyExists\)/
 
-/** The lock is a ConfigMap, which whoever may run Helm can create, and only one at a time. */
+/**
+ * The lock is a ConfigMap: anybody who may run Helm can create one, and creating it a second time
+ * fails.
+ */
 export function openLock({ tools }: Job, place: Place) {
   const holder = randomUUID()
   let mayHold = false

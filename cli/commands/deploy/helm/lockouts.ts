@@ -5,7 +5,9 @@ import type { Job } from '../job.ts'
 import { explainRefusedCertificate } from './certificates.ts'
 import { type Place, RELEASE, readObjects } from './place.ts'
 
-/** Each type of Service can be reached in the ways of those before it. */
+/**
+ * Ordered by reach: each type of Service can also be reached in the same ways as the earlier ones.
+ */
 const SERVICE_TYPES = ['ClusterIP', 'NodePort', 'LoadBalancer']
 
 /** The objects of the deployed release, and those of the new one with its new Secrets. */
@@ -33,7 +35,10 @@ export async function findLockouts(job: Job, place: Place, change: Change): Prom
   )
 }
 
-/** Names the changes that may shut a cluster out, although nothing here knows where its calls come from. */
+/**
+ * Lists changes to the allowed source addresses. They may lock a cluster out, but the check does
+ * not know the API servers' addresses, so it can only warn.
+ */
 export function listSourceChanges({ before, after }: Change): string[] {
   const places = [
     ['Service', 'loadBalancerSourceRanges'],
@@ -70,7 +75,10 @@ async function compareCertificates(
   return (address) => explainRefusedCertificate(address, { before, after })
 }
 
-/** cert-manager issues the certificate only after the upgrade, so its request is compared. */
+/**
+ * cert-manager issues the certificate only after the upgrade, so this compares the names in the old
+ * and new Certificate objects.
+ */
 function compareCertificateNames({ before, after }: Change): Explain | undefined {
   const [old, next] = [findSpec(before, 'Certificate'), findSpec(after, 'Certificate')]
   if (old === undefined || next === undefined || isJsonEqual(old, next)) return undefined

@@ -16,9 +16,9 @@ const NEW_IMAGE =
 export interface ReadyPods {
   /** Such as `ReplicaSet countersign-5d4f9c`. During a rollout, there are two. */
   name: string
-  /** Such a name for the ReplicaSet of the Deployment's present template alone. */
+  /** Like `name`, but only the ReplicaSet of the Deployment's current template. */
   newestName: string
-  /** A Pod of the Deployment's present template, and one of any template. */
+  /** `newest` is a ready Pod of the current template, and `any` is a ready Pod of any template. */
   newest: JsonObject | undefined
   any: JsonObject
 }
@@ -66,7 +66,10 @@ export function toCalls(ask: AskPod): Required<Omit<Version, 'name'>> {
   }
 }
 
-/** Like `toCalls`, for a version that must first show that it starts, and has the pinned code. */
+/**
+ * Like `toCalls`, but `describe` throws `VersionDown` unless the server starts, and has the version
+ * and build that the project pins.
+ */
 export function toNewCalls(ask: AskPod): ReturnType<typeof toCalls> {
   const calls = toCalls(ask)
   return {

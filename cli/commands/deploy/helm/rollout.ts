@@ -13,7 +13,10 @@ import { listReplacedKeys } from './secrets.ts'
 import { connectToPod } from './session.ts'
 import { describeOtherUpgrade, planUpgrade, type Release, type Upgrade } from './upgrade.ts'
 
-/** Old and new Pods share these, so no Pod can have the new ones before the upgrade. */
+/**
+ * Old and new Pods share the objects of these kinds. A change to one cannot be tried in the check's
+ * Pod before the upgrade.
+ */
 const SHARED_KINDS: readonly unknown[] = ['ServiceAccount', 'NetworkPolicy', 'Certificate']
 
 export interface HelmRollout extends Rollout {
@@ -21,7 +24,10 @@ export interface HelmRollout extends Rollout {
   close(): Promise<void>
 }
 
-/** Checks the new version in a Pod of its own and then upgrades, or else upgrades and may go back. */
+/**
+ * Checks the new version in a Pod of its own, and then upgrades. If a shared object changes, it
+ * upgrades first, and can roll back if the check fails.
+ */
 export function openHelmRollout(job: Job, release: Release): HelmRollout {
   const { io } = job
   const { place, secrets } = release
@@ -113,7 +119,8 @@ export function openHelmRollout(job: Job, release: Release): HelmRollout {
       await removeCheckPod()
       const cancel = async () => {
         if (!upgrade?.hasBegun()) return
-        // A new Pod that has served may already refuse a revoked key, which going back would undo.
+        // The upgrade is cancelled only if no new Pod is serving. A new Pod may already refuse a
+        // revoked key, which a rollback would make valid again.
         if ((await readServing()) === serving?.name) return upgrade.cancel()
         io.err(
           `warning: the upgrade has begun, and Kubernetes continues it. To roll it back, deploy the previous files.\n`,
@@ -129,7 +136,7 @@ export function openHelmRollout(job: Job, release: Release): HelmRollout {
   }
 }
 
-/** An object that the webhooks' Pods depend on, and that only one of the two lists has. */
+/** Finds an object of `SHARED_KINDS` that the upgrade adds, changes or removes. */
 function findSharedChange(before: readonly JsonObject[], after: readonly JsonObject[]) {
   const findMissing = (from: readonly JsonObject[], others: readonly JsonObject[]) =>
     from.find(

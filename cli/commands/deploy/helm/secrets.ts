@@ -109,8 +109,8 @@ export async function planSecrets(
 }
 
 /**
- * Names the sealing and TLS keys that get a new value, which going back must not restore. A registry's
- * password is left out, because an old one lets nobody forge a seal or a response.
+ * Names the sealing and TLS keys that this deployment replaces, which a rollback must not restore.
+ * Registry passwords are left out, because nobody can forge a seal or a response with an old one.
  */
 export function listReplacedKeys(
   { config: { outcomes } }: Job,

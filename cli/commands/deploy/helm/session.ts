@@ -15,7 +15,10 @@ const PROGRAM = '/opt/countersign/bin/countersign'
 /** `serve` exits with this code for a flag that it does not know. kubectl's own failures end with 1. */
 export const EXIT_BAD_INPUT = 2
 
-/** kubectl says this of a command that has run. A crash of kubectl itself ends with 2 as well. */
+/**
+ * kubectl prints this if the command in the Pod exited with that code. The code alone is not
+ * enough, because a crash of kubectl also exits with 2.
+ */
 const HAS_RUN = `command terminated with exit code ${EXIT_BAD_INPUT}`
 
 /** How often a question is sent if `kubectl exec` fails, as it does when a Pod is replaced. */
@@ -26,7 +29,9 @@ const ANSWER_TIMEOUT_MS = 90_000
 /** A process without open questions ends after this time, milliseconds. */
 const IDLE_MS = 200
 
-/** Undefined if the Pod's image is of a release that answers no questions. */
+/**
+ * Sends one request of the check. Resolves to undefined if the Pod's image is too old for checks.
+ */
 export type AskPod = (question: JsonObject) => Promise<JsonObject | undefined>
 
 class ExecFailed extends CommandError {}
@@ -37,8 +42,9 @@ interface Session {
 }
 
 /**
- * Asks `serve --answer-checks` in a Pod, which has that Pod's files, variables, identity and network. Questions
- * that follow each other closely share one process. The next process looks its Pod up again.
+ * Runs `serve --answer-checks` in a Pod with `kubectl exec`, so that the check uses that Pod's
+ * files, variables, identity and network. Requests in quick succession share one process. `findPod`
+ * is called again for each new process.
  */
 export function connectToPod(
   job: Job,
@@ -126,7 +132,10 @@ function toSession({ io }: Job, pod: string, child: ChildProcessWithoutNullStrea
   return session
 }
 
-/** An agent that the image loads may print lines of its own. */
+/**
+ * Parses a line of output, and ignores one that is not JSON: an agent in the image may print lines
+ * of its own.
+ */
 function readAnswer(line: string): JsonObject {
   try {
     const value = parseJson(line)

@@ -17,7 +17,10 @@ export interface Release {
 
 export type Upgrade = ReturnType<typeof planUpgrade>
 
-/** One upgrade of a release that serves. `base` and `changes` are what the check has started from. */
+/**
+ * Plans one upgrade of a running release. `base` is its history and `changes` are the changes to
+ * its Secrets, both as they were read before the check.
+ */
 export function planUpgrade(job: Job, release: Release, base: History, changes: SecretChanges) {
   const { io, tools } = job
   const { place, secrets } = release
@@ -67,9 +70,13 @@ export function planUpgrade(job: Job, release: Release, base: History, changes: 
       await waitForPods()
     },
 
-    /** Takes back an upgrade whose Pods have never served, so that none of them starts to serve later. */
+    /**
+     * Rolls back an upgrade whose Pods have never served, so that none of them starts to serve
+     * later.
+     */
     async cancel(): Promise<void> {
-      // The old Pods already show a new certificate, whose old key may have been revoked.
+      // The TLS Secret is not restored: the old Pods already serve the new certificate, and the old
+      // key may have been revoked.
       await secrets.restore(changes.before.filter(({ type }) => type !== 'kubernetes.io/tls'))
       // Helm may have failed before it made a revision, or have gone back by itself with --atomic.
       const { latest } = await readHistory(job, place)

@@ -6,7 +6,7 @@ import { type AtVersion, isCalled, type LambdaFunction, parseArn, toName } from 
 
 /** How long new provisioned instances may take, milliseconds. Terraform's provider waits as long. */
 const PROVISIONING_TIMEOUT_MS = 15 * 60_000
-/** The pause between two looks at a moving alias doubles from the first to the longest. Milliseconds. */
+/** The pause between two polls of a moving alias, milliseconds. It doubles up to the longest. */
 const FIRST_PAUSE_MS = 50
 const LONGEST_PAUSE_MS = 5000
 
@@ -67,7 +67,10 @@ export async function waitForAliases<Listed extends LambdaFunction>(
   }
 }
 
-/** Throws if somebody has split an alias's calls. Lambda's own weight sends all of them to one version. */
+/**
+ * Throws if somebody has split an alias's calls between two versions. A weight of 1 is no split:
+ * Lambda sets that itself while it starts provisioned instances.
+ */
 export function refuseSplitCalls(routes: readonly Routed[]): void {
   const split = routes.filter(({ weights }) => Object.values(weights).some((each) => each < 1))
   if (split.length === 0) return
@@ -87,14 +90,17 @@ export function formatMove({ arn, alias, version }: AtVersion): string {
   return `aws lambda update-alias --region ${region} --function-name ${name} --name ${alias} --function-version ${version} --routing-config '{}'`
 }
 
-/** The error for a deployment that has met another one. */
+/** The error for a conflict with a concurrent deployment. */
 export function createConflictError(what: string): CommandError {
   return new CommandError(
     `another deployment has ${what} since this one began. Wait until it has ended, merge its changes, and deploy again`,
   )
 }
 
-/** Throws unless each of these aliases that `expected` has is on one of the versions there. */
+/**
+ * Throws if an alias points to a version that `expected` does not list for its function. Functions
+ * that are not in `expected` are ignored.
+ */
 export function refuseMoved(routes: readonly Routed[], expected: readonly AtVersion[]): void {
   const moved = routes.filter(({ arn, version }) => {
     const versions = expected.filter((each) => each.arn === arn).map((each) => each.version)

@@ -31,7 +31,7 @@ export class LambdaApi {
     this.#signal = io.signal
   }
 
-  /** There is none if the function or its alias was deleted. This works after an interruption. */
+  /** Returns undefined if the function or its alias was deleted. It also works after Ctrl-C. */
   async readAlias({ arn, alias }: LambdaFunction): Promise<Alias | undefined> {
     if (alias === undefined) return { version: LATEST, weights: {}, revision: undefined }
     const call = this.#describe('GetAlias', arn, { outlastsInterruption: true })

@@ -8,14 +8,19 @@ import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { wait, withTimeout } from '#shared/timeout.ts'
 import { describeLambdaError, isTransient } from './errors.ts'
 
-/** Milliseconds. It outlasts a cold start and the longest webhook timeout. */
+/**
+ * The timeout of one call, milliseconds. It covers a cold start and the longest webhook timeout.
+ */
 const CALL_TIMEOUT_MS = 60_000
 /**
- * How often a call is sent, unless AWS_MAX_ATTEMPTS says otherwise. With the pauses below, that lasts
- * 45 seconds: longer than a rollout throttles the functions, or a new version stays pending.
+ * How many times a call is tried, unless AWS_MAX_ATTEMPTS is set. With the pauses below that takes
+ * 45 seconds, which is longer than a rollout throttles the functions or a new version stays
+ * pending.
  */
 const ATTEMPTS = 10
-/** How often a call is sent for a user who has pressed Ctrl-C, and waits. That lasts 3 seconds. */
+/**
+ * How many times a call is tried after Ctrl-C. The user is waiting, so this takes only 3 seconds.
+ */
 const LAST_ATTEMPTS = 6
 /** The pause after a failed call doubles from the first to the longest. Milliseconds. */
 const FIRST_PAUSE_MS = 100
@@ -67,7 +72,7 @@ export class LambdaClient {
     }
   }
 
-  /** Only the targets on AWS load the SDK's client. */
+  /** The SDK's client is imported lazily, so that other targets than AWS do not load it. */
   async #open(region: string): Promise<Lambda> {
     const sdk = await import('@aws-sdk/client-lambda')
     return getAwsClient(
@@ -75,7 +80,8 @@ export class LambdaClient {
       {
         id: 'LAMBDA',
         maxResponseBytes: LAMBDA_MAX_BODY_BYTES,
-        // The SDK's own retries leave out a pending function, and Ctrl-C does not end their pauses.
+        // We retry ourselves: the SDK does not retry a pending function, and Ctrl-C does not end
+        // its pauses.
         create: (config) => new sdk.Lambda({ ...config, maxAttempts: 1 }),
       },
       { region },

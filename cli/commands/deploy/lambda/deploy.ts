@@ -6,7 +6,7 @@ import type { LambdaFunction } from './functions.ts'
 import { LambdaRollout } from './rollout.ts'
 import type { LambdaTemplate } from './template.ts'
 
-/** Builds with these variables, and deploys the build through its check. */
+/** Builds with the variables of `buildEnv`, and then deploys and checks that build. */
 export function deployToLambda<Listed extends LambdaFunction>(
   job: Job,
   template: LambdaTemplate<Listed>,
@@ -18,7 +18,8 @@ export function deployToLambda<Listed extends LambdaFunction>(
     const rollout = new LambdaRollout(job, template)
     try {
       await template.prepare?.()
-      // The repeat builds anew, from files that may have changed, and clusters may call already.
+      // A repeat deployment is checked too, because it builds again from files that may have
+      // changed, and clusters may already be calling.
       await deployChecked(mustPassCheck ? { ...job, isRepeat: false } : job, rollout)
     } catch (thrown) {
       await rollout.discard()
@@ -34,12 +35,15 @@ export function deployToLambda<Listed extends LambdaFunction>(
   })
 }
 
-/** The first error is the one to report. */
+/** Swallows an error during cleanup, so that it does not hide the original error. */
 function ignore(): undefined {
   return undefined
 }
 
-/** Throws under `deployCheck: stop`, because the tool would give this traffic before any check. */
+/**
+ * Throws under `deployCheck: stop`, because `what`, such as a saved plan, would get traffic before
+ * it could be checked.
+ */
 export function refuseUnchecked({ config }: Job, what: string, command: string): void {
   if (config.deployCheck !== 'stop') return
   throw new CommandError(

@@ -51,7 +51,7 @@ export function isTransient(thrown: unknown): boolean {
 
 /** Says why a call failed, and what to do about it. */
 export function describeLambdaError(thrown: unknown): string {
-  // The SDK's providers of credentials tell an expired session only in their message.
+  // The SDK's credential providers have no error code for an expired session, only a message.
   if (thrown instanceof AdmissionError)
     return hasMessage(thrown.cause, /expired/i) ? EXPIRED : thrown.message
   if (hasMessage(thrown, /^Signature (expired|not yet current)/)) return WRONG_CLOCK

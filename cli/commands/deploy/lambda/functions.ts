@@ -1,7 +1,7 @@
 /** What Lambda calls the code of a function without an alias. */
 export const LATEST = '$LATEST'
 
-/** A deployed function, as its template's tool knows it. */
+/** A deployed function, as Terraform or osls reports it. */
 export interface LambdaFunction {
   /** `mutate`, `validate`, `image-review` or `controller`. */
   kind: string
@@ -11,7 +11,7 @@ export interface LambdaFunction {
   module?: string | undefined
   /** Absent if clusters call the function's latest code. */
   alias?: string | undefined
-  /** Its Function URL, without a slash at the end, if the tool tells it. */
+  /** Its Function URL without a trailing slash, if the tool reports it. */
   url?: string | undefined
   /** The version that was published last. */
   latest?: string | undefined

@@ -4,15 +4,18 @@ import type { LambdaApi } from './api.ts'
 import { type AtVersion, toName } from './functions.ts'
 import { listRevoked } from './version.ts'
 
-/** Every deployment moves the aliases in this order, so of two that race, only one moves any. */
+/**
+ * Every deployment moves the aliases in this order. If two deployments race, the loser fails at the
+ * first alias and moves none.
+ */
 const ORDER = ['mutate', 'validate', 'image-review', 'controller']
 
 /** How often a move is tried if the alias has changed in another way, as by a new permission. */
 const ATTEMPTS = 3
 
 /**
- * Moves the aliases from `serving` to `checked`. Ctrl-C does not stop it halfway. If validate cannot
- * follow mutate, mutate goes back, unless that would undo a revocation.
+ * Moves the aliases from `serving` to `checked`. Ctrl-C does not stop it halfway. If validate's
+ * alias cannot be moved, mutate's is moved back, unless that would undo a revocation.
  */
 export async function moveAliases(
   api: LambdaApi,
@@ -58,7 +61,8 @@ class MoveFailed extends CommandError {
 async function moveAlias(api: LambdaApi, from: AtVersion, to: AtVersion): Promise<void> {
   let failure: Error | undefined
   for (let attempt = 1; ; attempt++) {
-    // A call whose response was lost may have moved the alias, so every failure is followed by a look.
+    // A call may have moved the alias although its response was lost, so the alias is read again
+    // after every failure.
     const alias = await api.readAlias(to).catch((thrown: Error) => {
       throw new MoveFailed(failure ?? thrown, failure === undefined)
     })
@@ -80,7 +84,10 @@ function describeBusy({ arn, alias }: AtVersion): string {
   return `somebody else keeps changing the alias ${alias} of ${arn}`
 }
 
-/** Brings mutate back to the version that matches validate's, if that is safe. Says what came of it. */
+/**
+ * Moves mutate back to the version that matches validate's, if that is safe. Returns the outcome as
+ * a message for the user.
+ */
 async function moveBack(
   api: LambdaApi,
   { from, to }: { from: AtVersion; to: AtVersion },

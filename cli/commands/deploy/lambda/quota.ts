@@ -11,9 +11,15 @@ import type { LambdaTemplate } from './template.ts'
 const ALWAYS_UNRESERVED = 100
 /** What both templates reserve by default for each function that API servers call. */
 const DEFAULT_RESERVED = 50
-/** The quota of an established account. Only with less is it worth a plan to see what is reserved. */
+/**
+ * The quota of an established account. Finding out what the template reserves may take a Terraform
+ * plan, so that is done only below this quota.
+ */
 const USUAL_QUOTA = 1000
-/** Milliseconds. A deployment goes on without the quota, so it does not wait long for it. */
+/**
+ * The timeout for reading the quota, milliseconds. It is short because a deployment can go on
+ * without the quota.
+ */
 const TIMEOUT_MS = 5000
 
 const SETTINGS = z.object({
@@ -32,8 +38,9 @@ const RESERVE_NONE = {
 }
 
 /**
- * Warns if the account's concurrency is too low for the functions. It throws before a first deployment
- * whose reservations cannot fit, which would fail only after it has made keys that are hard to delete.
+ * Warns if the account's concurrency quota is too low for the functions. Throws before a first
+ * deployment whose reservations do not fit, because that would otherwise fail only after creating
+ * KMS keys, which are hard to delete.
  */
 export async function checkQuota(
   { io, config, isRepeat }: Job,

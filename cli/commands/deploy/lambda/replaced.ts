@@ -3,8 +3,9 @@ import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints
 import { isCalled, type LambdaFunction, parseArn } from './functions.ts'
 
 /**
- * Says what to do if a deployment has deleted a URL that the clusters call, or has replaced a function,
- * as after a change of the stage or the region. A second stage that takes over is neither.
+ * Says what to do if a deployment has deleted a URL that the clusters call, or has replaced a
+ * function, as after a change of the stage or the region. Handing over to a second stage that
+ * already exists does not count.
  */
 export function describeReplaced(
   config: Config,

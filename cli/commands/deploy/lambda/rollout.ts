@@ -38,7 +38,12 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
   #functions: Listed[] | undefined
   #serving: AtVersion<Listed>[] | undefined
   #kept: AtVersion<Listed>[] = []
-  /** `open`: the tool's plain command would deploy the build. `settled`: nothing is left to protect. */
+  /**
+   * Whether a plain `tofu apply` or `osls deploy` could give the unchecked build traffic:
+   * - `open`: it could.
+   * - `held`: it cannot, because of `template.hold`.
+   * - `settled`: there is no need to prevent it, for example because the build has passed.
+   */
   #build: 'open' | 'held' | 'settled'
 
   constructor(job: Job, template: LambdaTemplate<Listed>) {
@@ -53,10 +58,11 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     this.#functions = await this.#template.listFunctions()
     let routes = await readAliases(this.#api, this.#functions)
     if (this.#mustPassCheck) {
-      // A deployment can compare itself with one version only, and keep only one serving.
+      // The check compares with one serving version, and can keep only one serving.
       refuseSplitCalls(routes)
       routes = await waitForAliases(this.#job.io, this.#api, this.#functions)
-      // The build is held from here on, so that it stays held if this process is killed.
+      // The hold is written now, so that a plain deploy cannot give the unchecked build traffic
+      // even if this process is killed.
       if (routes.length > 0) await this.#template.hold(routes)
       this.#build = routes.length > 0 ? 'held' : 'settled'
     }
@@ -86,7 +92,10 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     this.isApplied = true
   }
 
-  /** Minutes may have passed since `findServing`, in which others have deployed, or changed the roles. */
+  /**
+   * Reads the functions again, and throws if somebody else has deployed. Minutes may have passed
+   * since `findServing`, and the roles may have changed too.
+   */
   async #confirmServing(before: readonly AtVersion[]): Promise<AtVersion<Listed>[]> {
     this.#functions = await this.#template.listFunctions()
     const routes = await readAliases(this.#api, this.#functions)
@@ -131,7 +140,8 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
       moveAliases: async () => {
         refuseInterrupted(io.signal)
         await moveAliases(this.#api, serving, checked)
-        // The build has passed, but until Lambda has finished, the previous version needs its rights.
+        // The build has passed. It stays on hold because the previous version needs its permissions
+        // until Lambda has moved all calls.
         await this.#template.hold(checked)
         this.#build = 'settled'
         await waitForChecked()
@@ -151,7 +161,8 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     const build = this.#build
     if (build === 'settled') return
     this.#build = 'settled'
-    // Without the serving versions, nothing can be held. Neither template deploys without this file.
+    // The serving versions are unknown, so the aliases cannot be held on them. Deleting this file
+    // blocks the build instead, because neither template deploys without it.
     if (build === 'open') await rm(path.join(folder, 'dist', REQUIREMENTS_FILE), { force: true })
     io.err(
       `note: a plain \`${this.#template.plainCommand}\` will not send traffic to this build. To deploy with that command, without a check, run \`npm run build\` first.\n`,

@@ -2,9 +2,12 @@ import type { Job } from '../job.ts'
 import { ToolFailed } from '../tools.ts'
 
 export interface ToolOutput {
-  /** The lines that are shown if the tool has nothing to ask. */
+  /** Matches the lines of output that are shown when the tool runs quietly. */
   summary: RegExp
-  /** Matches the error with which the tool ends, before it changes anything, if it cannot ask. */
+  /**
+   * Matches the error with which the tool exits, before any change, if it needs to prompt the user
+   * and has no terminal.
+   */
   question: RegExp
 }
 

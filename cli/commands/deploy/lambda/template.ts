@@ -9,7 +9,7 @@ export interface LambdaTemplate<Listed extends LambdaFunction> {
   /** The AWS profile and region that the user has given the tool, if it takes any. */
   profile?: string | undefined
   region?: string | undefined
-  /** Runs after the build, and before all that follows here. */
+  /** Runs after the build, and before any other method. */
   prepare?(): Promise<void>
   /** The deployed functions. With `cleansUp`, it works after an interruption too. */
   listFunctions(options?: { cleansUp: boolean }): Promise<Listed[]>
@@ -17,15 +17,21 @@ export interface LambdaTemplate<Listed extends LambdaFunction> {
   listPublished(): Promise<Listed[]>
   /** How many executions a first deployment would reserve in this region. Undefined if it cannot tell. */
   readReserved(region: string): Promise<number | undefined>
-  /** Until `release` or the next build, the plain command cannot move the aliases off these versions. */
+  /**
+   * Keeps `plainCommand` from moving the aliases off these versions, until `release` or the next
+   * build.
+   */
   hold(serving: readonly AtVersion<Listed>[]): Promise<void>
   release(): Promise<void>
   /**
-   * Runs the tool, which leaves the aliases of `kept` on those versions, with their rights. The tool
-   * fails if it finds an alias on another version.
+   * Runs the tool. The aliases of `kept` stay on those versions, which keep their permissions. The
+   * tool fails if it finds an alias on another version.
    */
   apply(kept: readonly AtVersion<Listed>[]): Promise<void>
-  /** Gives the checked versions the traffic, and then takes away the rights that were kept. */
+  /**
+   * Gives the checked versions the traffic, and then removes the permissions that were kept for the
+   * previous versions.
+   */
   promote(promotion: Promotion<Listed>): Promise<void>
   /** The URLs of what `apply` has made. */
   readEndpoint(): Promise<Deployed['endpoint']>

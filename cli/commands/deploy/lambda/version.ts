@@ -26,7 +26,10 @@ export function toVersion(api: LambdaApi, functions: readonly AtVersion[]): Requ
   }
 }
 
-/** The names of what `before` accepts and `after` does not. Undefined if either cannot say. */
+/**
+ * Lists the keys, tokens and exceptions that `before` accepts and `after` does not. Undefined if
+ * either version does not report them.
+ */
 export async function listRevoked(
   api: LambdaApi,
   before: AtVersion,

@@ -16,8 +16,9 @@ export function nameVersions(ids: readonly string[]): string {
 }
 
 /**
- * Waits until the version answers, and returns its calls. A version of an earlier release, or of a
- * plain `wrangler deploy`, has no check key or ignores it. Throws `CommandError` if it does not answer.
+ * Waits until the version answers, and returns the methods that call it. A version of an earlier
+ * release, or from a plain `wrangler deploy`, has no check key or ignores it, so it is called with
+ * the clusters' tokens. Throws `CommandError` if it does not answer.
  */
 export async function connectToVersion(
   job: Job,

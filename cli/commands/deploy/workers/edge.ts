@@ -8,9 +8,12 @@ import { wait } from '#shared/timeout.ts'
 
 /** How long a version may take to reach every data centre, or Cloudflare to recover. Milliseconds. */
 const VERSION_PATIENCE_MS = 20_000
-/** A new address answers 404 for a while, and its certificate has to be issued. Milliseconds. */
+/**
+ * How long to wait for a new address, milliseconds. It answers 404 for a while, and its certificate
+ * has to be issued.
+ */
 export const ADDRESS_PATIENCE_MS = 120_000
-/** For one answer, milliseconds: a little more than the 30 seconds of a review. */
+/** The timeout of one request, milliseconds. It is a little more than a review's 30 seconds. */
 const ANSWER_TIMEOUT_MS = 40_000
 const PAUSE_MS = 1000
 
@@ -25,7 +28,10 @@ export function pause(io: Io, ms = PAUSE_MS): Promise<void> {
   return wait(ms, io.signal).catch(() => refuseInterrupted(io.signal))
 }
 
-/** Makes one request, for which Cloudflare runs that version if it knows the version yet. */
+/**
+ * Returns a `fetch` that asks Cloudflare to run this version, without retries. Cloudflare runs
+ * another version if it does not know this one yet.
+ */
 export function fetchOnce(io: Io, { worker, id }: WorkerVersion): FetchPort {
   return (url, init) =>
     nodeFetch(url, {
@@ -38,8 +44,9 @@ export function fetchOnce(io: Io, { worker, id }: WorkerVersion): FetchPort {
 }
 
 /**
- * Repeats a request until that version itself answers. Any other response, such as Cloudflare's own
- * error page, says nothing about the version. Throws `CommandError` when the patience is over.
+ * Returns a `fetch` that retries until this version itself answers. Any other response, such as
+ * Cloudflare's own error page, says nothing about the version. It throws `CommandError` after
+ * `patienceMs`.
  */
 export function fetchVersion(
   io: Io,

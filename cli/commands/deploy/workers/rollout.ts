@@ -30,8 +30,8 @@ export interface WorkerRollout extends Required<Rollout> {
 }
 
 /**
- * Adds the new version to the Worker's deployment without traffic, and gives it all after its check.
- * Secrets belong to a version, so the serving one keeps its own.
+ * Adds the new version to the Worker's deployment at 0% of the traffic, and moves it to 100% after
+ * its check. Secrets belong to a version, so the serving version keeps its own.
  */
 export function openWorkerRollout(job: Job, wrangler: Wrangler, settings: Settings): WorkerRollout {
   const { io, args, folder } = job
@@ -136,7 +136,10 @@ export function openWorkerRollout(job: Job, wrangler: Wrangler, settings: Settin
   }
 }
 
-/** The address that wrangler has named. A domain of the user's comes before the one on workers.dev. */
+/**
+ * Chooses the endpoint from the addresses that wrangler reported. A custom domain is preferred to
+ * workers.dev.
+ */
 function chooseEndpoint({ targets = [] }: Upload): string | undefined {
   const [domain] = targets.flatMap((each) => /^([\w.-]+) \(custom domain\b/.exec(each)?.[1] ?? [])
   if (domain !== undefined) return `https://${domain}`

@@ -26,7 +26,10 @@ export function findDroppedAddresses(
   })
 }
 
-/** Finds the addresses that answer, and that a Worker which does not exist yet would take over. */
+/**
+ * Finds the addresses at which clusters get answers today, and that a newly created Worker would
+ * take over.
+ */
 export function findTakenAddresses(job: Job, settings: Settings): Promise<Lockout[]> {
   const { worker } = settings
   return findLockouts(job, async ({ hostname, origin }) => {

@@ -15,7 +15,9 @@ const ROUTES = ['--route', '--routes']
 const DOMAINS = ['--domain', '--domains']
 const CRONS = ['--triggers', '--schedule', '--schedules']
 
-/** Only `wrangler deploy` takes these. The last two change nothing of a Worker without assets. */
+/**
+ * Only `wrangler deploy` takes these flags. The last two have no effect on a Worker without assets.
+ */
 export const DEPLOY_ONLY = [
   ...[...ROUTES, ...DOMAINS, ...CRONS],
   ...['--keep-vars', '--logpush', '--strict', '--metafile', '--old-asset-ttl'],
@@ -80,7 +82,7 @@ function matchesHost(route: JsonValue, host: string): boolean {
   if (custom_domain === true) return text === host
   const [name = ''] = text.replace(/^https:\/\//, '').split('/')
   const isHost = name.startsWith('*') ? host.endsWith(name.slice(1)) : name === host
-  // Without the wildcard, a pattern matches one path, and no webhook's.
+  // A pattern without a trailing `*` matches a single path, which is never that of a webhook.
   return isHost && text.endsWith('*')
 }
 

@@ -2,8 +2,9 @@ import { CommandError } from '#cli/common/errors.ts'
 import { nameVersions } from './calls.ts'
 import type { WorkerDeployment, Wrangler } from './wrangler.ts'
 
-// Cloudflare cannot refuse a change because another came first. So the deployment is read before each
-// change, and its second place, at 0% of the traffic, belongs to the command that has filled it.
+// Cloudflare has no conditional update that would detect a concurrent deployment. So the Worker's
+// deployment is read before each change, and a version at 0% of the traffic acts as a lock that is
+// held by the command that added it.
 
 const MESSAGES = {
   staged: 'countersign deploy is checking the version without traffic',

@@ -18,8 +18,9 @@ import { pause } from './edge.ts'
 // A version without a check key is asked as a cluster would ask it, with that cluster's token.
 
 /**
- * The pauses after the Worker's rate limit has refused a question, milliseconds. One question is several
- * checks, and the limit must allow all of them, so an early retry would only use up the allowance.
+ * The pauses before each retry after the Worker's rate limit refused a request, milliseconds. One
+ * request counts as several checks and all must be allowed, so an early retry would only use up the
+ * allowance.
  */
 const LIMITED_PAUSES_MS = [8000, 16_000, 32_000, 60_000, 60_000]
 
@@ -30,7 +31,10 @@ export async function connectWithTokens(job: Job, endpoint: string, fetch: Fetch
   const { deployment } = await loadDeployment(configFile, () => undefined)
   const tokens = new Map<string, Promise<string[]>>()
 
-  /** During a rotation the version may know another token than the config, so all are kept. */
+  /**
+   * Returns all known tokens of the cluster, because during a rotation the serving version may
+   * accept another token than the config.
+   */
   async function findTokens(cluster: ClusterConfig): Promise<string[]> {
     const subject = { deployment, cluster, hash: nodeHash }
     const saved = await readSavedTokens(configFile, cluster.name, () => undefined)
@@ -79,7 +83,10 @@ export async function connectWithTokens(job: Job, endpoint: string, fetch: Fetch
   }
 }
 
-/** A check that the rate limit has refused must not pass for one that found nothing. */
+/**
+ * Retries while the rate limit refuses the check, and finally throws. A refused check must not be
+ * mistaken for one that found no fault.
+ */
 export async function retryWhileRateLimited(
   send: () => Promise<CheckReply>,
   wait: (ms: number) => Promise<void>,

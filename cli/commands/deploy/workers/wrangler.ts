@@ -10,7 +10,7 @@ import type { VariableFile } from '../variables.ts'
 import { pause } from './edge.ts'
 import { DEPLOY_ONLY, splitArguments } from './settings.ts'
 
-/** Every command of wrangler takes these, which say what Worker is meant. */
+/** These flags select the Worker, so they are passed to every wrangler command. */
 const SELECTING = ['--env', '-e', '--name', '--env-file']
 
 /** Cloudflare's codes, as wrangler prints them. */
@@ -21,10 +21,10 @@ const SECRETS_CHANGED = /\[code: 10220\]/
 /** Cloudflare's API may not find a version for some seconds after its upload. Milliseconds. */
 const NOT_FOUND_PATIENCE_MS = 30_000
 
-/** At a quieter level of the user's, wrangler would print no JSON. */
+/** Overrides the user's log level, because wrangler prints no JSON at a quieter one. */
 const SHOWS_JSON = { WRANGLER_LOG: 'log' }
 
-/** wrangler shows the first 40 characters of a variable, so those are no part of the secret. */
+/** wrangler prints the first 40 characters of a variable, so the secret comes after this prefix. */
 const KEY_PREFIX = 'only-for-the-check-of-countersign-deploy.'
 
 const DEPLOYMENT = z.object({
@@ -51,7 +51,7 @@ export interface Upload {
 
 export type Wrangler = ReturnType<typeof openWrangler>
 
-/** Makes the secret with which `deploy` asks a version its questions. */
+/** Creates the secret that authenticates the check's requests to a version. */
 export function createCheckKey(): string {
   return KEY_PREFIX + randomBytes(32).toString('hex')
 }
@@ -62,8 +62,9 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
   const selecting = [...config, ...splitArguments(args, SELECTING).with]
 
   /**
-   * wrangler asks for a subdomain, and before it overwrites a domain or somebody's edits, so it keeps the
-   * terminal. At its usual log level, it would list each of the Worker's hundreds of modules.
+   * Runs wrangler with the terminal, because it prompts for a subdomain, and before it overwrites a
+   * domain or somebody's edits. The log level is `warn`, since the default would list each of the
+   * Worker's hundreds of modules.
    */
   function runAsking(command: readonly string[], env = {}): Promise<void> {
     const level = isDryRun(args) || io.env.WRANGLER_LOG ? {} : { WRANGLER_LOG: 'warn' }
@@ -91,7 +92,10 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
       return uploaded
     })
 
-  /** Repeats `work` while Cloudflare does not find a version. It gets the errors that need not be shown. */
+  /**
+   * Repeats `work` while Cloudflare does not find the version. `work` is given a pattern for that
+   * error, so that it is printed only on the last try.
+   */
   async function untilFound<Result>(work: (expected?: RegExp) => Promise<Result>) {
     for (const end = Date.now() + NOT_FOUND_PATIENCE_MS; Date.now() < end; await pause(io)) {
       try {
@@ -139,13 +143,16 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
       })
     },
 
-    /** Gives an earlier version all traffic. Only this command may do so if secrets have changed since. */
+    /**
+     * Gives an earlier version all traffic. If secrets have changed since, Cloudflare allows that
+     * only through `wrangler rollback`.
+     */
     async rollBack(id: string, message: string): Promise<void> {
       const command = ['rollback', id, '--yes', '--message', message, ...selecting]
       await tools.runQuietly('wrangler', command, { cleansUp: true })
     },
 
-    /** Sets what belongs to no version, such as the routes. */
+    /** Deploys the settings that are not part of a version, such as the routes. */
     async deployTriggers(): Promise<void> {
       const command = ['triggers', 'deploy', ...selecting]
       await (io.isInputTerminal ? runAsking(command) : tools.runQuietly('wrangler', command))
@@ -153,7 +160,10 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
 
     readDeployment: () => readDeployment(),
 
-    /** Lets the user log in and choose an account, which the later commands could not show. */
+    /**
+     * Lets the user log in and choose an account now, because later commands run without the
+     * terminal and could not prompt.
+     */
     async logIn(): Promise<void> {
       if (!io.isInputTerminal || isDryRun(args)) return
       await readDeployment(/^/)
