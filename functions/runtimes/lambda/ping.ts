@@ -48,7 +48,7 @@ export async function answerPing(
   const note = (thrown: unknown) => void messages.add(toAdmissionError(thrown, 'the ping').message)
   await compileOnce(pinged).catch(note)
   const timeoutMs = Math.max(0, Math.min(PING_TIMEOUT_MS, remainingMs() - ANSWER_MS))
-  await withTimeout(new AbortController().signal, timeoutMs, 'the ping', (signal) =>
+  await withTimeout(new AbortController().signal, timeoutMs, 'reading keys and logins', (signal) =>
     readWhatIsDue(pinged, readAhead(signal, NEXT_PING_MS), note),
   ).catch(note)
   const failures = [...messages]

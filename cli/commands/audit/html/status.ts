@@ -65,7 +65,7 @@ export function renderStatus({ clusters }: StatusReport): Markup {
   return renderCard(
     'status',
     'Status',
-    'Whether each cluster is protected at admission, as the files say.',
+    'Whether each cluster is protected at admission, and up to date with the project.',
     body,
   )
 }
