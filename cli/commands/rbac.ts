@@ -106,7 +106,10 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   return 0
 }
 
-/** Roles of the list's name would replace it, and a right of the account that is asked about would count as an entry. */
+/**
+ * Refuses the names that the verified list uses. A role of that name would replace the list, and
+ * any permission given to the list's service account would count as an entry.
+ */
 function refuseNamesOfList({ name, serviceAccount }: Flags): void {
   const advice = 'belongs to the verified list: choose another name'
   if (name === VERIFIED_ROLE || name === VERIFIED_ACCOUNT.name)

@@ -42,8 +42,8 @@ export async function readDeployment(configFile: string): Promise<DeploymentFile
 
 /**
  * Makes the policies' file names relative to the config's folder, so that the deployment's hash and
- * bundles do not depend on the location of the project or the working directory. A policy for the
- * background is shipped only if a controller audits or the config names it or its exceptions.
+ * bundles do not depend on the location of the project or the working directory. A background-only
+ * policy is shipped only if a controller audits, or if the config names it or its exceptions.
  */
 function withRelativeSources(
   { config, policies, background = [] }: Deployment,

@@ -4,7 +4,9 @@ interface Tool {
   name: string
   /** Prints the objects. */
   command: string
-  /** Takes a file's path, and its text unless the scan does not read such a file. */
+  /**
+   * Whether the file belongs to this tool. `text` is empty for a file that the scan does not read.
+   */
   owns(file: string, text: string): boolean
 }
 

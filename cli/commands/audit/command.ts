@@ -92,7 +92,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
-  // The lists are those of the project's own policies, which a what-if is not about.
+  // The verified lists belong to the project's own policies, so a what-if does not count them.
   const count: AuditOptions['countReplacements'] = ports.proposed
     ? undefined
     : (cluster, ...rest) =>

@@ -1,7 +1,7 @@
 import { counted, numberText } from '#shared/numbers.ts'
 import type { ReplacementCount, WorkloadGroup } from '#shared/tools/fleet/audit/report.ts'
 
-/** How many workloads would come back, and what that count could not see. */
+/** Says how many workloads would get new Pods in an outage, and whether the list was unreadable. */
 export function describeCount({ workloads, comeBack, listUnread }: ReplacementCount): string[] {
   const count = `${numberText(comeBack)} of ${counted(workloads, 'workload')} would come back in an outage`
   return listUnread === undefined
@@ -9,7 +9,10 @@ export function describeCount({ workloads, comeBack, listUnread }: ReplacementCo
     : [`${count}, once a refresh has listed them`, `the verified list was not read: ${listUnread}`]
 }
 
-/** A risk stands among the reasons of workloads that do not come back, so it says how it differs. */
+/**
+ * Risks are listed together with the workloads that would not come back, so the text says that
+ * these still would.
+ */
 export function describeRisk({ message }: WorkloadGroup): string {
   return `would come back for now, but ${message}`
 }

@@ -19,7 +19,10 @@ import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
 import { describeCount, describeRisk } from './replacements.ts'
 
-/** The reasons of one cluster that are shown without `--verbose`: with their workloads, a screen. */
+/**
+ * The most reasons shown for a cluster without `--verbose`. With their workloads they fill a
+ * screen.
+ */
 const MAX_REASONS = 4
 
 /** The Pods or policies of a finding that are named without `--verbose`: enough to start looking. */
@@ -170,7 +173,7 @@ function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFin
   const note = `${policy === undefined ? '' : `  policy ${policy}`}${isNew ? '  (new)' : ''}`
   out.line('  ', [TYPES[type].style, type], ['bold', `  ${formatName(workload)}`], note)
   const references = images.map(getRunningReference)
-  // A policy's message often names the image too, so a digest is whole only where it is new.
+  // A policy's message often repeats the image, so a digest is printed in full only once.
   const text = message.replace(/@?sha256[:-]([0-9a-f]{64})/g, (digest, hex, at) =>
     `${references}${message.slice(0, at)}`.includes(hex) ? withoutDigests(digest) : digest,
   )

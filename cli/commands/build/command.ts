@@ -93,7 +93,8 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
     bundles: bundles.map((bundle) => ({ ...bundle, entry: path.relative('', bundle.entry) })),
     ...(options.budgets ? { cel } : {}),
   }
-  // A checked deployment reads the applied webhooks, and says itself which step comes first.
+  // `deploy` with `deployCheck: stop` reads the applied webhooks and says itself whether to sync
+  // first, so the build leaves out its general advice.
   const isChecked = io.env[DEPLOYING_VARIABLE] && deployment.config.deployCheck === 'stop'
   const order = isChecked ? '' : describeRolloutOrder(deployment)
   print(io, options.output, data, () => text(io, data) + order)

@@ -49,7 +49,8 @@ export class ControllerMetrics {
     }
     if (replacements) {
       this.#listed.set({ cluster }, replacements.entries)
-      // A point in time stays true while later runs cannot read the list.
+      // The gauge holds the time of expiry and not the time left, so that it stays correct if later
+      // runs cannot read the list.
       this.#listEnd.set({ cluster }, Math.floor(Date.now() / 1000) + replacements.secondsLeft)
     }
   }

@@ -47,7 +47,8 @@ export async function loadAppliedWebhooks(
   const hasMutating = configurations.some((each) => getKind(each) === MUTATING)
   const others = listOtherDeployments(configurations, { deployment, cluster, hash: nodeHash })
   const rest = configurations.filter((each) => !others.includes(each))
-  // Webhooks with other names, tokens and URLs are still examined if the file has no better ones.
+  // Webhooks that seem to belong to another deployment are ignored, unless the file has no others
+  // for this cluster.
   const hasOwn = listUrls(rest).some((url) => url.cluster === cluster.name)
   const applied = await describeApplied(hasOwn ? rest : configurations, deployment, cluster)
   return { ...applied, hasMutating }

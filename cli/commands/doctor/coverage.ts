@@ -131,14 +131,20 @@ function findWebhooksFor(need: NeededWebhook, { webhooks }: AppliedWebhooks): We
     .flatMap(({ reach }) => reach ?? [])
 }
 
-/** Webhooks that ask for no list, or another one, are safe, but their Pods need the functions. */
+/**
+ * Reports webhooks whose match conditions do not use the expected verified list. They are safe, but
+ * their Pods cannot start while the functions are down.
+ */
 function findOtherList({ webhook }: NeededWebhook, webhooks: readonly WebhookReach[]): string[] {
   const needed = findNotListed(webhook)?.expression
   const isAsked = webhooks.some((each) => findNotListed(each)?.expression === needed)
   return needed === undefined || webhooks.length === 0 || isAsked ? [] : [LIST_UNUSED]
 }
 
-/** A condition from before a change skips what passed then, until a refresh ends its list. */
+/**
+ * Reports a missing or outdated match condition with a copy of the policies. An outdated one still
+ * skips the objects that passed the old policies, until a refresh ends its list.
+ */
 function findOtherCopy({ webhook }: NeededWebhook, webhooks: readonly WebhookReach[]): string[] {
   const needed = findNotPassing(webhook)?.expression
   const applied = webhooks.flatMap((each) => findNotPassing(each)?.expression ?? [])

@@ -16,7 +16,10 @@ import type { ProbeTarget } from './types.ts'
 
 const CHECK = 'other webhooks'
 
-/** Names other people's webhooks that follow the pin. It asks the cluster only if the token came from there. */
+/**
+ * Reports third-party webhooks that run after ours has pinned the images. It calls the cluster only
+ * if the token was read from there.
+ */
 export async function checkLaterWebhooks(
   io: Io,
   options: { kubeconfig?: string },
@@ -26,7 +29,7 @@ export async function checkLaterWebhooks(
   return [...checkIsLast(target), ...(await checkRewrites(io, options, target, image))]
 }
 
-/** Warns of Pod webhooks after the pin, where listed Pods would skip it. */
+/** Warns of Pod webhooks that run after pinning, if Pods on the verified list skip mutate. */
 export function checkIsLast({
   cluster,
   stored,

@@ -126,7 +126,7 @@ export async function checkOtherGroups(
   return { diagnoses, pods }
 }
 
-/** What does not fit between the files and the audit annotations of a response. */
+/** Lists the differences between the local files and a response's audit annotations. */
 function compareAnnotationsWithFiles(
   annotations: Readonly<Record<string, unknown>>,
   { config, cluster, policySet }: ProbeTarget,
@@ -135,7 +135,8 @@ function compareAnnotationsWithFiles(
   const deployed: Deployed = {
     policySet: excerpt(String(annotations[AUDIT_POLICY_SET])),
     source: config.policyBundle ? 'bundle' : 'build',
-    // Only a response that audit mode has changed says so.
+    // The annotation is set only if audit mode changed the response. Without it, the config's mode
+    // is assumed.
     mode: annotations[AUDIT_MODE] === undefined ? mode : 'audit',
   }
   return listPolicyProblems([deployed], { cluster: cluster.name, policySet, mode })

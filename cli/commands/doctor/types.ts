@@ -45,7 +45,7 @@ export interface ProbeTarget extends TlsTarget {
   policies: readonly CompiledPolicy[]
   /** Policies that must be called separately. Empty if a URL without names covers them all. */
   groups: readonly NamedPolicies[]
-  /** Those of `--applied`, or else of `stored`. */
+  /** The webhooks from the file of `--applied`, or else from `stored`. */
   applied?: AppliedWebhooks | undefined
   /** The cluster's admission objects, if the token was read from them. */
   stored?: Applied | undefined

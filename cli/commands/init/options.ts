@@ -54,7 +54,10 @@ export function findRegion(options: InitOptions): string | undefined {
   )
 }
 
-/** Lambda's guide names these regions, or CloudFormation's schemas for them have no `AWS::Lambda::Url`. */
+/**
+ * Regions without Function URLs: Lambda's guide says so, or CloudFormation's schemas for the region
+ * have no `AWS::Lambda::Url`.
+ */
 export const REGIONS_WITHOUT_FUNCTION_URLS = [
   'ap-east-2',
   'ap-south-2',

@@ -51,7 +51,10 @@ export class InitCommand extends Command {
       )
   }
 
-  /** `--key` was released as the name of `--local-key`, so a key after it would be taken for the folder. */
+  /**
+   * Refuses `--key KEY`, as cosign's users would type it. Here `--key` is an older name of the flag
+   * `--local-key` and takes no value, so the key would be mistaken for the project's folder.
+   */
   override parseOptions(args: string[]): ParseOptionsResult {
     const hasKey = args.some(
       (word, index) => word.startsWith('--key=') || (args[index - 1] === '--key' && KEY.test(word)),

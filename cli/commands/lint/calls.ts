@@ -77,7 +77,7 @@ export async function warnAboutManyCalls(
   }))
 }
 
-/** A fleet has many clusters and few ways to set them up, so each way is counted once. */
+/** Lists the calls that a Pod causes, once for each group of clusters with the same settings. */
 async function listClusterCosts(deployment: Deployment) {
   const alike = groupsOf(deployment.config.clusters, (each) =>
     JSON.stringify([each.policies, each.webhooks, each.trialUntilDeny, !each.replacements]),

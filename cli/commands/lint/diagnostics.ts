@@ -105,7 +105,10 @@ async function lintMutations({ policies }: LoadedPolicies): Promise<LintDiagnost
   )
 }
 
-/** Two policies cannot cost too many calls, so most projects need not load the webhooks' code. */
+/**
+ * Warns if a Pod would cause many webhook calls. Two policies never do, so most projects skip
+ * loading the code that generates webhooks.
+ */
 async function lintCalls(
   { policies }: LoadedPolicies,
   deployment: Deployment | undefined,

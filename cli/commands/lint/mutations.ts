@@ -4,7 +4,7 @@ import { findUnverifiedRewrites } from '#shared/tools/fleet/rewrites.ts'
 import { findPinBreakingMutations } from './pinned.ts'
 
 export interface MutationNote extends Diagnostic {
-  /** Admission denies good Pods because of it. */
+  /** True if this mistake makes admission deny Pods that should pass. */
   isDenied: boolean
 }
 

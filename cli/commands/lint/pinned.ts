@@ -49,7 +49,10 @@ async function tryImages(written: CompiledPolicy, images: readonly string[]) {
   return []
 }
 
-/** An image below each start of a name that the policy has, one for each glob, and one of Docker Hub. */
+/**
+ * Lists the images to try: one under each image prefix in the policy's expressions, one for each
+ * glob of the policies, and Docker Hub's with and without the registry's name.
+ */
 function listImages(policy: CompiledPolicy, all: readonly CompiledPolicy[]): string[] {
   const named: string[] = []
   for (const { ast } of everyExpression(policy)) {
@@ -63,7 +66,7 @@ function listImages(policy: CompiledPolicy, all: readonly CompiledPolicy[]): str
   return [...new Set(tagged)].filter(isReference)
 }
 
-/** The creation of the first kind with containers that the policy matches. */
+/** Builds a CREATE request for the first kind with containers that the policy matches. */
 function toRequest(policy: CompiledPolicy, image: string): AdmissionRequest | undefined {
   const metadata = { name: 'app', namespace: policy.namespace ?? 'default' }
   const spec = { containers: [{ name: 'app', image }], initContainers: [{ name: 'init', image }] }
@@ -83,7 +86,10 @@ function toRequest(policy: CompiledPolicy, image: string): AdmissionRequest | un
   return undefined
 }
 
-/** The policy without what keeps it from the plain object, except for conditions on its spec. */
+/**
+ * Removes the selectors, exceptions and conditions that would keep the policy from matching the
+ * test object. Conditions that read the object's `spec` are kept.
+ */
 async function withoutSelection(
   written: CompiledPolicy,
   plain: AdmissionRequest,
@@ -96,7 +102,8 @@ async function withoutSelection(
   const kept = written.matchConditions.map(async (condition) => {
     const reads = findFieldReads(condition.expression.ast, written.variables)
     if (reads.some(({ path }) => path[1] === 'spec')) return [condition]
-    // One that holds stays, since it may test for a mark that the policy leaves.
+    // A condition that the test object meets is kept too, because it may look for a marker that the
+    // policy sets so as not to run twice.
     const [result] = await createApplier({ ...policy, matchConditions: [condition] })(plain)
     return result?.status === 'pass' ? [condition] : []
   })

@@ -5,11 +5,14 @@ import { counted } from '#shared/numbers.ts'
 import { HEADER_START } from '#shared/tools/migrate/policy.ts'
 import { peek } from './unrendered/mentions.ts'
 
-/** Names what only an earlier run wrote, since it would be copied along with the new policies. */
+/**
+ * Warns of files that an earlier run wrote and this one does not, because the user would copy them
+ * along with the new policies.
+ */
 export async function adviseOnEarlierFiles(out: string, written: readonly string[]) {
   const folder = path.join(out, 'policies')
   const current = new Set(written)
-  // The first run has no such folder, and one that cannot be used fails the writing.
+  // The folder does not exist on the first run. Any other error is reported when it is written to.
   const names = await readdir(folder).catch(() => [])
   const earlier = names
     .sort()

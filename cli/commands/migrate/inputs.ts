@@ -33,7 +33,7 @@ export interface Inputs {
 /** The tests of Chainsaw and of Kyverno's CLI have policies and exceptions that no cluster gets. */
 const TEST_FOLDER = /(^|[\\/])\.(chainsaw|kyverno)-tests?[\\/]/
 
-/** Finds the files that the paths of the command line stand for. Throws `CommandError`. */
+/** Expands the paths of the command line into files. Throws `CommandError`. */
 export async function listInputs(paths: readonly string[]): Promise<Inputs> {
   refuseStdinTwice(paths)
   const files = new Map<string, InputFile>()

@@ -26,7 +26,7 @@ export function* eachOrigin(file: string, text: string): Generator<Origin | Migr
 const POLICY_FIELD =
   /FailureAction|\b(failureAction|validate|verifyImages|match|exclude|preconditions|exceptions|authorities)\b|"\/spec\/(mode|images|background|failurePolicy|rules(\/(\d+|-))?")/
 
-/** True for a JSON patch that names no field of a policy, such as one for an app beside them. */
+/** True for a JSON patch that touches no field of a policy, such as a patch for a Deployment. */
 function isPatchOfOtherKind(value: unknown): boolean {
   const isOperation = (each: unknown) => textAt(each, 'op') && textAt(each, 'path')
   if (!Array.isArray(value) || value.length === 0 || !value.every(isOperation)) return false
@@ -50,13 +50,16 @@ function toOrigin(file: string, read: ListedValue, written: JsonObject): Origin 
     const value = reduceDefinition(written)
     return new Origin(file, { value, path, document: locateStart(value, read) })
   }
-  // The status of a policy repeats its rules for each group of controllers.
+  // `status` is dropped, because a policy's status repeats its rules for each kind of controller.
   const kept = stringAt(written, 'kind') ? withFields(written, { status: undefined }) : written
   const value = toPlainValue(kept) as Record<string, unknown>
   return new Origin(file, { value, path, document: locateFields(value, read) })
 }
 
-/** Paths start at the document, while the parsed nodes start at the item. */
+/**
+ * Locates fields in the source. Their paths start at the document, but the parsed nodes start at
+ * the List's item, so the item's own path is cut off.
+ */
 function locateFields(value: unknown, { source, getRoot, path }: ListedValue): SourceDocument {
   return {
     value,
@@ -65,7 +68,10 @@ function locateFields(value: unknown, { source, getRoot, path }: ListedValue): S
   }
 }
 
-/** No note is about a field of a definition, so its parsed nodes need not stay in memory. */
+/**
+ * Locates every field of a CRD at its start. No note points into a CRD, so its parsed nodes need
+ * not stay in memory.
+ */
 function locateStart(value: unknown, { source }: ListedValue): SourceDocument {
   const start = source.place(0)
   return { value, place: () => start, placeInText: () => start }

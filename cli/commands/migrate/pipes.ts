@@ -5,7 +5,7 @@ import { isWithin } from '#cli/files/paths.ts'
 import type { MigrationNote } from '#shared/tools/migrate/notes.ts'
 import type { InputFile } from './inputs.ts'
 
-/** The words of the command line that are no paths, as they were typed. */
+/** Returns the command line's flags and their values as they were typed, without the paths. */
 export function listFlags(command: Command): string[] {
   const words = command.parent?.args.slice(1) ?? []
   const flags: string[] = []
@@ -17,7 +17,10 @@ export function listFlags(command: Command): string[] {
   return flags
 }
 
-/** A shell command that pipes what the producers print into `migrate`, beside these paths. */
+/**
+ * Formats a shell command that pipes the output of the `producers` commands into `migrate`, which
+ * also reads `paths`.
+ */
 export function formatPipe(
   producers: readonly string[],
   paths: readonly string[],
@@ -61,7 +64,7 @@ export function adviseOnVariables(
   const having = new Set(found.map(({ file }) => file))
   const replaced = files.filter(({ name }) => having.has(name))
   const isPiped = files.some(({ name }) => name === '-')
-  // Flux's command reads standard input, which here is taken already.
+  // If the input was piped, the first `flux envsubst` reads that pipe instead of a file.
   const producers = [
     ...(isPiped ? ['flux envsubst --strict'] : []),
     ...replaced.map(({ name }) => `flux envsubst --strict < ${quoteForShell(name)}`),

@@ -15,7 +15,9 @@ import { createJob, type GatheredInput, type ScanDelivery, type ScanJob } from '
 import type { ScanFlags, ScanProject, ScanProjectOptions } from './options.ts'
 import { deliver } from './output/deliver.ts'
 
-/** A smaller scan ends before V8 optimizes much. */
+/**
+ * Inlining is limited only from this input size on. A smaller scan ends before V8 optimizes much.
+ */
 const MIN_CHARS = 200_000
 
 export async function runScan(

@@ -15,7 +15,10 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
 import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
 
-/** The clusters that `--refresh-only` is about. Throws if it would pass over a named one, or all. */
+/**
+ * Selects the clusters with a verified list, for `--refresh-only`. Throws if a cluster named by
+ * `--cluster` has no list, or if no cluster has one.
+ */
 export function selectWithList(
   clusters: readonly ClusterConfig[],
   flags: { cluster?: string[]; config: string },
@@ -29,7 +32,10 @@ export function selectWithList(
   return selected
 }
 
-/** Verifies with the logins that `countersign audit` would use. Nothing is loaded until it is asked to. */
+/**
+ * Returns what a refresh needs to verify images, with the logins that `countersign audit` would
+ * use. Nothing is loaded until it is first used.
+ */
 export function createRefresher(
   io: Io,
   job: { deployment: Deployment; cluster: ClusterConfig; client: KubeClient },

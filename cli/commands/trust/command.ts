@@ -73,7 +73,10 @@ function isFine({ status, notes }: TrustReport, { check }: TrustOptions): boolea
   return status === 'unchanged' || status === 'updated'
 }
 
-/** Lists a file that was just verified or written in the config, and says whether the project uses it. */
+/**
+ * Adds a file that was just verified or written to the config's `trust` list, and records in the
+ * report whether the project uses it.
+ */
 async function putToUse(
   report: TrustReport,
   target: Target,
@@ -83,7 +86,8 @@ async function putToUse(
   if (config === undefined) return report
   if (isPackaged) return { ...report, use: 'packaged' }
   if (isSameFile(file, listed)) return { ...report, use: 'listed' }
-  // Offline, nothing shows that a file which was there already is as new as the packaged copy.
+  // Offline, a file that already existed is not added, because it may be older than the packaged
+  // copy.
   const isCurrent = report.status === 'updated' || (report.status === 'unchanged' && !offline)
   const isAdded = isCurrent && !check && listed === undefined && (await addToConfig(config, target))
   return { ...report, use: isAdded ? 'added' : 'unlisted' }
@@ -94,7 +98,7 @@ async function readCurrent({ file, isPackaged }: Target): Promise<Uint8Array | u
   return isPackaged ? loadPublicGoodSeed().trustedRoot : readBytesIfThere(file)
 }
 
-/** The state of the only metadata that comes with the packaged copy. */
+/** The packaged copy comes with the metadata of TUF's root role only, so the state has no other. */
 function readPackagedState(): RepositoryState {
   const root = parseRoleState(loadPublicGoodSeed().root, 'root')
   return root === undefined ? {} : { root }

@@ -26,7 +26,7 @@ export interface Target {
   mirror: string
   file: string
   root?: string | undefined
-  /** The file that the config lists for the mirror, which may be another. */
+  /** The file that the config lists for the mirror. It may differ from `file`. */
   listed?: string | undefined
   /** Set to check the copy in this package in place of the file, because the project uses that. */
   isPackaged?: boolean
@@ -71,7 +71,10 @@ export function isSameFile(a: string, b: string | undefined): boolean {
   return b !== undefined && path.resolve(a) === path.resolve(b)
 }
 
-/** True if a policy needs the public-good root. A project with only its own Sigstore may not reach that. */
+/**
+ * True if a policy needs the public-good root. A project that uses only its own Sigstore may be
+ * unable to reach the public one.
+ */
 async function usesPublicGood(config: Config, folder: string): Promise<boolean> {
   const asked = new Set<string>()
   const note = (mirror: string | undefined) => void asked.add(normalizeMirror(mirror))

@@ -140,7 +140,8 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
   const made = await Promise.all(selected.map((name) => bundle(name, options)))
   await replaceBundles([...made, { file, contents }])
   for (const name of unmade) await removeBundle(path.resolve(outDir, name))
-  // A stopped `deploy` leaves these files, so that its build gets no traffic. That build is gone now.
+  // A stopped `deploy` leaves these files to keep its build from getting traffic. That build has
+  // just been replaced, so they are removed.
   await rm(path.resolve(outDir, 'terraform', SERVING_FILE), { force: true })
   await rm(path.resolve(outDir, UNCHECKED_FILE), { force: true })
   return made.map(({ report }) => report)

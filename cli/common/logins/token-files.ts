@@ -60,14 +60,17 @@ export async function linkToken(
   return true
 }
 
-/** Whether `link` is a symbolic link to `file`, even a dangling one, or a copy in the place of that. */
+/** Whether `link` is a symbolic link to `file`, even a dangling one, or else a copy of `file`. */
 async function isLinkOrCopy(link: string, file: string): Promise<boolean> {
   const target = await readlink(link).catch(() => undefined)
   if (target === undefined) return isCopy(link, file)
   return path.resolve(path.dirname(link), target) === path.resolve(file)
 }
 
-/** A file with any other token may be its only copy, and is never replaced. */
+/**
+ * Whether `copy` holds the same token as `file`. A file with another token must never be replaced,
+ * because it may be the only copy of that token.
+ */
 async function isCopy(copy: string, file: string): Promise<boolean> {
   try {
     return (

@@ -11,7 +11,10 @@ const PACE = {
   log: { firstMs: 10_000, everyMs: 10_000 },
 }
 
-/** Takes a function for the line, since most calls show none. The caller awaits the result. */
+/**
+ * Reports progress. The line is passed as a function, because most calls print nothing. The caller
+ * must await the result.
+ */
 export type ProgressReporter = (describe: () => string) => Promise<void> | undefined
 
 /** Prints the progress of a long command on standard error, and stops an interrupted one. */

@@ -3,10 +3,15 @@ import { valueAt } from '#shared/json/fields.ts'
 import { getLeastSeconds } from '#shared/tools/fleet/replacements/remaining.ts'
 import { type Issue, integer } from './values.ts'
 
-/** Entries end on the hour, so with one hour every list would run out before its next refresh. */
+/**
+ * Entries expire on the hour, so a list that is valid for one hour would expire before its refresh.
+ */
 const MIN_VALID_HOURS = 2
 
-/** A week. Each hour is a verb of every rule of the role, and an hour in which no revocation may arrive. */
+/**
+ * One week. Each hour adds a verb to every rule of the list's role, and lengthens the time for
+ * which a revoked image can stay listed.
+ */
 const MAX_VALID_HOURS = 168
 
 export const DEFAULT_VALID_HOURS = 24
@@ -19,7 +24,7 @@ export const REPLACEMENTS = z.strictObject({
     ),
 })
 
-/** Checks what `replacements` needs of other keys, and they of it. */
+/** Checks that `replacements` is consistent with the `controller` and `outcomes` keys. */
 export function checkReplacements({ clusters, outcomes }: Record<string, unknown>): Issue[] {
   return (Array.isArray(clusters) ? clusters : []).flatMap((cluster: unknown, at): Issue[] => {
     if (valueAt(cluster, 'replacements') === undefined) {
@@ -36,7 +41,10 @@ export function checkReplacements({ clusters, outcomes }: Record<string, unknown
   })
 }
 
-/** The list has to outlast a run that fails. Otherwise it would expire before its alarm goes off. */
+/**
+ * Checks that the list stays valid for two runs of the controller. Otherwise one failed run would
+ * let it expire before its alarm goes off.
+ */
 function checkInterval(cluster: unknown, at: number): Issue[] {
   const validHours = valueAt(cluster, 'replacements', 'validHours')
   const minutes = valueAt(cluster, 'controller', 'intervalMinutes')

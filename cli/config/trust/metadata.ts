@@ -5,9 +5,10 @@ import { decodeJson } from '#shared/json.ts'
 import { dayOf } from './authorities.ts'
 
 /**
- * A trusted root is stale once its TUF metadata has been expired this long, days. The metadata
+ * A trusted root is stale once its TUF metadata has been expired for this many days. The metadata
  * expires every week even if nothing changes, so this only catches a project that never refreshes.
- * A new log may come with a week's notice, which takes a scheduled `trust --check`.
+ * Sigstore may add a log at a week's notice, and only a scheduled `trust --check` notices that in
+ * time.
  */
 const TRUST_STALE_DAYS = 90
 

@@ -15,14 +15,14 @@ export interface Unit {
 
 /** What Flux applies to one cluster. */
 export interface Cluster {
-  /** That of the unit which leads to the others. */
+  /** Named after the top unit, from which Flux reaches the others. */
   name: string
   units: ReadonlySet<Unit>
 }
 
 /**
- * Follows the Flux Kustomizations from each unit that no other one applies. `targets` has the keys
- * of the units that the Kustomizations of a unit apply, by the key of that unit.
+ * Finds the clusters by following the Flux Kustomizations from each unit that no other unit
+ * applies. `targets` maps a unit's key to the keys of the units that its Kustomizations apply.
  */
 export function findClusters(
   units: readonly Unit[],

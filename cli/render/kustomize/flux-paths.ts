@@ -14,13 +14,13 @@ export interface FluxPath {
   flux: FluxKustomization
   /** The real path, if it is in a scanned repository. */
   folder: string | undefined
-  /** What the scan does not see of it. */
+  /** The parts of the path that the scan cannot cover, each with its reason. */
   skipped: SkippedRelease[]
 }
 
 interface Settings {
   checkout: Checkout
-  /** False if the command line leads to only a part of a folder's manifests. */
+  /** False if the scanned paths cover only some of the folder's manifests. */
   isScanned(folder: string): boolean
 }
 
@@ -33,7 +33,10 @@ export function listGitRepositories(files: readonly ScanFile[]): JsonObject[] {
   return listManifests(mentioning, ['GitRepository']).map(({ object }) => object)
 }
 
-/** `sources` has lists of GitRepositories. The first list that has the one of a path counts. */
+/**
+ * Resolves the path of each Flux Kustomization. `sources` holds lists of GitRepositories, and the
+ * first list that has a Kustomization's source is used.
+ */
 export function findFluxPaths(
   all: readonly FluxKustomization[],
   sources: readonly (readonly JsonObject[])[],
@@ -41,7 +44,9 @@ export function findFluxPaths(
 ): FluxPath[] {
   return all.map((flux) => {
     const specs = sources.map((each) => findSpecs(flux, each)).find(({ length }) => length > 0)
-    // Every repository has the path "./", so the other paths of a source can show that it is here.
+    // The path "./" exists in every repository, so it does not identify this one. The paths of
+    // other Kustomizations with the same source are used to tell whether the source is this
+    // repository.
     const others = all.filter((each) => toSourceKey(each) === toSourceKey(flux))
     const paths = [flux, ...others].map((each) => each.path)
     const shown = paths.find((each) => each !== '' && settings.checkout.holds(each)) ?? flux.path
@@ -56,7 +61,7 @@ function findSpecs(flux: FluxKustomization, sources: readonly JsonObject[]): Jso
   const getNamespace = (source: JsonObject) => stringAt(source, 'metadata', 'namespace')
   const named = sources.filter((each) => `GitRepository/${getName(each)}` === flux.source)
   const exact = named.filter((each) => getNamespace(each) === flux.sourceNamespace)
-  // An overlay that is not built may still add either namespace.
+  // A missing namespace on either side matches any, because an unbuilt overlay may still set it.
   const possible = named.filter((each) => !getNamespace(each) || !flux.sourceNamespace)
   return (exact.length > 0 ? exact : possible).map((each) => objectAt(each, 'spec'))
 }
@@ -103,7 +108,10 @@ function isIncludedIn(fromTop: string, include: JsonObject): boolean {
   return isWithin(one, other) || isWithin(other, one)
 }
 
-/** Returns what the scan does not see of a manifest, which is nothing unless Flux builds it. */
+/**
+ * Returns a function that lists what the scan skips of a manifest. The list is empty unless the
+ * manifest is a Flux Kustomization.
+ */
 export function createUnbuiltLookup(
   paths: readonly FluxPath[],
 ): (manifest: ScanManifest) => SkippedRelease[] {

@@ -46,7 +46,7 @@ export interface FluxKustomization {
   path: string
   /** A part of its spec. */
   changes: JsonObject
-  /** The key of the unit that it is in. */
+  /** The key of the unit (a kustomization's output or a plain file) that contains it. */
   holder?: string
   /** Present once its `substituteFrom` is looked up, in the cluster of this name. */
   variables?: Variables

@@ -189,7 +189,10 @@ export class KustomizationRenderer {
     return found
   }
 
-  /** Clusters that differ only in variables which a folder does not use apply the same. */
+  /**
+   * Drops roots that render the same output as another root of the same build. That happens if
+   * clusters differ only in variables that the folder does not use.
+   */
   async #listDistinct(roots: readonly Root[]): Promise<Root[]> {
     const results = await Promise.all(
       roots.map((root) => root.flux?.variables && this.#build(root)),

@@ -20,8 +20,9 @@ interface Settings {
 }
 
 /**
- * One Flux Kustomization can patch another, or apply the ConfigMap with its variables, so those
- * that count are the rendered ones.
+ * Builds the roots repeatedly until they no longer change. One Flux Kustomization can patch
+ * another, or apply the ConfigMap with its variables, so Kustomizations must be read from the
+ * rendered output.
  */
 export async function settleRoots(
   settings: Settings,
@@ -37,7 +38,8 @@ export async function settleRoots(
   )
   if (!build || holders.size === 0) return { ...found, isSettled: true }
   const built = new Map<string, Unit>()
-  // Sources may be in any root, so they are read only once the roots have settled without them.
+  // The ConfigMaps and Secrets of `substituteFrom` may be in any root, so they are read only after
+  // the roots have settled without them.
   let withoutSources: FoundRoots | undefined
   for (let round = 0; round < MAX_FLUX_ROUNDS; round++) {
     const roots = found.roots.filter(
@@ -48,7 +50,8 @@ export async function settleRoots(
     const rendered = await Promise.all(
       roots.map(async (root) => {
         const text = await build(root)
-        // What a failed build would have made of a ConfigMap is not known.
+        // If the build failed, its ConfigMaps are not used as written, because it might have
+        // changed them.
         for (const real of listFiles(root.parts))
           if (text !== undefined || !holders.has(real)) used.add(real)
         if (text === undefined) return []
@@ -73,7 +76,10 @@ export async function settleRoots(
   return { ...(withoutSources ?? found), isSettled: withoutSources !== undefined }
 }
 
-/** A root that has just got other variables applies what it did before, until it is read again. */
+/**
+ * Maps each root to what it applies. A root whose variables have just changed has a new key, so it
+ * inherits the targets of the same build until it is read again.
+ */
 function listTargets({ roots, targets }: FoundRoots): Map<string, string[]> {
   const all = new Map(targets)
   for (const { key, buildKey, flux } of roots) {
@@ -95,7 +101,10 @@ function toKey({ key }: Unit | Root): string {
   return key
 }
 
-/** Which root applies which matters only for finding sources. */
+/**
+ * Returns a text that is equal for two rounds with the same result. Which root applies which is
+ * included only once variables are looked up, because nothing else depends on it.
+ */
 function describe({ roots, targets }: FoundRoots, withoutSources: FoundRoots | undefined): string {
   const edges = withoutSources ? [...targets].map((each) => JSON.stringify(each)) : []
   return JSON.stringify([...roots.map(toKey), ...edges].sort())

@@ -8,7 +8,7 @@ import { type Cluster, findClusters, type Unit } from './clusters.ts'
 import type { FluxKustomization } from './flux.ts'
 import type { Variable, Variables } from './variables.ts'
 
-/** Flux builds nothing if a source has a key with another name. */
+/** A valid variable name. Flux builds nothing if a ConfigMap or Secret has any other key. */
 const NAME = /^[A-Za-z_]\w*$/
 
 /** A value that SOPS has encrypted, or that has a variable of its own. */
@@ -48,7 +48,7 @@ export class VariableSources {
     )
   }
 
-  /** A later source overrides an earlier one, so one that is missing may override them all. */
+  /** Later sources override earlier ones, so a missing source makes all earlier values unknown. */
   #readVariables({ changes, namespace }: FluxKustomization, scopes: ScanFile[][]): Variables {
     const values = new Map<string, Variable>()
     let hasOthers = false
@@ -63,7 +63,10 @@ export class VariableSources {
     return { values, hasOthers }
   }
 
-  /** The first scope that has the object counts. `--policies` adds what that leaves unknown. */
+  /**
+   * Reads the object from the first scope that has it. The files of `--policies` supply a missing
+   * object, or its unknown values.
+   */
   #find(id: string, scopes: ScanFile[][]): Data | undefined {
     const given = this.#read(id, this.#policies)
     const found = scopes.map((files) => this.#read(id, files)).find(Boolean)
@@ -71,7 +74,7 @@ export class VariableSources {
     return new Map([...found].map(([key, text]) => [key, text ?? given?.get(key)]))
   }
 
-  /** Among several versions, only the values on which all agree are known. */
+  /** If the files define the object several times, only values on which all agree are known. */
   #read(id: string, files: readonly ScanFile[]): Data | undefined {
     const versions = files.flatMap((file) => this.#index(file).get(id) ?? []).map(readData)
     if (versions.length === 0) return undefined

@@ -27,7 +27,7 @@ export interface FoundSources {
 /** A kustomization that is applied by itself. */
 export interface Root {
   from: RenderSource
-  /** Equal for two roots that apply the same. */
+  /** Equal for two roots that apply the same objects. */
   key: string
   /** Equal for two roots that differ at most in what `substituteFrom` sets. */
   buildKey: string
@@ -45,7 +45,7 @@ export interface FoundRoots {
   plain: Set<string>
   /** The roots that Flux or Argo CD applies. */
   applied: ReadonlySet<Root>
-  /** Those of the files and roots that Flux applies. */
+  /** The files and roots that Flux applies, as opposed to Argo CD. */
   byFlux: ReadonlySet<string | Root>
   paths: readonly FluxPath[]
   /** The keys of the roots and the real paths of the files that Flux applies, by `holder`. */
@@ -181,7 +181,10 @@ export class KustomizationTree {
     return [...all.values()]
   }
 
-  /** The parts of a root that is not built whose files are neither judged as written nor built apart. */
+  /**
+   * For a root that is not built, lists the parts that the scan misses entirely: their files are
+   * neither scanned as written nor built separately.
+   */
   listHiddenParts(root: Root): Kustomization[] {
     const listing = this.listParts([root.top], ({ isChanging }) => !isChanging)
     const sound = this.withSoundParts([root]).slice(1)

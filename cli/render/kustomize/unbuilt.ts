@@ -4,7 +4,10 @@ import { leadsToPods } from '#shared/tools/scan/judge/coverage.ts'
 import { readManifests } from '#shared/tools/scan/read/manifests.ts'
 import { type KustomizationTree, listFiles, type Root } from './tree.ts'
 
-/** Names what a baseline accepts of a kustomization that is not built, so that it accepts no more. */
+/**
+ * Describes an unbuilt kustomization for a baseline, so that the baseline accepts only today's
+ * causes and hidden workloads, and not those that are added later.
+ */
 export class UnbuiltSources {
   readonly #tree: KustomizationTree
   readonly #read: (real: string) => ScanFile
@@ -15,7 +18,9 @@ export class UnbuiltSources {
     this.#read = read
   }
 
-  /** What keeps it from being built, and then the workloads and releases that this hides. */
+  /**
+   * Lists what keeps the root from being built, and the workloads and releases that go unscanned.
+   */
   listSources(root: Root): string[] {
     const refused = root.parts.flatMap(({ refusals }) => refusals.map((each) => each.source ?? ''))
     const hidden = listFiles(this.#tree.listHiddenParts(root), 'resource')

@@ -18,10 +18,10 @@ const OPTED_OUT = /^ {4}kustomize\.toolkit\.fluxcd\.io\/substitute: disabled$/m
 /** Kustomize indents all other text that could look like this line. */
 const BEFORE_DOCUMENT = /^(?=---$)/m
 
-/** A value that neither YAML nor a message cuts or escapes, so that reports can hide it. */
+/** Matches a value that YAML and messages print unchanged, so that reports can find and mask it. */
 const PLAIN_VALUE = /^[\w./+][\w./:@+=-]*(?<!:)$/
 
-/** The line of a name, or of a key with a variable. */
+/** Matches a line that sets an object's name or namespace, or whose key contains a variable. */
 const NAMING = /^ {2}(name|generateName|namespace):|^[ -]*[^\s:]*\$\{[^\s]*:( |$)/
 
 /** The objects of Flux and Argo CD, whose paths, addresses and names the scan prints. */
@@ -92,8 +92,9 @@ export function substituteVariables(
 }
 
 /**
- * Reports and baselines cannot hide what identifies an object, a field or a source, so no Secret's
- * value may get there, not even through the variables of a ConfigMap. The test takes each line in turn.
+ * Returns a test of whether a Secret's value may be substituted into a line. Call it for each line
+ * in order. Reports and baselines cannot mask what identifies an object, a field or a source, so no
+ * Secret's value may end up there, not even by way of a ConfigMap.
  */
 function createSecretTest(document: string): (line: string) => boolean {
   if (/^kind: ConfigMap$/m.test(document)) return () => false

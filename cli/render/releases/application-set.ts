@@ -101,7 +101,8 @@ class Generators {
       for (const params of await this.#list(generator)) all.push(mergePatch(params, rows[at] ?? {}))
       checkCount(all)
     }
-    // A path that is made of the first one's params often exists only for some of them.
+    // A path that is built from the first generator's params often exists for only some of them. So
+    // it counts as unmatched only if nothing was generated at all.
     const written = JSON.stringify(second)
     const added = this.unmatched.splice(before)
     this.unmatched.push(...added.filter((each) => all.length === 0 || written.includes(each)))

@@ -9,7 +9,8 @@ export interface HelmController {
 }
 
 export function readHelmController(files: readonly ScanFile[]): HelmController {
-  // A setting is a flag or an image, in a Deployment, a patch or a chart's values.
+  // The files are searched as text, because a flag or an image may be set in a Deployment, a patch
+  // or a chart's values.
   function has(word: string, value: RegExp): boolean {
     const line = new RegExp(`^[^#\\n]*${word}${value.source}`, 'm')
     return files.some(({ text }) => text.includes(word) && line.test(text))

@@ -67,7 +67,7 @@ export function planHelmRelease(object: JsonObject, context: ReleaseContext): In
   }
 }
 
-/** The release has to work both when it is installed and when it is upgraded. */
+/** True if the install or the upgrade uses server-side apply, since the release must pass both. */
 function isServerSide({ apiVersion, spec }: JsonObject, context: ReleaseContext): boolean {
   if (fieldAt(spec, 'upgrade', 'serverSideApply') === 'enabled') return true
   // No Flux that has Helm 4 serves the beta versions.

@@ -89,7 +89,10 @@ function describeSource(
   return { type, name, file, release }
 }
 
-/** Tells a source from the others of its release. Undefined if planning did not get that far. */
+/**
+ * Returns a name that distinguishes a source from the others of its release. Undefined if planning
+ * ended before the source was known.
+ */
 export function nameSource({ planned, variables }: Plan): string | undefined {
   if (!('source' in planned)) return undefined
   const { source, application } = planned

@@ -30,7 +30,10 @@ export interface SourceSettings {
 }
 
 export interface RenderedSource extends RenderedSources {
-  /** The real paths of the chart's folder, or of the files, that need not be judged by themselves. */
+  /**
+   * The real paths of the chart's folder or the files that this covers, so they are not scanned
+   * again.
+   */
   installed: string[]
   skipped?: SkippedRelease
 }
@@ -55,7 +58,10 @@ export class SourceRenderer {
     this.#settings = settings
   }
 
-  /** A template can decide anything by a value, so a release with an unknown one is not fully judged. */
+  /**
+   * Renders the release. If one of its values is unknown, it is reported as not fully scanned,
+   * because any value can change what a template prints.
+   */
   async render(plan: Plan): Promise<RenderedSource> {
     const result = await this.#render(plan)
     const reason = result.skipped || result.unrendered.length > 0 ? undefined : findUnknown(plan)
@@ -166,11 +172,11 @@ export class SourceRenderer {
   }
 }
 
-/** Returns the reason of the first value that only the cluster has. */
+/** Returns why a value of the release is known only in the cluster, for the first such value. */
 function findUnknown({ planned, variables, manifests: [release] }: Plan): string | undefined {
   if (!('source' in planned)) return undefined
   const missing = 'helm' in planned.source ? planned.source.missingValues : undefined
-  // A variable in the place of a map or a boolean leaves no trace in the plan.
+  // The spec is searched too, because the plan drops a variable that replaces a map or a boolean.
   const spec =
     release.object.kind === 'HelmRelease' ? objectAt(variables.mask(release), 'spec') : {}
   const fields = Object.entries(spec).filter(([key]) => !TIMING_FIELDS.includes(key))

@@ -69,7 +69,7 @@ export async function findEffectsOfFile(
   return objects
 }
 
-/** Only a whole value can be empty. */
+/** Empties each value that consists of one unknown variable. A longer string is left as it is. */
 function withEmptyValues(release: Release, variables: ReleaseVariables) {
   const standIns: string[] = []
   function empty(text: string): string {

@@ -17,7 +17,7 @@ const DOCKER_HUB_SERVICES = [
 
 /** The hosts of `--chart-host`. Every request for a chart is checked here, at every hop. */
 export class ChartHosts implements AddressPolicy {
-  /** The values that would have allowed the calls that were not made. */
+  /** The `--chart-host` values that would have allowed the calls that were refused. */
   readonly unlisted = new Set<string>()
   readonly #origins: ReadonlySet<string>
   /** The origins that were listed by their own scheme, which is plain HTTP for bare loopback. */

@@ -112,7 +112,9 @@ function renderOutcome(report: AuditReport, findings: Findings, status?: StatusR
   </section>`
 }
 
-/** Clusters of which the same is said share a sentence. */
+/**
+ * Returns one sentence for each distinct line of `describe`, shared by all clusters with that line.
+ */
 function listByCluster({ clusters }: AuditReport, describe: (cluster: ClusterAudit) => string[]) {
   const said = clusters.flatMap((cluster) => describe(cluster).map((line) => ({ cluster, line })))
   return [...grouped(said, ({ line }) => line)].map(([line, same]) => {

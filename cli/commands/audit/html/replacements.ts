@@ -6,10 +6,10 @@ import { renderCard, renderFigure, renderTable } from '#shared/tools/reports/htm
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { describeCount, describeRisk } from '../replacements.ts'
 
-/** The workloads of a reason that the page names. */
+/** The most workloads that the page names for one reason. */
 const MAX_NAMED = 10
 
-/** False unless a cluster has `replacements`. */
+/** Renders the section on the verified list. Returns false if no cluster has `replacements`. */
 export function renderReplacements({ clusters }: AuditReport): Markup | false {
   const counts = clusters.flatMap(({ name, replacements }) =>
     replacements ? { name, ...replacements } : [],

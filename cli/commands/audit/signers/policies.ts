@@ -8,7 +8,10 @@ import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { describeStatus, renderAttestor } from './text.ts'
 
-/** The policies as one YAML file. All text from clusters, registries and certificates stays text. */
+/**
+ * Renders the policies as one YAML file. Text from clusters, registries and certificates is
+ * escaped, so that it cannot inject YAML.
+ */
 export function renderPolicies(
   policies: readonly DraftPolicy[],
   { caution }: SignersReport,
@@ -53,7 +56,10 @@ function renderPolicy(policy: DraftPolicy): string {
   return `${lines.join('\n')}\n`
 }
 
-/** The policy's attestations, and for each thing that it accepts the condition that an image lacks it. */
+/**
+ * Returns the policy's attestations, and one CEL condition for each accepted signature or
+ * attestation. A condition is true if the image lacks it.
+ */
 function toConditions({ accepted }: DraftPolicy) {
   const taken = new Set<string>()
   const attestations: object[] = []
@@ -68,7 +74,7 @@ function toConditions({ accepted }: DraftPolicy) {
   return { attestations, conditions }
 }
 
-/** The address of a registry may have the brackets of IPv6. */
+/** Escapes the brackets of a registry's IPv6 address, which a glob would read as a class. */
 const escapeGlob = (name: string) => name.replaceAll(/[[\]]/g, '\\$&')
 
 const toLines = (value: object, spaces: number) => indent(oneLineYaml(value), spaces)

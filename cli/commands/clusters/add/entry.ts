@@ -19,7 +19,7 @@ export interface Wanted {
   keys: Partial<Entry>
   /** The logins to add, without their variables. */
   logins: Partial<Record<LoginWord, object>>
-  /** Whether the controller that the entry has is to refresh the verified list too. */
+  /** True to make the entry's controller also refresh the verified list. */
   addsTask: boolean
   store: Store
   /** The name of the entry that this one takes the place of, if that is still there. */

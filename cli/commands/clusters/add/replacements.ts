@@ -110,7 +110,10 @@ export async function planList(
   return () => applyAccount(client, writes)
 }
 
-/** Names a configuration of another deployment that uses the list. The role's label has only the cluster's name. */
+/**
+ * Returns the name of another deployment's webhook configuration that uses the verified list. The
+ * role's label names only the cluster, so it does not show which deployment uses the role.
+ */
 async function findOtherList(client: KubeClient, subject: Subject): Promise<string | undefined> {
   const configurations = await client.list(getWebhookCollection(VALIDATING), (item) => item)
   const found = listOtherDeployments(configurations, subject).find(
@@ -119,7 +122,10 @@ async function findOtherList(client: KubeClient, subject: Subject): Promise<stri
   return found && getName(found)
 }
 
-/** A role without its binding is what the emergency step leaves, so only who asks for the binding gets it back. */
+/**
+ * Plans the list's role and binding. If only the binding is missing, it may have been deleted in an
+ * emergency to turn the list off. It is then created again only if the user asks for that.
+ */
 async function planCreation(
   plan: Plan,
   client: KubeClient,
@@ -142,7 +148,7 @@ async function planCreation(
   return writes.filter(({ object }) => object !== binding)
 }
 
-/** What a cluster keeps after `replacements` was taken out of its entry. */
+/** Plans the deletion of the list's objects after `replacements` was removed from the config. */
 async function planRemoval(
   client: KubeClient,
   { name, webhooks }: ClusterConfig,
@@ -151,12 +157,16 @@ async function planRemoval(
   const list = own.filter(({ metadata }) => metadata.name === VERIFIED_ROLE)
   const second = own.filter(({ metadata }) => metadata.name.startsWith(SECOND_ROLE))
   const last = lastConfigurationName(webhooks?.baseName ?? DEFAULT_BASE_NAME)
-  // The controller's sync still has to delete that configuration.
+  // The controller keeps its extra role while that webhook configuration exists, because its sync
+  // needs the role to delete the configuration.
   const isNeeded = second.length > 0 && (await client.get(getWebhookCollection(MUTATING), last))
   return [...list, ...(isNeeded ? [] : second)].map((object) => ({ action: 'delete', object }))
 }
 
-/** Policies often refuse a role with a wildcard, so that role is tried before anything is changed. */
+/**
+ * Dry-runs the role that has a wildcard before anything is changed, because admission policies
+ * often deny such roles.
+ */
 export async function tryWildcardRole(client: KubeClient, writes: readonly Write[]): Promise<void> {
   const role = writes.find(
     ({ object }) => object.kind === 'ClusterRole' && object.metadata.name === SECOND_ROLE,

@@ -106,7 +106,7 @@ function withoutLogin(entry: string): string {
   return entry.replace(/(?<=\/\/)[^/]*@/, '').replace(/\?.*/s, '')
 }
 
-/** Some of these fields also take the patch itself, which is then no file. */
+/** Lists the files of patches. An entry with a newline is an inline patch, and is left out. */
 function listPatchFiles(fields: JsonObject): string[] {
   return ['patches', 'patchesjson6902', 'patchesstrategicmerge', 'replacements', 'transformers']
     .flatMap((field) => [
@@ -116,14 +116,14 @@ function listPatchFiles(fields: JsonObject): string[] {
     .filter((entry) => entry !== '' && !entry.includes('\n'))
 }
 
-/** Returns the text of the file. */
+/** Adds the file to the build, and returns its text, which is empty if there is no such file. */
 function addFile(build: Build, entry: string): string {
   const real = resolve(build, entry)
   if (!statIfThere(real)?.isFile()) return ''
   const text = peek(real)
   build.files.add(real)
   build.namesPolicy ||= NAMES_POLICY.test(text)
-  // Flux allows a file above the kustomization, and kustomize needs to be told.
+  // Flux allows files outside the kustomization's folder, but `kustomize build` needs a flag.
   if (!isWithin(real, path.dirname(build.file)))
     build.flags.add('--load-restrictor LoadRestrictionsNone')
   return text

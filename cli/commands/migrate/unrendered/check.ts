@@ -69,7 +69,8 @@ function formatRefusal(
   const reasons = [...new Set(units.flatMap((each) => each.reasons))]
   const leftOut = units.filter((unit) => isLeftOut(unit, units))
   const wanted = units.filter((unit) => !leftOut.includes(unit))
-  // The overlays of one base are for different clusters, and the other parts for all of them.
+  // Overlays that share a policy file are taken to be for different clusters, so each gets its own
+  // command. The remaining parts are added to those commands.
   const overlays = wanted.filter((unit) => wanted.some((other) => sharesPolicy(unit, other)))
   const common = wanted.filter((unit) => !overlays.includes(unit))
   const listParts = (overlay: Renderable) => [
@@ -115,7 +116,10 @@ function isLeftOut(unit: Renderable, all: readonly Renderable[]): boolean {
   return unit.policies.size > 0 && all.some((other) => other !== unit && isUnlistedBy(other))
 }
 
-/** A part below `staging/` is for the overlays of that folder, and not for those of `production/`. */
+/**
+ * Whether `overlay` is among the overlays nearest to `part`. A part below `staging/` belongs with
+ * the overlays of that folder, and not with those of `production/`.
+ */
 function isNearest(
   overlay: Renderable,
   part: Renderable,

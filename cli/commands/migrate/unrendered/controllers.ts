@@ -67,7 +67,10 @@ function listArgoSources(origin: Origin): { source: unknown; at: Origin }[] {
     : [{ source: valueAt(value, ...steps, 'source'), at: origin.at(...steps, 'source') }]
 }
 
-/** The texts within a value are searched as they are, since patches and values may be YAML. */
+/**
+ * Whether any string in the value mentions a policy. Strings are searched as text, because patches
+ * and Helm values may be embedded YAML.
+ */
 function namesPolicy(value: unknown): boolean {
   if (typeof value === 'string') return NAMES_POLICY.test(value)
   return Object.entries(typeof value === 'object' ? (value ?? {}) : {}).some(([key, each]) =>
@@ -115,8 +118,9 @@ function reportChanges(
 }
 
 /**
- * True for a Flux Kustomization of the top of a source, if it is kept in the repository of the
- * policies. Without a kustomization at the top, building that repository would include itself.
+ * True if a Flux Kustomization for the root of its source must mean another repository than the one
+ * that holds it and the policies. This repository has no kustomization at its root, so building it
+ * would include the Flux Kustomization itself.
  */
 function isForOtherSource({ file, object: { value } }: Origin, { files }: Policies): boolean {
   const source = textAt(value, 'spec', 'sourceRef', 'name')

@@ -37,7 +37,7 @@ export interface Renderable {
   policies: ReadonlySet<string>
   /** The files of the input that its output replaces. */
   replaces: DiskFile[]
-  /** The files of the input that cannot be read as objects, whatever becomes of the others. */
+  /** The input files that are always skipped because they are not objects, such as templates. */
   skips: DiskFile[]
 }
 
@@ -86,7 +86,10 @@ function listChanges({ changed }: Build, files: readonly DiskFile[]): string[] {
   return [...new Set(policies.flatMap(({ real }) => changed.get(real) ?? []))]
 }
 
-/** The policies below a kustomization that no cluster gets. One that is named is meant to be read. */
+/**
+ * Lists the policy files in a kustomization's folders that it does not include, so that no cluster
+ * gets them. A file that was named on the command line is left out of this list, and so is read.
+ */
 function listUnlisted(
   build: Build,
   all: readonly Build[],
@@ -135,7 +138,10 @@ function describeInside(build: Build, files: readonly DiskFile[], unlisted: Disk
   return { ...describeBuild(build, files, reasons, [...unlisted, ...patched]), policies }
 }
 
-/** A remote base may be a copy of a part of the input, whose policies a patch then selects. */
+/**
+ * Lists the input files with a policy that a patch of this build may select. The build's remote
+ * base may be a copy of those files.
+ */
 function listPatchedCopies(build: Build, files: readonly DiskFile[]): DiskFile[] {
   if (build.namesPolicy || build.unseen.length === 0) return []
   const targets = [...build.targets].filter((each) =>

@@ -26,13 +26,13 @@ export function maySelect(target: unknown, object: unknown): boolean {
   )
 }
 
-/** The pattern is a regular expression. It is not run: only its plain start is compared. */
+/** Whether the regular expression may match. It is not run: only its literal prefix is compared. */
 function mayMatch(pattern = '', text = ''): boolean {
   if (/^[\w.-]+$/.test(pattern)) return pattern === text
   return pattern.includes('|') || text.startsWith(/^[\w-]*(?![*?{])/.exec(pattern)?.[0] ?? '')
 }
 
-/** Only terms such as `key=value` are compared. Any other may hold. */
+/** Whether the selector may match. Only `key=value` terms are tested, and others count as true. */
 function mayHave(selector: string | undefined, map: unknown): boolean {
   return (selector ?? '').split(',').every((term) => {
     const [, key, value] = /^([\w./-]+)==?([\w.-]+)$/.exec(term.replaceAll(' ', '')) ?? []
