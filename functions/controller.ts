@@ -38,7 +38,10 @@ const MAX_RUN_MS = 14 * 60_000
 
 const CODE_VERSION = { version: manifest.version, build: BUILD }
 
-/** Runs the tasks of one cluster and logs the result. It never rejects. `timeMs` is how long the signal leaves it. */
+/**
+ * Runs the tasks of one cluster and logs the result. It never rejects. `timeMs` is the time until
+ * `signal` aborts.
+ */
 export type RunController = (
   cluster: string,
   signal: AbortSignal,
@@ -53,7 +56,10 @@ interface Job {
   client: KubeClient
   platform: Platform
   signal: AbortSignal
-  /** Ends the verification of images. */
+  /**
+   * Aborts the verification of images. With a verified list, it does so before `signal`, to leave
+   * time for writing the list.
+   */
   verifying: AbortSignal
   run: ControllerRun
   /** What a refresh has listed and verified, which the audit uses again. */
@@ -85,7 +91,8 @@ export function createController(
     const controller = cluster?.controller
     if (cluster === undefined || controller === undefined)
       throw new AdmissionError('CONFIG_INVALID', `no cluster ${run.cluster} has a controller`)
-    // Without the published policies nothing is written: older ones would undo webhooks and reports.
+    // If the published policies cannot be read, nothing is written: the older, built-in ones would
+    // revert the webhooks and reports.
     const published = await readPolicies(signal).catch((thrown: unknown) => {
       if (!controller.replacements) throw thrown
       noteError(run, 'controller')(thrown)
@@ -101,7 +108,7 @@ export function createController(
     const deployment = published?.deployment ?? embedded
     const verifying = controller.replacements ? early : signal
     const job: Job = { deployment, cluster, controller, client, platform, signal, verifying, run }
-    // The list runs out all the same, so its time is still reported.
+    // The verified list still expires, so it is read to report the time that it has left.
     if (published === undefined) return refresh(job, 'check')
     const synced = controller.sync && (await sync(job).catch(noteError(run, 'sync')))
     if (controller.replacements) await refresh(job, 'apply')
@@ -185,7 +192,7 @@ function createRefresher(job: Job): RefreshPorts {
   }
 }
 
-/** It has caches of its own, so that no verdict outlives a run. */
+/** Opens an audit with fresh caches, so that no verdict is reused in a later run. */
 function open(job: Job): OpenAudit {
   const { deployment, cluster, controller, client, platform, verifying } = job
   let addedTerms: AppliedWebhooks['addedTerms']

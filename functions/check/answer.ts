@@ -33,7 +33,7 @@ export interface CheckServices {
   deployment: Deployment
   platform: Platform
   openLive: (config: Config, platform: Platform, kms: KmsPort) => Promise<Live>
-  /** One for each instance. */
+  /** The state of the rate limit for checks. Each instance of a function has its own. */
   debts: CheckDebts
 }
 
@@ -46,9 +46,10 @@ interface Check extends Pick<CheckServices, 'platform' | 'openLive'> {
 }
 
 /**
- * Evaluates the Pod of a question as a new instance would, and answers in warnings.
- * The dry-run Pod itself is not evaluated, so mutate leaves it as it is, and validate denies it. A
- * check is no decision: it adds to no metric, and emits no event.
+ * Answers a check: evaluates the Pod in the dry-run Pod's annotation as a new instance would, and
+ * returns the results as warnings. The dry-run Pod itself is not evaluated, so mutate leaves it as
+ * it is, and validate denies it. A check is not a decision: it adds to no metric, and emits no
+ * event.
  */
 export async function answerCheck(
   c: ReviewContext,
@@ -82,10 +83,11 @@ async function runCheck(
 ): Promise<Result[]> {
   const { phase, cluster, request, call, slot, deadline } = c.var
   const limited: Result[] = [{ type: 'call', name: '', state: 'limited' }]
-  // `deploy` limits its own checks, and must not take a refused one for an answer.
+  // `deploy` is exempt from the concurrency limit, because it limits its own checks and needs a
+  // real result for each.
   if (slot.refused !== undefined && !c.env.trustedCaller) return limited
   const { now = Date.now } = base
-  // Only a check that calls outside counts, and it counts once.
+  // A check counts against the rate limit only if it calls an outside service, and then only once.
   const limit: { isMet?: boolean } = c.env.trustedCaller ? { isMet: true } : {}
   const permit = () => {
     limit.isMet ??= tryCountCheck(debts, `${cluster.name} ${phase}`, now())
@@ -96,7 +98,7 @@ async function runCheck(
   const check = { c, question, config, platform, openLive, permit, signal: deadline.signal }
   const own = listOwnPolicies(deployment.policies, call, request.namespace)
   const isImages = isImageScope(call.scope)
-  // Under `onMissing: deny`, validate takes everything from the seal.
+  // Under `onMissing: deny`, validate relies on the seal alone, so it has no keys or images to try.
   const used = isImages && phase === 'validate' && config.outcomes.onMissing === 'deny' ? [] : own
   const tried = question.keys
     ? [...tryKeys(used, check), ...(isImages ? [trySealingKey(check)] : []), ...trySecrets(check)]
@@ -133,7 +135,7 @@ async function evaluatePod(
     outcomes: { onMissing: 'verify', lifetimeMs: 0 },
     now: platform.now ?? Date.now,
   })
-  // Validate gets no seal, so that it needs its own rights.
+  // Validate gets no seal here, so it verifies the images itself, which tests its own permissions.
   const unsealed = phase === 'validate' && ({ pin: 'nothing', standsInForMutate: true } as const)
   const evaluating = create(instance)(request, { ...call, stale: undefined, ...unsealed })
   const toResults = (some: readonly CompiledPolicy[], result: Pick<Result, 'state' | 'code'>) =>

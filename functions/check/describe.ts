@@ -17,13 +17,19 @@ import manifest from '../../package.json' with { type: 'json' }
 /** The time for the sealing key, milliseconds. A version must describe itself while its key service is down. */
 const SEALING_KEY_TIMEOUT_MS = 5000
 
-/** No seal is made of a text that starts like this, so its MAC vouches for nothing. */
+/** No seal's text starts with this label, so a fingerprint cannot be used to forge a seal. */
 const FINGERPRINT_LABEL = 'countersign.dev/variable/fingerprint'
 
-/** A key in KMS gives another sealing key each hour, and two versions must use the same one. */
+/**
+ * The sealing key that is derived from KMS changes every hour. A fixed time gives two versions the
+ * same key, so that their fingerprints can be compared.
+ */
 const FIXED_TIME = 0
 
-/** Answers the question `trusted` of `deploy`. Only for callers that the platform has authenticated. */
+/**
+ * Tells `deploy` what this version trusts, and which policies and clusters it has. Only for callers
+ * that the platform has authenticated.
+ */
 export async function describeVersion(
   deployment: Deployment,
   platform: Platform,
@@ -38,8 +44,9 @@ export async function describeVersion(
 }
 
 /**
- * Shows that a password has changed. The fingerprint is a MAC, so nobody can test guesses against
- * it. Stored secrets have none, because all versions read the same value.
+ * Returns a fingerprint of each variable, by which `deploy` notices a changed password. It is a
+ * MAC, so nobody can test guesses against it. Stored secrets get none, because all versions read
+ * the same value.
  */
 async function fingerprintVariables(config: Config, platform: Platform) {
   const { events: _, ...withoutSinks } = config

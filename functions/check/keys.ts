@@ -19,11 +19,11 @@ import type { KmsKeys } from '#shared/signature/keys/kms.ts'
 export type Result = Omit<CheckResult, 'phase'>
 
 interface KeyOptions {
-  /** It has only the calling cluster. */
+  /** The config, with the calling cluster as its only cluster. */
   config: Config
   platform: Platform
   signal: AbortSignal
-  /** Call this before any outside call. It throws if there may be none. */
+  /** Call this before any outside call. It throws if the rate limit for checks is exceeded. */
   permit: () => void
 }
 
@@ -51,7 +51,10 @@ export function tryKeys(
   )
 }
 
-/** No seal is made of this text, so a part of its MAC tells keys apart and vouches for nothing. */
+/**
+ * Part of this label's MAC identifies a sealing key. No seal has this text, so the MAC cannot be
+ * used to forge one.
+ */
 const FINGERPRINT_LABEL = utf8('countersign.dev/seal/fingerprint')
 
 export async function trySealingKey({
@@ -73,7 +76,10 @@ export async function trySealingKey({
   return { ...result, fingerprint: `${kid}.${toHex(derived.mac(FINGERPRINT_LABEL)).slice(0, 8)}` }
 }
 
-/** Reads the variables that are stored in AWS. One may be another team's login, so none is named. */
+/**
+ * Reads the variables that are stored in AWS. The results have only hashes of their names, because
+ * a variable may be another team's login.
+ */
 export function trySecrets({ config, platform, signal, permit }: KeyOptions): Promise<Result>[] {
   const read = async (name: string) => {
     permit()
@@ -84,7 +90,10 @@ export function trySecrets({ config, platform, signal, permit }: KeyOptions): Pr
     .map((name) => toResult({ type: 'secret', name: hashPath(name, platform.hash) }, read(name)))
 }
 
-/** Only the message about a policy's key is passed on, as a denial would pass it on. */
+/**
+ * Turns the outcome of `work` into a result. An error's message is included only for a policy's
+ * key, because a denial would reveal that message too.
+ */
 function toResult(about: Omit<Result, 'state'>, work: Promise<unknown>): Promise<Result> {
   return work.then(
     () => ({ ...about, state: 'ok' }),

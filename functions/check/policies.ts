@@ -34,23 +34,26 @@ export function listOwnPolicies(
   )
 }
 
-/** The creation of the Pod that is asked about, by the user who asks. */
+/** Builds the request that would create the checked Pod, as the user who sent the check. */
 export function toPodRequest(asking: AdmissionRequest, { pod }: CheckQuestion): AdmissionRequest {
   const namespace = stringAt(pod, 'metadata', 'namespace') || (asking.namespace ?? '')
   return { ...asking, name: getName(pod), namespace, object: pod, oldObject: null, dryRun: false }
 }
 
 export interface Asker {
-  /** The API server has not let the user create Pods in the namespace of the question. */
+  /**
+   * True if the checked Pod is in another namespace than the dry-run Pod, so the API server has not
+   * confirmed that the user may create Pods there.
+   */
   isForeign: boolean
-  /** A policy that selects namespaces by label is known to select that of the dry-run Pod. */
+  /** True if policies with a namespace selector are known to select the dry-run Pod's namespace. */
   isSelected: boolean
 }
 
 /**
- * Selects the policies by the namespace labels of the question. Those are only claimed, as is the
- * namespace. So a policy with a login of its own, or one that reads from outside, is withheld
- * unless the user could have it evaluated by creating a Pod.
+ * Selects the policies by the namespace labels in the check. The caller only claims those labels
+ * and the namespace. So a policy that has its own login or reads outside data is withheld, unless
+ * the user could also have it evaluated by creating a Pod.
  */
 export function selectForQuestion(
   own: readonly CompiledPolicy[],
@@ -81,7 +84,7 @@ function isPrivate(policy: CompiledPolicy): boolean {
   )
 }
 
-/** Adds to `signed` the name of each attestor that has met a signature that it does not accept. */
+/** Adds an attestor's name to `signed` when it rejects an image that does have signatures. */
 export function watchSignatures(live: Live, signed: Set<string>): Live {
   const { verifier } = live
   const watch = async <T extends { status: string; candidates: readonly unknown[] }>(
@@ -142,7 +145,7 @@ function toResultState(
     return { state: 'rejected', cause, message: reasons[0]?.reason ?? message }
   }
   const { code, host, status: httpStatus } = record?.errors?.[0] ?? {}
-  // Who creates a Pod is not told what such a policy says.
+  // An Audit policy's message is withheld, because a user who creates a Pod would not see it.
   const isSilent = !isImages && validationActions.every((action) => action === 'Audit')
   const details = { code, host, status: httpStatus, cause: record?.cause }
   return { state: 'error', ...details, ...(!isSilent && { message }) }

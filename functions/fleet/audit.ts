@@ -42,16 +42,19 @@ export async function openWhatIf(
   return createNewPodLister(policies, await openPorts(config, options))
 }
 
-/** One run's look at a cluster. It lists once, and asks each question of a registry or a key service once. */
+/**
+ * Shared by the refresh and the audit of one run, so that the cluster is listed once, and no call
+ * to a registry or a key service is repeated.
+ */
 export interface OpenAudit {
   verifyEntries: EntryVerifier
   audit(): Promise<AuditReport>
 }
 
 /**
- * Calls nobody until one of its functions is called, and shares no cache with another run, so no
- * older verdict renews an entry. Without `willAudit` it lists only what entries need, and `audit`
- * has to list again. Both functions throw as `auditClusters` does.
+ * Makes no calls until one of its functions is used. It shares no cache with another run, so an old
+ * verdict cannot renew an entry of the verified list. Without `willAudit` it lists only what the
+ * refresh needs, and `audit` has to list again. Both functions throw as `auditClusters` does.
  */
 export function openAudit(
   { config, policies, background = [] }: Omit<Deployment, 'hash'>,

@@ -4,7 +4,10 @@ import { describeEntries, type ListResult } from '#shared/tools/fleet/replacemen
 import { HOUR_MS } from '#shared/tools/fleet/replacements/role.ts'
 import type { ControllerRun } from './run-record.ts'
 
-/** The part of a run's time in which a refresh may verify. The rest is for writing its removals. */
+/**
+ * The share of a run's time that a refresh may spend verifying. The rest is kept for removing
+ * entries from the list.
+ */
 const VERIFYING_SHARE = 0.8
 
 /** A signal that ends before the run does. `release` must be called when the run is over. */
@@ -24,7 +27,7 @@ export function limitVerifying(
   }
 }
 
-/** Adds what came of the list to the run. `now` is epoch milliseconds. */
+/** Records the result of the verified list's refresh in the run. `now` is epoch milliseconds. */
 export function recordList(
   run: ControllerRun,
   list: ListResult,
@@ -40,7 +43,8 @@ export function recordList(
   run.errors.push(...errors.map((each) => `replacements: ${each}`))
   if (functions !== undefined) run.functions ??= functions
   if (entries === undefined) return
-  // A list that is rightly empty does not run out.
+  // A list that is empty after a refresh has no entry to expire, so it reports the full
+  // `validHours`.
   const isCurrent = status === 'refreshed' || status === 'partial'
   const ofEmpty = isCurrent ? (replacements?.validHours ?? 0) * HOUR_MS : 0
   const leftMs = until === undefined ? ofEmpty : Date.parse(until) - now

@@ -22,7 +22,7 @@ export function check(
     const request = c.get('request')
     const question =
       isDryRunPod(request) && stringAt(request.object, 'metadata', 'annotations', CHECK_ANNOTATION)
-    // Without valid policies, the handler says so.
+    // If the functions have no valid policies, the normal handler answers and reports that.
     return question && answerCheck && !c.env.refused ? answerCheck(c, question, create) : next()
   }
 }

@@ -25,7 +25,10 @@ export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
   phase: Phase
   /** Set for the dry run with which `countersign sync` tests the webhooks. */
   answerDryRun?: AnswerDryRun
-  /** Set under `trialUntilDeny`. It admits what no denying policy stands behind. */
+  /**
+   * Set under `trialUntilDeny`. It turns a denial into a warning if all of the webhook's policies
+   * are on trial.
+   */
   onDenied?: (denial: EngineDecision) => EngineDecision
 }
 
@@ -112,7 +115,8 @@ function withDryRunAnswer(c: ReviewContext, decision: EngineDecision, error?: Ad
   const warnings = [...answer(problem), ...decision.warnings]
   const { status } = decision
   if (error !== undefined || status?.code !== 503) return { ...decision, warnings }
-  // The Pod's registry does not exist, and a 503 would count against the API server's availability.
+  // The dry-run Pod's registry does not exist, so its 503 is expected. It becomes a 403, because a
+  // 503 would count against the API server's availability.
   return { ...decision, warnings, status: { ...status, code: 403, reason: 'Forbidden' } }
 }
 

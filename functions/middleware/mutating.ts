@@ -64,7 +64,10 @@ function readShare(
   return share && { selector, hasOtherSelectors: false, share }
 }
 
-/** Tells which of the MutatingPolicies with these names the stale webhook with this URL has to run. */
+/**
+ * Works out which of the MutatingPolicies in `names` a stale webhook has to run, from the range of
+ * names in its URL. Undefined if the URL has no range.
+ */
 export function findShare(
   { policies: named, hashes = '' }: { policies: readonly string[]; hashes: string | undefined },
   names: readonly string[],

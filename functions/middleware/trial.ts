@@ -12,7 +12,7 @@ import type { Bindings } from './http.ts'
 interface WebhookCall {
   call: EngineCall
   path: string
-  /** The webhook gets all of the cluster's policies evaluated. */
+  /** True if the webhook is stale, so that all of the cluster's policies are evaluated for it. */
   isStale: boolean
 }
 
@@ -32,7 +32,8 @@ export function isTrialCall(
   deployment: Deployment,
   { refused }: Bindings,
 ): boolean {
-  // The built-in policies say nothing about those of a missing bundle, so only the webhook can tell.
+  // Without the policy bundle its policies are unknown, so only the webhook's URL can tell whether
+  // they are on trial.
   if (refused !== undefined) return hasTrialMark(path)
   const named = listNamed(deployment, call)
   if (!isStale && call.policies.some((name) => !named.some((each) => each.name === name)))

@@ -8,12 +8,15 @@ import { toAdmissionError } from '#shared/errors.ts'
 import { textAt } from '#shared/json/fields.ts'
 import { isJsonObject, parseJson } from '#shared/json.ts'
 
-/** A shorter value is not one of `deploy`, and could be guessed. Characters. */
+/**
+ * The least length of a check key. `deploy` makes no shorter one, and a short key could be guessed.
+ */
 const MIN_KEY_LENGTH = 64
 
 /**
- * Whether the request is a question of `deploy`. Cloudflare authenticates no call to a Worker, but it
- * shows a version's variables only to those who can log in to the account.
+ * Whether the request comes from `deploy`, which proves that with the version's check key.
+ * Cloudflare does not authenticate calls to a Worker, but it shows the variable with that key only
+ * to those who can log in to the account.
  */
 export function isDirectQuestion({ method, url, headers }: Request, env: EnvVars): boolean {
   if (method !== 'POST' || !url.endsWith(CHECK_PATH)) return false

@@ -65,7 +65,10 @@ const licences = {
 
 const { dependencies } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'))
 
-/** The command carries the hash of its sources, made by the same code as that of the functions. */
+/**
+ * Computes the source hashes that are compiled into the command, with the same code that computes
+ * them for the functions.
+ */
 async function defineBuild() {
   const { outputFiles } = await build({
     absWorkingDir: root,

@@ -66,7 +66,8 @@ export class CredentialCache {
       this.#settled.set(key, credential, Math.min(expiresAt - RENEW_BEFORE_EXPIRY_MS, longest))
       return credential
     } catch (thrown) {
-      // A ping's refusal would replace a credential that still works.
+      // A refusal during a ping is not cached, because it would replace a credential that still
+      // works.
       if (isRefusedLogin(thrown) && getLeadMs(signal) === 0) {
         this.#settled.set(key, thrown, this.#now() + REFUSAL_TTL_MS)
       }

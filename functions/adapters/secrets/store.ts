@@ -21,8 +21,8 @@ const READ_TIMEOUT_MS = 3000
 const REFRESH_TIMEOUT_MS = 1000
 
 /**
- * A read that its request's deadline ends sooner is no failure of the source, milliseconds: the
- * request has spent its time elsewhere.
+ * If a request's deadline ends a read in fewer milliseconds than this, the source is not counted as
+ * failing: the request has spent its time elsewhere.
  */
 const MIN_FAILED_READ_MS = 500
 
@@ -44,7 +44,9 @@ interface Known {
   last?: { value: string; readAt: number } | undefined
   /** Why the latest read gave it no value, if it gave none. */
   error?: AdmissionError
-  /** Set if that error only says that the request gave the read up. */
+  /**
+   * Set if the read was abandoned or made by a ping, so that the error is not logged as a failure.
+   */
   isGivenUp?: true
 }
 
@@ -119,7 +121,8 @@ class CachedSource {
     const { error, last } = known
     if (error === undefined && last !== undefined) return last.value
     const usable = this.#getUsable(known)
-    // A ping needs no value. It reports the failure itself, in a line that no alarm counts.
+    // A ping gets the error instead of the last usable value. It logs the failure itself, in a line
+    // that no alarm counts.
     if (getLeadMs(signal) === 0) {
       if (error !== undefined && !known.isGivenUp) this.#logFailure(error, usable)
       if (usable !== undefined) return usable.value
@@ -186,7 +189,7 @@ class CachedSource {
         error,
       })
       const wasLate = signal.aborted && this.#now() - readAt < MIN_FAILED_READ_MS
-      // Other requests do not learn of it, so that the next one reads again.
+      // This failure is not cached, so the next request reads the source again.
       if (wasLate || isCancelled(signal) || getLeadMs(signal) > 0)
         return new Map(
           this.#variables.map((each) => [each.name, { ...failed(each), isGivenUp: true }]),

@@ -8,9 +8,9 @@ import { fromBase64 } from '#shared/bytes.ts'
 const EVENT_HOLD_MS = 200
 
 /**
- * The most that counts of the time since an event arrived, milliseconds. An instance's first event
- * has waited for its start, and the others only for delivery. An event that is replayed, or a wrong
- * clock, must not leave every review without time.
+ * A cap on the time that an event is taken to have waited before the handler ran, milliseconds. An
+ * instance's first event has waited for the cold start, and later ones only for delivery. Without
+ * the cap, a replayed event or a wrong clock would leave reviews with no time.
  */
 const MAX_WAIT_MS = { first: 5000, later: 1000 }
 
@@ -82,7 +82,9 @@ export function toLambdaHandler(app: App, now: () => number = Date.now): LambdaH
   }
 }
 
-/** The API server's timeout has been running since before the event arrived. */
+/**
+ * Returns how long ago the request reached AWS. That time counts against the API server's timeout.
+ */
 function getWaitedMs(event: HttpEvent, now: number): number {
   const arrivedAt = event?.requestContext?.timeEpoch
   return typeof arrivedAt === 'number' && arrivedAt < now ? now - arrivedAt : 0

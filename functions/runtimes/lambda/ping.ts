@@ -116,7 +116,10 @@ async function readKeysAndLogins(
   ]
 }
 
-/** A function's role may read only the keys of the policies that some cluster applies there. */
+/**
+ * Selects the image policies that some cluster applies in this function, because its role may not
+ * read the keys of the others.
+ */
 function selectImagePolicies(
   policies: readonly CompiledPolicy[],
   { clusters }: Config,

@@ -10,8 +10,9 @@ import { deployment, platform } from './platform.ts'
 type Handler = (event: HttpEvent | JsonObject, context: InvocationContext) => Promise<object>
 
 /**
- * Returns a function's handler after loading the code that it will need. Only a provisioned instance
- * also warms that code up: a request waits for any other, and the warm-up takes longer than it saves.
+ * Returns a function's handler after loading the code that it will need. Only a provisioned
+ * instance also warms that code up. On any other a request is already waiting, and the warm-up
+ * would take longer than it saves.
  */
 export async function start(phases: Phases, live?: LiveLoader): Promise<Handler> {
   const shared = withSecrets(deployment.config, platform)
@@ -34,8 +35,9 @@ export async function start(phases: Phases, live?: LiveLoader): Promise<Handler>
 }
 
 /**
- * A Function URL or an API writes the event itself, always with `requestContext`. So only a caller
- * whom IAM allows to invoke the function can send this one.
+ * True for a direct invocation by `deploy`. Events from a Function URL or API Gateway always have
+ * `requestContext`, so only a caller whom IAM allows to invoke the function can send one without
+ * it.
  */
 function isDirect(event: HttpEvent | JsonObject): event is JsonObject {
   return Object.hasOwn(Object(event), 'countersign') && !('requestContext' in event)
