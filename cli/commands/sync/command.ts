@@ -155,7 +155,8 @@ tokens/NAME.token beside the config if that is newer and deployed.
 
 One cluster after the other, sync checks that the deployment answers and has the policies, writes
 what differs, and creates a Pod as a dry run. If the functions do not answer that Pod, the cluster
-is rolled back and the rollout stops. A cluster that fails before any write does not stop the others.
+is rolled back and the rollout stops. A cluster that fails before any write does not stop the
+others.
 
 The flags of \`countersign webhooks\` have keys under clusters[].webhooks in the config. If the
 applied webhooks were made with such a flag and its key is not set, sync stops and names the key.
