@@ -121,7 +121,9 @@ test('without decision lines, registries are timed by live checks, and the page 
   const checks = { sealed: 0, cached: 0, live: 1 }
   const page = await open([eventWith({ uid: 'live', checks, ms: 250 }), eventWith()])
   expect(await rows(page, 'registries')).toEqual(['registry.example.com 1 250 ms 250 ms 250 ms'])
-  expect(await page.locator('#registries').innerText()).toContain('verified an image live')
+  expect(await page.locator('#registries').innerText()).toContain(
+    'verified an image without a cache',
+  )
 })
 
 test.each([

@@ -79,7 +79,9 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
       },
       warnings: expect.arrayContaining([
         expect.stringContaining('policy mistyped covers nothing'),
-        expect.stringMatching(/over ended 2020-01-01T00:00:00Z, and is still needed by 1 workload/),
+        expect.stringMatching(
+          /over expired 2020-01-01T00:00:00Z, and is still needed by 1 workload/,
+        ),
       ]),
     })
     await configure({ audit: true, reports: true })

@@ -575,7 +575,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     await fleet.one.clear()
     const { stdout } = await shell('countersign audit --kubeconfig admin.json --html audit.html')
     expect(stdout).toMatch(
-      /^one .*\n {2}the cluster has no Countersign webhooks.*^two [^\n]*\n {2}a denying policy[^\n]*\n\n.*^1 cluster without webhooks/ms,
+      /^one .*\n {2}the cluster has no Countersign webhooks.*^two [^\n]*\n {2}\d+ running image[^\n]*\n\n.*^1 cluster without webhooks/ms,
     )
     const idle = { ...workload('CronJob', fleet.images.unsigned.tag), metadata: { name: 'idle' } }
     succeeded(await fleet.one.kubectl('create -f -', idle))

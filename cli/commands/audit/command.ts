@@ -61,12 +61,12 @@ export function auditCommand(cli: Cli): Command {
   return new Command('audit')
     .description('Check what runs in your clusters against the policies.')
     .addOption(configOption('required'))
-    .option('--cluster <name...>', 'these clusters only (default: all of the config)')
+    .option('--cluster <name...>', 'these clusters only (default: all clusters in the config)')
     .option(...KUBECONFIG_OPTION)
     .addOption(
       repeatable(
         '-f, --filename <file>',
-        'a dump of one cluster from kubectl get -o json or yaml; - is standard input',
+        'audit a dump from kubectl get -o json or yaml instead of a cluster; - is standard input',
       ).conflicts('kubeconfig'),
     )
     .option('-p, --policies <path>', 'list what would newly fail under these policies')
@@ -155,24 +155,24 @@ function* renderYaml({
 
 const HELP = `
 Each Pod is evaluated as if it were created now, with the digest in its spec or else the one that it
-runs. Workloads are also evaluated by the Pod that they would make, even if they have none just now.
-ValidatingPolicies also evaluate the other objects that they match, as those are stored.
+runs. The next Pod of each workload is evaluated too, even if the workload has no Pods at the moment.
+ValidatingPolicies are also evaluated on the other stored objects that they match.
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
-Findings are listed by top owner:
+Findings are listed by top owner, such as a Deployment or a CronJob:
   fail            it fails a policy, even one that only audits
   cannot-restart  a new Pod would fail: its tag or template has changed, or its digest is deleted
-  not-covered     the webhooks leave it out
+  not-covered     the webhooks exclude it
   unknown         the result could not be determined
   skip            it is admitted only because of an exception
 
-A warning does not change the exit code. It names a pinned digest that no tag points to any more
-and, with --policies, an operator whose Pods would get a digest that it has not asked for.
+The audit warns of a pinned digest that no tag points to any more. With --policies, it also warns
+of an operator whose tags would be pinned to digests. A warning does not change the exit code.
 
-Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. Of what is not
-covered, only a break-glass namespace gives 1. With --policies, only new findings do. With
---write-reports, a report that could not be written gives 2. --signers gives 0, or 2 if something
-could not be told.
+Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. A not-covered
+finding gives 1 only in a namespace under break-glass. With --policies, only new findings give 1.
+With --write-reports, a report that could not be written gives 2. --signers gives 0, or 2 if an
+error may hide a signer.
 
 Examples:
   $ countersign audit --html audit.html

@@ -78,7 +78,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
   const lacking =
     hasNamespaces || options.signers
       ? []
-      : ['the dump has no Namespaces, so break-glass labels are not seen']
+      : ['the dump has no Namespaces, so the audit cannot see break-glass labels']
   return {
     deployment,
     targets,
@@ -123,7 +123,7 @@ const MAKE_DUMP = `make a dump with \`${DUMP_COMMAND}\``
 async function readDump(io: Io, names: readonly string[], clusters: readonly ClusterConfig[]) {
   if (clusters.length > 1) {
     const known = clusters.map(({ name }) => name).join(', ')
-    throw badInput(`a dump is of one cluster: use --cluster with one of ${known}`)
+    throw badInput(`say which cluster the dump is from: use --cluster with one of ${known}`)
   }
   refuseStdinTwice(names)
   const objects: JsonObject[] = []
@@ -160,5 +160,7 @@ function refuseIfNothingToAudit(
     throw badInput(`no Pods in ${filename.join(', ')}: ${MAKE_DUMP}`)
   const { resources } = discoverInDump(dump)
   if (!needs.some((need) => resources.some((api) => matchesResource(need, api))))
-    throw badInput(`no policy matches a kind in ${filename.join(', ')}: dump what they match`)
+    throw badInput(
+      `no policy matches a kind in ${filename.join(', ')}: add the kinds that the policies match to the dump`,
+    )
 }

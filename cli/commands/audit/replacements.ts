@@ -6,7 +6,10 @@ export function describeCount({ workloads, comeBack, listUnread }: ReplacementCo
   const count = `${numberText(comeBack)} of ${counted(workloads, 'workload')} would come back in an outage`
   return listUnread === undefined
     ? [count]
-    : [`${count}, once a refresh has listed them`, `the verified list was not read: ${listUnread}`]
+    : [
+        `${count}, once a refresh has put them on the verified list`,
+        `the verified list was not read: ${listUnread}`,
+      ]
 }
 
 /**
@@ -14,5 +17,5 @@ export function describeCount({ workloads, comeBack, listUnread }: ReplacementCo
  * these still would.
  */
 export function describeRisk({ message }: WorkloadGroup): string {
-  return `would come back for now, but ${message}`
+  return `would come back in an outage today, but ${message}`
 }

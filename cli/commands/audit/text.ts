@@ -44,7 +44,7 @@ export function renderText(report: AuditReport, io: Io, isVerbose: boolean): str
     if (cluster.replacements) printReplacements(out, cluster.replacements)
   }
   if (report.attestors.length > 0) {
-    out.heading('Attestors', 'images that each verifies, and that no other does')
+    out.heading('Attestors', '(ALONE counts the images that no other attestor verifies)')
     const rows = report.attestors.flatMap(({ policy, attestor, images, alone, versions = [] }) => [
       [policy, attestor, numberText(images), numberText(alone)],
       ...versions.map((each) => [
@@ -129,7 +129,7 @@ function printReplacements(out: Printer, count: ReplacementCount): void {
 
 function printExceptions(out: Printer, { exceptions, clusters }: AuditReport): void {
   if (exceptions.length === 0) return
-  out.heading('Exceptions', 'what each covers, and what is admitted only because of it')
+  out.heading('Exceptions', '(with the workloads that are admitted only because of each one)')
   for (const exception of exceptions) {
     const { name, policies, workloads } = exception
     out.line('  ', ['bold', name], `  policy ${policies.join(', ')}  ${describeEnd(exception)}`)
@@ -138,7 +138,7 @@ function printExceptions(out: Printer, { exceptions, clusters }: AuditReport): v
       (each) => `${clusters.length > 1 ? `${each.cluster}: ` : ''}${formatName(each)}`,
     )
     const type = exception.hasEnded ? 'fail' : 'skip'
-    if (names.length === 0) out.line(['dim', '    nothing that was audited depends on it'])
+    if (names.length === 0) out.line(['dim', '    no audited workload needs this exception'])
     else out.line('    ', [TYPES[type].style, type], `  ${nameFirst(names, out)}`)
   }
 }
@@ -224,7 +224,7 @@ function printSummary(out: Printer, report: AuditReport): void {
   out.line(['bold', `${where}: ${parts.join(', ')}`])
   const old = count(isOld)
   if (old > 0)
-    out.line(`${counted(old, noun)} with findings under the current policies too (--verbose)`)
+    out.line(`${counted(old, noun)} with findings that are not new (--verbose lists them)`)
   const warned = workloads.filter(({ warnings }) => warnings).map(formatName)
   if (warned.length > 0)
     out.line([

@@ -139,7 +139,7 @@ async function refuseLogAsPage(file: string): Promise<void> {
   if (/\.html?$/i.test(file) || file.startsWith('/dev/')) return
   const there = await stat(file).catch(() => undefined)
   if (!there?.isFile() || there.size === 0) return
-  const message = `--html ${file} would replace that file: name the page to write, such as report.html`
+  const message = `--html ${file} would overwrite that file: name the page to write, such as report.html`
   throw new CommandError(message)
 }
 
@@ -158,7 +158,7 @@ function notes(
       ? `${omitted.withoutPolicy} requests were denied before any policy was evaluated`
       : '',
     isForOne && clusters.size > 1
-      ? `reports of ${clusters.size} clusters: apply each to its own, with --cluster`
+      ? `the output has reports of ${clusters.size} clusters: select one with --cluster before you apply it`
       : '',
   ]
   return said

@@ -114,7 +114,7 @@ function toReadError(file: string, thrown: unknown): unknown {
 /** Describes what a report of these logs may be missing, one sentence each. */
 export function describeGaps({ events, unreadable, errors }: Reading): string[] {
   const hint =
-    'functions log them unless their config says events: {log: false}, and a query must return @message'
+    'check that the config does not set events.log to false, and that a Logs Insights query returns @message'
   const none = unreadable > 0 ? 'no event found' : `no event found: ${hint}`
   const count = `${counted(unreadable, 'line or event', 'lines or events')} could not be read`
   return [...(events === 0 ? [none] : []), ...(unreadable > 0 ? [count] : []), ...errors]

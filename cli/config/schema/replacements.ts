@@ -1,6 +1,6 @@
 import * as z from 'zod'
 import { valueAt } from '#shared/json/fields.ts'
-import { getLeastSeconds } from '#shared/tools/fleet/replacements/remaining.ts'
+import { getMinValiditySeconds } from '#shared/tools/fleet/replacements/remaining.ts'
 import { type Issue, integer } from './values.ts'
 
 /**
@@ -50,7 +50,7 @@ function checkInterval(cluster: unknown, at: number): Issue[] {
   const minutes = valueAt(cluster, 'controller', 'intervalMinutes')
   if (valueAt(cluster, 'controller', 'replacements') !== true) return []
   if (typeof validHours !== 'number' || typeof minutes !== 'number') return []
-  if (2 * minutes * 60 <= getLeastSeconds({ validHours })) return []
+  if (2 * minutes * 60 <= getMinValiditySeconds({ validHours })) return []
   const message = `the verified list would expire before the controller has run twice. With intervalMinutes: ${minutes}, set at least ${Math.ceil((2 * minutes) / 60) + 1}`
   return [{ path: ['clusters', at, 'replacements', 'validHours'], message }]
 }

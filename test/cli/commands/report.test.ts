@@ -105,7 +105,7 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
 
   test('does not replace a log with its page', async () => {
     const { code, err } = await countersign(['report', '--html', log])
-    expect([code, err]).toEqual([2, expect.stringContaining('would replace that file')])
+    expect([code, err]).toEqual([2, expect.stringContaining('would overwrite that file')])
     expect(await readFile(log, 'utf8')).toMatch(/^START/)
   })
 
@@ -142,7 +142,7 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
   test('says that reports of several clusters belong to each its own', async () => {
     const { err } = await countersign(['report', log, '--format', 'policyreport'])
     expect(err).toBe(
-      'countersign report: reports of 2 clusters: apply each to its own, with --cluster\n',
+      'countersign report: the output has reports of 2 clusters: select one with --cluster before you apply it\n',
     )
   })
 

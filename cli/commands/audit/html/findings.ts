@@ -22,7 +22,7 @@ interface FindingKind extends RowStatus {
 
 /** Most severe first. */
 export const KINDS: Readonly<Record<AuditFindingType, FindingKind>> = {
-  fail: { name: 'fail', tone: 'failed', label: 'Fail', note: 'What runs fails a policy' },
+  fail: { name: 'fail', tone: 'failed', label: 'Fail', note: 'A workload fails a policy' },
   unknown: { name: 'unknown', tone: 'unknown', label: 'Unknown', note: 'Could not be determined' },
   'cannot-restart': {
     name: 'cannot restart',
@@ -34,7 +34,7 @@ export const KINDS: Readonly<Record<AuditFindingType, FindingKind>> = {
     name: 'not covered',
     tone: 'skipped',
     label: 'Not covered',
-    note: 'The webhooks leave it out',
+    note: 'Excluded from the webhooks',
   },
   skip: { name: 'skip', tone: 'skipped', label: 'Skip', note: 'Admitted only by an exception' },
 }

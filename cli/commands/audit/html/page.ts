@@ -128,7 +128,7 @@ function renderNew({ exitCode }: AuditReport, findings: Findings): Markup {
   const added = findings.filter(({ isNew }) => isNew)
   const byPolicy = [...grouped(added, ({ policy }) => policy ?? '(no policy)')]
   const note = [
-    `These policies give ${counted(added.length, 'finding')} that the project's own policies do not give, or do not deny.`,
+    `These policies give ${counted(added.length, 'finding')} that the project's current policies do not report, or report without denying.`,
     exitCode === 2 ? 'There may be more, because the audit is incomplete.' : '',
   ]
   const chips = renderChips(

@@ -92,7 +92,7 @@ export function describeCoverage(
   return [
     `${counted(policies.length, 'policy', 'policies')} for ${images.length - left.length} of ${counted(images.length, 'image')}`,
     ...left.map((each) => {
-      const fate = others.has(each) ? 'is not known to pass its policy' : 'has no policy'
+      const fate = others.has(each) ? 'may fail the policy for its repository' : 'has no policy'
       return `${each.image} ${fate}: ${describeStatus(each)}`
     }),
   ]

@@ -43,7 +43,7 @@ export function signersOption(): Option {
 export function printPoliciesOption(): Option {
   return new Option(
     '--print-policies',
-    'as --signers, but print Audit policies that the signed images pass',
+    'like --signers, but print Audit policies that trust the signers that were found',
   )
     .implies({ signers: true })
     .conflicts(['policies', 'html', 'writeReports'])

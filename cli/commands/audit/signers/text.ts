@@ -27,7 +27,8 @@ const LABELS = {
 export const describeStatus = ({ status, blocking }: ListedImage) =>
   blocking ? describeBlocking(blocking) : LABELS[status][0]
 
-const describeBlocking = (names: readonly string[]) => `${names.join(', ')} may block its signer`
+const describeBlocking = (names: readonly string[]) =>
+  `its signer matches ${names.join(', ')}, which a policy may use as a block list`
 
 /** The characters of a digest that are shown without `--verbose`: `sha256:` and 12 digits. */
 const SHORT_DIGEST_CHARS = 19

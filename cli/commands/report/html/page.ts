@@ -90,7 +90,7 @@ function describeFilters({
   return [
     since !== undefined && `since ${formatTime(since)}`,
     clusters !== undefined && `only ${clusters.join(', ')}`,
-    policies !== undefined && `as if there were no policy but ${policies.join(', ')}`,
+    policies !== undefined && `counting only the results of ${policies.join(', ')}`,
     admittedOnly === true && 'admitted requests only',
   ]
 }

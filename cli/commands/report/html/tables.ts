@@ -53,11 +53,11 @@ export function renderRegistries({ registries: { called, verified } }: Tally): M
   const title = 'Slowest registries'
   if (times.isEmpty) {
     const note =
-      'No review in this log called a registry. With seals that happens in the mutate function: give its log as well.'
+      'No review in this log called a registry. The mutate function usually makes those calls, so pass its log as well.'
     return renderCard('registries', title, note, false)
   }
   const which = called.isEmpty
-    ? 'verified an image live (no decision line says which reviews called a registry)'
+    ? 'verified an image without a cache (this log does not say which reviews called a registry)'
     : 'called a registry'
   const left = `Left out: ${counted(times.unattributed, 'review')} whose images are not all in one registry.`
   const note = `The log has no time for single calls. These are the times of whole reviews that ${which}, by the registry of their images. They include key services, policies and cold starts. ${times.unattributed > 0 ? left : ''}`

@@ -18,7 +18,7 @@ export function describeWebhooks({ name, webhooks }: ClusterAudit): string | und
   if (webhooks === 'unknown')
     return `this login may not list the webhooks, so the audit cannot tell whether there are any: ${status}`
   return webhooks === 'missing'
-    ? `the cluster has no Countersign webhooks, so new Pods are not checked unless it has static ones: ${status}`
+    ? `the cluster has no Countersign webhooks, so new Pods are not checked unless the API server loads static webhooks: ${status}`
     : undefined
 }
 
@@ -26,8 +26,8 @@ export function describeWebhooks({ name, webhooks }: ClusterAudit): string | und
 export function describeUnforeseen({ clusters, unforeseen }: AuditReport): string[] {
   const lacking = clusters.flatMap(({ notInDump }) =>
     notInDump
-      ? `The dump has no ${notInDump.join(', ')}: those that have no Pods are not audited`
+      ? `The dump has no ${notInDump.join(', ')}, so such workloads are audited only if they have Pods`
       : [],
   )
-  return [...lacking, ...(unforeseen ? [`Not foreseen: ${unforeseen.join('; ')}`] : [])]
+  return [...lacking, ...(unforeseen ? [`The audit cannot foresee: ${unforeseen.join('; ')}`] : [])]
 }

@@ -10,7 +10,7 @@ import type { AuditedCluster } from './policies.ts'
 import type { UnlistedResource } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import { shareSource } from './shared-source.ts'
-import { type FinishedPods, keepFinished } from './templates/finished.ts'
+import { type FinishedPods, recordFinishedPod } from './templates/finished.ts'
 import { type ListedTemplates, reserveTemplates, type Template } from './templates/list.ts'
 import { listTemplatePolicies } from './templates/pods.ts'
 
@@ -38,7 +38,7 @@ export async function listContents(
   const source = shareSource(given)
   const { plan, current } = shared.objects
   const finished: FinishedPods = new Map()
-  const pods = await listPods(cluster, source, shared, (pod) => keepFinished(finished, pod))
+  const pods = await listPods(cluster, source, shared, (pod) => recordFinishedPod(finished, pod))
   const finishObjects = plan.routes.length > 0 ? await startListingObjects(plan, source) : undefined
   await onPods(pods.length)
   // Owners and namespaces are listed after the Pods, so that those of a new Pod are included.

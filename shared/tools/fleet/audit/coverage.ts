@@ -139,11 +139,11 @@ function explainPlatformExclusion(
   const { title, exclusion } = platform === undefined ? {} : PLATFORMS[platform]
   if (webhooks?.safeSelectors !== false && exclusion !== undefined && excludes(exclusion))
     return hasStrayLabel(platform, name, labels ?? {})
-      ? `the webhooks leave namespace ${name} out for its label ${exclusion.key}, although it is not known as one of ${title}'s own`
-      : `the webhooks leave namespace ${name} out as one of ${title}'s own`
+      ? `the webhooks leave namespace ${name} out because of its label ${exclusion.key}, although it is not a known system namespace of ${title}`
+      : `the webhooks leave namespace ${name} out because it is a system namespace of ${title}`
   const [first, ...others] = addedTerms.map((terms) => terms.find(excludes))
   if (first === undefined || others.includes(undefined)) return undefined
-  return `the platform has added a term on ${first.key} to the webhooks, which leaves namespace ${name} out`
+  return `the platform has added a namespace selector on the label ${first.key} to the webhooks, which leaves namespace ${name} out`
 }
 
 function toRequestIn(namespace: string): AdmissionRequest {

@@ -258,7 +258,7 @@ function markUserDependent(
     return findings.map((each) => ({
       ...each,
       type: 'unknown',
-      message: `${why}; unless that user is exempt: ${each.message}`,
+      message: `${why}. Unless the policy exempts that user, the result is: ${each.message}`,
     }))
   }
   if (running === undefined) return findings

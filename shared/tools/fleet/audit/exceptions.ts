@@ -33,7 +33,7 @@ export function listSkips(
 export function markEnded(findings: PodFinding[], result: AppliedPolicy | undefined): PodFinding[] {
   const { endedExceptions } = result ?? {}
   if (endedExceptions === undefined) return findings
-  const remarks = endedExceptions.map((name) => `exception ${name} has ended`)
+  const remarks = endedExceptions.map((name) => `exception ${name} has expired`)
   return findings.map((each) => ({
     ...each,
     message: withRemarks(each.message, remarks),
@@ -99,8 +99,8 @@ export function describeCovered({ conditions, images, allowedValues }: AuditedEx
 
 /** When an exception ends, in words. */
 export function describeEnd({ expiresAt, hasEnded }: AuditedException): string {
-  if (expiresAt === undefined) return 'never ends'
-  return `${hasEnded ? 'ended' : 'ends'} ${expiresAt.replace('.000Z', 'Z')}`
+  if (expiresAt === undefined) return 'never expires'
+  return `${hasEnded ? 'expired' : 'expires'} ${expiresAt.replace('.000Z', 'Z')}`
 }
 
 /** A sentence for each exception that has ended, and that something still depends on. */

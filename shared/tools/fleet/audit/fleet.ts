@@ -103,7 +103,7 @@ export async function auditFleet(
     policies: policies.map((policy) => ({
       ...describePolicy(policy),
       ...(unknown.includes(policy) && {
-        skipped: `${whySkipped(policy)}, so what its change would deny is unknown`,
+        skipped: `${whySkipped(policy)}, so the audit cannot tell what the proposed policy would deny`,
         hasUnknownEffect: true,
       }),
     })),
@@ -128,7 +128,7 @@ export async function openSource(target: AuditTarget): Promise<ObjectSource> {
 /** For each validating webhook of the cluster, the terms that its platform has added. */
 export function getAddedTerms(target: AuditTarget, policies: readonly CompiledPolicy[]) {
   const applied = 'objects' in target ? undefined : target.getWebhooks?.()
-  return applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
+  return applied?.addedTerms?.map((terms) => withoutPolicyTerms(terms, policies))
 }
 
 export interface TargetListing extends Listing {
@@ -172,7 +172,7 @@ async function auditTarget(
  * Removes the selector terms that come from a policy. They may look like a platform's terms, but a
  * what-if must be able to drop them.
  */
-function withoutOwnTerms(terms: readonly Term[], policies: readonly CompiledPolicy[]): Term[] {
+function withoutPolicyTerms(terms: readonly Term[], policies: readonly CompiledPolicy[]): Term[] {
   const own = policies.flatMap(
     ({ matchConstraints }) => matchConstraints.namespaceSelector?.matchExpressions ?? [],
   )

@@ -69,7 +69,7 @@ export function createNewPodLister(
   const options = { ...ports, getPlan, tally: new AttestorTally() }
   return async (target) => {
     const { cluster } = target
-    const { source, findStored } = keepPods(await openSource(target))
+    const { source, findStored } = recordListedPods(await openSource(target))
     const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
     const addedTerms = getAddedTerms(target, policies)
     const listing = await listCluster({ ...cluster, reviewed, addedTerms }, source, options)
@@ -93,7 +93,7 @@ type FindStored = (pod: Pick<ListedPod, 'namespace' | 'name'>) => JsonObject | u
  * Keeps one Pod for each controller and set of images. The audit keeps only one of all the Pods that
  * its policies cannot tell apart, and the policies in force may treat those differently.
  */
-function keepPods(given: ObjectSource): { source: ObjectSource; findStored: FindStored } {
+function recordListedPods(given: ObjectSource): { source: ObjectSource; findStored: FindStored } {
   const byContent = new Map<string, JsonObject>()
   const byName = new Map<string, JsonObject>()
   const keepPod = (stored: JsonObject) => {
@@ -155,7 +155,7 @@ async function listRunning(
         ...common,
         object: restarted,
         alternatives,
-        findings: findings.map(doubtIfAboutDigest),
+        findings: findings.map(markImageFailureUnknown),
       }
       if (!known.some((template) => listImages(template.object).join() === images))
         pods.push(await pin(next))
@@ -179,7 +179,7 @@ const NOT_EVALUATED: PodFinding = {
 }
 
 /** A finding about the digest that runs may not hold for the one that its tag has now. */
-function doubtIfAboutDigest(finding: PodFinding): PodFinding {
+function markImageFailureUnknown(finding: PodFinding): PodFinding {
   return finding.type === 'fail' && !finding.policyKind ? { ...finding, type: 'unknown' } : finding
 }
 

@@ -165,13 +165,13 @@ function toWarning(
     `write ${tag}@${digest ?? 'DIGEST'} into the custom resource, or wherever the operator takes the image from`,
     ...names.map(
       (name) =>
-        `add it to spec.images of exception ${name}, which otherwise stops covering that digest when the tag moves`,
+        `add that reference to spec.images of exception ${name}, which otherwise stops covering that digest when the tag moves`,
     ),
   ]
   return {
     type: 'operator-tag',
     policy: pinning[0]?.result.policy,
-    message: `the operator asks for ${tag}, and new Pods would get that tag with a digest; an operator that compares images replaces such Pods without end`,
+    message: `the operator asks for ${tag}, and admission would add a digest to that tag in new Pods. If the operator compares images, it will replace those Pods endlessly`,
     images: [{ image: tag, digest }],
     fix: steps.join(', and ') + upgrade,
     ...(names.length > 0 && { exceptions: names }),

@@ -163,7 +163,7 @@ export function refuseIfAllSkipped(plans: readonly AuditPlan[]): void {
   const policies = plans.flatMap((plan) => [...plan.policies])
   if (policies.length === 0 || plans.some(({ routes }) => routes.length > 0)) return
   const reasons = policies.map(([key, { policy }]) => `${key}: ${whySkipped(policy)}`)
-  const message = `none of its policies can be audited (${reasons.join('; ')})`
+  const message = `none of the cluster's policies can be audited (${reasons.join('; ')})`
   throw new AdmissionError('CONFIG_INVALID', message)
 }
 

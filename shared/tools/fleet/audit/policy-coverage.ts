@@ -76,9 +76,9 @@ export function describeCoverage({ coverage }: ClusterAudit): string[] {
   const { images, denying, auditing, isPartial } = coverage
   return [
     [
-      `a denying policy covers ${numberText(denying)} of ${counted(images, 'running image')}`,
-      auditing > 0 ? `, and a policy that does not deny covers ${numberText(auditing)} more` : '',
-      isPartial ? ', not counting the policies that are not audited' : '',
+      `${counted(images, 'running image')}: ${numberText(denying)} covered by a policy that denies`,
+      auditing > 0 ? `, ${numberText(auditing)} only by a policy that audits or warns` : '',
+      isPartial ? ' (policies that the audit skips are not counted)' : '',
     ].join(''),
   ]
 }

@@ -40,7 +40,7 @@ function assumesOperatorTag(
 /** Adds a remark to a finding that assumes that the operator asks for the tag. */
 export function noteOperatorAssumption(finding: PodFinding, replacement: Replacement): PodFinding {
   if (!assumesOperatorTag(finding, replacement)) return finding
-  const remark = 'that does not apply if the operator asks for the digest'
+  const remark = 'ignore this finding if the operator asks for the digest and not only for the tag'
   return { ...finding, message: `${finding.message}; ${remark}` }
 }
 
@@ -55,7 +55,7 @@ export function noteNewPodPasses(
   const isDeleted = causes.length > 0 && causes.every(({ reason }) => reason === 'digest-not-found')
   return findings.map((each) => {
     if (!isDeleted || each.type !== 'unknown' || assumesOperatorTag(each, replacement)) return each
-    const message = `${each.message}; a new Pod would pass by its tag, so replace the Pod`
+    const message = `${each.message}; the image that the tag points to now passes, so replace the Pod`
     return each.passesByTag ? each : { ...each, message, passesByTag: true }
   })
 }

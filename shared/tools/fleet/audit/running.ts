@@ -38,7 +38,7 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
   const reasons = result.reasons.filter(({ image }) => !isOpen(image))
   // The failure names only images whose running digest is unknown, so the result is unknown too.
   if (open.length > 0 && reasons.length === 0) {
-    const now = `; with the image that its tag points to now: ${result.message}`
+    const now = `; the result for the image that its tag points to now is: ${result.message}`
     return findings.map((each) => ({ ...each, message: each.message + now }))
   }
   const images = listFailing({ ...result, reasons }).flatMap((reference) => {
@@ -68,7 +68,7 @@ function listUndetermined({ result, containers }: RunningResult, pod: RunningPod
     .filter((image) => !isPinned(image) || !stringifyJson(pod.object).includes(image))
     .map((reference) => ({
       image: withoutDigest(reference),
-      why: "the image is not a container's, so the Pod's status has no digest for it",
+      why: "no container uses the image, so the Pod's status has no digest for it",
     }))
   return [...ofContainers, ...others]
 }

@@ -61,25 +61,25 @@ export class TagLookup {
   /** Compares what the container runs with the image that its tag points to now. */
   async compare(container: Container, policy: Login, purpose: ResolvePurpose): Promise<Comparison> {
     const { image } = container
-    const advice = `the node's digest may be that of another tag, so replace the Pod and do not sign that digest`
+    const advice = `the digest that the node reports may belong to another tag, so replace the Pod and do not sign that digest`
     let digest: string | undefined
     try {
       digest = await this.resolve(image, policy, purpose)
       const same = await findSameContent(this.open(policy), container, digest)
       if (same !== undefined) return { status: 'same', digest, ...same }
-      const note = `tag ${image} points to ${digest}, which is not what runs; ${advice}`
+      const note = `tag ${image} points to ${digest}, which is not the running image; ${advice}`
       return { status: 'different', digest, note }
     } catch (thrown) {
       const { code, message } = toAdmissionError(thrown, `reading ${image}`)
       if (digest !== undefined) {
-        const note = `what runs could not be compared with tag ${image}: ${message}; ${advice}`
+        const note = `the running image could not be compared with tag ${image}: ${message}; ${advice}`
         return { status: 'unknown', digest, note }
       }
       return code === 'REGISTRY_NOT_FOUND'
         ? { status: 'different', note: `tag ${image} is gone from the registry; ${advice}` }
         : {
             status: 'unknown',
-            note: `what runs may be the image of tag ${image}, which could not be read: ${message}`,
+            note: `the running image may be the one that tag ${image} points to, but that tag could not be read: ${message}`,
           }
     }
   }
@@ -117,7 +117,7 @@ async function findSameContent(
   // If the index is from another repository, the container can only be running the shared image.
   if (shared.length === candidates.length || isElsewhere) return { isElsewhere }
   if (await isOfReportedTag(session, container)) return {}
-  const message = `the index ${digest} has the tag's image for only some platforms, and the node's is not known`
+  const message = `the index ${digest} has the tag's image for only some platforms, and the node's platform is not known`
   throw new AdmissionError('REGISTRY_INCOMPLETE', message)
 }
 

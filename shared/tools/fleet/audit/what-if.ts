@@ -9,7 +9,7 @@ export const UNFORESEEN = [
   'Pods that operators, CI runners and people create',
   'the volume claims of new replicas',
   'rollbacks and other changes to workloads',
-  'tags that move and exceptions that end later',
+  'tags that move and exceptions that expire later',
 ]
 
 /**

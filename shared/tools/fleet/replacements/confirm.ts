@@ -66,16 +66,20 @@ function formatRunning({ policySet, settings }: Pick<Deployed, 'policySet' | 'se
 /** Asks the functions what they run. It needs no right on webhooks, and never throws. */
 export async function confirmFiles(options: ConfirmOptions): Promise<Confirmation> {
   try {
-    const fit = await ask(options)
-    const confirmation = confirmAnswer(fit, options)
+    const comparison = await askFunctions(options)
+    const confirmation = confirmAnswer(comparison, options)
     const { refusal, ...rest } =
       confirmation.refusal === undefined
-        ? { ...confirmation, ...(await checkPinnedKeys(fit, options)) }
+        ? { ...confirmation, ...(await checkPinnedKeys(comparison, options)) }
         : confirmation
     return { ...rest, ...(refusal !== undefined && { refusal: hideUrlTokens(refusal) }) }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'asking the functions')
-    return { state: 'unknown', running: [], refusal: `the functions were not asked: ${message}` }
+    return {
+      state: 'unknown',
+      running: [],
+      refusal: `the functions could not be asked which policies they run: ${message}`,
+    }
   }
 }
 
@@ -101,8 +105,8 @@ async function checkPinnedKeys(
   }
   const fix = others.some(({ source }) => source === 'bundle')
     ? 'publish a policy bundle from `countersign bundle --pin-keys`'
-    : 'deploy them and the controller from one `countersign build --pin-keys`'
-  const refusal = `the functions have pinned other keys than this refresh has verified with: ${fix}`
+    : 'deploy the functions and the controller from the same `countersign build --pin-keys`'
+  const refusal = `the keys that are pinned in the functions differ from those that this refresh used: ${fix}`
   return { refusal, hasOtherFiles: true }
 }
 
@@ -110,7 +114,7 @@ async function checkPinnedKeys(
  * The dry-run Pod is tried first, because outdated files may name an endpoint that is no longer
  * used.
  */
-async function ask(options: ConfirmOptions): Promise<FunctionsComparison> {
+async function askFunctions(options: ConfirmOptions): Promise<FunctionsComparison> {
   const { client, token, caBundle } = options
   const { wanted } = await generateObjects(options, UNKNOWN_TOKEN, caBundle)
   const groups = groupStaticWebhooks(wanted, [], options)
@@ -126,7 +130,7 @@ async function ask(options: ConfirmOptions): Promise<FunctionsComparison> {
   const direct = token === undefined ? undefined : await askDirectly(options, { token, caBundle })
   if (direct?.state !== undefined)
     return { ...direct, reports: [...dryRun.reports, ...direct.reports] }
-  const message = `they cannot be called from here, and ${explainNoAnswer(dryRun.outcomes)}`
+  const message = `they cannot be called directly, and ${explainNoAnswer(dryRun.outcomes)}`
   return { reports: dryRun.reports, problems: [{ level: 'unknown', type: 'not-tested', message }] }
 }
 
@@ -136,11 +140,11 @@ async function ask(options: ConfirmOptions): Promise<FunctionsComparison> {
 function explainNoAnswer(outcomes: readonly DryRunOutcome[]): string {
   const { result = 'unmarked', text } = outcomes.find((each) => each.result !== 'answered') ?? {}
   if (result === 'unmarked' && outcomes.some(({ otherCallers }) => otherCallers?.length))
-    return 'only functions with another webhooks.baseName answered a dry-run Pod: deploy if you have changed that key, or else run `countersign status`'
+    return 'only functions with another webhooks.baseName answered a dry-run Pod. Deploy if you have changed that key, or else run `countersign status`'
   if (result === 'unmarked')
-    return 'no dry-run Pod reached them, so the cluster has no webhooks of this config, or they failed open: run `countersign status`'
+    return "no dry-run Pod reached them. Either the cluster lacks this config's webhooks, or the webhooks failed open. Run `countersign status` to see which"
   return result === 'not-allowed'
-    ? 'this login may create no dry-run Pod in a namespace that the webhooks cover: give such a namespace to `countersign rbac --test-namespace`'
+    ? 'this login may not create a dry-run Pod in any namespace that the webhooks cover. Pass such a namespace to `countersign rbac --test-namespace`'
     : `${text}`
 }
 
@@ -179,11 +183,15 @@ export function confirmAnswer(
   }
   return hasValidate(reports)
     ? { state: 'current', running }
-    : { state: 'unknown', running, refusal: explain('the functions did not say what they run') }
+    : {
+        state: 'unknown',
+        running,
+        refusal: explain('the functions did not report which policies they run'),
+      }
 }
 
 const SAME_CODE =
-  'refresh with the Countersign that the functions run, or deploy this one (on a server, from a new image)'
+  'refresh with the version of Countersign that the functions run, or deploy this version (a server needs a new image for that)'
 
 /** Names the first difference between the functions and this refresh, and what to do about it. */
 function explainDifference(
@@ -198,11 +206,11 @@ function explainDifference(
     if (differences.includes('policy-set'))
       return `the functions run policy set ${report.policySet}, and the files have ${files.policySet}: ${sameFiles}`
     if (differences.includes('version'))
-      return `the functions are not of version ${subject.version} of Countersign: ${SAME_CODE}`
+      return `the functions do not run version ${subject.version} of Countersign: ${SAME_CODE}`
     if (differences.includes('build'))
-      return `the functions are build ${formatVersion({ ...report, version: subject.version })} of Countersign, and this refresh is ${formatVersion(subject)}: ${SAME_CODE}`
+      return `the functions run build ${formatVersion({ ...report, version: subject.version })} of Countersign, and this refresh runs ${formatVersion(subject)}: ${SAME_CODE}`
     if (differences.includes('mode') || differences.includes('settings'))
-      return `the functions have other settings than the files: ${sameFiles}`
+      return `the functions' settings differ from those in the files: ${sameFiles}`
     return undefined
   })
   return explanations.find(Boolean)

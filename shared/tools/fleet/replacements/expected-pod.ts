@@ -69,7 +69,8 @@ export function withNewestSidecars<Each extends Workload>(workloads: readonly Ea
       const seen = listImageItems(pod.object)
         .filter(
           (item) =>
-            pod.foreign.includes(getImage(item)) && !isChosenBy(pod.sample ?? pod.object, item),
+            pod.foreign.includes(getImage(item)) &&
+            !isNamedInAnnotations(pod.sample ?? pod.object, item),
         )
         .flatMap((item) => {
           const same = byKey.get(getSidecarKey(workload.namespace, item))
@@ -93,7 +94,7 @@ function listSidecars({ namespace, running, next }: Workload): Sidecar[] {
   const names = new Set(next.flatMap(({ injected = [] }) => injected))
   return running.flatMap((pod) =>
     listImageItems(pod)
-      .filter((item) => names.has(stringAt(item, 'name')) && !isChosenBy(pod, item))
+      .filter((item) => names.has(stringAt(item, 'name')) && !isNamedInAnnotations(pod, item))
       .map((item) => ({ key: getSidecarKey(namespace, item), image: getImage(item), pod })),
   )
 }
@@ -103,7 +104,7 @@ function getSidecarKey(namespace: string, item: JsonObject): string {
 }
 
 /** Injectors let a Pod name its own sidecar in an annotation. That says nothing about other Pods. */
-function isChosenBy(pod: JsonObject, item: JsonObject): boolean {
+function isNamedInAnnotations(pod: JsonObject, item: JsonObject): boolean {
   const repository = getRepository(getImage(item))
   return Object.values(objectAt(pod, 'metadata', 'annotations')).some(
     (value) => typeof value === 'string' && getRepository(value) === repository,

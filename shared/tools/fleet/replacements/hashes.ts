@@ -25,11 +25,11 @@ export function listHashes({ lists, passing }: Lists): string[] {
 
 /** True if a webhook that asks for this hash lets in no more than one of the files' would. */
 export function isUsable(hash: string, { lists, passing }: Lists): boolean {
-  return [...lists, ...passing].some((list) => standsFor(hash, list))
+  return [...lists, ...passing].some((list) => isHashCompatible(hash, list))
 }
 
 /** True if a webhook that asks for this hash lets in no more than that of the list would. */
-export function standsFor(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
+export function isHashCompatible(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
   return isWithin(hash, list.widestHash ?? list.hash) || hash === list.formerHash
 }
 
@@ -39,7 +39,7 @@ export async function addOlderLists(files: Lists, stored: readonly string[]): Pr
   const newestFirst = stored.toSorted((a, b) => b.length - a.length)
   const findOlder = <List extends VerifiedList>(list: List) =>
     newestFirst
-      .filter((hash) => hash !== list.hash && standsFor(hash, list))
+      .filter((hash) => hash !== list.hash && isHashCompatible(hash, list))
       .slice(0, MAX_OLDER_HASHES)
       .map((hash) => ({ ...list, hash }))
   const older = files.lists

@@ -15,14 +15,14 @@ import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 const NO_LOGIN: readonly ErrorCode[] = ['REGISTRY_UNAUTHORIZED', 'CONFIG_INVALID']
 const NO_ACCESS: readonly ErrorCode[] = [...NO_LOGIN, 'KMS_REFUSED']
 
-function isPrevented(error: AdmissionError): boolean {
+function isOutageOrMissingLogin(error: AdmissionError): boolean {
   return isOutage(error) || NO_LOGIN.includes(error.code)
 }
 
 /** True if the policy did not pass for a reason other than an outage or missing credentials. */
-export function isRefused({ status, causes = [] }: AppliedPolicy): boolean {
+export function failsRegardlessOfOutage({ status, causes = [] }: AppliedPolicy): boolean {
   if (status === 'pass') return false
-  return !(status === 'error' && causes.length > 0 && causes.every(isPrevented))
+  return !(status === 'error' && causes.length > 0 && causes.every(isOutageOrMissingLogin))
 }
 
 /** True if missing or refused credentials kept the policy from reading the image. */
@@ -50,7 +50,7 @@ export function assumeVerified(
     const { attestors = [] } = policies.find((each) => policyKey(each) === key) ?? {}
     for (const { image, attestor, attestation, error } of checks) {
       const hash = attestors.find(({ name }) => name === attestor)?.hash
-      if (hash && error && isPrevented(error))
+      if (hash && error && isOutageOrMissingLogin(error))
         prevented.set(toKey(parseReference(image), hash, attestation), error)
     }
   }

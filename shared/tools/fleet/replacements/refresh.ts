@@ -69,7 +69,7 @@ interface Round {
   results: EntryResults
   functions: Confirmation
   /** Whether the functions still run the policies of a hash. */
-  isRun: (hash: string) => boolean
+  isDeployedHash: (hash: string) => boolean
   entries: Entry[]
   leftOut: Entry[]
   neededUntil: number | undefined
@@ -120,7 +120,9 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
   if (mode === 'check') return { ...(await read()), problems: [] }
   const files = await findReplacementLists(run)
   if (files.lists.length + files.passing.length === 0)
-    warn('no webhook of these policies can skip Pods: `countersign status` says why')
+    warn(
+      "none of these policies' webhooks can use the verified list: `countersign status` says why",
+    )
   for (let count = 1; ; count++) {
     // The role is read first, so that a removal after any of the verdicts makes the write fail.
     const stored = await read()
@@ -133,7 +135,7 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
     // Another refresh has written, and may have rejected what passed here. Only removals are safe.
     const current = await store.remove((each) => dropRevoked(each, round))
     const outcome = describeRound(round, current)
-    if (!isConfirmed || covers(current, round.entries)) return outcome
+    if (!isConfirmed || includesAllEntries(current, round.entries)) return outcome
     if (count < MAX_ROUNDS) continue
     const message = `nothing was added or renewed, because ${KEEPS_CHANGING}`
     return { ...outcome, problems: [{ level: 'error', message }, ...outcome.problems] }
@@ -153,7 +155,10 @@ async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<
   const inUse = [...hashes].filter((hash) => run.isAsked?.(hash) ?? true)
   const all = await addOlderLists(files, inUse)
   const carried = carryOver(stored.entries, files.lists, clock.now)
-  const found = addCurrent(await run.verify(all.lists, carried).catch(toEmptyResults), all)
+  const found = addValidatingPolicyEntries(
+    await run.verify(all.lists, carried).catch(toEmptyResults),
+    all,
+  )
   // They are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
   // The command line may lack the functions' credentials, and an unconfirmed refresh could not add
@@ -161,19 +166,19 @@ async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<
   const results =
     run.isOptional || functions.refusal !== undefined ? treatMissingLoginAsOutage(found) : found
   const running = describeRunning(run)
-  const isRun = createHashFilter(functions, stored, { hashes: listHashes(all), running })
+  const isDeployedHash = createHashFilter(functions, stored, { hashes: listHashes(all), running })
   const isConfirmed = functions.refusal === undefined
-  const kept = (isConfirmed ? carried : stored.entries).filter(({ hash }) => isRun(hash))
+  const kept = (isConfirmed ? carried : stored.entries).filter(({ hash }) => isDeployedHash(hash))
   const validity = isConfirmed ? getValidity(clock) : undefined
   const updated = updateEntries(kept, { results, hashes: listHashes(files), validity })
   const neededUntil = findNeededUntil(updated.entries, results, stored.neededUntil)
   const served = new Set(updated.entries.map(({ hash }) => hash))
   const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
-  return { ...updated, neededUntil, lacksOwnHash, stored, results, functions, isRun }
+  return { ...updated, neededUntil, lacksOwnHash, stored, results, functions, isDeployedHash }
 }
 
 /** The API server evaluates ValidatingPolicies itself, so their entries need only the confirmation. */
-function addCurrent(results: EntryResults, { passing }: Lists): EntryResults {
+function addValidatingPolicyEntries(results: EntryResults, { passing }: Lists): EntryResults {
   const verdict = { status: 'pass', isUncovered: true } as const
   const current = passing.map(({ hash }) => ({ hash, name: CURRENT_NAME, workloads: [], verdict }))
   return { ...results, entries: [...results.entries, ...current] }
@@ -207,7 +212,7 @@ function createHashFilter(
   { running, refusal }: Confirmation,
   stored: StoredList,
   files: { hashes: readonly string[]; running: string },
-): Round['isRun'] {
+): Round['isDeployedHash'] {
   if (refusal === undefined) return (hash) => files.hashes.includes(hash)
   return (hash) =>
     running.every(
@@ -215,14 +220,16 @@ function createHashFilter(
     )
 }
 
-function dropRevoked(current: StoredList, { stored, results, isRun }: Round): Entry[] {
+function dropRevoked(current: StoredList, { stored, results, isDeployedHash }: Round): Entry[] {
   // If the other refresh recorded another deployment, its knowledge may be newer than ours.
   const isNewer = current.running !== stored.running
-  return dropRejected(current.entries, results).filter(({ hash }) => isNewer || isRun(hash))
+  return dropRejected(current.entries, results).filter(
+    ({ hash }) => isNewer || isDeployedHash(hash),
+  )
 }
 
 /** True if the other writer has done this refresh's work. */
-function covers(current: readonly Entry[], wanted: readonly Entry[]): boolean {
+function includesAllEntries(current: readonly Entry[], wanted: readonly Entry[]): boolean {
   const ends = new Map(current.map((entry) => [getEntryKey(entry), entry.until]))
   return wanted.every((entry) => (ends.get(getEntryKey(entry)) ?? 0) >= entry.until)
 }
@@ -230,7 +237,7 @@ function covers(current: readonly Entry[], wanted: readonly Entry[]): boolean {
 const NOT_DEPLOYED: RefreshProblem = {
   level: 'warning',
   message:
-    'the entries are for other policies or exceptions, so webhooks from these files let no Pod come back during an outage: deploy these files, and run `countersign sync` again',
+    'the verified list was written for other policies or exceptions, so with the webhooks from these files no Pod can be replaced during an outage: deploy these files, and run `countersign sync` again',
 }
 
 function describeRound(round: Round, entries: readonly Entry[]): Outcome {
@@ -264,13 +271,13 @@ function describeRound(round: Round, entries: readonly Entry[]): Outcome {
   // One workload whose registry is always out of reach must not fail every refresh.
   const failed = hasPass ? lost : unverified
   if (failed.length > 0) {
-    const message = `${counted(failed.length, 'entry', 'entries')} could not be verified: unless a service is down or a key was disabled, give this login the access to registries and keys that the functions have`
+    const message = `${counted(failed.length, 'entry', 'entries')} could not be verified. Check that the registries and key services are up, that no key is disabled, and that this refresh has the same access to them as the functions`
     problems.push({ level: 'error', message })
   }
   return { entries, neededUntil, summary, problems }
 }
 
 function describeUnbound({ cluster }: Run): RefreshProblem {
-  const message = `ClusterRoleBinding ${VERIFIED_BINDING} is missing or changed, so no Pod is skipped: unless that is meant, ${describeSetup(cluster)}`
+  const message = `ClusterRoleBinding ${VERIFIED_BINDING} is missing or was changed, so the verified list is not used and every Pod needs the functions. Unless you did that on purpose, ${describeSetup(cluster)}`
   return { level: 'excusable', message }
 }

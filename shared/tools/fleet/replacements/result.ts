@@ -101,7 +101,7 @@ export function describeList(result: ListResult): string | undefined {
 }
 
 const LIST_ALL = '`countersign sync --refresh-only --dry-run -o json` names'
-const LIST_FAILING = 'are among the workloads that `countersign audit --verbose` names'
+const LIST_FAILING = 'you can find with `countersign audit --verbose`'
 
 /**
  * Returns a line for each entry that was revoked, not verified or left out, up to a limit. All

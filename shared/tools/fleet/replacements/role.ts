@@ -136,9 +136,9 @@ export function parseRole(role: JsonObject, clock: ListClock): StoredList {
   const entries = groupsOf(valid, getEntryKey).map(([first]) => first)
   const needed = Date.parse(stringAt(role, 'metadata', 'annotations', NEEDED_ANNOTATION))
   const list = { role, running, entries, neededUntil: Number.isNaN(needed) ? undefined : needed }
-  if (rules.includes(undefined)) return { ...list, edited: 'rules that no refresh writes' }
+  if (rules.includes(undefined)) return { ...list, edited: 'rules that a refresh did not write' }
   return all.some(({ until }) => until > latest)
-    ? { ...list, edited: `entries that last more than ${clock.validHours} hours` }
+    ? { ...list, edited: `entries that are valid for more than ${clock.validHours} hours` }
     : list
 }
 

@@ -77,7 +77,7 @@ export class ListStore {
       const owner = stringAt(stored.role, 'metadata', 'labels', CLUSTER_LABEL)
       throw new AdmissionError(
         'CONFIG_INVALID',
-        `${THE_ROLE} belongs to cluster ${owner}: check that this login is that of ${cluster.name}; if the cluster was renamed, ${describeSetup(cluster)}`,
+        `${THE_ROLE} belongs to cluster ${owner}: check that your kubeconfig or login points to ${cluster.name}. If the cluster was renamed, ${describeSetup(cluster)}`,
       )
     }
     this.known = stored
@@ -134,7 +134,7 @@ export class ListStore {
     } catch (thrown) {
       if (thrown instanceof KubeStatusError && [404, 409].includes(thrown.status)) return false
       if (aggregationRule == null || !isForbidden(thrown)) throw thrown
-      const message = `${THE_ROLE} has an aggregationRule, which only a cluster-admin may remove: run \`countersign sync --cluster ${cluster.name} --refresh-only\` as one`
+      const message = `${THE_ROLE} has an aggregationRule, which only a cluster-admin may remove: run \`countersign sync --cluster ${cluster.name} --refresh-only\` as a cluster-admin`
       throw new AdmissionError('CLUSTER_REFUSED', message)
     }
   }
@@ -157,12 +157,12 @@ export class NoRightError extends AdmissionError {
   constructor({ name }: ClusterConfig) {
     super(
       'CLUSTER_REFUSED',
-      `this login may not refresh ${THE_ROLE}: give it the task replacements of \`countersign rbac --cluster ${name}\`, unless another login refreshes`,
+      `this login may not refresh ${THE_ROLE}. Unless another login refreshes the verified list, run \`countersign rbac --cluster ${name}\` for this login again, with replacements added to --for, and apply the output`,
     )
   }
 }
 
-export const KEEPS_CHANGING = `${THE_ROLE} keeps changing: refresh again, and let no other tool write its rules`
+export const KEEPS_CHANGING = `${THE_ROLE} keeps changing: check that no other tool writes its rules, and refresh again`
 
 /** How to create the role and its binding. */
 export function describeSetup({ name }: ClusterConfig): string {

@@ -18,7 +18,7 @@ import type { AuditPlan } from '../audit/policies.ts'
 import { createPodKey } from '../audit/reads.ts'
 import { Replay } from '../audit/replay.ts'
 import { applyToEveryPod, type EntryPod, readEntryPod } from './entry-pod.ts'
-import { assumeVerified, isRefused, lacksAccess, lacksLogin } from './outage.ts'
+import { assumeVerified, failsRegardlessOfOutage, lacksAccess, lacksLogin } from './outage.ts'
 import { createRewriteCheck } from './skipped-rewrites.ts'
 import type { EntryVerdict } from './verdicts.ts'
 
@@ -59,7 +59,7 @@ export async function createNameVerifier(
     await ports.onProgress?.('evaluated', 0)
     try {
       return (
-        refuseImages(pod, prepared) ??
+        rejectInvalidOrUnpinned(pod, prepared) ??
         (await withTimeout(ports.signal, POD_TIMEOUT_MS, 'verifying the images', async (signal) => {
           const all = await Promise.all(
             groups.map((group) => verifyGroup(pod, group, { ...ports, signal })),
@@ -133,7 +133,7 @@ function createGroup(policies: readonly CompiledPolicy[], ports: EntryPorts): Gr
  * Rejects what needs no registry: an invalid reference, or a tag without a digest. A node resolves
  * a tag by itself, so verifying the tag would prove nothing.
  */
-function refuseImages(
+function rejectInvalidOrUnpinned(
   pod: EntryPod,
   policies: readonly PreparedPolicy[],
 ): EntryVerdict | undefined {
@@ -178,7 +178,9 @@ async function verifyGroup(
     if (status === 'pass') return { status }
     const best = assumed[at] ?? result
     // A block list fails when signatures are assumed to verify, which says nothing about the image.
-    const isRejected = isRefused(best) && (policies[at]?.moreNeverHurts || isRefused(result))
+    const isRejected =
+      failsRegardlessOfOutage(best) &&
+      (policies[at]?.moreNeverHurts || failsRegardlessOfOutage(result))
     if (isRejected) {
       const access = lacksAccess(best) && ({ lacksAccess: true } as const)
       return { status: 'rejected', policy, message: best.message, ...access }

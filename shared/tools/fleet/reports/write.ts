@@ -74,7 +74,7 @@ export async function writeReports(
     const why = explainForbiddenNamespace(options.platform, report.namespace ?? '')
     if (why !== undefined) {
       // The platform's own Pods are expected to be skipped, so only other results cause a warning.
-      const warning = `${why}, so it gets no reports`
+      const warning = `${why}, so no reports are written there`
       const isEvaluated = report.results.some(({ result }) => result !== 'skip')
       if (isEvaluated && !tally.result.warnings.includes(warning))
         tally.result.warnings.push(warning)
@@ -215,7 +215,7 @@ class Tally {
   #refused(report: Named, error: KubeStatusError): void {
     const { api, warnings, errors } = this.result
     if (error.status === 409) {
-      const why = 'it was written meanwhile, or is not ours'
+      const why = 'it changed during the audit, or another tool owns it'
       warnings.push(`report ${getKey(report)} is left as it is: ${why}`)
       return
     }

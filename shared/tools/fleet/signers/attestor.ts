@@ -102,7 +102,7 @@ function matchWorkflow(version: string | undefined, { repository, ref, trigger }
   if (pattern !== undefined && !isTag(version))
     notes.push('This accepts any version in the name of the branch.')
   if (pattern === undefined && !isMainBranch(version))
-    notes.push(`This accepts ${version} only, and so perhaps this release alone.`)
+    notes.push(`This accepts ${version} only, so it may not match later releases.`)
   if (trigger?.[1] === 'schedule' && !isTag(version))
     notes.push(
       'This was a scheduled build. A release that is signed at a tag needs an attestor of its own.',

@@ -17,7 +17,7 @@ export async function examineContainer(
   if (digest === undefined && configDigest === undefined) {
     return toUnknown(
       unreadableId === undefined
-        ? "the Pod's status has no digest for it, as before a container starts or for an image volume"
+        ? "the Pod's status has no digest for the image, for example because its container has not started or it is an image volume"
         : `the imageID ${JSON.stringify(unreadableId)} has no SHA-256 digest`,
     )
   }

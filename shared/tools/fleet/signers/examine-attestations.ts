@@ -36,7 +36,7 @@ export async function examineAttestations(
   const signed = signatures.map(({ attestation }) => attestation)
   const stored = distinct([...signed, ...search.attestations])
   // An attestor with its own `source` may find attestations that are not stored beside the image.
-  const elsewhere = ports.trust.attestors.flatMap((known) => listElsewhere(known))
+  const elsewhere = ports.trust.attestors.flatMap((known) => listTypesInOtherRepository(known))
   const first = keyless[0]?.attestation
   const errors = [...search.errors]
   const undecided = search.sourceError === undefined ? [] : [search.sourceError]
@@ -46,8 +46,8 @@ export async function examineAttestations(
       const { attestor, names } = known
       const isPossible =
         attestor.kind === 'notary'
-          ? 'referrer' in attestation && has(stored, attestation)
-          : has([...signed, ...listElsewhere(known)], attestation)
+          ? 'referrer' in attestation && includesType(stored, attestation)
+          : includesType([...signed, ...listTypesInOtherRepository(known)], attestation)
       if (!isPossible) continue
       const context = toContext(known, registry, ports)
       const wanted = { name: '', isOnlyCounted: true, ...attestation }
@@ -56,7 +56,7 @@ export async function examineAttestations(
       if (verdict.status === 'inconclusive')
         undecided.push(`attestor ${names[0]}: ${verdict.error.message}`)
     }
-    const signers = keyless.filter((each) => has([each.attestation], attestation))
+    const signers = keyless.filter((each) => includesType([each.attestation], attestation))
     if (signers.length + attestors.length === 0) continue
     const found = { signers: signers.map(({ signer }) => signer), attestors }
     return { attestation, ...found, open: [], notes: [], errors }
@@ -71,10 +71,13 @@ export async function examineAttestations(
   }
 }
 
-function listElsewhere({ attestor, attestations }: KnownAttestor): readonly AttestationType[] {
+function listTypesInOtherRepository({
+  attestor,
+  attestations,
+}: KnownAttestor): readonly AttestationType[] {
   return attestor.kind !== 'notary' && attestor.source !== undefined ? attestations : []
 }
 
-function has(types: readonly AttestationType[], type: AttestationType): boolean {
+function includesType(types: readonly AttestationType[], type: AttestationType): boolean {
   return types.some((each) => JSON.stringify(each) === JSON.stringify(type))
 }

@@ -114,7 +114,7 @@ function explainSignature(
     candidate.checks?.some(({ check, passed }) => passed && check === PROOF[known.attestor.kind]),
   )
   if (made === undefined) return signature
-  const reason = `it is by the key of ${made.known.names[0]}, but ${made.candidate.detail}`
+  const reason = `it was made with the key of ${made.known.names[0]}, but ${made.candidate.detail}`
   return { kind: 'unverified', reason }
 }
 

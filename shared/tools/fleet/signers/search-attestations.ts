@@ -34,7 +34,7 @@ const ENOUGH_ATTESTATIONS = 3
 /** A signature on an attestation of this type. */
 export type Attested = Signature & { attestation: AttestationType }
 
-interface Searching {
+interface AttestationSearch {
   image: ResolvedImage
   registry: RegistrySession
   finder: Finder
@@ -56,11 +56,11 @@ export async function searchAttestations(
   const searching = { image, registry, finder: new Finders().of(registry), identify, found }
   const isDone = () => [...found.signatures.values()].some(({ kind }) => kind === 'keyless')
   try {
-    const statements = toTried(await searchStatements(PROVENANCE, searching))
+    const statements = listTypesToTry(await searchStatements(PROVENANCE, searching))
     found.attestations.push(...statements.map((intoto) => ({ intoto })))
     for (const type of statements.filter(isPredicateType))
       if (!isDone()) await searchStatements(type, searching)
-    const referrers = isDone() ? [] : toTried(await listReferrerTypes(image, registry))
+    const referrers = isDone() ? [] : listTypesToTry(await listReferrerTypes(image, registry))
     found.attestations.push(...referrers.map((referrer) => ({ referrer })))
     for (const type of referrers) if (!isDone()) await searchReferrers(type, searching)
   } catch (thrown) {
@@ -70,7 +70,7 @@ export async function searchAttestations(
   return found
 }
 
-function toTried(types: readonly unknown[]): string[] {
+function listTypesToTry(types: readonly unknown[]): string[] {
   const named = types.filter((type) => typeof type === 'string')
   const rank = (type: string) => Number(!type.includes('slsa.dev/provenance/'))
   return [...new Set(named)]
@@ -108,7 +108,11 @@ function createCheck(
   return Object.assign(check, { prepare: () => undefined, fitsAttestor })
 }
 
-function record(seen: readonly Signature[], attestation: AttestationType, { found }: Searching) {
+function record(
+  seen: readonly Signature[],
+  attestation: AttestationType,
+  { found }: AttestationSearch,
+) {
   for (const signature of seen) {
     const attested = { ...signature, attestation }
     found.signatures.set(JSON.stringify(attested), attested)
@@ -116,7 +120,7 @@ function record(seen: readonly Signature[], attestation: AttestationType, { foun
 }
 
 /** Records the signers of the last statements of a type, and returns the other types that it met. */
-async function searchStatements(type: string, searching: Searching): Promise<unknown[]> {
+async function searchStatements(type: string, searching: AttestationSearch): Promise<unknown[]> {
   const { image, finder, identify, found } = searching
   const subject = toSubject(image)
   const examine = async (source: 'tag' | 'bundle', find: () => Promise<FoundSignatures>) => {
@@ -165,7 +169,7 @@ async function listReferrerTypes(image: ResolvedImage, registry: RegistrySession
  * Records who has signed referrers of a type. A keyless signer counts only if an attestor for that
  * signer would verify.
  */
-async function searchReferrers(type: string, searching: Searching): Promise<void> {
+async function searchReferrers(type: string, searching: AttestationSearch): Promise<void> {
   const { image, registry, finder, identify, found } = searching
   const verify = async (check: SignatureCheck) => {
     const search = { registry, source: registry, finder, check, thorough: false }

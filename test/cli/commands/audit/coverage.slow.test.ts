@@ -57,7 +57,9 @@ describe('the running images that policies cover', () => {
   test('the count says that it lacks a policy which opts out of audits', async () => {
     const optsOut = policy({ evaluation: { background: { enabled: false } } }, 'b')
     const { out } = await run(PODS, { policies: [policy(SIGNED_ONLY), optsOut] })
-    expect(out).toContain('covers 1 of 2 running images, not counting the policies that are not')
+    expect(out).toContain(
+      '2 running images: 1 covered by a policy that denies (policies that the audit skips',
+    )
   })
 })
 
@@ -87,11 +89,11 @@ describe('a policy that covers nothing', () => {
   })
 
   test.each([
-    ['text', 'Policies that cover nothing: signed', 'covers 0 of 2 running images'],
+    ['text', 'Policies that cover nothing: signed', '2 running images: 0 covered'],
     ['yaml', 'unusedPolicies:', 'denying: 0'],
-    ['csv', 'prod,,,,unused-policy,signed,', 'prod,,,,coverage,,,a denying policy covers 0 of 2'],
-    ['html', 'In cluster prod, policy signed covers nothing', 'covers 0 of 2 running images'],
-    ['openreports', 'cluster prod: policy signed covers nothing', 'covers 0 of 2 running images'],
+    ['csv', 'prod,,,,unused-policy,signed,', 'prod,,,,coverage,,,2 running images: 0 covered'],
+    ['html', 'In cluster prod, policy signed covers nothing', '2 running images: 0 covered'],
+    ['openreports', 'cluster prod: policy signed covers nothing', '2 running images: 0 covered'],
   ])('is named in %s, with the count, and changes no exit code', async (format, ...texts) => {
     const { code, out, err } = await run(PODS, { policies: [MISTYPED] }, '-o', format)
     for (const text of texts) expect(format === 'openreports' ? err : out).toContain(text)

@@ -580,7 +580,10 @@ describe('--policies', () => {
     const setup = { policies: withAction(before), args: ['--policies', next] }
     const { code, out } = await run([signedPod('a')], setup)
     const isUnknown = expected === 2
-    expect([code, out.includes('would deny is unknown')]).toEqual([expected, isUnknown])
+    expect([code, out.includes('what the proposed policy would deny')]).toEqual([
+      expected,
+      isUnknown,
+    ])
     expect(out.includes('\nPolicies whose effect is unknown: updates;')).toBe(isUnknown)
     const { report } = await audit([signedPod('a')], setup)
     const marked = report.policies.filter((each) => each.hasUnknownEffect)
@@ -663,7 +666,7 @@ describe('output', () => {
       'cluster,namespace,kind,name,type,policy,new,message,images,reasons,pods',
       expect.stringMatching(/^prod,kube-system,Pod,dns,not-covered,/),
       expect.stringMatching(/^prod,shop,Pod,'=web.*,fail,signed,,every image must be signed,/),
-      'prod,,,,coverage,,,a denying policy covers 1 of 2 running images,,,',
+      'prod,,,,coverage,,,2 running images: 1 covered by a policy that denies,,,',
       '',
     ])
   })

@@ -67,7 +67,7 @@ describe('an exception that has ended', () => {
   ])('for %s exempts nothing, and is listed with what fails without it', async (_, setup) => {
     const { found, report, workloads } = await audit(PODS, setup)
     expect(found).toEqual(['legacy fail', 1])
-    expect(workloads[0]?.findings[0]?.message).toContain('(exception shop/waiver has ended)')
+    expect(workloads[0]?.findings[0]?.message).toContain('(exception shop/waiver has expired)')
     expect(report.exceptions).toMatchObject([{ hasEnded: true, workloads: [{ name: 'legacy' }] }])
   })
 
@@ -81,7 +81,7 @@ describe('an exception that has ended', () => {
 
   test('is named in the text', async () => {
     const { out } = await run(PODS, { policies: [SIGNED, exception(ENDED)] })
-    expect(out).toMatch(/ended 2020-01-01T00:00:00Z\n.*\n {4}fail {2}shop\/Pod\/legacy/)
+    expect(out).toMatch(/expired 2020-01-01T00:00:00Z\n.*\n {4}fail {2}shop\/Pod\/legacy/)
   })
 })
 
@@ -104,7 +104,7 @@ describe('every output names the exception', () => {
     ['html', ['skipped due to policy exception: shop/waiver']],
   ])('%s, with what it covers and when it ends', async (format, texts) => {
     const out = await print(format)
-    for (const text of [...texts, covered, 'ends 2999-01-01T00:00:00Z']) expect(out).toContain(text)
+    for (const text of [...texts, covered, 'expires 2999-01-01T00:00:00Z']) expect(out).toContain(text)
   })
 
   test('a condition stays text on the page', async () => {

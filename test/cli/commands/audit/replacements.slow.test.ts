@@ -216,12 +216,12 @@ describe('the output', () => {
     expect(code).toBe(0)
     expect(out.replaceAll(host, 'HOST').replace(/\s+/g, ' ')).toContain(
       [
-        '1 of 6 workloads would come back in an outage, once a refresh has listed them',
-        'the verified list was not read: a dump does not have it',
+        '1 of 6 workloads would come back in an outage, once a refresh has put them on the verified list',
+        'the verified list was not read: a dump does not include it',
         '4 workloads the template has no digest for an image that policy signed covers',
         'shop/CronJob/a, shop/CronJob/b, shop/CronJob/c and 1 more (--verbose)',
         'To fix it, write the digest into the template, as IMAGE:TAG@sha256:…',
-        '1 workload another webhook or an operator writes an image',
+        '1 workload another webhook or an operator sets an image',
       ].join(' '),
     )
     expect((await print({ cluster }, '-v')).out).toContain(`shop/CronJob/d: ${signed.tagged}`)
@@ -231,7 +231,9 @@ describe('the output', () => {
     const injected = deployed('other.test/app:1', ['other.test/app:1', signed.pinned])
     const { out } = await run(injected, { policies: [policy()], cluster }, '-o', format)
     expect(out).toContain('1 of 1 workload would come back')
-    expect(out).toContain('would come back for now, but its entry names an injected image')
+    expect(out).toContain(
+      'would come back in an outage today, but its entry in the verified list names an injected image',
+    )
   })
 
   test('has a card in the page', async () => {

@@ -251,7 +251,7 @@ describe('a dump', () => {
       const { code, out, err } = await run(policies, [role, secret], '-o', format)
       expect(code, err).toBe(2)
       for (const text of ['admin', 'no team', 'login', 'written']) expect(out, err).toContain(text)
-      expect(out + err).toContain('the dump has none')
+      expect(out + err).toContain('the dump has no such objects')
       expect(out + err).not.toContain('aHVudGVyMg')
     },
   )

@@ -18,7 +18,8 @@ export function addDigests(
   for (const digest of checked) {
     if (digest.state.status === 'tagged') continue
     index.update(digest.namespace, digest.owner, (workload) => {
-      if (digest.state.status === 'deleted') return withDeleted(workload, digest, isWhatIf)
+      if (digest.state.status === 'deleted')
+        return addDeletedDigestFinding(workload, digest, isWhatIf)
       const warning = toWarning(digest, workload)
       return warning ? withWarning(workload, warning) : workload
     })
@@ -27,17 +28,17 @@ export function addDigests(
 }
 
 /** No policy can verify a deleted image, so this finding takes the place of their `unknown` ones. */
-function withDeleted(
+function addDeletedDigestFinding(
   workload: AuditedWorkload,
   { image, template, mayBeTag, pods }: CheckedDigest,
   isWhatIf: boolean,
 ): AuditedWorkload {
   const gone = `the pinned digest of ${withoutDigest(image)} is no longer in the registry`
-  const advice = 'push that image again, or set another'
+  const advice = 'push that image again, or change the workload to another image'
   const deleted = {
     type: mayBeTag ? ('unknown' as const) : ('cannot-restart' as const),
     message: mayBeTag
-      ? `${gone}, and a Pod does not show whether its operator asks for that digest or only for the tag; for the digest, ${advice}, and for the tag, replace the Pod`
+      ? `${gone}. If the Pod's operator asks for that digest, ${advice}. If the operator asks only for the tag, replace the Pod`
       : `${gone}, so a new Pod cannot pull it; ${advice}`,
     images: [toRunningImage(image)],
     reasons: [],
@@ -69,7 +70,7 @@ function toWarning(
     const condition = mayBeTag ? ' if the operator asks for that digest' : ''
     return {
       type: 'untagged-digest',
-      message: `no tag points to ${image} any more, so a lifecycle rule may delete it, and then no new Pod can start${condition}`,
+      message: `no tag points to ${image} any more, so a lifecycle rule of the registry may delete it, and then no new Pod can start${condition}`,
       images,
       fix: `${addTag}, or move the workload to a current image`,
     }

@@ -152,7 +152,7 @@ function toFinding(
   if (status === 'pass' || status === 'skip')
     return listSkips(result, []).map((skip) => ({ ...skip, policyKind }))[0]
   if (readsUser === 'match') {
-    const unless = `${READS_USER}; unless that user is exempt: ${message}`
+    const unless = `${READS_USER}. Unless the policy exempts that user, the result is: ${message}`
     return { type: 'unknown', ...about, message: unless }
   }
   if (status !== 'fail') return { type: 'unknown', ...about, message }

@@ -132,7 +132,7 @@ function explainFailure(resource: string, thrown: unknown): Pick<Gap, 'type' | '
 
 function toWildcardGap(need: ResourceNeed): Gap {
   const what = needsPods(need) ? 'only Pods are audited' : 'its resources are not audited'
-  const message = `the wildcard is too wide to list, so ${what}: name the resources in the rule`
+  const message = `the policy's wildcard matches too many resources to list, so ${what}: name the resources in the rule`
   return { type: 'not-covered', resource: '*', message, needs: [need] }
 }
 
@@ -153,8 +153,8 @@ function findDiscoveryGaps(need: ResourceNeed, discovery: Discovery, isDump: boo
   if (isThere && need.resource !== '*') return []
   const resource = formatResource(apiGroups.length === 1 ? (apiGroups[0] ?? '') : '', need.resource)
   const message = isThere
-    ? 'a dump does not tell whether it has every resource of a wildcard'
-    : 'the dump has none in a version that the policy matches'
+    ? "the dump may lack some of the resources that the policy's wildcard matches"
+    : 'the dump has no such objects in an API version that the policy matches'
   return [{ type: 'not-covered', resource, message, needs: [need] }]
 }
 

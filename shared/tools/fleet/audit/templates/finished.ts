@@ -35,7 +35,7 @@ export interface InjectedPod extends FinishedPod {
 /** The newest finished Pod of each Job, by the key of that Job. */
 export type FinishedPods = Map<string, FinishedPod>
 
-export function keepFinished(kept: FinishedPods, stored: JsonObject): void {
+export function recordFinishedPod(kept: FinishedPods, stored: JsonObject): void {
   const controller = findController(stored)
   if (controller?.kind !== 'Job') return
   const metadata = objectAt(stored, 'metadata')
@@ -57,7 +57,7 @@ export function keepFinished(kept: FinishedPods, stored: JsonObject): void {
 export async function listFinished(kept: FinishedPods, client: KubeClient): Promise<void> {
   const pods = { apiVersion: 'v1', resource: 'pods', namespace: '' }
   try {
-    await client.list(pods, (pod) => keepFinished(kept, pod), FINISHED_PODS_OF_JOBS)
+    await client.list(pods, (pod) => recordFinishedPod(kept, pod), FINISHED_PODS_OF_JOBS)
   } catch (thrown) {
     // Without that right, the CronJob is audited as if it had never run.
     if (!isForbidden(thrown)) throw thrown
@@ -111,6 +111,6 @@ function isInjectedImage(image: string, { object, injected }: InjectedPod): bool
 function markInjected(finding: PodFinding, pod: InjectedPod): PodFinding {
   const isAbout = finding.images.some(({ image }) => isInjectedImage(image, pod))
   if (!isAbout || finding.type === 'skip' || finding.type === 'not-covered') return finding
-  const remark = `another webhook added the image to the finished Pod ${pod.name}, and if it adds another one now, the next run shows that`
+  const remark = `another webhook added the image to the finished Pod ${pod.name}, and the next run may get a different image`
   return { ...finding, message: `${finding.message}; ${remark}` }
 }

@@ -142,7 +142,7 @@ function explainFailure(
     return { type: 'unknown', message: toAdmissionError(thrown, `listing ${resource}`).message }
   return {
     type: isWhatIf ? 'unknown' : 'not-covered',
-    message: `the login may not list them, so those without Pods are not audited; apply the controller's roles again with \`countersign rbac --cluster ${cluster} | kubectl apply -f -\`, or give another login what \`countersign rbac --cluster ${cluster} --for audit\` prints`,
+    message: `the login may not list these workloads, so those without Pods are not audited. For the controller, apply its roles again with \`countersign rbac --cluster ${cluster} | kubectl apply -f -\`. For another login, apply the roles that \`countersign rbac --cluster ${cluster} --for audit\` prints`,
   }
 }
 

@@ -24,7 +24,7 @@ import { type Block, fromObstacle, type Reason, toBlock, toRisk } from './reason
 import type { Forecast } from './shared.ts'
 
 /** A webhook that can skip creations, with the policies that it is called for. */
-interface Skipping<Forecaster> {
+interface SkippableWebhook<Forecaster> {
   policies: readonly CompiledPolicy[]
   forecast: Forecaster
 }
@@ -32,8 +32,8 @@ interface Skipping<Forecaster> {
 interface Run {
   cluster: ClusterConfig
   listing: Listing
-  images: readonly Skipping<ImageForecast>[]
-  passing: readonly Skipping<PassingForecast>[]
+  images: readonly SkippableWebhook<ImageForecast>[]
+  passing: readonly SkippableWebhook<PassingForecast>[]
   obstacles: readonly Obstacle[]
   findCalls: CallFinder
 }
@@ -193,13 +193,16 @@ function forecastJob(job: JsonObject, run: Run): Forecast[] {
 }
 
 function selectCalled<Forecaster>(
-  all: readonly Skipping<Forecaster>[],
+  all: readonly SkippableWebhook<Forecaster>[],
   called: readonly CompiledPolicy[],
-): Skipping<Forecaster>[] {
+): SkippableWebhook<Forecaster>[] {
   return all.filter(({ policies }) => policies.some((each) => called.includes(each)))
 }
 
-function withoutListed(called: readonly CompiledPolicy[], lists: readonly Skipping<unknown>[]) {
+function withoutListed(
+  called: readonly CompiledPolicy[],
+  lists: readonly SkippableWebhook<unknown>[],
+) {
   return called.filter((each) => !lists.some(({ policies }) => policies.includes(each)))
 }
 

@@ -34,7 +34,7 @@ interface Run extends ForecastRun {
   findExceptions: ExceptionFinder
 }
 
-interface Case extends Run {
+interface PodForecastInput extends Run {
   workload: ReplacedWorkload
   pod: ExpectedPod
 }
@@ -54,7 +54,7 @@ export async function createImageForecast(
   return (workload, pod) => forecast({ ...run, list, verify, findExceptions, workload, pod })
 }
 
-async function forecast(each: Case): Promise<Forecast> {
+async function forecast(each: PodForecastInput): Promise<Forecast> {
   const { list, verify, pod, cluster, lookup } = each
   const name = getName(pod.object, each)
   if (name === undefined) return { blocks: [toBlock('too-large', cluster.name)] }
@@ -68,7 +68,10 @@ async function forecast(each: Case): Promise<Forecast> {
   return { blocks: explainPresence(presence, each), risks: await findRisks(name, each) }
 }
 
-function getName(object: JsonObject, { list, workload, now }: Case): string | undefined {
+function getName(
+  object: JsonObject,
+  { list, workload, now }: PodForecastInput,
+): string | undefined {
   return toListedName(list, workload.namespace, objectAt(object, 'spec'), now)
 }
 
@@ -83,7 +86,7 @@ function isRejection(verdict: EntryVerdict): verdict is Rejection {
 
 /** Verifies the Pod without the digests that mutate may have added to its running example. */
 async function findTagAsSent(
-  each: Case,
+  each: PodForecastInput,
 ): Promise<{ name: string; verdict: Rejection } | undefined> {
   const { list, verify, pod } = each
   if (pod.maybeTags.length === 0 || !list.policies.some(({ mutateDigest }) => mutateDigest))
@@ -100,7 +103,11 @@ async function findTagAsSent(
  * A verdict names only the first fault. So each one is repaired as its advice says, and the rest is
  * verified again. Whoever follows all of the advice is then done.
  */
-async function explainRejection(name: string, verdict: Rejection, each: Case): Promise<Block[]> {
+async function explainRejection(
+  name: string,
+  verdict: Rejection,
+  each: PodForecastInput,
+): Promise<Block[]> {
   const { cluster, list, verify, workload } = each
   const { policy, message, tag } = verdict
   if (verdict.isRewritten) return [toBlock('rewritten', cluster.name, { policy, detail: message })]
@@ -130,19 +137,22 @@ function replaceImage(name: string, image: string, other: string | undefined): s
 }
 
 /** The images of an entry that run only under an exception which the condition does not repeat. */
-async function findFailingExempt(name: string, each: Case) {
+async function findFailingExempt(name: string, each: PodForecastInput) {
   const found = (readEntryPod(name)?.images ?? []).map(async (image) => {
     const block = explainException(image, each)
-    return block && (await failsAlone(image, each)) ? [{ image, block }] : []
+    return block && (await failsWithoutException(image, each)) ? [{ image, block }] : []
   })
   return (await Promise.all(found)).flat()
 }
 
-async function failsAlone(image: string, { verify, workload }: Case): Promise<boolean> {
+async function failsWithoutException(
+  image: string,
+  { verify, workload }: PodForecastInput,
+): Promise<boolean> {
   return isRejection(await verify(formatEntryName(workload.namespace, [[image], [], []])))
 }
 
-function explainException(image: string, each: Case): Block | undefined {
+function explainException(image: string, each: PodForecastInput): Block | undefined {
   const { list, pod, workload, now, findExceptions } = each
   const exceptions = new Set(findExceptions(pod.object, getUser(pod)).map(({ name }) => name))
   const kept = explainKept({ ...list, exceptions }, workload.namespace, image, now)
@@ -150,18 +160,23 @@ function explainException(image: string, each: Case): Block | undefined {
 }
 
 /** A digest helps an exempt image only if it is signed, which a running Pod can show. */
-async function explainTag(tag: string, { policy }: Rejection, each: Case): Promise<Block> {
+async function explainTag(
+  tag: string,
+  { policy }: Rejection,
+  each: PodForecastInput,
+): Promise<Block> {
   const { cluster, list, pod, workload } = each
   const ofException = explainException(tag, each)
   const pinned = workload.running.flatMap(listImages).find((image) => image.startsWith(`${tag}@`))
-  if (ofException && (pinned === undefined || (await failsAlone(pinned, each)))) return ofException
+  if (ofException && (pinned === undefined || (await failsWithoutException(pinned, each))))
+    return ofException
   if (pod.foreign.some((image) => withoutDigest(image) === tag))
     return toBlock('foreign-tag', cluster.name, { policy, detail: tag })
   const isPinning = list.policies.some((one) => policyKey(one) === policy && one.mutateDigest)
   return adviseOnTag({ policy, detail: tag }, workload, isPinning && cluster.mode !== 'audit')
 }
 
-async function findRisks(name: string, each: Case): Promise<Risk[]> {
+async function findRisks(name: string, each: PodForecastInput): Promise<Risk[]> {
   const { list, verify, workload, pod, now, until, cluster, findExceptions } = each
   const spec = objectAt(pod.object, 'spec')
   const later = listNames(list, workload.namespace, spec, { from: now, until })

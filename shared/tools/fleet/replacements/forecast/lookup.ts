@@ -5,7 +5,7 @@ import type { JsonObject } from '../../../../json.ts'
 import type { VerifiedList } from '../../../webhook/replacements/lists.ts'
 import type { Listing } from '../../audit/listing.ts'
 import { reviewGrant } from '../grant.ts'
-import { standsFor } from '../hashes.ts'
+import { isHashCompatible } from '../hashes.ts'
 import { type Entry, getEntryKey, isListBound, type ListClock, readList } from '../role.ts'
 import { readAppliedConditions } from './applied-conditions.ts'
 
@@ -50,7 +50,7 @@ export async function createListLookup(
   const unread = 'unread' in stored ? stored.unread : undefined
   const find = ({ list, name, object, user }: Wanted): Presence => {
     if ('isMissing' in stored) return 'no-list'
-    const own = applied?.filter(({ hash }) => standsFor(hash, list))
+    const own = applied?.filter(({ hash }) => isHashCompatible(hash, list))
     if (own?.length === 0) return 'not-asked'
     if (unread !== undefined) return 'unread'
     if (own === undefined)
@@ -66,11 +66,11 @@ async function readStored(
   client: KubeClient | undefined,
   clock: ListClock,
 ): Promise<{ entries: Entry[] } | { isMissing: true } | { unread: string }> {
-  if (client === undefined) return { unread: 'a dump does not have it' }
+  if (client === undefined) return { unread: 'a dump does not include it' }
   try {
     const list = await readList(client, clock)
     const isBound = list !== undefined && (await isListBound(client))
-    if (isBound === undefined) return { unread: 'this login may not get its binding' }
+    if (isBound === undefined) return { unread: 'this login may not get its ClusterRoleBinding' }
     return list && isBound ? { entries: list.entries } : { isMissing: true }
   } catch (thrown) {
     return { unread: toAdmissionError(thrown, 'reading the verified list').message }

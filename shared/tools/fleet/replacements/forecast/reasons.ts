@@ -14,14 +14,14 @@ export type Block = Reason<BlockReason>
 /** Why a workload that would come back now may not do so later. */
 export type Risk = Reason<RiskReason>
 
-interface Particulars {
+interface ReasonDetails {
   /** The condition would leave out an image that an exception names. */
   mayExempt?: boolean
   maxItems?: number | undefined
 }
 
 type Texts = (
-  about: Particulars & { policy: string; cluster: string },
+  about: ReasonDetails & { policy: string; cluster: string },
 ) => [message: string, fix: string]
 
 const DEPLOY_AND_SYNC = 'and then deploy and sync'
@@ -35,16 +35,16 @@ const TEXTS: Record<
     'set webhookConfiguration.timeoutSeconds in this policy, which gives it a webhook of its own',
   ],
   'match-condition': ({ policy }) => [
-    `a match condition of policy ${policy} fails for the Pod, so the API server refuses it, listed or not`,
+    `a match condition of policy ${policy} ends in an error for the Pod, so the API server denies the Pod even if it is on the verified list`,
     "let the condition handle a missing field, as in object.metadata.?labels.?tier.orValue('')",
   ],
   job: ({ policy }) => [
     `policy ${policy} is evaluated for each new Job, and the API server cannot do that by itself`,
-    'keep Jobs out of the policy, which for autogen means removing jobs from podControllers; an image policy still evaluates their Pods',
+    'exclude Jobs from the policy. If it uses autogen, remove jobs from podControllers. An image policy still evaluates the Pods of those Jobs',
   ],
   'foreign-tag': ({ policy }) => [
-    `another webhook or an operator writes an image that policy ${policy} covers, and may write it as a tag`,
-    'give that webhook or operator the image with its digest, and replace the Pods; after the next refresh, replace one more, so that the audit sees the digest',
+    `another webhook or an operator sets an image that policy ${policy} covers, and may set it without a digest`,
+    "configure that webhook or operator with the image's digest, and restart the Pods. After the next refresh, restart one Pod again, so that the audit can see that the Pod arrives with the digest",
   ],
   'too-large': ({ maxItems }) => [
     maxItems === undefined
@@ -55,29 +55,29 @@ const TEXTS: Record<
   rejected: ({ policy, mayExempt }) => [
     policy === ''
       ? 'the images do not pass'
-      : `policy ${policy} does not pass the images by itself`,
+      : `the images do not pass policy ${policy}, so they cannot be put on the verified list`,
     mayExempt
-      ? `sign the images, or add an exception with a pattern for them, ${DEPLOY_AND_SYNC}`
-      : 'run images that pass; with these policies, no exception gets an image onto the verified list',
+      ? `sign the images, or add an exception whose spec.images matches them, ${DEPLOY_AND_SYNC}`
+      : 'use images that pass the policy. With these policies, an exception does not help during an outage',
   ],
   rewritten: ({ policy }) => [
-    `MutatingPolicy ${policy} fails open, so during an outage the Pod arrives with an image that it would have replaced`,
-    'write the image that it produces into the template, with its digest',
+    `MutatingPolicy ${policy} fails open, so during an outage it does not rewrite the Pod's image`,
+    'write the rewritten image into the template, with its digest',
   ],
   violation: ({ policy }) => [
-    `policy ${policy} does not pass what the controller creates next`,
+    `the workload's next Pod or Job does not pass policy ${policy}`,
     `correct the workload, or add an exception for the whole policy, ${DEPLOY_AND_SYNC}`,
   ],
   'skipped-mutation': ({ policy }) => [
-    `policy ${policy} passes the Pod only after a MutatingPolicy, which does not run during an outage`,
+    `the Pod passes policy ${policy} only after a MutatingPolicy has changed it, and MutatingPolicies do not run during an outage`,
     'write what the MutatingPolicy adds into the template',
   ],
   unavailable: () => [
     'a registry or key service did not answer or needs a login, so the images could not be verified',
-    'run the audit again when it answers, with a login that it accepts',
+    'run the audit again when that service is available, with a login that it accepts',
   ],
   'not-listed': ({ cluster }) => [
-    "the workload passes, but the cluster's verified list lacks its entry",
+    "the workload passes, but it is not on the cluster's verified list",
     `wait for the next refresh, or run \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
   'not-asked': ({ cluster }) => [
@@ -85,38 +85,38 @@ const TEXTS: Record<
     `run \`countersign status --cluster ${cluster}\`, which says what to change`,
   ],
   'not-synced': ({ cluster }) => [
-    "the workload passes, but the cluster's webhooks lack a newer exception, or are of an earlier release",
+    "the workload passes, but the cluster's webhooks lack a newer exception, or were written by an earlier release of Countersign",
     `deploy these files, and run \`countersign sync --cluster ${cluster}\``,
   ],
   'not-granted': ({ cluster }) => [
-    'the workload passes, but another grant or authorizer answers before the verified list',
+    'the workload passes, but the API server ignores the verified list, because another role binding or authorizer answers first',
     `run \`countersign status --cluster ${cluster}\`, which says what to change`,
   ],
   'no-list': ({ cluster }) => [
     'the workload passes, but the cluster lacks the ClusterRole of the verified list, or its binding',
-    `unless that is meant, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --refresh-only --cluster ${cluster}\``,
+    `unless you deleted it on purpose, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
 }
 
 const RISKS: Record<RiskReason, Texts> = {
   'exception-ends': () => [
-    "an exception that it depends on ends before the list's hours are over",
-    `make it pass without the exception, or extend expiresAt, ${DEPLOY_AND_SYNC}`,
+    'it depends on an exception that expires within replacements.validHours',
+    `make the workload pass without the exception, or extend the exception's expiresAt, ${DEPLOY_AND_SYNC}`,
   ],
   'stored-mutation': () => [
     'its running Pod may pass the ValidatingPolicies only because of a MutatingPolicy, which does not run during an outage',
-    'have the operator itself write what the ValidatingPolicies need of that change',
+    'configure the operator to set the fields that the ValidatingPolicies require',
   ],
   'injected-image': ({ cluster }) => [
-    'its entry names an injected image, and no longer fits once the injector is upgraded',
-    `after each upgrade, replace one Pod in the namespace, and run \`countersign sync --refresh-only --cluster ${cluster}\``,
+    'its entry in the verified list names an injected image, and will stop matching when the injector is upgraded',
+    `restart one Pod in the namespace after each upgrade of the injector, and run \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
 }
 
 export function toBlock(
   reason: keyof typeof TEXTS,
   cluster: string,
-  { policy, detail, ...more }: Pick<Block, 'policy' | 'detail'> & Particulars = {},
+  { policy, detail, ...more }: Pick<Block, 'policy' | 'detail'> & ReasonDetails = {},
 ): Block {
   const [message, fix] = TEXTS[reason]({ policy: policy ?? '', cluster, ...more })
   return { reason, ...(policy && { policy }), message, fix, detail }
@@ -161,7 +161,7 @@ export function adviseOnTag(
         `write the digest into the template, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that the next change of its template pins it`,
       ),
       reason: 'pin-pods',
-      message: `under pin: pods, the template keeps the tag of an image that policy ${policy} covers`,
+      message: `only Pods are pinned (pin: pods), so the template has no digest for an image that policy ${policy} covers`,
     }
   return RESTARTED_KINDS.includes(owner.kind)
     ? advise(

@@ -62,7 +62,9 @@ export function describeEnding(
   { cluster, until }: ForecastRun,
 ): Risk {
   const ending = applying.flatMap(({ name, expiresAt }) =>
-    expiresAt !== undefined && expiresAt < until ? `${name} ends at ${formatEnd(expiresAt)}` : [],
+    expiresAt !== undefined && expiresAt < until
+      ? `${name} expires at ${formatEnd(expiresAt)}`
+      : [],
   )
   return toRisk('exception-ends', cluster.name, [...new Set(ending)].join(', '))
 }

@@ -165,18 +165,23 @@ test.each<[string, SigningRun, SigningRun[], SigningRun[]]>([
 )
 
 test.each<[string, SigningRun, SigningRun, string]>([
-  ['a tag that begins with its version', tag('1.0.0@api'), tag('1.1.0@api'), 'this release alone'],
+  [
+    'a tag that begins with its version',
+    tag('1.0.0@api'),
+    tag('1.1.0@api'),
+    'not match later releases',
+  ],
   [
     'a branch that is named after a build',
     branch('build-41'),
     branch('build-42'),
-    'this release alone',
+    'not match later releases',
   ],
   [
     'a pull request',
     { ref: 'refs/pull/1/merge' },
     { ref: 'refs/pull/2/merge' },
-    'this release alone',
+    'not match later releases',
   ],
   ['a pushed tag that calls a workflow', commit('a'), NEXT, 'accepts one release only'],
   [

@@ -98,7 +98,12 @@ describe('the status of an image', () => {
     const cosign = { key: { data: world.keys.release }, tuf: { mirror: MIRROR } }
     const image = await push([world.signers.release])
     expect((await list([podOf(image)], { policies: [trusting({ cosign })] })).images).toMatchObject(
-      [{ status: 'unverified', notes: [expect.stringContaining('by the key of signed/release')] }],
+      [
+        {
+          status: 'unverified',
+          notes: [expect.stringContaining('with the key of signed/release')],
+        },
+      ],
     )
   })
 

@@ -128,7 +128,7 @@ test('one repository may have signed, attested and unsigned images, and the last
   const { out, err, documents } = await print(pods)
   expect(documents).toHaveLength(1)
   expect(out).toContain(`# Not known to pass: ${unsigned?.tagged} (unsigned)`)
-  expect(err).toContain('is not known to pass its policy: unsigned')
+  expect(err).toContain('may fail the policy for its repository: unsigned')
   expect(await judge(pods, out)).toEqual(['pass', 'pass', 'pass', 'fail'])
 })
 
@@ -242,7 +242,9 @@ test('a signer on a block list gets no policy', async () => {
   expect(documents).toMatchObject([
     { spec: { matchImageReferences: [{ glob: `${good.reference}:*` }] } },
   ])
-  expect(err).toMatch(new RegExp(`${leaked.tagged} has no policy: \\S+/other may block its signer`))
+  expect(err).toMatch(
+    new RegExp(`${leaked.tagged} has no policy: its signer matches \\S+/other, which`),
+  )
 })
 
 test('a file that exists is not replaced', async () => {

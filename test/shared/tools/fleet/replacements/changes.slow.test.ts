@@ -150,7 +150,7 @@ test('an exception that is not deployed gets no entries, and the refresh says wh
   const { warnings } = await cluster.refresh({
     documents: [exempting('vendor'), exempting('urgent')],
   })
-  expect(warnings).toEqual([expect.stringContaining('let no Pod come back')])
+  expect(warnings).toEqual([expect.stringContaining('no Pod can be replaced')])
   expect(listHashes(cluster)).toEqual([...new Set(cluster.listAsked())])
 })
 

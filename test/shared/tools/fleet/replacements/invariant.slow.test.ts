@@ -185,7 +185,7 @@ test(
       const [{ replacements, error } = {}] = report.clusters as Partial<
         (typeof report.clusters)[0]
       >[]
-      if (error?.startsWith('none of its policies can be audited')) continue
+      if (error?.startsWith("none of the cluster's policies can be audited")) continue
       const blocked = replacements!.blocked.flatMap(({ workloads }) =>
         workloads.map(({ name }) => name),
       )

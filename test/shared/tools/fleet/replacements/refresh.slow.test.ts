@@ -115,13 +115,13 @@ describe('two hours after a refresh', () => {
       'a registry that refuses the login removes, and is no success',
       () => fail('web', 403),
       ['db 02T13'],
-      /give this login the access to registries and keys/,
+      /has the same access to them as the functions/,
     ],
     [
       'it keeps while the functions are down, and a deleted signature still removes',
       (it) => [Object.assign(it, { isDown: true }), fail('web', 401), deleteSignature('db')],
       ['web 02T11'],
-      /give this login the access to registries and keys/,
+      /has the same access to them as the functions/,
     ],
     ['an incomplete listing removes nothing for absence', failList, OLD, /deployments/],
     [
@@ -150,14 +150,14 @@ describe('two hours after a refresh', () => {
       /the functions run policy set \w+, and the files have/,
       { name: 'next' },
     ],
-    ['so do settings that are not deployed', addWorkload, OLD, /other settings/, otherTokens],
+    ['so do settings that are not deployed', addWorkload, OLD, /settings differ/, otherTokens],
     [
       'outdated files remove what the functions have replaced, and add nothing',
       (it) => [it.deploy({ key: 'other' }), addWorkload(it)],
       [],
       /update these files if they are outdated/,
     ],
-    ['outdated settings do the same', (it) => it.deploy(otherTokens), [], /other settings/],
+    ['outdated settings do the same', (it) => it.deploy(otherTokens), [], /settings differ/],
     [
       'a deployed key that has signed nothing empties the list',
       (it) => it.deploy({ key: 'other' }),
@@ -187,7 +187,7 @@ describe('two hours after a refresh', () => {
         it.interfere = (request) => (/^POST .*pods$/.test(request) ? Response.json({}) : undefined)
       },
       OLD,
-      /did not say what they run: .*no dry-run Pod reached them/,
+      /did not report which policies they run: .*no dry-run Pod reached them/,
     ],
     [
       'neither do functions that this login cannot ask',

@@ -107,7 +107,7 @@ test.each<[string, Options, object]>([
 describe('a plain sync only warns, where --refresh-only fails', () => {
   test.each<[string, (cluster: Cluster) => unknown, RegExp, Files?, Options?]>([
     ['before the deployment', () => undefined, /the functions run policy set/, { name: 'next' }],
-    ['with another version', () => undefined, /not of version 0.0.1/, {}, { version: '0.0.1' }],
+    ['with another version', () => undefined, /do not run version 0.0.1/, {}, { version: '0.0.1' }],
     ['without the right', (it) => Object.assign(it, { mayUpdate: false }), /may not refresh/],
     ['without the binding', (it) => it.objects.delete(BINDING), /ClusterRoleBinding/],
   ])('%s', async (_, change, message, files, options) => {
@@ -119,7 +119,7 @@ describe('a plain sync only warns, where --refresh-only fails', () => {
       replacements: { errors: said },
     })
     const { replacements } = await cluster.sync(files, options)
-    const effect = files?.name ? [expect.stringContaining('let no Pod come back')] : []
+    const effect = files?.name ? [expect.stringContaining('no Pod can be replaced')] : []
     expect(replacements).toMatchObject({ warnings: [...said, ...effect], errors: [] })
   })
 })
@@ -150,7 +150,7 @@ describe('functions with pinned keys', () => {
     })),
   })
   const many = inCloud(...Array.from({ length: 61 }, (_, at) => `${at}`))
-  const OTHER = /pinned other keys/
+  const OTHER = /keys that are pinned in the functions differ/
 
   test.each<[string, PinnedKeys, PinnedKeys | Error | undefined, RegExp?]>([
     ['confirm the same key', inKms('a'), inKms('a')],
@@ -245,7 +245,7 @@ test('every revoked entry is named at once, since the next refresh no longer has
     Array.from({ length: 12 }, (_, at) => `revoked: shop/App/${at}: policy signed: not signed`),
   )
   expect(describeEntries(result, { isForLog: true }).slice(10)).toEqual([
-    'revoked: 2 more, which are among the workloads that `countersign audit --verbose` names',
+    'revoked: 2 more, which you can find with `countersign audit --verbose`',
   ])
   expect((await refresh(rejected)).revoked).toEqual([])
 })

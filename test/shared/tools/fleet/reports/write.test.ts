@@ -140,7 +140,10 @@ describe('writing reports', () => {
     const name = 'countersign-uid-web'
     const theirs = api.put(`${REPORTS}/${name}`, { metadata: { name, namespace: 'shop' } })
     const { warnings } = await write([workload('web')])
-    expect([api.reports, warnings]).toEqual([[theirs], [expect.stringContaining('is not ours')]])
+    expect([api.reports, warnings]).toEqual([
+      [theirs],
+      [expect.stringContaining('another tool owns it')],
+    ])
   })
 
   test('names the CRD that is missing', async () => {
