@@ -104,7 +104,8 @@ describe('every output names the exception', () => {
     ['html', ['skipped due to policy exception: shop/waiver']],
   ])('%s, with what it covers and when it ends', async (format, texts) => {
     const out = await print(format)
-    for (const text of [...texts, covered, 'expires 2999-01-01T00:00:00Z']) expect(out).toContain(text)
+    for (const text of [...texts, covered, 'expires 2999-01-01T00:00:00Z'])
+      expect(out).toContain(text)
   })
 
   test('a condition stays text on the page', async () => {
