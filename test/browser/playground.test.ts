@@ -78,7 +78,7 @@ test.each([
 
 test('a misspelt field is underlined at its name', async () => {
   const page = await visit(await linkTo({ object: `${POD}  hostPid: true` }))
-  expect(await verdictOn(page)).toBe('Refused')
+  expect(await verdictOn(page)).toBe('Denied')
   expect(await page.locator('.cm-lintRange-error').allInnerTexts()).toEqual(['hostPid'])
 })
 
@@ -93,7 +93,7 @@ test('the keyboard reaches the options, passes the editors and follows an error 
   await page.keyboard.press('Enter')
   await page.keyboard.press('End')
   await page.keyboard.type('ms')
-  expect(await verdictOn(page)).toBe('Refused')
+  expect(await verdictOn(page)).toBe('Denied')
 })
 
 test.each(SCREENS)('it is legible in $colorScheme at $viewport.width pixels', async (screen) => {
@@ -146,7 +146,7 @@ describe('a link', FULL_ONLY, () => {
     await page.getByLabel('Link from another computer').fill(link)
     await button(page, 'Open').click()
     await page.getByRole('dialog').waitFor({ state: 'hidden' })
-    expect(await verdictOn(page)).toBe('Refused')
+    expect(await verdictOn(page)).toBe('Denied')
   })
 
   test('that is damaged gives no verdict, and the whole one opens in the same tab', async () => {
@@ -168,13 +168,13 @@ describe('a link', FULL_ONLY, () => {
 test('edits stay out of the URL, and survive a reload and a look at an example', async () => {
   const page = await visit(url)
   await replacePolicies(page, policy('1 > 2'))
-  expect([await verdictOn(page), page.url()]).toEqual(['Refused', url])
+  expect([await verdictOn(page), page.url()]).toEqual(['Denied', url])
   await page.reload()
-  expect(await verdictOn(page)).toBe('Refused')
+  expect(await verdictOn(page)).toBe('Denied')
   await page.getByLabel('Example').selectOption('Start empty')
   expect(await verdictOn(page)).toBe('Nothing to admit yet')
   await page.goBack()
-  await page.getByRole('heading', { name: 'Refused', exact: true }).waitFor()
+  await page.getByRole('heading', { name: 'Denied', exact: true }).waitFor()
 })
 
 describe('expensive input', FULL_ONLY, () => {
@@ -193,7 +193,7 @@ describe('expensive input', FULL_ONLY, () => {
   test('gives way to the next edit', async () => {
     const page = await busyPage()
     await replacePolicies(page, policy('1 > 2'))
-    expect(await verdictOn(page)).toBe('200 of 200 requests refused')
+    expect(await verdictOn(page)).toBe('200 of 200 requests denied')
   })
 
   test('is stopped at the time limit', async () => {
@@ -238,7 +238,7 @@ describe('countersign playground', () => {
     const own = countersign('playground -f pod --out page.html', { pod: POD }).urlOf('page.html')
     const page = await visit(own)
     await replacePolicies(page, policy('1 > 2'))
-    expect(await verdictOn(page)).toBe('Refused')
+    expect(await verdictOn(page)).toBe('Denied')
     copyFileSync(new URL(url), new URL(own))
     await page.reload()
     expect(await verdictOn(page)).toBe('Admitted')

@@ -47,9 +47,9 @@ beforeAll(() => {
 
 test('verdict and cause come first, and need no script', async () => {
   const page = await visit(refused, { javaScriptEnabled: false })
-  expect(await page.title()).toBe('Refused · CREATE Pod shop/web')
+  expect(await page.title()).toBe('Denied · CREATE Pod shop/web')
   expect(await page.locator('main > :first-child').innerText()).toMatch(
-    /^Refused.*Refused by gate.example.com cluster.yaml:\d+/s,
+    /^Denied.*Denied by gate.example.com cluster.yaml:\d+/s,
   )
   expect(await page.locator('.step[open] .name').allInnerTexts()).toEqual(['gate.example.com'])
 })
@@ -120,7 +120,7 @@ test('foreign text stays text, and the paths of webhooks stay out', async () => 
 test('of several requests the refused one leads, whatever its name', async () => {
   const object = [POD, POD.replace('web', JSON.stringify(MARKUP))].join('---\n')
   const page = await visit(traceOf({ ...TOUR.state, object }))
-  expect(await page.title()).toBe(`1 of 2 requests refused · CREATE Pod shop/${MARKUP}`)
+  expect(await page.title()).toBe(`1 of 2 requests denied · CREATE Pod shop/${MARKUP}`)
   expect(await page.locator('.request[open] > summary b').allInnerTexts()).toEqual([
     `CREATE Pod shop/${MARKUP}`,
   ])

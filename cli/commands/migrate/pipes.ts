@@ -50,7 +50,7 @@ export function listPaths(kept: readonly InputFile[], replaced: readonly InputFi
 }
 
 const AS_TEXT =
-  'Or export the policies from the cluster. That is also the way if what looks like a variable is plain text.'
+  'Or export the policies from the cluster. Do that too if the text only looks like a variable.'
 
 /** How to give the Flux variables of these notes their values. Empty if there is none. */
 export function adviseOnVariables(

@@ -37,7 +37,7 @@ export function formatReport(report: Report, options: ReportOptions): string {
     ...exceptions.map(
       ({ file, policies }) => `${wrote} ${file} (exception to ${policies.join(', ')})`,
     ),
-    `${made}: ${counted(count('closed'), 'part')} failing closed, ${count('omitted')} omitted, ${counted(count('note'), 'note')}`,
+    `${made}: ${counted(count('closed'), 'part fails', 'parts fail')} closed, ${count('omitted')} omitted, ${counted(count('note'), 'note')}`,
     ...describeRules(rules, options),
     ...(dryRun ? [] : next.map((command) => `Next: countersign ${command}`)),
   ]

@@ -71,7 +71,10 @@ function addRequestOptions(command: Command): void {
   command
     .optionsGroup('The request:')
     .addOption(flags.namespace)
-    .option('--user <name>', 'who sends it; without one, a check that reads the user is unknown')
+    .option(
+      '--user <name>',
+      'the user who applies the manifests; without one, a check that reads the user is unknown',
+    )
     .addOption(flags.group)
     .option(
       '--operation <name>',
@@ -98,13 +101,13 @@ function addResultOptions(command: Command): void {
     .addOption(
       new Option(
         '--write-baseline <file>',
-        'write the findings and what is not judged to a baseline file',
+        'write the findings and the gaps in coverage to a baseline file',
       ).conflicts('dryRun'),
     )
     .addOption(
       new Option('-q, --quiet', 'print one line per finding, and no progress').conflicts('verbose'),
     )
-    .option('-v, --verbose', 'shorten no list, and also print what passed and what was skipped')
+    .option('-v, --verbose', 'print lists in full, and also print what passed and what was skipped')
 }
 
 const HELP = `

@@ -78,7 +78,8 @@ function getDiff(changes: readonly Change[]) {
       diff.push(
         formatUnifiedDiff(toDiskPath(resolveRealPath(name)).name, stored(before), stored(after)),
       )
-    else notes.push({ message: `${name} is left out of the diff, which cannot hold UTF-16` })
+    else
+      notes.push({ message: `${name} is left out of the diff, because a diff cannot hold UTF-16` })
   }
   return { diff, notes }
 }

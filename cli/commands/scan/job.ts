@@ -54,7 +54,7 @@ export async function createJob(
     throw unwatchable()
   if (paths.length > 0) {
     if (!read.some(isStdin) && io.isInputSent?.())
-      io.err('countersign scan: standard input is not scanned; add - to the paths for that\n')
+      io.err('countersign scan: standard input is not scanned; add - to the paths to scan it\n')
     return job
   }
   return read.some(isStdin) || !io.isInputRedirected() ? { ...job, paths: ['.'] } : withPipe(job)

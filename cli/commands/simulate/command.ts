@@ -13,7 +13,7 @@ export function simulateCommand(cli: Cli): Command {
     .addOption(
       repeatable(
         '-f, --filename <path>',
-        'what is submitted: a file, a folder or -',
+        'the manifests to submit: a file, a folder or -',
       ).makeOptionMandatory(),
     )
     .addOption(repeatable('--existing <path>', 'the same as a path argument', { from: '--with' }))
@@ -39,19 +39,22 @@ function addRequestOptions(command: Command): void {
   command
     .optionsGroup('The request:')
     .addOption(flags.namespace)
-    .option('--user <name>', 'who sends it (default: kubernetes-admin)')
+    .option('--user <name>', 'the user who sends the request (default: kubernetes-admin)')
     .addOption(flags.group)
     .option(
       '--operation <name>',
       'CREATE, UPDATE, DELETE or CONNECT (default: UPDATE if the object is stored, else CREATE)',
     )
     .addOption(flags.old)
-    .option('--subresource <name>', 'of the object in -f, such as status, scale, eviction or exec')
+    .option(
+      '--subresource <name>',
+      'a subresource of the object in -f, such as status, scale, eviction or exec',
+    )
     .option('--patch <patch>', 'patch the object in -f: JSON, YAML or the name of a file')
     .addOption(
       new Option(
         '--patch-type <type>',
-        'by default json for a list, else strategic; apply alone sends -f by server-side apply',
+        'the type of --patch (default: json for a list, else strategic); apply without --patch sends -f by server-side apply',
       ).choices(['strategic', 'merge', 'json', 'apply']),
     )
     .option('--body <fields>', 'the options of a DELETE or CONNECT, or the fields of an Eviction')
@@ -65,7 +68,7 @@ function addRequestOptions(command: Command): void {
         .choices(['strict', 'warn', 'ignore', 'true', 'false'])
         .default('strict'),
     )
-    .option('--timeout <duration>', "the client's limit for each object of -f, such as 10s")
+    .option('--timeout <duration>', "the client's time limit for each object of -f, such as 10s")
     .addOption(flags.controllers)
 }
 
@@ -79,7 +82,7 @@ function addAnswerOptions(command: Command): void {
     .addOption(
       new Option(
         '--bundles <folder>',
-        'run the functions that countersign build wrote there',
+        'run the functions that countersign build wrote to this folder',
       ).conflicts(['config', 'offline']),
     )
     .addOption(flags.registry)
@@ -107,7 +110,7 @@ as manifests or as kubectl get prints them. In a project, its own webhooks are a
 this process. Any other webhook with a url is really called, and gets the object; unless it declares
 sideEffects None, the request is marked as a dry run. See docs/guides/simulate.md.
 
-Exit codes: 0 admitted, 1 refused, 2 bad input, or undecided, as when a webhook could not be called.
+Exit codes: 0 admitted, 1 denied, 2 bad input or undecided (a webhook could not be called, say).
 
 Examples:
   $ countersign simulate -f pod.yaml

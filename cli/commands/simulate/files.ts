@@ -92,5 +92,5 @@ function describeUnsubmitted(objects: readonly InputObject[]): string {
     .slice(0, MAX_NAMED)
     .map(({ object, locate }) => `${object.kind} ${getName(object)} (${locate?.('').file})`)
   const more = objects.length > MAX_NAMED ? ` and ${objects.length - MAX_NAMED} more` : ''
-  return `not submitted, but assumed to exist in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --existing if the cluster does hold them`
+  return `not submitted, but assumed to exist in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --existing if the cluster already has them`
 }

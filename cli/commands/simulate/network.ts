@@ -37,7 +37,7 @@ export async function createWebhookNetwork(
     const sent = withoutSideEffects(call)
     if (sent === undefined)
       return createUncalledReply(
-        `with sideEffects ${call.sideEffects}, a call could change something`,
+        `with sideEffects ${call.sideEffects}, it is not called, because a call could change something`,
       )
     const { reply, isUnreached } = await https.send(
       forward && ca ? { ...sent, caBundle: ca.base64 } : sent,

@@ -1,5 +1,5 @@
 import { counted } from '#shared/numbers.ts'
-import { pickMostRelevant } from '#shared/tools/apiserver/display/data.ts'
+import { pickMostRelevant, VERDICT_WORDS } from '#shared/tools/apiserver/display/data.ts'
 import { diffObjects } from '#shared/tools/apiserver/display/diff.ts'
 import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
 import type { ChainResult, Simulation } from '#shared/tools/apiserver/types.ts'
@@ -11,7 +11,7 @@ import { renderTimeline } from './timeline.ts'
 /** Steps of all requests on a page, about a kilobyte each. Further requests show only their verdict. */
 const MAX_SHOWN_STEPS = 5000
 
-const VERDICTS = { refused: 'Refused', undecided: 'Undecided', admitted: 'Admitted' }
+const VERDICTS = { refused: 'Denied', undecided: 'Undecided', admitted: 'Admitted' }
 
 const NO_ROOM = html`<p class="muted">This page is full. Simulate the request alone to see its trace.</p>`
 
@@ -34,7 +34,7 @@ export function renderReport(
     const { title, owner, result } = simulation
     return html`<details class="request" data-key="request ${index}" ${simulation === worst && 'open'}>
       <summary>
-        <b>${title}</b> <span class="badge ${result.verdict}">${result.verdict}</span>
+        <b>${title}</b> <span class="badge ${result.verdict}">${VERDICT_WORDS[result.verdict]}</span>
         ${ownerNote(owner)}
       </summary>
       ${simulation !== worst && verdictView(VERDICTS[result.verdict], simulation, placeView)}
@@ -56,13 +56,13 @@ function getDetailed(simulations: readonly Simulation[]): Set<Simulation> {
   return detailed
 }
 
-/** `Refused`, or `1 of 3 requests refused`. */
+/** `Denied`, or `1 of 3 requests denied`. */
 export function formatHeadline(simulations: readonly Simulation[]): string {
   const worst = findWorst(simulations)
   const verdict = worst[0]?.result.verdict
   if (verdict === undefined) return 'No requests'
   if (simulations.length === 1) return VERDICTS[verdict]
-  return `${worst.length} of ${simulations.length} requests ${verdict}`
+  return `${worst.length} of ${simulations.length} requests ${VERDICT_WORDS[verdict]}`
 }
 
 /** The requests that share the worst verdict. */
@@ -108,7 +108,7 @@ type Cause = [label: string, step: TraceStep]
 /** Returns the steps that caused the verdict. */
 function getCauses({ verdict, steps, refusedAt, notModelled }: ChainResult): Cause[] {
   return steps.flatMap((step, index): Cause[] => {
-    if (index === refusedAt) return [['Refused by', step]]
+    if (index === refusedAt) return [['Denied by', step]]
     if (verdict === 'refused') return []
     if (notModelled && index === steps.length - 1) return [['Not modelled in', step]]
     if (step.outcome === 'unknown') return [['Depends on the answer of', step]]
@@ -132,7 +132,7 @@ function getSections(simulation: Simulation, placeView: PlaceView): Markup {
 function objectCard({ request, result }: Simulation): Markup | undefined {
   const { object, oldObject, verdict } = result
   if (object === null) return undefined
-  const title = verdict === 'refused' ? 'Object when it was refused' : 'Final object'
+  const title = verdict === 'refused' ? 'Object when the request was denied' : 'Final object'
   const note = `compared with ${oldObject ? 'the stored one' : 'what was sent'}`
   return card(title, note, renderDiff(diffObjects(oldObject ?? request.object ?? null, object)))
 }

@@ -69,7 +69,7 @@ export class ApiVersions {
       .filter(([, version = '', group = '']) => groups.has(group) && !builtIn.has(version))
       .map(
         ([, version]) =>
-          `charts are told that Kubernetes 1.${this.#minor} does not serve ${version}, although "helm template" offers it`,
+          `charts are rendered as if Kubernetes 1.${this.#minor} does not serve ${version}, although "helm template" offers it`,
       )
   }
 

@@ -26,7 +26,9 @@ export async function readChartOptions(
     const { chart, value } = splitChartOption(typed)
     const option = `--release ${typed}`
     if (!RELEASE_NAME.test(value))
-      throw badInput(`${option}: a name has at most 53 lowercase letters, digits, "-" and "."`)
+      throw badInput(
+        `${option}: a release name may have at most 53 lowercase letters, digits, "-" and "."`,
+      )
     const release = pickRelease(releases, chart, option, 'NAME')
     if (release) release.name = value
   }

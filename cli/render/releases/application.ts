@@ -64,7 +64,7 @@ class SourceReader {
     const named = ['helm', 'kustomize', 'directory'].filter((type) => isSet(source, type))
     if (named.length > 1)
       throw new Refusal(
-        `sets ${named.join(' and ')} in one source, which Argo CD refuses; keep one`,
+        `sets ${named.join(' and ')} in one source, which Argo CD rejects; keep one`,
       )
     const tool = named[0] ?? this.#discoverTool(local)
     if (tool === 'helm') return { helm: this.#toRelease(objectAt(source, 'helm'), local) }
@@ -148,7 +148,7 @@ class SourceReader {
     const [, ref, rest = written] = /^\$([\w-]+)\/(.*)/s.exec(written) ?? []
     const source = this.#application.sources.find((each) => ref && each.ref === ref)
     if (ref && !source && !ref.startsWith('ARGOCD_'))
-      throw new Refusal(`names $${ref}, which is the ref of none of its sources`)
+      throw new Refusal(`names $${ref}, but none of its sources has that ref`)
     const name = this.#expand(source ? rest : written)
     if (/^[\w+-]+:\/\/|[*?[]/.test(name) || variables.findReason(name))
       throw new Skipped('unsupported-source', 'a values file is a URL, a pattern or a variable')
@@ -182,7 +182,7 @@ function isSet(source: JsonObject, type: string): boolean {
 }
 
 function refusePlugin({ plugin }: JsonObject): void {
-  if (plugin) throw new Skipped('unsupported-source', 'the scan runs no plugin of Argo CD')
+  if (plugin) throw new Skipped('unsupported-source', 'the scan does not run Argo CD plugins')
 }
 
 function toRemoteChart(source: JsonObject): RemoteChart | undefined {

@@ -49,7 +49,7 @@ export class Checkout {
     if (repository === undefined)
       throw new Skipped(
         'other-repository',
-        `${name} is not among the scanned repositories; add a checkout that has it as a git remote to the paths`,
+        `${name} is not among the scanned repositories; clone it, and add the clone to the scanned paths`,
         `${name} ${fromTop || '.'}`,
       )
     if (!certain) this.assumptions.add(`${name} is the scanned repository`)

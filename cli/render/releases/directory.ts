@@ -46,7 +46,7 @@ export function readDirectory(
 function findSkipped(names: readonly string[], local: LocalFolder): SkippedRelease | undefined {
   const source = withSlashes(path.relative(local.repository, local.folder.real)) || '.'
   if (names.some((name) => name.endsWith('.jsonnet')))
-    return { reason: 'unsupported-source', message: 'the scan runs no Jsonnet', source }
+    return { reason: 'unsupported-source', message: 'the scan does not run Jsonnet', source }
   if (names.some((name) => /\.(ya?ml|json)$/.test(name))) return undefined
   const message = `the Application selects no file in ${source}; check its path, and directory.recurse, include and exclude`
   return { reason: 'missing-path', message, source }

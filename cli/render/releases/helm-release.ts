@@ -162,7 +162,7 @@ function getSpec(reference: JsonObject, context: ReleaseContext): JsonObject {
 function createKindError(reference: JsonObject): Skipped {
   const kind = stringAt(reference, 'kind')
   const message = kind
-    ? `the scan reads no chart from a source of kind ${JSON.stringify(kind)}`
+    ? `the scan cannot read a chart from a source of kind ${JSON.stringify(kind)}`
     : 'it names no source of a chart; if it is a patch, render the kustomization that applies it'
   return new Skipped('unsupported-source', message)
 }

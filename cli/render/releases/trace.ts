@@ -92,7 +92,7 @@ function maskNames(
     for (const field of ['name', 'generateName', 'namespace']) {
       const text = stringAt(masked, 'metadata', field)
       if (createHider([value])(text) === text) continue
-      const reason = `it depends on the Flux variable ${name}, a Secret's value in a name; move it to a ConfigMap`
+      const reason = `it depends on the Flux variable ${name}, which puts a Secret's value into a name; move the variable to a ConfigMap`
       masked = withMetadata(masked, {
         [field]: createHider([value], variables.add(name, reason))(text),
       })

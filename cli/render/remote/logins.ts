@@ -50,7 +50,7 @@ function parseRepositories(text: string, file: string): unknown[] {
     return REPOSITORIES.safeParse(value).data?.repositories ?? []
   } catch {
     // The parser's message would quote the line, and so perhaps a password.
-    throw badInput(`${file} is not valid YAML: helm repo list says where`)
+    throw badInput(`${file} is not valid YAML: run helm repo list to see the error`)
   }
 }
 

@@ -115,7 +115,7 @@ export class ChartRegistries {
   async #explain(thrown: unknown, { host }: Repository): Promise<never> {
     if (thrown instanceof AdmissionError && thrown.reason === 'untrusted-token-service') {
       throw badInput(
-        `${host} wants its login sent to a token service on an unrelated host, which is refused: log out of it to pull a public chart`,
+        `${host} asks for your login to be sent to a token service on an unrelated host, and the scan does not send it there; to pull a public chart, log out of the registry`,
       )
     }
     if (!isRefusal(thrown)) throw thrown

@@ -92,7 +92,7 @@ export class ChartRepositories {
     const login =
       response.url.origin === repository.origin
         ? 'log in with helm repo add --username'
-        : `a login for ${repository.host} is sent to no other host`
+        : `a login for ${repository.host} is not sent to other hosts`
     const advice = status === 401 || status === 403 ? login : "check the repository's URL"
     throw badInput(`${describe(response.url)} answered ${status}: ${advice}`)
   }

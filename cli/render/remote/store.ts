@@ -109,7 +109,7 @@ export class ChartStore {
     const url = new URL(chart.url)
     refuseUserinfo(url)
     if (chart.type === 'artifact') {
-      if (url.protocol !== 'oci:') throw badInput("an OCIRepository's URL starts with oci://")
+      if (url.protocol !== 'oci:') throw badInput("an OCIRepository's URL must start with oci://")
       return this.#registries.open(url, chart.mediaType ? [chart.mediaType] : [])
     }
     if (isHttp(url)) return this.#repositories.open(url, chart.name)
@@ -226,5 +226,5 @@ function isOutage({ code, status = 500 }: AdmissionError): boolean {
 
 function describeFailure({ networkCode, host, message }: AdmissionError): string {
   if (networkCode !== 'EPROTO') return message
-  return `the TLS handshake with ${host} failed: a host without TLS is listed as --chart-host http://${host}`
+  return `the TLS handshake with ${host} failed: if the host has no TLS, use --chart-host http://${host}`
 }

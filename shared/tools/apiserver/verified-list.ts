@@ -37,7 +37,7 @@ export function describeSkip(
   operation: Operation,
 ): Pick<StepReport, 'reason' | 'mismatch'> {
   if (condition === NOT_PASSING) {
-    const reason = `a controller owns the object, it passes the webhook's policies, and ClusterRole ${VERIFIED_ROLE} lists them as current`
+    const reason = `a controller owns the object, it passes the webhook's policies, and ClusterRole ${VERIFIED_ROLE} lists those policies as current`
     return { reason, mismatch: { kind: 'listed' } }
   }
   if (condition !== NOT_LISTED) return { reason: `match condition ${condition} is false` }

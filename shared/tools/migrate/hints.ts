@@ -9,7 +9,7 @@ import type { Origin } from './notes.ts'
 import type { MigrationOptions } from './plan.ts'
 
 const UNREAD_SETTINGS =
-  "Kyverno's own settings are not read. If its ConfigMap has more resourceFilters or excluded users than by default, add them to the migrated policies."
+  "Kyverno's own settings are not read. If its ConfigMap adds resourceFilters or excluded users to the defaults, add them to the migrated policies."
 
 /** The first 1.x release of Kyverno whose `verifyImages` uses a Pod's pull secrets. */
 const FIRST_MINOR_WITH_PULL_SECRETS = 18
@@ -54,6 +54,6 @@ function describeTimeouts(origins: readonly Origin[]): string[] {
   if (timeouts.length === 0) return []
   const having = counted(timeouts.length, 'policy has', 'policies have')
   return [
-    `${having} a timeout of ${[...new Set(timeouts)].join(' or ')} seconds. It is not copied, so that policies can share a webhook. Set clusters[].timeouts if ${DEFAULT_TIMEOUT_SECONDS} seconds do not fit.`,
+    `${having} a timeout of ${[...new Set(timeouts)].join(' or ')} seconds. It is not copied, so that policies can share a webhook. Set clusters[].timeouts if ${DEFAULT_TIMEOUT_SECONDS} seconds are too short or too long.`,
   ]
 }

@@ -197,7 +197,7 @@ function createPlans(origins: readonly Origin[], settings: MigrationSettings) {
 /** One valid signature satisfies `required`, even if an audit-only policy requires more. */
 function withoutRequired(plan: PolicyPlan, lenient: PolicyPlan): PolicyPlan {
   if (!plan.digests.required || !plan.actions.includes('Deny')) return plan
-  const reason = `required would also admit an image that satisfies only a part of ${lenient.title}: enforce that rule, or add attestors here`
+  const reason = `the setting "required" would also admit an image that satisfies only a part of ${lenient.title}: enforce that rule, or add attestors here`
   return { ...plan, checks: [{ demand: failClosed(plan.origin, reason), message: 'not verified' }] }
 }
 

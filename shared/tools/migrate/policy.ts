@@ -48,7 +48,10 @@ export async function writePolicy(
     }
     if (unusable.size > before) continue
     for (const { path, message } of errors) {
-      plan.origin.report('omitted', `the policy would not load: ${path}: ${message}`)
+      plan.origin.report(
+        'omitted',
+        `the policy would not load, because of an error in ${path}: ${message}`,
+      )
     }
     return undefined
   }

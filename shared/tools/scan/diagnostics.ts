@@ -45,7 +45,7 @@ export class ScanDiagnostics {
     if (error.kind === 'repeated') {
       this.notice(
         'info',
-        `${error.message}: Helm installs the last value, which is judged, but Flux and kustomize refuse such a chart`,
+        `${error.message}: Helm installs the last value, so the scan uses that one, but Flux and kustomize reject such a chart`,
         error.place,
       )
       return

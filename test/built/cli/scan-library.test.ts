@@ -94,7 +94,12 @@ describe('a library on disk', () => {
     ['and a digest on a folder', `@lib@${DIGEST}`, 2, 'a folder has no digest'],
     ['a typo is a missing file', '@lib/q.yaml', 2, 'no such file'],
     ['an empty file is refused', '@empty', 2, 'contains no YAML'],
-    ['no registry is a default', 'oci://team/lib:v1 --registry @lib', 2, 'starts with the host'],
+    [
+      'no registry is a default',
+      'oci://team/lib:v1 --registry @lib',
+      2,
+      'must start with the host',
+    ],
   ])('%s', async (_, library, code, text) => {
     const { run } = scratch({ pod: [POD], empty: '', 'lib/p.yaml': TEXT, 'lib/package.json': '{}' })
     expect(await run(`scan @pod --no-project --library ${library}`)).toMatchObject(

@@ -96,7 +96,7 @@ describe('an image policy among the inputs', () => {
     write('more', [imagePolicy('more', 'false')])
     write('same', [imagePolicy('signed-images', 'true')])
     expect((await simulate('-f @signed @more --config @config')).said).toMatch(
-      /Refused: .*\(more:1\)/,
+      /Denied: .*\(more:1\)/,
     )
     expect((await simulate('-f @unsigned @same --config @config')).code).toBe(0)
   })

@@ -107,7 +107,7 @@ describe('an image policy', () => {
   ])('%s is left to simulate', async (_, state) => {
     expect(await shown({ cluster: imagePolicy(SIGNED), ...state })).toMatchObject({
       headline: 'Undecided',
-      html: expect.stringContaining('countersign simulate runs it in full'),
+      html: expect.stringContaining('Use countersign simulate to evaluate'),
     })
   })
 

@@ -66,7 +66,7 @@ const CLAIMS: Record<string, [Claim, Edit?]> = {
     admitted({ labels: { app: 'web-eu-eu' } }),
     ['cluster', 'IfNeeded', 'Never', admitted({ labels: { app: 'web-eu' } })],
   ],
-  'A policy refuses what a webhook added': [
+  'A policy denies what a webhook added': [
     refused('not from our registry: mesh.example.net/proxy:2.1'),
     ['answers', 'mesh.example.net', 'registry.example.com', admitted()],
   ],

@@ -6,10 +6,10 @@ type Part = [path: string, value: unknown]
 
 /** Each kind of note, and the objects that it is about. The second argument is the note's subject. */
 const NOTES: [note: RegExp, isAbout: (parts: Part[], subject: string) => boolean][] = [
-  [/^stricter than Kyverno: .*\* (?:and|or) \?/, hasWildcard],
-  [/^stricter than Kyverno: the values are compared as text/, hasEqualAmounts],
-  [/^the policy denies a list in (.+), whose type/, hasList],
-  [/the policy denies others: (.+)/, hasOtherType],
+  [/^the policy is stricter than Kyverno.*\* (?:and|or) \?/, hasWildcard],
+  [/stricter than Kyverno, because the values are compared as text/, hasEqualAmounts],
+  [/^the policy denies a list in (.+), because no/, hasList],
+  [/they have types other than these: (.+)/, hasOtherType],
 ]
 
 /** True if one of the notes says that the policy may deny this object although Kyverno admits it. */

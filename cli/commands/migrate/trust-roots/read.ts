@@ -64,7 +64,8 @@ function withoutRivals(roots: Map<string, TrustRoot>): Map<string, TrustRoot> {
   const remotes = [...roots.values()].filter((each) => 'mirror' in each)
   const hasRival = ({ mirror, root }: RemoteRoot) =>
     remotes.some((other) => other.mirror === mirror && other.root?.text !== root?.text)
-  const error = 'has the mirror of another TrustRoot, but not its root: give both the same'
+  const error =
+    'has the same mirror as another TrustRoot, but a different root: give both the same root'
   return new Map(
     [...roots].map(([name, each]) => [name, 'mirror' in each && hasRival(each) ? { error } : each]),
   )

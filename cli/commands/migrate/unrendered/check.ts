@@ -36,7 +36,7 @@ function noteUnseen(unit: Renderable, flags: readonly string[]): MigrationNote[]
   const place = { file: unit.file, ...NO_PLACE, path: '' }
   if (unit.type === 'component' && unit.namesPolicy) {
     const message =
-      'the patches of this Component are not applied, since no kustomization in the input includes it: if your cluster uses it, export the policies from there'
+      'the patches of this Component are not applied, since no kustomization in the input includes it: if your cluster uses it, export the policies from the cluster'
     return [{ level: 'omitted', ...place, message }]
   }
   if (unit.unseen.length === 0) return []
@@ -87,20 +87,22 @@ function formatRefusal(
     ),
   )
   const lines = [
-    'the input has to be rendered first, because a cluster gets other policies than its files show:',
+    'the input has to be rendered first, because the policies that a cluster gets differ from those in the files:',
     ...indent(reasons),
     choices.length > 1 ? 'Run the one that is for your cluster:' : 'Run:',
     ...indent(commands),
     ...(partial.length > 0
       ? [
-          'These are only in the commands for the overlays beside them. Add those that your cluster gets:',
+          'Each of these is included only in the commands for the overlays next to it. Add those that your cluster uses:',
           ...indent(partial.map(({ command }) => command)),
         ]
       : []),
     ...(units.some(({ type }) => type === 'chart')
       ? ['Give helm template the --values and --namespace of your release.']
       : []),
-    ...(rest.length > 0 ? ['Leave out each path after the - that your cluster does not get.'] : []),
+    ...(rest.length > 0
+      ? ['Of the paths after the "-", leave out those that your cluster does not use.']
+      : []),
     ...(isPiped ? ['Save what you piped in, and add that file to the command.'] : []),
     'Or export the policies from the cluster. A file that is piped in is read as it is.',
   ]

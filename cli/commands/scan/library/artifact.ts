@@ -33,7 +33,7 @@ export async function pullLibrary(
   text: string,
   { registry, images }: Pick<ScanProjectOptions, 'registry' | 'images'>,
 ): Promise<LibraryContents> {
-  if (!namesRegistry(text)) throw badInput('a reference starts with the host of its registry')
+  if (!namesRegistry(text)) throw badInput('the reference must start with the host of its registry')
   const reference = parseReference(text)
   const { host } = toRepository(reference)
   let notes: readonly string[] = []
@@ -107,9 +107,10 @@ async function unpinned(
 
 function getLayers(manifest: Bytes): readonly Descriptor[] {
   const { layers } = parseJsonObject(manifest, 'the manifest')
-  if (!Array.isArray(layers)) throw badInput('this is an index: name one of its manifests')
+  if (!Array.isArray(layers))
+    throw badInput('this is an index; use the digest of one of its manifests')
   if (layers.length > MAX_LIBRARY_LAYERS)
-    throw badInput(`a library has at most ${MAX_LIBRARY_LAYERS} layers`)
+    throw badInput(`a library may have at most ${MAX_LIBRARY_LAYERS} layers`)
   const descriptors = readDescriptors({ manifests: layers })
   if (descriptors.length < layers.length)
     throw badInput('a layer lacks a media type, a size or a sha256 digest')

@@ -84,7 +84,7 @@ async function readLocalLibrary(
   pin: string | undefined,
 ): Promise<ScanFile[]> {
   if (pin !== undefined && !isDigest(pin.toLowerCase()))
-    throw badInput('a digest is sha256: and 64 hexadecimal digits')
+    throw badInput('a digest must be "sha256:" followed by 64 hexadecimal digits')
   if (where !== '-' && (await stat(where)).isDirectory()) {
     if (pin !== undefined) throw badInput('a folder has no digest: pin a file or an OCI artifact')
     return folderFiles(where)

@@ -13,7 +13,7 @@ import type { GivenObjects } from '../files.ts'
 /** Throws `CONFIG_INVALID` if nothing is left to submit. */
 export function withoutKyvernoDocuments({ manifests, old, cluster }: GivenObjects): GivenObjects {
   if (manifests.every(isKyvernoDocument))
-    throw badInput('-f has only policies: add an object to try them on')
+    throw badInput('-f has only policies: add an object, such as a Pod, to evaluate them against')
   const others = (objects: InputObject[]) => objects.filter((each) => !isKyvernoDocument(each))
   return { manifests: others(manifests), old: others(old), cluster: others(cluster) }
 }

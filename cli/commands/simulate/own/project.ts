@@ -61,14 +61,14 @@ export async function readProject(
   const origin =
     source === undefined ? 'the given policies' : `cluster ${cluster.name} of ${source}`
   notes.add(
-    `Countersign's webhooks are ${applied ? 'as given, and' : 'generated and'} answered here for ${origin}`,
+    `Countersign's webhooks are ${applied ? 'taken from your input' : 'generated'} and answered in this process, for ${origin}`,
   )
   const hasForeignToken = Boolean(
     source && applied && (await isForeignToken(applied.token, cluster)),
   )
   if (hasForeignToken) {
     notes.add(
-      `the token in the given webhooks is not one of ${origin}, so the functions answer 404`,
+      `the token in the given webhooks is not a token of ${origin}, so the functions answer 404`,
     )
   }
   const configurations = applied ? [] : await generated(deployment, cluster, session)
@@ -88,7 +88,9 @@ async function deploymentAt(
 ): Promise<Deployment> {
   if (options.bundles !== undefined) {
     if (given.length > 0)
-      throw badInput('--bundles have their policies built in: leave out the given ones')
+      throw badInput(
+        'the functions of --bundles have their policies built in: remove the policies from the input, or leave out --bundles',
+      )
     return loadBuiltDeployment(source)
   }
   const tell: ReportNote = ({ file, message }) => notes.add(`${file} ${message}`)
@@ -135,7 +137,7 @@ async function generated(
     ...(minor && { minor }),
   })
   if (errors.length > 0) {
-    throw new CommandError('the API server would refuse the generated webhooks', { errors })
+    throw new CommandError('the API server would reject the generated webhooks', { errors })
   }
   return configurations.map((configuration) => ({
     object: objectAt(parseJson(JSON.stringify(configuration))),

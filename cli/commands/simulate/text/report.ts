@@ -1,5 +1,9 @@
 import { counted } from '#shared/numbers.ts'
-import { getOverallVerdict, pickMostRelevant } from '#shared/tools/apiserver/display/data.ts'
+import {
+  getOverallVerdict,
+  pickMostRelevant,
+  VERDICT_WORDS,
+} from '#shared/tools/apiserver/display/data.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import { Printer, type PrinterOptions, type Style } from '#shared/tools/reports/terminal/printer.ts'
 import { writeObject } from './object.ts'
@@ -66,7 +70,7 @@ function writeVerdict(
     : formatPlace(request.locate?.(''))
   printer.row(
     [
-      [STYLES[verdict], verdict.padEnd(11)],
+      [STYLES[verdict], VERDICT_WORDS[verdict].padEnd(11)],
       owner ? '└ ' : '',
       ['bold', title],
       request.dryRun ? ' (dry run)' : '',
@@ -133,7 +137,7 @@ function formatConclusion(worst: readonly Simulation[], total: number): string {
   const cause = steps[refusedAt]
   const what =
     worst.length > 1 ? `${worst.length} of ${total} requests, the first` : `${first.title},`
-  return `Refused: ${what} by ${cause ? describeActor(cause) : 'the API server'}.`
+  return `Denied: ${what} by ${cause ? describeActor(cause) : 'the API server'}.`
 }
 
 /** Lists the caveats about admitted requests that belong in the last line. */

@@ -62,7 +62,10 @@ export function findSkippedByAssumption(simulations: readonly Simulation[]): Tra
 export function writeGuesses(printer: Printer, simulations: readonly Simulation[]): void {
   const steps = findSkippedByAssumption(simulations)
   if (steps.length === 0) return
-  printer.heading('May also apply', '(add the output of kubectl get namespaces -o yaml to know)')
+  printer.heading(
+    'May also apply',
+    '(add the output of kubectl get namespaces -o yaml to find out)',
+  )
   printer.list(steps, MAX_SUSPECTS, '  ', ({ name, place, mismatch }) => {
     printer.row(['  ', ['yellow', name]], formatPlace(place))
     if (mismatch?.kind === 'assumed-namespace') printer.paragraph('    ', mismatch.needs, 'dim')
@@ -77,10 +80,10 @@ function writeSuspect(printer: Printer, { step, resources }: Suspect): void {
     `${isMutating(step) ? 'mutates' : 'validates'} ${[...resources].join(', ')}${service ? ` through Service ${service}` : `; ${step.reason}`}`,
     'dim',
   )
-  const effect = failsClosed(step) ? 'refuses the request' : 'is skipped'
+  const effect = failsClosed(step) ? 'denies the request' : 'is skipped'
   printer.paragraph(
     '    ',
-    `when down, it ${effect} after up to ${secondsOf(step)} s (failurePolicy ${step.call?.failurePolicy})`,
+    `if it is down, it ${effect} after up to ${secondsOf(step)} s (failurePolicy ${step.call?.failurePolicy})`,
   )
 }
 
@@ -103,11 +106,13 @@ function writeTimeLimits(printer: Printer, simulations: readonly Simulation[]): 
   if (worst === undefined) return
   const { title, seconds, limit } = worst
   const risk =
-    seconds >= limit ? ' If they are slow, it times out whatever their failurePolicy.' : ''
+    seconds >= limit
+      ? ' If they are slow, the request times out, whatever their failurePolicy is.'
+      : ''
   printer.gap()
   printer.paragraph(
     '  ',
-    `Their time limits add up to ${seconds} s, and ${title} has ${limit} s.${risk}`,
+    `Their time limits add up to ${seconds} s, and ${title} may take ${limit} s.${risk}`,
   )
 }
 
@@ -126,12 +131,15 @@ function writeNextSteps(printer: Printer, step: TraceStep): void {
     printer.row(['  --registry <folder>'], 'to read recorded images; or leave out --offline')
     return
   }
-  printer.row(["  --answer '*=allow'"], 'if all of them allow')
+  printer.row(["  --answer '*=allow'"], 'to see the result if all of them allow')
   printer.row([`  --answer ${step.name}=down`], 'or deny, timeout, garbage, delay:3s')
   const { service = '', port } = serviceOf(step) ?? {}
   // The API server takes any text for a Service's name, and this one is pasted into a shell.
   const [, namespace, name] = /^([a-z\d-]+)\/([a-z\d-]+)$/.exec(service) ?? []
   if (name === undefined) return
-  printer.row([`  --forward ${service}=https://localhost:8443`], 'to call it, while this runs:')
+  printer.row(
+    [`  --forward ${service}=https://localhost:8443`],
+    'to call it, after you start this:',
+  )
   printer.line(['dim', `      kubectl port-forward -n ${namespace} service/${name} 8443:${port}`])
 }

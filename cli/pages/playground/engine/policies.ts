@@ -80,7 +80,7 @@ function placed({ file, line, column, path, message }: PolicyError): InputError 
 
 const BY = 'Countersign in this page'
 const OFFLINE =
-  'A policy needs a registry or a cluster, which this page cannot reach. countersign simulate runs it in full.'
+  'A policy needs a registry or a cluster, which this page cannot reach. Use countersign simulate to evaluate that policy.'
 
 interface EngineClient {
   answer: WebhookClient

@@ -70,9 +70,9 @@ spec:
 
 export const POLICY_EXAMPLES: PlaygroundExample[] = [
   {
-    title: 'A policy refuses what a webhook added',
+    title: 'A policy denies what a webhook added',
     lesson:
-      'The manifest obeys the policy, but policies judge the object after mutation. Move the image in the answer to registry.example.com.',
+      'The manifest obeys the policy, but policies see the object after mutation. Move the image in the answer to registry.example.com.',
     state: {
       object: POD,
       cluster: joinDocuments(
@@ -85,7 +85,7 @@ export const POLICY_EXAMPLES: PlaygroundExample[] = [
   {
     title: 'A policy sees fields that are not in the manifest',
     lesson:
-      'The manifest has no tolerations, but the in-tree plugin DefaultTolerationSeconds adds two, so this policy refuses every Pod.',
+      'The manifest has no tolerations, but the in-tree plugin DefaultTolerationSeconds adds two, so this policy denies every Pod.',
     state: {
       object: POD,
       cluster: joinDocuments(validatingPolicy('no-tolerations', NO_TOLERATIONS)),

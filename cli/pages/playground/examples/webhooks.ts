@@ -17,7 +17,7 @@ const HAS_TEAM = `
 export const TOUR: PlaygroundExample = {
   title: 'A Pod through the whole chain',
   lesson:
-    'Two webhooks change this Pod, one of them is called again, and a policy and two more webhooks judge the result. Edit anything: for a start, remove "shop" from the policy.',
+    'Two webhooks change this Pod, one of them is called again, and a policy and two more webhooks validate the result. Edit anything: for a start, remove "shop" from the policy.',
   state: {
     object: POD,
     cluster: joinDocuments(
@@ -42,7 +42,7 @@ export const WEBHOOK_EXAMPLES: PlaygroundExample[] = [
   {
     title: 'Timeouts add up',
     lesson:
-      'Both webhooks have failurePolicy Ignore, but they run in turn, and together they outlast the request. Lower timeoutSeconds to 5.',
+      'Both webhooks have failurePolicy Ignore, but they run in turn, and together they take longer than the request may. Lower timeoutSeconds to 5.',
     state: {
       object: POD,
       cluster: joinDocuments(

@@ -20,7 +20,7 @@ export function connectSharing(
     copy.disabled = !fragment
     status.textContent = fragment
       ? ''
-      : 'This is too much for a link. Send a page made with countersign playground -f instead.'
+      : 'The input is too much for a link. Send a page made with countersign playground -f instead.'
     dialog.showModal()
   })
 

@@ -3,6 +3,13 @@ import { admittedAs } from '../input/request.ts'
 import type { StepOutcome, TraceStep } from '../trace.ts'
 import type { ChainResult, Simulation } from '../types.ts'
 
+/** How text and pages name each verdict. JSON and YAML keep the released value `refused`. */
+export const VERDICT_WORDS = {
+  admitted: 'admitted',
+  refused: 'denied',
+  undecided: 'undecided',
+} as const
+
 /** The worst verdict of all requests. */
 export function getOverallVerdict(simulations: readonly Simulation[]): ChainResult['verdict'] {
   const verdicts = simulations.map(({ result }) => result.verdict)

@@ -113,7 +113,7 @@ export class Evaluator {
   ): void {
     if (readsManagedFields) {
       this.#context.assume(
-        'no result depends on metadata.managedFields, which an expression reads but which are not simulated',
+        'no result depends on metadata.managedFields (an expression reads that field, but it is not simulated)',
       )
     }
     if (this.#context.isTraced === false) return

@@ -31,7 +31,7 @@ export function explainTooLarge(manifest: JsonObject, namespace: string): string
   const bytes = countAnnotationBytes(withLastApplied(plain, plain))
   if (bytes <= MAX_ANNOTATIONS_BYTES || countAnnotationBytes(plain) > MAX_ANNOTATIONS_BYTES)
     return undefined
-  return `its last-applied annotation makes ${bytes} bytes of annotations, and the limit is ${MAX_ANNOTATIONS_BYTES}`
+  return `its last-applied annotation brings its annotations to ${bytes} bytes, and the limit is ${MAX_ANNOTATIONS_BYTES}`
 }
 
 /** An upper bound of the size as JSON, which spares nearly all objects the encoding. */

@@ -63,7 +63,8 @@ export function keepAll<Value extends WrittenValue>(
   text: string,
   read: Iterable<Value | ReadError>,
 ): { values: Value[]; errors: InputError[] } {
-  const message = 'too much for one file: split it, or leave out what admission does not read'
+  const message =
+    'there is too much for one file: split it, or leave out what admission does not read'
   const refused = { values: [], errors: [{ message, place: { file, line: 1, column: 1 } }] }
   if (text.length > MAX_INPUT_BYTES) return refused
   const values: Value[] = []

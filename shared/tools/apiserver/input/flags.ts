@@ -25,7 +25,10 @@ export function findContradiction(
     [(patch || patchType) && operation !== 'UPDATE', `a patch is an UPDATE, not a ${operation}`],
     [!patch && patchType && patchType !== 'apply', `--patch-type ${patchType} needs --patch`],
     [all && (operation !== 'DELETE' || subresource), '--all is for a DELETE without a subresource'],
-    [old && operation === 'CREATE' && !subresource, 'a CREATE has no --old object'],
+    [
+      old && operation === 'CREATE' && !subresource,
+      'a CREATE has no --old object; leave out --old, or use --operation UPDATE',
+    ],
     [operation === 'CONNECT' && !subresource, 'a CONNECT needs a --subresource, such as exec'],
   ]
   return rules.find(([isBroken]) => isBroken)?.[1]

@@ -106,7 +106,7 @@ export class QuotaLedger {
     if (workload.kind === 'DaemonSet')
       return [`${subject} uses quota for ${rollout.starts} of the nodes, and runs on no others`]
     return rollout.isScheduled
-      ? [`${subject} runs one Job at a time, which leaves the quota to the objects after it`]
+      ? [`${subject} runs one Job at a time, and that Job uses no quota that later objects need`]
       : []
   }
 

@@ -20,7 +20,7 @@ export interface Rollout {
 }
 
 export const UNCHANGED_WORKLOAD =
-  'a workload starts no Pod unless its template changes or it scales up, so the Pods that it has are not checked again'
+  'a workload starts no Pod unless its template changes or it scales up, so its existing Pods are not checked again'
 
 /** Both objects have their defaults. `old` is undefined for a new workload. */
 export function planRollout(workload: JsonObject, old?: JsonObject | null): Rollout {

@@ -34,7 +34,7 @@ type Ending = Pick<StepReport, 'outcome' | 'reason' | 'changes' | 'fault'>
 const CHANGED: Ending = { outcome: 'changed', reason: 'it changed the object' }
 const UNCHANGED: Ending = { outcome: 'passed', reason: 'it changed nothing' }
 const OTHER_VERSION =
-  'another policy patched another version, and only the version that runs last keeps its changes'
+  'another policy patched another version of the API, and the API server keeps only the changes to the version that runs last'
 
 /**
  * One pass of the MutatingAdmissionPolicy stage, which gives the object to go on with: the

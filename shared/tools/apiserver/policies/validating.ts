@@ -183,7 +183,7 @@ function getSubject({ name, parent }: StepLabel): string {
 function passedText({ programs }: BoundPolicy): string {
   const count = programs.validations.length
   if (count === 0) return 'it has only auditAnnotations'
-  return count === 1 ? 'its validation holds' : `its ${count} validations hold`
+  return count === 1 ? 'its validation passes' : `its ${count} validations pass`
 }
 
 function failureText(

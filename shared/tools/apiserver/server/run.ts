@@ -76,7 +76,9 @@ export class RequestRun implements HookContext {
   charge(cost: number): void {
     this.#cost += cost
     if (this.#cost <= MAX_REQUEST_CEL_COST) return
-    this.assume(`expressions that cost over ${MAX_REQUEST_CEL_COST} in all outlast the request`)
+    this.assume(
+      `expressions that cost over ${MAX_REQUEST_CEL_COST} in total take longer than the request's time limit`,
+    )
     this.spend(this.remainingMs())
   }
 

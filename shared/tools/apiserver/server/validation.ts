@@ -41,7 +41,7 @@ export async function prepareAndValidate(
     for (const error of errors) {
       run.observer?.invalid(error.path, fieldErrorText(error))
       const gate = findRelaxingGate(error, prepared, minor)
-      if (gate) run.assume(`the feature gate ${gate} is off, so ${error.path} is refused`)
+      if (gate) run.assume(`the feature gate ${gate} is off, so ${error.path} is not allowed`)
     }
     const place = request.locate?.(first.path, first.offset)
     run.end({ outcome: 'denied', reason: aggregate(errors.map(fieldErrorText)), place })

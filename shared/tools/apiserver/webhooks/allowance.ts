@@ -12,7 +12,7 @@ const MAX_WEBHOOK_VALUES = 600_000
 const CHARS_PER_VALUE = 16
 
 export const ALLOWANCE_SPENT =
-  'the answers and patches before it are all that one request can simulate'
+  'the answers and patches of earlier webhooks reached the size limit for one simulated request'
 
 /**
  * Bounds the work that the webhooks of one request cause. The API server relies on timeouts, but

@@ -69,7 +69,11 @@ async function ask(
   const { name, configuration, phase, isService, caBundle, sideEffects } = hook
   if (request.dryRun && sideEffects !== 'None' && sideEffects !== 'NoneOnDryRun') {
     const refusal = badRequest(`admission webhook "${name}" does not support dry run`)
-    return { outcome: 'failed', reason: `sideEffects ${sideEffects} rules out a dry run`, refusal }
+    return {
+      outcome: 'failed',
+      reason: `sideEffects ${sideEffects} does not allow a dry run`,
+      refusal,
+    }
   }
   checkAuthority(caBundle)
   if (context.allowance.isSpent) return { outcome: 'unknown', reason: ALLOWANCE_SPENT }

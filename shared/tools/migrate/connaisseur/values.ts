@@ -166,7 +166,7 @@ function beatsAsWhole(winner: Rule, other: Rule): boolean {
 }
 
 function tellUncertain({ pattern }: Rule, at: Origin): undefined {
-  const message = `the images for which ${pattern} overrides this rule changed in Connaisseur 3.4: set --connaisseur-version; until then it overrides none`
+  const message = `Connaisseur 3.4 changed the images for which ${pattern} overrides this rule: set --connaisseur-version; until then this rule also applies to the images of that pattern`
   return at.report('closed', message)
 }
 

@@ -198,7 +198,10 @@ function translateKeyless(
 ): object[] | false {
   const { issuer, issuerRegExp, subject, subjectRegExp, additionalExtensions = {} } = keyless
   if (roots && !keyless.roots)
-    return failClosed(at, 'Kyverno ignores the roots beside attestors: move them here')
+    return failClosed(
+      at,
+      'Kyverno ignores roots that are set next to attestors: move them into this attestor',
+    )
   if (issuer && issuerRegExp)
     return failClosed(at, 'issuer and issuerRegExp are mutually exclusive: keep one')
   if (Object.values(additionalExtensions).some(hasWildcard)) {
@@ -219,7 +222,10 @@ function translateKeyless(
     ...(subjectRegExp || !subject ? [{ subjectRegExp: subjectRegExp || '.*' }] : []),
   ]
   if (!(subject || subjectRegExp) || !(issuer || issuerRegExp)) {
-    at.report('note', 'without a subject or an issuer any is accepted, as in Kyverno')
+    at.report(
+      'note',
+      'without a subject or an issuer, any value of that field is accepted, as in Kyverno',
+    )
   }
   const fields = given({
     identities: subjects.map((each) => ({ ...issued, ...each })),

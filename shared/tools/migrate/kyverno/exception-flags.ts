@@ -37,7 +37,7 @@ export function findExceptionUse({ object }: Origin, options: MigrationOptions):
   if (!namespace) return { is: 'without-namespace' }
   if (namespace === read) return { is: 'applied' }
   const since = isCel ? `since 1.${FIRST_MINOR_THAT_LIMITS_CEL_EXCEPTIONS}.2 ` : ''
-  return { is: 'ignored', reason: `${since}it reads only those of the namespace ${read}` }
+  return { is: 'ignored', reason: `${since}it reads only the exceptions in the namespace ${read}` }
 }
 
 /**

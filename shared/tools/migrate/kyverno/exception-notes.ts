@@ -9,7 +9,8 @@ import { listEntries, namesRule, toId } from './validate/exceptions.ts'
 const MAYBE_IGNORED =
   'Kyverno may never have applied this exception, because by default it applies none'
 
-const NAME_THE_FLAGS = 'pass --exception-namespace or --ignore-exceptions to say which it applies'
+const NAME_THE_FLAGS =
+  'pass --exception-namespace or --ignore-exceptions to say which exceptions Kyverno applies'
 
 const REWRITE = 'as a PolicyException of policies.kyverno.io'
 
@@ -88,7 +89,7 @@ function reportUntranslatedParts(exception: Origin, policies: ReadonlyMap<string
     const names = [...missing].map((id) => `the policy ${id ?? 'without a name'}`).join(' or ')
     at.report(
       hasKnownPolicy ? 'note' : 'closed',
-      `no exception is written for ${names}, which is not in the input: add it if Kyverno has it, or else remove ${hasKnownPolicy ? 'its entry' : 'this exception'}`,
+      `no exception is written for ${names}, which is not in the input: add that policy to the input if Kyverno has it, or else remove ${hasKnownPolicy ? 'its entry' : 'this exception'}`,
     )
   }
   for (const { policy = '', patterns } of entries) {

@@ -76,8 +76,8 @@ export function reportLeftBehind({ file, object }: Origin, options: MigrationOpt
   if (valueAt(object.value, 'metadata', 'labels', TTL) && kind !== 'kyverno.io/PolicyException') {
     const advice =
       kind === 'policies.kyverno.io/PolicyException'
-        ? 'give a copy of this exception spec.expiresAt, or it never ends'
-        : 'without Kyverno, delete this object, and any policy that is made of it, yourself'
+        ? 'set spec.expiresAt in your copy of this exception, or it never expires'
+        : 'once Kyverno is gone, you have to delete this object yourself, and any policy that was migrated from it'
     root.at('metadata', 'labels', TTL).report('note', `only Kyverno reads this label: ${advice}`)
   }
   return root

@@ -15,7 +15,7 @@ function isPastLastRelease({ kyvernoVersion }: MigrationOptions): boolean {
 export function describeFate(options: MigrationOptions): string {
   return isPastLastRelease(options)
     ? `it has no effect until you rewrite it, since ${NO_LONGER_RUN}`
-    : `it stays with Kyverno, which runs it up to 1.${LAST_MINOR}`
+    : `it stays with Kyverno, which runs it up to version 1.${LAST_MINOR}`
 }
 
 /** Returns hints on how long Kyverno still runs the untranslated rules, once for all of them. */

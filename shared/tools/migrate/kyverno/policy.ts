@@ -66,7 +66,7 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   if (spec.applyRules === 'One' && spec.rules.length > 1) {
     root
       .at('spec', 'applyRules')
-      .report('closed', 'every rule applies, not only the first that matches')
+      .report('closed', 'after the migration every rule applies, not only the first that matches')
   }
   const rules = spec.rules.flatMap((written, index) => {
     const at = root.at('spec', 'rules', index)

@@ -74,7 +74,10 @@ function getPatterns(verification: KyvernoVerification, at: Origin) {
       return origin.report('closed', message)
     }
     if (mutateDigest !== false && /:[^/]*$/.test(pattern) && !pattern.includes('@')) {
-      origin.report('note', 'a pattern with a tag does not skip an image once that is pinned')
+      origin.report(
+        'note',
+        'a pattern with a tag does not skip an image once the image is pinned to a digest',
+      )
     }
     return true
   })
@@ -194,7 +197,7 @@ function acceptsNewest({ newestAttestation }: MigrationSettings, at: Origin): bo
     'Kyverno checks every attestation of this type, and Countersign only the newest of each attestor'
   if (!newestAttestation)
     return failClosed(at, `${difference}: accept that with --newest-attestation`)
-  at.report('note', `${difference}, so an older one that fails no longer denies`)
+  at.report('note', `${difference}, so an older attestation that fails no longer denies the image`)
   return true
 }
 

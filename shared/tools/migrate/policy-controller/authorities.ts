@@ -85,7 +85,7 @@ export function authorityDemand(
   if (source?.signaturePullSecrets?.length) {
     at.at('source').report(
       'note',
-      'these Secrets must be in registries.secrets of the config, and then serve every namespace; to keep them apart, remove PullSecrets and list them among the imagePullSecrets of each Pod',
+      'these Secrets must be in registries.secrets of the config, and are then used for every namespace; to limit them to their own namespaces, remove signaturePullSecrets and list them among the imagePullSecrets of each Pod',
     )
   }
   const common = given({

@@ -199,7 +199,7 @@ function restPlans(
   const origin = root.fork()
   if (noMatch === undefined) {
     const message =
-      'images that no ClusterImagePolicy of this run matches are denied, as by default; if no-match-policy is set, use --unmatched'
+      'images that no ClusterImagePolicy of this run matches are denied, which is the default of policy-controller; if your cluster sets no-match-policy, pass its value with --unmatched'
     origin.report('note', message)
   }
   const sometimes = covered.filter(({ match }) => match.cel !== 'true')

@@ -38,7 +38,7 @@ export function translateTrust(
   const isBundle = authority.signatureFormat === 'bundle'
   const own = keyless?.trustRootRef ?? ''
   if (isBundle && [ctlog, stamp].some((each) => each && (each.trustRootRef ?? '') !== own)) {
-    return failClosed(at, 'policy-controller needs one trustRootRef for all of a bundle: set it')
+    return failClosed(at, 'policy-controller needs one trustRootRef for the whole bundle: set it')
   }
   const sources = findSources(authority)
   const unknown = [
@@ -130,7 +130,7 @@ function remoteFields({ mirror, root }: RemoteRoot, sources: Sources, at: Origin
   if (root !== undefined && logs.some(Boolean)) {
     at.report(
       'note',
-      `check that the trusted root of ${mirror} lists ${logs.filter(Boolean).join(' and ')}: a kind of log that it lacks is not required`,
+      `check that the trusted root of ${mirror} lists ${logs.filter(Boolean).join(' and ')}: if it lacks a kind of log, signatures are accepted without an entry in such a log`,
     )
   }
   if (sources.timestampAuthorities !== undefined) {

@@ -29,9 +29,14 @@ export function reportDisputes(
   for (const each of disputes.filter(({ applies }) => applies.size < size)) {
     const place = each.rival.locate?.('metadata.name')
     const subject = describeDispute(each)
-    if (isComplete) diagnostics.addError(`${subject}, but --complete needs one: ${ADVICE}`, place)
+    if (isComplete)
+      diagnostics.addError(`${subject}, but --complete needs one version: ${ADVICE}`, place)
     else if (isAdmissionRule(each.rival))
-      diagnostics.notice('assumed', `${subject}; the other files are matched by the first`, place)
+      diagnostics.notice(
+        'assumed',
+        `${subject}; the first version is used to decide which of the other files it matches`,
+        place,
+      )
   }
 }
 

@@ -12,7 +12,7 @@ const CAVEATS = new Map([
   ...WEBHOOK_KINDS.map((kind) => [kind, NOT_CALLED] as const),
   [
     'ResourceQuota',
-    'only the objects and replicas of one apply, in their order, use more of this quota',
+    'nothing else adds to the usage of this quota while the scanned objects and their replicas are created, in their order',
   ],
 ])
 

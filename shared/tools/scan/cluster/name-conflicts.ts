@@ -221,7 +221,11 @@ function reapplyManifests(
     )
   const kept = ofOthers('labels').flatMap(([key]) => (key === NAMESPACE_NAME_LABEL ? [] : key))
   const place = written.locate?.('metadata.name')
-  diagnostics.notice('assumed', "this is applied first, and replaces the cluster's version", place)
+  diagnostics.notice(
+    'assumed',
+    "this object is applied first, and replaces the cluster's version",
+    place,
+  )
   if (earlier === undefined && kept.length > 0 && held.kind === 'Namespace') {
     diagnostics.notice(
       'assumed',

@@ -92,7 +92,7 @@ function getLeft(repair: Repair, after: ScanReport, placed: ScanReport): InputEr
     const why =
       edit.objection ??
       repair.whyLeft(edit) ??
-      `it was not confirmed within ${MAX_FIX_SCANS} scans; try again with fewer files`
+      `the fix was not confirmed within ${MAX_FIX_SCANS} scans; try again with fewer files`
     return {
       message: `${formatField(edit.path)} is not fixed: ${why}`,
       place: places.get(toPathKey(edit.path)) ?? shown.place,

@@ -63,7 +63,7 @@ export function sendAs(
   }
   const refusals = findRefusals(method, request, kind, placeholders).map(
     ({ path, message }): UnplacedFinding => {
-      const text = `${name} uses ${method.type} apply, which refuses the object: ${message}`
+      const text = `${name} uses ${method.type} apply, which rejects the object: ${message}`
       return { ...createFinding(SERVER_LABEL, 'fail', 'apply', text), fields: [{ path }] }
     },
   )

@@ -21,7 +21,7 @@ export interface TrackingContext extends ChainContext {
 }
 
 export function describeAssumption(text: string): string {
-  return `it would have to assume that ${text}`
+  return `the scan would have to assume that ${text}`
 }
 
 export function createTrackingContext(cluster: ClusterState, now: number): TrackingContext {
@@ -48,7 +48,7 @@ export function createTrackingContext(cluster: ClusterState, now: number): Track
     charge(cost: number) {
       spent += cost
       if (spent <= MAX_REQUEST_CEL_COST) return
-      const message = `the policies cost more than ${MAX_REQUEST_CEL_COST} in all, which may outlast the request`
+      const message = `the policies cost more than ${MAX_REQUEST_CEL_COST} in total, so the request may time out`
       throw new StatusError({ code: 504, reason: 'Timeout', message })
     },
   })

@@ -205,7 +205,7 @@ export class CoverageCounter {
       : this.#known?.take(object, { reason, source: source || undefined })
     if (isListed === false) {
       const subject = formatObject(object) + describeOverlay(object)
-      const text = `${subject} is not judged, and the baseline does not list that (${[reason, source].filter(Boolean).join(': ')})${message ? `: ${message}` : ''}. To accept that, run the scan with --write-baseline`
+      const text = `${subject} is not judged, and the baseline does not list this gap (${[reason, source].filter(Boolean).join(': ')})${message ? `: ${message}` : ''}. To accept the gap, run the scan with --write-baseline`
       this.#diagnostics.notice('not-in-baseline', text, object.place)
     } else if (message)
       this.#diagnostics.notice('not-judged', `not judged: ${message}`, object.place)

@@ -211,7 +211,7 @@ export function describeStop({ isMutationUnknown, isNotModelled }: ServedRequest
   if (isNotModelled) return 'uses a feature of Kubernetes that is not modelled'
   return isMutationUnknown
     ? 'may be mutated in a way that is not known'
-    : 'is refused before the policies run'
+    : 'is rejected by the API server before the policies run'
 }
 
 function idleAt(workload: JsonObject): DeadEnd | undefined {

@@ -148,7 +148,7 @@ async function excuse(
     if (isUnknown(check)) return check
     const isExcused = marked.excuse && (marked.status === 'fail' || !unknownReason)
     if (unknownReason && !isExcused) {
-      const message = `${check.message}; denied unless the stored object fails too: ${unknownReason.message}`
+      const message = `${check.message}; the update is denied unless the stored object fails too: ${unknownReason.message}`
       return { ...check, status: 'unknown', message }
     }
     const message = withRemarks(check.message, listRemarks(marked))

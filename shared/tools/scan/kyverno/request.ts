@@ -95,7 +95,9 @@ export function startCall(
   const { asked, settings } = run
   const guesses: PolicyOutcome[] = []
   const assume = (text: string) =>
-    guesses.push(getOutcome('unknown', `it would have to assume that ${text}`, 'matchConstraints'))
+    guesses.push(
+      getOutcome('unknown', `the scan would have to assume that ${text}`, 'matchConstraints'),
+    )
   const attributes = { ...getAttributes(asked), object }
   const request = toAdmissionRequest(
     resource,

@@ -157,7 +157,7 @@ function getReason(spec: ExceptionSpec): string {
 
 function checkTerms(spec: ExceptionSpec, errors: Diagnostics): void {
   const needs = `Required value: an exception to a ${EXCEPTED_KIND} needs`
-  if (spec.expiresAt === undefined) errors.add(['spec', 'expiresAt'], `${needs} an end`)
+  if (spec.expiresAt === undefined) errors.add(['spec', 'expiresAt'], `${needs} an end date`)
   if (getReason(spec) === '') errors.add(['spec', 'properties', 'reason'], `${needs} a reason`)
   // These fields narrow an exception, so ignoring them would suppress more than was meant.
   const narrowing = {

@@ -50,7 +50,7 @@ export class KnownGaps {
       Object.entries(this.#listed[file] ?? {}).flatMap(([object, entries]) => {
         const reasons = [...new Set(entries.filter(isStale).map(({ reason }) => reason))].join(', ')
         if (reasons === '' || isJudged?.(getTypeInKey(object)) === false) return []
-        const message = `the baseline lists gaps in coverage that ${object} in ${file} no longer has (${reasons}); write it again`
+        const message = `the baseline lists gaps in coverage that ${object} in ${file} no longer has (${reasons}); write it again with --write-baseline`
         return createStaleNotice(message, { file: baseline, line: 1, column: 1 })
       }),
     )

@@ -54,7 +54,7 @@ export function createBaselineSuppressions(
     finish() {
       const stale = [...known].flatMap(([where, findings]) => {
         const policies = findings.unmatched().join(', ')
-        const message = `the baseline lists findings that ${where} no longer has (${policies}); write it again`
+        const message = `the baseline lists findings that ${where} no longer has (${policies}); write it again with --write-baseline`
         return policies === ''
           ? []
           : createStaleNotice(message, { file: file.name, line: 1, column: 1 })
@@ -102,7 +102,7 @@ function* withinScope(
 }
 
 function createUnjudgedNotice(object: SuppressionTarget): ScanNotice {
-  const message = `no policy was evaluated for ${formatObject(object)}: the API server refuses it first, which the baseline suppresses`
+  const message = `no policy was evaluated for ${formatObject(object)}: the API server rejects it first, and the baseline suppresses that finding`
   return { type: 'uncovered-file', message, place: object.place }
 }
 

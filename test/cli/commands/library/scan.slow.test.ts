@@ -149,14 +149,14 @@ describe('the summary by control', () => {
   })
 
   test.each([
-    ['text', /pass \d+ controls.*fail \[critical\] countersign-privileged \(PSB-01\): 1 place/],
+    ['text', /pass \d+ controls.*fail \[critical\] countersign-privileged \(PSB-01\): 1 finding/],
     ['html', /<b>Controls<.*?PSB-01.*?critical.*?1 of 2 pass/],
   ])('%s shows it', async (format, row) => {
     const flags = `--library builtin:baseline --library builtin:good-practices -o ${format}`
     const { said } = await scratch(FILES).run(`scan @app.yaml --no-project ${flags}`)
     expect(said).toMatch(row)
     expect(said).toMatch(/GP-01.*?not checked: match condition param-allowedRegistries-is-set/)
-    expect(said).toMatch(/Score: \d\d of 100, over 18 controls; 9 more checked nothing/)
+    expect(said).toMatch(/Score: \d\d of 100, over 18 controls; 9 more applied to no object/)
   })
 })
 

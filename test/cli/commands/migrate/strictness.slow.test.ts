@@ -197,7 +197,7 @@ const ROWS: StrictRow[] = [
       attestors: [{ entries: [{ keyless: identity }] }],
     }),
     told: 'closed',
-    written: 'ignores the roots',
+    written: 'ignores roots',
     denied: { image },
   },
   ...Object.entries({

@@ -90,7 +90,7 @@ test('a refusal names the item, the cause and what to do', async () => {
       check: 'apply',
       fields: [{ path: ['spec', 'containers', 0, 'env', 1] }],
       message:
-        'Flux uses server-side apply, which refuses the object: .spec.containers[name="web"].env: duplicate entries for key [name="LEVEL"]; remove or correct the item',
+        'Flux uses server-side apply, which rejects the object: .spec.containers[name="web"].env: duplicate entries for key [name="LEVEL"]; remove or correct the item',
     },
   ])
 })

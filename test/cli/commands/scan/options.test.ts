@@ -4,7 +4,10 @@ import { good, policyOf } from './samples.ts'
 
 test.each([
   ['--operation connect', 'expected one of CREATE, UPDATE, DELETE'],
-  ['--operation create --old a.yaml', 'a CREATE has no --old object'],
+  [
+    '--operation create --old a.yaml',
+    'a CREATE has no --old object; leave out --old, or use --operation UPDATE',
+  ],
   ['--kubernetes new', 'expected a version such as 1.31'],
   ['--group admins', '--group needs --user'],
   ['--dry-run', '--dry-run needs --fix'],

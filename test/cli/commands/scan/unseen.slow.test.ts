@@ -182,7 +182,7 @@ test('a baseline accepts what another tool installs, but not one more such file'
   expect((await repository.judge('. --exclude more --baseline known.json --strict')).code).toBe(0)
   const { code, said } = await repository.judge('. --baseline known.json')
   expect(code).not.toBe(0)
-  expect(said).toContain('more/fleet.yaml is not judged, and the baseline does not list that')
+  expect(said).toContain('more/fleet.yaml is not judged, and the baseline does not list this gap')
 })
 
 test('a scan of nothing but a helmfile does not pass', async () => {

@@ -96,9 +96,9 @@ describe('inputs', () => {
       '.git/x.yaml': 'kind: [',
     }
     const { said } = await scratch(files).simulate('-f @pod.yaml --with @')
-    expect(said).toContain('Refused: CREATE Pod default/web, by ValidatingAdmissionPolicy rule')
+    expect(said).toContain('Denied: CREATE Pod default/web, by ValidatingAdmissionPolicy rule')
     expect(said).toContain('not manifests: values.yaml')
-    expect(said).toContain('read from a folder: dump.txt Refused')
+    expect(said).toContain('read from a folder: dump.txt Denied')
   })
 
   test.each([

@@ -33,7 +33,7 @@ describe('a failing Deployment and a dump of the webhooks', () => {
       '',
       2,
       [
-        'inject.example.com dump:28 mutates pods through Service mesh/injector when down, it refuses the request after up to 10 s',
+        'inject.example.com dump:28 mutates pods through Service mesh/injector if it is down, it denies the request after up to 10 s',
         'add up to 40 s',
         '--answer inject.example.com=down',
         'kubectl port-forward -n mesh service/injector 8443:443',
@@ -53,7 +53,7 @@ describe('a failing Deployment and a dump of the webhooks', () => {
     [
       '-f @pod --answer *=delay:2s --timeout 3',
       1,
-      ['Refused: CREATE Pod default/web,', 'Trace (3 s)'],
+      ['Denied: CREATE Pod default/web,', 'Trace (3 s)'],
     ],
     [
       '--answer inject.example.com=deny:no',

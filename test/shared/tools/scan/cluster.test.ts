@@ -109,8 +109,12 @@ describe('a scan never passes in silence', () => {
   const REFUSED = object('ConfigMap', 'Not_A_Name')
   test.each([
     ['all objects were judged', [], ''],
-    ['one is undecided', [NEWER], ', but did not see 1 object or its Pods'],
-    ['another is refused', [NEWER, REFUSED], ', but did not see 2 objects or their Pods'],
+    ['one is undecided', [NEWER], ', but it was not evaluated for 1 object or its Pods'],
+    [
+      'another is refused',
+      [NEWER, REFUSED],
+      ', but it was not evaluated for 2 objects or their Pods',
+    ],
   ])('the notice of an unused policy says what it rests on if %s', async (_, more, end) => {
     const policies = [GOOD, policy('p', 'false', about(['csidrivers']))]
     const { notices } = await scanned(yamlOf(pod(), ...more), policies, { minor: 35 })

@@ -40,7 +40,7 @@ export function translateActions(rule: ValidateRule, spec: KyvernoSpec, scope: S
       at.root('spec', 'webhookConfiguration'),
     )
   if (own.length + ofSpec.length > 0 && isForNamespace(scope, at) !== false)
-    refuse('an override for a rule that matches Namespaces')
+    refuse('an override of the failure action for a rule that matches Namespaces')
   if (ofSpec.some(({ namespaceSelector }) => namespaceSelector))
     specAt.report(
       'note',

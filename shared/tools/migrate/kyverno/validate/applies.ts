@@ -44,9 +44,9 @@ interface Scopes {
 const SPARED_KINDS = { '': 'Endpoints Secret', 'discovery.k8s.io': 'EndpointSlice' }
 
 const ABOUT_REQUEST =
-  'The rule is for this request. As a match condition, this would cost a further call.'
+  'True if the rule applies to this request. A match condition would need an extra webhook call.'
 const ABOUT_PUBLIC = 'By default, Kyverno skips kube-public.'
-const ABOUT_USER = 'The rule is for this user.'
+const ABOUT_USER = 'True if the rule applies to this user.'
 
 /**
  * Translates `match`, `exclude`, the preconditions and Kyverno's default filters. `where` selects

@@ -15,7 +15,9 @@ export function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origi
   const policy = at.object.value
   const kinds = findKinds(policy, spec.rules)
   if (kinds.length > 0 && rule.name.startsWith('autogen-'))
-    throw new Untranslatable('Kyverno replaces it by its own copy of the rule for Pods: delete it')
+    throw new Untranslatable(
+      'Kyverno replaces this rule with one that it generates from the rule for Pods: delete this rule',
+    )
   const excluded = listKinds({ exclude: rule.exclude })
   if (!hasPod(listKinds({ match: rule.match })) || (excluded.length > 0 && !hasPod(excluded)))
     return []
@@ -28,7 +30,7 @@ export function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origi
   const isSent = (kind: string) =>
     spec.rules.flatMap(listKinds).some((each) => parseKind(each).kind === kind)
   if (kinds.length === 0 && findKinds(policy, alike).some(isSent))
-    refuse('autogen that only a rule of another type or action turns off')
+    refuse('a rule whose autogen is turned off only by a rule of another type or action')
   // Kyverno looks for the exact kind in the annotation. It neither trims spaces nor expands `all`.
   const requested = textAt(policy, 'metadata', 'annotations', AUTOGEN)?.split(',')
   const ignored = kinds.filter((kind) => requested?.includes(kind) === false)

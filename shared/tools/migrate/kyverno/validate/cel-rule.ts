@@ -48,7 +48,7 @@ export function copyCelPreconditions(source: Source, scope: Scope) {
   // Kyverno denies for an error in `preconditions` before it evaluates the `celPreconditions`.
   if (preconditions?.length && translatePreconditions(source, scope).isDecided !== true)
     refuse(
-      'celPreconditions beside a precondition whose variable can be missing',
+      'celPreconditions together with a precondition whose variable can be missing',
       at.at('preconditions'),
     )
   return copyNamed(preconditions, scope)

@@ -73,7 +73,8 @@ function translateOne(
   denyingResult: boolean,
 ): Outcome {
   return within(origin, () => {
-    if (written === null) refuse('an empty any, or anything but a list of conditions,')
+    if (written === null)
+      refuse('an "any" that is empty, or anything other than a list of conditions,')
     const { key, operator, value, message } = readPart(conditionShape, written, origin)
     const withOperands = (use: (key: Value, value: Value) => Formula) =>
       substitute(key, scope, (a) => substitute(value, scope, (b) => use(a, b), false), false)

@@ -57,7 +57,7 @@ const NOT_TERMINATING: Named = {
   name: 'not-terminating',
   expression: `request.operation != 'DELETE' || request.kind.kind != 'Pod' ||
 !has(oldObject.metadata.deletionTimestamp)`,
-  comment: 'A kubelet has to finish a deletion that has begun.',
+  comment: 'Lets the kubelet finish deleting a Pod that is already terminating.',
 }
 
 /** True if a target is one of the kinds, which are listed by group and separated by spaces. */

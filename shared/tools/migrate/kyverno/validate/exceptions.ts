@@ -89,7 +89,10 @@ export function translateExceptions(rule: ValidateRule, parent: Parent, outer: S
     } catch (error) {
       if (!(error instanceof Untranslatable)) throw error
       const { file, line } = (error.origin ?? place).place
-      throw new Untranslatable(`its exception at ${file}:${line}: ${error.message}`, at)
+      throw new Untranslatable(
+        `this rule is left behind because of its exception at ${file}:${line}: ${error.message}`,
+        at,
+      )
     }
   })
 }
@@ -97,7 +100,7 @@ export function translateExceptions(rule: ValidateRule, parent: Parent, outer: S
 function translateException(rule: ValidateRule, scope: Scope, at: Origin, hasOthers: boolean) {
   const spec = readPart(exceptionShape, valueAt(at.object.value, 'spec') ?? {}, at)
   if (rule.validate.podSecurity && spec.podSecurity?.length)
-    refuse('an exception for single controls', at.at('podSecurity'))
+    refuse('an exception for individual Pod Security controls', at.at('podSecurity'))
   const { any = [], all = [] } = spec.match
   const isMatched =
     any.length + all.length > 0 &&
@@ -108,7 +111,7 @@ function translateException(rule: ValidateRule, scope: Scope, at: Origin, hasOth
     at.at('conditions'),
     false,
   )
-  const before = 'drops all exceptions to a rule if a variable is missing in one'
+  const before = 'drops all exceptions to a rule if a variable is missing in one of them'
   if (hasOthers && isDecided !== true && !isSince(scope, 19, before))
     refuse(`before 1.19, Kyverno ${before}, which`, at.at('conditions'))
   return and(isMatched, isTrue)
@@ -138,6 +141,6 @@ function findExpiry(exception: Origin): string | undefined {
     Date.parse(textAt(metadata, 'creationTimestamp') ?? '') + (lifetime ?? Number.NaN) * 1000
   if (!Number.isNaN(end)) return new Date(end).toISOString().replace('.000', '')
   const message =
-    'its end is not known: export it from the cluster, or write the label as a date such as 2027-01-31'
+    'its expiry date is not known; export the exception from the cluster, or write the label as a date such as 2027-01-31'
   throw new Untranslatable(message, exception.at('metadata', 'labels', TTL))
 }

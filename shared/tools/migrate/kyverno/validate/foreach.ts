@@ -118,7 +118,8 @@ function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge):
   const elementErrs = (element: Value) => ofElement(element, (verdict) => verdict.errs())
   const errsIn = (pick: (list: Data) => Formula) =>
     withList(
-      (list) => pick(toList(list) ?? refuse('a missing variable in a foreach over such a list')),
+      (list) =>
+        pick(toList(list) ?? refuse('a variable that can be missing in a foreach over this list')),
       elementErrs,
     )
   if (!isSince(scope, 18, IGNORES_ERRORS)) {
@@ -142,8 +143,9 @@ function readList(expression: string, scope: Scope, at: Origin, use: Use): Formu
       true,
     )
   within(at, () => {
-    if (expression.includes('{{')) refuse('a list between braces')
-    if (simplify(run(() => false, true)) !== false) refuse('a list that can end in an error')
+    if (expression.includes('{{')) refuse('a foreach list that is written between {{ and }}')
+    if (simplify(run(() => false, true)) !== false)
+      refuse('a foreach list whose expression can fail')
   })
   return run(use, false)
 }
@@ -169,7 +171,7 @@ function isFirst(list: Data, decides: Use, holds: Use): Formula {
 function translateElement(entry: Foreach, element: Value, outer: Scope, at: Origin, judge: Judge) {
   const scope = withContext({ ...outer, elements: [...outer.elements, element] }, entry.context)
   if (entry.elementScope === true && hasType(element, 'map') !== true)
-    refuse('elementScope on an element that may be no map')
+    refuse('elementScope on an element that may not be a map')
   const inner: Judge =
     entry.elementScope === false
       ? judge

@@ -59,7 +59,7 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
   'starts_with/2': withStrings((a, b, use) => useAsBoolean(callMethod(a, 'startsWith', b), use)),
   'ends_with/2': withStrings((a, b, use) => useAsBoolean(callMethod(a, 'endsWith', b), use)),
   'split/2': withStrings((text, at, use) => {
-    const separator = getText(at) || refuse('split at a variable or at an empty text')
+    const separator = getText(at) || refuse('split() with a separator that is a variable or empty')
     return use(
       compute(text, listOf(TEXT), (cel) => `${cel}.split(${printValue(constant(separator))})`),
     )
@@ -83,7 +83,7 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
       'list',
       (list) => {
         if (some(list, (item) => listTypes(item).join() !== 'string') !== false)
-          refuseType('sort of items that may not be strings')
+          refuseType('sort() on items that may not be strings')
         return use({ kind: 'sequence', some: (holds) => some(list, holds) })
       },
       error,
@@ -159,7 +159,7 @@ function useAsJson(value: Value, type: JsonType, use: Use): Formula {
   if (type === 'null') return use(constant('null'))
   if (type === 'bool') return byBoolean(value, (each) => use(constant(String(each))))
   if (type === 'int') return use(numberToText(value))
-  return refuseType('a value that may be a list, a map or a decimal within a text')
+  return refuseType('a value that may be a list, a map or a decimal inside a string')
 }
 
 /** JMESPath's `==`. */

@@ -47,7 +47,7 @@ export function withInferredTypes(
   const described = inferred.describe().join(', ')
   at.at('validate').report(
     'note',
-    `no CustomResourceDefinition of the input gives these types, and the policy denies others: ${described}`,
+    `no CustomResourceDefinition in the input describes these fields, so the policy denies an object in which they have types other than these: ${described}`,
   )
   const message = `A field has another type than the rule expects: ${described}.`
   return { ...verdict, types: { holds: inferred.check(scope.object), message } }

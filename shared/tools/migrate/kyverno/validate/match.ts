@@ -106,7 +106,7 @@ export function byTarget(
       other.target.kind === target.kind && !isSame(other.result, result)
     return target.subresource !== '' || (!isOpen && results.some(differs))
   })
-  if (isAmbiguous) refuse('telling these kinds or subresources apart', at)
+  if (isAmbiguous) refuse('a match that has to tell these kinds or subresources apart', at)
   if (isOpen) return get({ ...first.target, group: '*', version: '*', kind: '*', subresource: '' })
   return or(...results.map(({ target, result }) => and(isKind(target.kind), result)))
 }

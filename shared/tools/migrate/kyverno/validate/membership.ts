@@ -61,7 +61,7 @@ function parseMembers(text: string): string[] | undefined {
   } catch {
     return [text]
   }
-  if (json === null) return refuse('the text null as a value')
+  if (json === null) return refuse('the string "null" as a value')
   return Array.isArray(json) && json.every((each) => typeof each === 'string') ? json : undefined
 }
 
@@ -130,7 +130,7 @@ function areListed(keys: Value, operator: string, value: Value): Formula {
     listTypes(list).join() === 'list' &&
     some(list, (item) => listTypes(item).join() !== 'string') === false
   if (!hasOnlyStrings(keys) || !hasOnlyStrings(value))
-    refuseType('In or NotIn on a key that may be a list of other values than strings')
+    refuseType('In or NotIn on a key that may be a list of values other than strings')
   const areAll = every(keys, (key) => some(value, (each) => compare(key, '==', each)))
   return operator === 'in' ? areAll : not(areAll)
 }
@@ -144,7 +144,7 @@ function fitsSome(item: Value, members: Value, strictness: Strictness): Formula 
   const asText = (value: Value, use: (text: Value) => Formula) =>
     byType(value, (own, type) => {
       if (type !== 'string' && type !== 'int')
-        refuseType('comparing two variables that may have other values than strings')
+        refuseType('comparing two variables that may have values other than strings')
       return use(type === 'int' ? numberToText(own) : own)
     })
   const fitsEitherWay = (a: Value, b: Value) =>

@@ -32,7 +32,7 @@ export function findRequests(source: Source, all: readonly Target[]): Requests {
   const targets = keepOperations(matched, (operation) => operations.includes(operation))
   if (targets.length > 0) return { targets, operations, version }
   throw new Untranslatable(
-    'found no request for which it fails: check its kinds and its conditions',
+    'found no request for which this rule fails: check its kinds and its conditions',
   )
 }
 

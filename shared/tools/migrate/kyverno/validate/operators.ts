@@ -164,9 +164,11 @@ function differs(key: Typed, value: Typed, scope: Scope, ofEquality: Strictness)
     isAlwaysQuantity(a) && isAlwaysQuantity(b) ? true : not(areDurations),
   )
   if (isMixed === false) return result
-  const before = 'takes NotEquals as false if the field holds a number in a string, such as "10"'
+  const before = 'treats NotEquals as false if the field holds a number in a string, such as "10"'
   if (isSince(scope, 19, before)) return result
-  ofEquality.note(`before 1.19, Kyverno ${before}, and so does the test with isQuantity`)
+  ofEquality.note(
+    `before 1.19, Kyverno ${before}; the migrated policy uses isQuantity to do the same`,
+  )
   return and(not(isMixed), result)
 }
 

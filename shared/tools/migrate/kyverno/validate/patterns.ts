@@ -93,7 +93,7 @@ function matchItems(value: Value, pattern: unknown, place: PatternPlace): Formul
     )
   const field = place.path.join('.').replaceAll('.[]', '[]')
   place.note(
-    `the policy denies a list in ${field}, whose type no CustomResourceDefinition of the input gives`,
+    `the policy denies a list in ${field}, because no CustomResourceDefinition in the input gives the type of that field`,
   )
   return match(value)
 }
@@ -184,13 +184,13 @@ function dropUnread(keys: readonly PatternKey[], place: PatternPlace): readonly 
   return keys.filter(({ written, pattern }) => {
     if (typeof pattern !== 'string') {
       place.note(
-        `Kyverno ignores ${written}, since its pattern is no string, and so does this policy: quote the pattern to check it`,
+        `Kyverno ignores ${written}, since its pattern is not a string, and so does this policy: quote the pattern to check it`,
       )
       return false
     }
     const variable = place.leaves.get(pattern)?.pattern
     if (variable && listTypes(variable).join() !== 'string')
-      refuse('a variable for a label or an annotation that may be no string')
+      refuse('a variable for a label or an annotation that may not be a string')
     return true
   })
 }
@@ -273,6 +273,8 @@ function readEntries(
   const all = not(someFitting((value) => not(use(value))))
   const isAny = someFitting(() => true)
   if (key.anchor !== 'negation' && all !== true)
-    place.note(`every key that fits ${key.name} is checked, where Kyverno checks one at random`)
+    place.note(
+      `the migrated policy checks every key that matches ${key.name}, whereas Kyverno checks one at random`,
+    )
   return ifAbsent === true ? all : branch(isAny, all, ifAbsent)
 }

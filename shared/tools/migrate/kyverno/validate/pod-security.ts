@@ -34,12 +34,12 @@ export function translatePodSecurity(written: PodSecurity, scope: Scope, at: Ori
     ? Number.POSITIVE_INFINITY
     : Number(/^v1\.(\d+)$/.exec(version)?.[1])
   if (!(minor >= OLDEST_MINOR))
-    refuse(`a version of the standards before v1.${OLDEST_MINOR}`, at.at('version'))
+    refuse(`a version of the Pod Security Standards before v1.${OLDEST_MINOR}`, at.at('version'))
   const isWorkload = ({ group, kind, subresource }: Target) =>
     ['', 'ephemeralcontainers'].includes(subresource) &&
     WORKLOADS.some((each) => each.group === group && each.kind === kind)
   if (!scope.targets.every(isWorkload))
-    refuse('podSecurity on other kinds than Pods and their controllers', at)
+    refuse('podSecurity on kinds other than Pods and their controllers', at)
   const controls = [...BASELINE, ...(level === 'baseline' ? [] : RESTRICTED)]
   const checks = [...controls, ...listOlderControls(minor)].map(
     ({ rule, remedy, conditions, check }): Check => ({

@@ -9,7 +9,8 @@ const COMMENTS: Readonly<Record<string, string>> = {
 const EVERY_UPDATE: Named = {
   name: 'everyUpdate',
   expression: 'oldObject != null',
-  comment: 'Unless a policy reads oldObject, an update passes if it changes no checked field.',
+  comment:
+    'Reads oldObject, so that every update is evaluated, even one that changes no checked field.',
 }
 
 interface Candidates {

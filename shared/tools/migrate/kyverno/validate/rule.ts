@@ -85,14 +85,14 @@ function addNotes({ rule, parent, at, hoisted }: Source, requests: Requests, enf
   const namesDeletion = JSON.stringify(rule).includes('DELETE')
   if (enforced !== false && requests.operations.includes('DELETE') && !namesDeletion) {
     const effect = /\bobject\b/.test(JSON.stringify(rule.validate.cel ?? ''))
-      ? 'this rule also gets deletions, where object is null, so even an object that passes may not be deleted'
+      ? 'this rule also applies to deletions, where object is null, so it may deny the deletion even of an object that passes'
       : 'an object that fails this rule cannot be deleted'
-    const message = `as in Kyverno, ${effect}: to allow that, set operations: [CREATE, UPDATE]`
+    const message = `as in Kyverno, ${effect}; to allow deletions, set operations: [CREATE, UPDATE]`
     at.at('match').report('note', message)
   }
   const filtered = listNamedFilters(rule, requests.targets).join(' and ')
   if (enforced !== false && filtered !== '') {
-    const message = `by default, Kyverno skips ${filtered}, and this policy does not, because its rule names that: if your Kyverno skips it, take it out of the policy`
+    const message = `by default, Kyverno skips ${filtered}, but this policy does not, because its rule asks for those requests; if your Kyverno skips them, exclude them from the policy`
     at.at('match').report('note', message)
   }
   const readsNamespace = /\bnamespaceObject\b/.test(

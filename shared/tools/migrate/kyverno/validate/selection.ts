@@ -24,7 +24,7 @@ export function listTargets(rule: ValidateRule, parent: Parent, at: Origin): Tar
     named.some(({ kind, subresource }) => kind !== 'Pod' || subresource)
   ) {
     throw new Untranslatable(
-      `autogen would judge these kinds twice: give Pod a rule of its own, or set the annotation ${AUTOGEN} to none`,
+      `autogen would check these kinds twice: give Pod a rule of its own, or set the annotation ${AUTOGEN} to none`,
       at.at('match'),
     )
   }

@@ -15,11 +15,13 @@ export interface Strictness {
 }
 
 const NOTES = {
-  plain: "stricter than Kyverno: * and ? in the object's value are not wildcards",
+  plain:
+    "the policy is stricter than Kyverno, because * and ? in the object's value are not wildcards here",
   matching:
-    'stricter than Kyverno: every value with * or ? counts as a match, since Kyverno reads those as wildcards',
-  rbac: 'only the wildcards of RBAC count as a match: Kyverno also matches a value such as g?t, which grants nothing',
-  amounts: 'stricter than Kyverno: the values are compared as text, so 60s differs from 1m',
+    'the policy is stricter than Kyverno. Kyverno reads * and ? in a value of the object as wildcards, so here every value with * or ? counts as a match',
+  rbac: 'only the wildcards of RBAC, such as *, count as a match. Kyverno also matches a value such as g?t, but that grants nothing in RBAC',
+  amounts:
+    'the policy is stricter than Kyverno, because the values are compared as text, so 60s differs from 1m',
 }
 
 /** Returns the strictness for a comparison whose result is negated. */

@@ -96,7 +96,7 @@ export function findTargets(
   ]
   at.report(
     'note',
-    `the resource of ${kind} is taken to be ${resources.join(' or ')}: add its CustomResourceDefinition to the input to be sure, and to get shorter expressions`,
+    `the resource of ${kind} is assumed to be ${resources.join(' or ')}: add its CustomResourceDefinition to the input to be sure, and to get shorter expressions`,
   )
   return [
     { ...unknown, resources, type: subresource ? ANY : withMetadata(ANY, required(NAME), false) },

@@ -108,7 +108,7 @@ function decide(cel: string): boolean {
   const result = evaluate(cel)
   return typeof result === 'boolean'
     ? result
-    : refuse('a comparison of constants that ends in an error')
+    : refuse('a comparison of constants that fails with an error')
 }
 
 /** A test of two values. */

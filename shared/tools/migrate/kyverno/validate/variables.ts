@@ -151,7 +151,7 @@ function readQuoted(expression: string, scope: Scope, use: Use, error: Formula):
   // Kyverno pastes the value into the expression, where a quote would end the string.
   const ifPlain = (text: Value) =>
     text.kind === 'data' && text.type.form === undefined
-      ? refuse(`'{{${expression}}}', whose value may have a quote,`)
+      ? refuse(`'{{${expression}}}', whose value may contain a quote,`)
       : use(text)
   const asText = (value: Value) => useAsText(value, ifPlain)
   return substitute(`{{${expression}}}`, scope, asText, error)

@@ -25,7 +25,7 @@ export async function writeValidating(
     plan.origin.notes.length = 0
     plan.origin.report(
       'omitted',
-      `rule ${plan.rule}: the policy would not load: ${error.path}: ${error.message}`,
+      `the policy for rule ${plan.rule} would not load, because of an error in ${error.path}: ${error.message}`,
     )
   }
   const policies = all.filter(({ plan }) =>

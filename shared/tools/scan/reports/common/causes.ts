@@ -166,8 +166,11 @@ export function getNote({ message }: Cause, { found }: CauseItem): string {
   return own.startsWith(message) ? own.slice(message.length).replace(/^[:;]? /, '') : ''
 }
 
-/** `14 places, 3 fixable`. */
+/** `14 findings, 3 with a known fix`. */
 export function formatExtent({ status, found, fixable }: Cause): string {
   if (status === 'unknown') return counted(found.length, 'check')
-  return counted(found.length, 'place') + (fixable > 0 ? `, ${numberText(fixable)} fixable` : '')
+  return (
+    counted(found.length, 'finding') +
+    (fixable > 0 ? `, ${numberText(fixable)} with a known fix` : '')
+  )
 }

@@ -84,10 +84,10 @@ export function formatControlResult({ passed, checked, reason }: ControlSummary)
   return reason === undefined ? `${passed} of ${checked} pass` : `not checked: ${reason}`
 }
 
-/** `Score: 80 of 100, over 12 controls; 3 more checked nothing.` */
+/** `Score: 80 of 100, over 12 controls; 3 more applied to no object.` */
 export function formatScore({ controls, score }: ControlsSummary): string | false {
   if (score === undefined) return false
   const idle = controls.filter(({ checked }) => checked === 0).length
-  const rest = idle > 0 ? `; ${idle} more checked nothing` : ''
+  const rest = idle > 0 ? `; ${idle} more applied to no object` : ''
   return `Score: ${score} of 100, over ${counted(controls.length - idle, 'control')}${rest}.`
 }

@@ -15,7 +15,7 @@ const REASONS: Readonly<Record<NotJudgedReason, [one: string, many?: string]>> =
   'no-pods': ['without new Pods'],
   'no-policy': ['that no policy applies to'],
   'uncovered-image': ['with an image that no policy covers', 'with images that no policy covers'],
-  refused: ['refused before the policies run'],
+  refused: ['rejected before the policies run'],
   'skipped-kind': ['left out by --skip-kind'],
   undecided: ['undecided'],
   'input-error': ['with an input error', 'with input errors'],

@@ -103,7 +103,7 @@ function getReason(report: ScanReport, outcome: ScanOutcome, findings: FindingTa
   const parts = [
     outcome === 'nothing-judged' &&
       (countNotJudged(report.coverage, 'exempt') > 0
-        ? 'all that the policies apply to is exempt'
+        ? 'every object that the policies apply to is exempt'
         : 'no policy applies to any object'),
     outcome === 'passed' &&
       (counts.waived + findings.waived > 0 ? 'no blocking failures' : 'no failures'),
@@ -146,7 +146,7 @@ export function formatFigures(report: ScanReport, summary: ScanSummary): string[
       `Not rendered, and so not checked: ${formatUnrendered(unrendered)}.${controls.length > 0 ? ' There is no score without them.' : ''}`,
     `Verdicts, one per object and policy: ${formatCounts(counts)}.`,
     repeats > 0 &&
-      `Overlays or charts share findings, which are shown once: ${counted(repeats, 'repeat')} left out.`,
+      `Findings that several overlays or charts share are shown once: ${counted(repeats, 'repeat')} left out.`,
     formatCoverage(coverage),
     formatScore(summary),
     unlisted > 0 && `Counted but not listed: ${counted(unlisted, 'object')}.`,

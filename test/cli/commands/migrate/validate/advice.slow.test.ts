@@ -68,7 +68,7 @@ test.each<[string, object | object[], object | object[]]>([
     oldPolicy(PATTERN, {}, {}, autogen('Job,CronJob')),
   ],
   [
-    'delete it',
+    'delete this rule',
     withRules(ruleFor('pods', 'Pod'), ruleFor('autogen-pods', 'Pod')),
     withRules(ruleFor('pods', 'Pod')),
   ],

@@ -52,7 +52,7 @@ test.each<[string, object, string[]]>([
   [
     'a policy that Kyverno would delete',
     oldPolicy(PATTERN, {}, {}, { name: 'trial', ...expiring }),
-    ['any policy that is made of it'],
+    ['any policy that was migrated from it'],
   ],
   [
     'an exception that would never end',

@@ -50,7 +50,7 @@ test.each<[string, object | object[], string, string]>([
       [...'abcdefghij'].map((key) => `{{ request.object.metadata.labels.${key} || '-' }}`).join(''),
     ),
     CONDITION,
-    'grows this long',
+    'such a long CEL expression',
   ],
   [
     'an existence anchor in a foreach whose errors are ignored',
@@ -73,7 +73,7 @@ test.each<[string, object | object[], string, string]>([
     'an exception whose end is not known',
     [oldPolicy(PATTERN), expiring({ labels: { [TTL]: '1d' } })],
     '',
-    'its end is not known',
+    'its expiry date is not known',
   ],
   [
     'a wildcard for a number in a foreach',

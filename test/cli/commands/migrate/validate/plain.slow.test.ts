@@ -24,8 +24,9 @@ type Row = [
 
 const HOST = "{{ request.object.metadata.annotations.host || '' }}"
 const OTHER = "{{ request.object.metadata.annotations.other || '' }}"
-const NOT_WILDCARDS = "stricter than Kyverno: * and ? in the object's value are not wildcards"
-const ANY_WILDCARD = 'stricter than Kyverno: every value with * or ? counts as a match'
+const NOT_WILDCARDS =
+  "the policy is stricter than Kyverno, because * and ? in the object's value are not wildcards here"
+const ANY_WILDCARD = 'so here every value with * or ? counts as a match'
 
 const deny = (...all: object[]) => oldPolicy(denyIf(...all))
 const hosts = (...all: string[]) => all.map((host) => pod({}, { annotations: { host } }))
@@ -71,8 +72,8 @@ test.each<Row>([
   ['a field without a schema is one value', ofWidgets({ pattern: { spec: { size: '?*' } } }), 'denies a list in spec.size', widgets('size', 'a', 1, true), [widget({}), ...widgets('size', '', null, {}, ['a'])]],
   ['another type is denied where errors admit', ofWidgets({ pattern: { spec: { size: '?*' } } }, IGNORE), 'denies a list in spec.size', widgets('size', 'a', 1), widgets('size', '', null, {}, ['a'])],
   ['a list still meets a conditional anchor', ofWidgets({ pattern: { spec: { '(size)': '?*', 'X(cheap)': 'null' } } }), undefined, [widget({ size: {}, cheap: true }), widget({ size: ['a'] })], [widget({ size: ['a'], cheap: true })]],
-  ['the types of a loop follow from the rule', ofWidgets(NO_STARS), 'denies others: spec.hosts[] is a string', [widget({}), ...widgets('hosts', [], ['a'])], [widget('a'), ...widgets('hosts', ['*'], '*', 'a', [['*']], [1], { a: 'b' })]],
-  ['other types than those are denied where errors admit', ofWidgets(NO_STARS, IGNORE), 'denies others', widgets('hosts', ['a']), widgets('hosts', ['*'], '*', [['*']])],
+  ['the types of a loop follow from the rule', ofWidgets(NO_STARS), 'types other than these: spec.hosts[] is a string', [widget({}), ...widgets('hosts', [], ['a'])], [widget('a'), ...widgets('hosts', ['*'], '*', 'a', [['*']], [1], { a: 'b' })]],
+  ['other types than those are denied where errors admit', ofWidgets(NO_STARS, IGNORE), 'types other than these', widgets('hosts', ['a']), widgets('hosts', ['*'], '*', [['*']])],
 ])('%s', async (_, documents, note, admitted, denied) => {
   const { omitted, notes, policies, decide } = await translated([documents].flat())
   const differences = notes.filter(({ message }) => /stricter|denies|RBAC/.test(message))

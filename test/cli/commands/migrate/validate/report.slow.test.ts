@@ -121,12 +121,12 @@ test.each<[string, object, string]>([
   [
     'a deletion without an object',
     oldPolicy({ cel: { expressions: [{ expression: 'has(object.spec)' }] } }),
-    'even an object that passes',
+    'even of an object that passes',
   ],
   [
     'a guessed resource',
     oldPolicy(NAMED, { match: kinds('Redis') }),
-    'taken to be redises or redis',
+    'assumed to be redises or redis',
   ],
   [
     'a message with a variable that is not translated',

@@ -233,7 +233,9 @@ test('celPreconditions that could hide an error of the preconditions leave the r
   const preconditions = [is('{{ request.object.spec.priority }}', 'Equals', 1)]
   const celPreconditions = [{ name: 'a', expression: 'false' }]
   const { omitted } = await translated([withCel('true', { preconditions, celPreconditions })])
-  expect(omitted).toMatchObject([{ message: expect.stringContaining('celPreconditions beside') }])
+  expect(omitted).toMatchObject([
+    { message: expect.stringContaining('celPreconditions together with') },
+  ])
 })
 
 test.each<[string, object, number, string]>([

@@ -169,7 +169,7 @@ describe('mutations', () => {
     const object = { apiVersion: 'example.com/v1', kind: 'Dial', metadata: { name: 'a' }, spec: {} }
     const result = await play([definition, ...policies], { object })
     expect(result.object?.spec).toEqual({ v2: true })
-    expect(reasonsOf(result)[1]).toContain('only the version that runs last keeps its changes')
+    expect(reasonsOf(result)[1]).toContain('only the changes to the version that runs last')
   })
 
   test('a built-in object cannot be patched through another version', async () => {

@@ -53,16 +53,16 @@ describe('causes', () => {
     const texts = `${pods(2, broken)}---\n${pod('a', '  dnsPolicy: Any')}---\n${pod('b')}`
     const causes = await causesOf(await sample(texts, [rated('worst', 'critical', 'false')]))
     expect(causes?.match(/(?<=^ +fail ).*/gm)).toEqual([
-      'API server: 2 places',
-      'API server: 1 place',
-      '[critical] worst: 1 place',
+      'API server: 2 findings',
+      'API server: 1 finding',
+      '[critical] worst: 1 finding',
     ])
   })
 
   test('an image that twenty Pods use is one line', async () => {
     const texts = `${pod('a').replace('nginx', 'redis')}---\n${pods(20)}`
     const scan = await sample(texts, NO_LATEST)
-    expect(await causesOf(scan)).toBe(`   warn no-latest: 21 places
+    expect(await causesOf(scan)).toBe(`   warn no-latest: 21 findings
         pin the tag
         nginx:latest at app.yaml:16:7: Pod shop/p0 and 19 more
         redis:latest at app.yaml:7:7: Pod shop/a
@@ -71,7 +71,7 @@ describe('causes', () => {
     const markdown = await rendered('markdown', scan)
     expect(markdown.match(/nginx:latest.{16}|pin the tag/g)).toEqual([
       'pin the tag',
-      'nginx:latest`** · 20 places<',
+      'nginx:latest`** · 20 findings<',
     ])
     expect(await rendered('html', scan)).toContain('<code>nginx:latest ×20</code>')
   })
@@ -101,7 +101,7 @@ describe('causes', () => {
     ["object.metadata.name + ' is wrong'", '', 'p1 is wrong'],
   ])('the messages %s share "%s", and each keeps its rest', async (expression, shared, rest) => {
     const text = await rendered('markdown', await sample(pods(2), [saying(expression)]))
-    expect(text).toContain(`2 places${shared && `<br>\`${shared}\``}\n`)
+    expect(text).toContain(`2 findings${shared && `<br>\`${shared}\``}\n`)
     expect(text).toContain(`\`Pod shop/p1\`<br>\`${rest}\``)
   })
 

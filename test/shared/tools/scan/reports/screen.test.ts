@@ -67,10 +67,10 @@ describe('a scan that passes', async () => {
   })
 
   test.each([
-    /API server: 75 places\n.*resources-finalizer/,
+    /API server: 75 findings\n.*resources-finalizer/,
     /Workloads: 8 judged, 75 not judged \(75 releases without --render\)/,
     /… 19 more policies that were not evaluated \(--verbose\)/,
-    /… 19 more controls that are waived or checked nothing \(--verbose\)/,
+    /… 19 more controls that are waived or applied to no object \(--verbose\)/,
     /… \d+ more causes \(--verbose\)/,
     /note wrote a file/,
     /171 warnings, 160 waived findings/,
@@ -97,7 +97,7 @@ describe('a scan that passes', async () => {
     const texts = { 'a.yaml': pod('a'), 'legacy.yaml': joined(60, clusterPolicy) }
     const short = await rendered('text', await sample(texts, NO_LATEST))
     expect(countExcerpts(short)).toBe(0)
-    expect(short).toContain('warn no-latest: 1 place\n        pin the tag\n')
+    expect(short).toContain('warn no-latest: 1 finding\n        pin the tag\n')
   })
 })
 

@@ -14,7 +14,7 @@ const printed = new WeakMap<object, string>()
 export function print(formula: Formula): string {
   if (typeof formula === 'boolean') return String(formula)
   const text = printed.get(formula) ?? printNode(formula)
-  if (text.length > MAX_FORMULA_CHARS) refuse('a rule whose CEL grows this long')
+  if (text.length > MAX_FORMULA_CHARS) refuse('a rule that needs such a long CEL expression')
   printed.set(formula, text)
   return text
 }
