@@ -3,7 +3,7 @@ import path from 'node:path'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { counted } from '#shared/numbers.ts'
 import { HEADER_START } from '#shared/tools/migrate/policy.ts'
-import { peek } from './unrendered/mentions.ts'
+import { readTextOrEmpty } from './unrendered/mentions.ts'
 
 /**
  * Warns of files that an earlier run wrote and this one does not, because the user would copy them
@@ -17,7 +17,7 @@ export async function adviseOnEarlierFiles(out: string, written: readonly string
   const earlier = names
     .sort()
     .map((name) => path.join(folder, name))
-    .filter((file) => !current.has(file) && peek(file).startsWith(`# ${HEADER_START}`))
+    .filter((file) => !current.has(file) && readTextOrEmpty(file).startsWith(`# ${HEADER_START}`))
   if (earlier.length === 0) return []
   const them = earlier.length > 1 ? 'them' : 'it'
   return [

@@ -4,6 +4,7 @@ import { isPolicyKind } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { compareTexts } from '#shared/policy/types.ts'
 import { planConnaisseur } from './connaisseur/values.ts'
+import { reportDuplicates } from './duplicates.ts'
 import { FileNames } from './file-names.ts'
 import { getDecidingFields, reportFluxVariable } from './flux-variables.ts'
 import { mayApply } from './kyverno/exception-flags.ts'
@@ -28,7 +29,6 @@ import {
 import { writePolicy } from './policy.ts'
 import { planPolicyController } from './policy-controller/policy.ts'
 import { TestWriter } from './tests.ts'
-import { noteTwins } from './twins.ts'
 
 export interface MigratedPolicy {
   kind: string
@@ -100,7 +100,7 @@ export async function migrate(
   const noted = [
     ...origins,
     ...origins.map((each) => reportLeftBehind(each, options)),
-    ...noteTwins(origins),
+    ...reportDuplicates(origins),
     ...plans.map(({ origin }) => origin),
     ...planned.flatMap((each) => each.origins),
   ]

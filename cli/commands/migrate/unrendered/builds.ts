@@ -6,7 +6,7 @@ import { objectsAt, stringAt, stringsAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { chartNamesPolicy } from './charts.ts'
-import { HAS_POLICY, NAMES_POLICY, peek } from './mentions.ts'
+import { HAS_POLICY, NAMES_POLICY, readTextOrEmpty } from './mentions.ts'
 import { listTargets } from './patch-targets.ts'
 
 /** What kustomize would make of a folder, as far as the files tell. All paths are real ones. */
@@ -43,7 +43,7 @@ export class BuildReader {
     const folder = resolveRealPath(path.dirname(file))
     const known = this.#builds.get(folder)
     if (known) return known
-    const text = peek(file)
+    const text = readTextOrEmpty(file)
     const { documents, errors } = readInputDocuments(file, text)
     const written = documents[0]?.value ?? {}
     const fields = isJsonObject(written) ? withLowerCaseKeys(written) : {}
@@ -120,7 +120,7 @@ function listPatchFiles(fields: JsonObject): string[] {
 function addFile(build: Build, entry: string): string {
   const real = resolve(build, entry)
   if (!statIfThere(real)?.isFile()) return ''
-  const text = peek(real)
+  const text = readTextOrEmpty(real)
   build.files.add(real)
   build.namesPolicy ||= NAMES_POLICY.test(text)
   // Flux allows files outside the kustomization's folder, but `kustomize build` needs a flag.

@@ -5,7 +5,7 @@ import { quoteForShell } from '#cli/common/output/shell.ts'
 import { isWithin, statIfThere, toDiskPath } from '#cli/files/paths.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
-import { NAMES_POLICY, peek } from './mentions.ts'
+import { NAMES_POLICY, readTextOrEmpty } from './mentions.ts'
 
 /** True for a file below a folder `templates` of this chart or of a subchart. Takes real paths. */
 export function isTemplateOf(file: string, chart: string): boolean {
@@ -18,7 +18,8 @@ export function findCharts(files: readonly string[]): string[] {
   for (const file of files) {
     const isDescription = path.basename(file) === 'Chart.yaml'
     // A template without any action is the object that Helm would print.
-    const isTemplate = file.split(path.sep).includes('templates') && peek(file).includes('{{')
+    const isTemplate =
+      file.split(path.sep).includes('templates') && readTextOrEmpty(file).includes('{{')
     if (!isDescription && !isTemplate) continue
     const top = findRepository(file)
     let chart: string | undefined
@@ -37,13 +38,13 @@ export function chartNamesPolicy(folder: string): boolean {
   if (!statIfThere(folder)?.isDirectory()) return false
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.(ya?ml|json|tpl)$/.test(name))
-    .some((name) => NAMES_POLICY.test(peek(path.join(folder, name))))
+    .some((name) => NAMES_POLICY.test(readTextOrEmpty(path.join(folder, name))))
 }
 
 export function formatHelmCommand(folder: string): string {
   const shown = quoteForShell(toDiskPath(folder).name)
   const file = path.join(folder, 'Chart.yaml')
-  const [description] = readInputDocuments(file, peek(file)).documents
+  const [description] = readInputDocuments(file, readTextOrEmpty(file)).documents
   const charts = path.join(folder, 'charts')
   const present = statIfThere(charts)?.isDirectory() ? readdirSync(charts) : []
   const lacksDependency = objectsAt(description?.value, 'dependencies').some(

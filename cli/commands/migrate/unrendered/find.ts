@@ -12,7 +12,13 @@ import { counted } from '#shared/numbers.ts'
 import type { InputFile, Inputs } from '../inputs.ts'
 import { type Build, BuildReader } from './builds.ts'
 import { chartNamesPolicy, findCharts, formatHelmCommand, isTemplateOf } from './charts.ts'
-import { HAS_POLICY, hasPolicyObject, listPolicyObjects, NAMES_POLICY, peek } from './mentions.ts'
+import {
+  HAS_POLICY,
+  hasPolicyObject,
+  listPolicyObjects,
+  NAMES_POLICY,
+  readTextOrEmpty,
+} from './mentions.ts'
 import { maySelect } from './patch-targets.ts'
 
 /** A file of the input, with its real path. */
@@ -46,7 +52,7 @@ export function findRenderables(files: readonly DiskFile[], { others }: Inputs):
   const charts = findCharts(files.map(({ real }) => real))
   const isBuilt = (file: string) =>
     !charts.some((chart) => isTemplateOf(resolveRealPath(file), chart)) &&
-    isKustomization(withSlashes(file), peek(file))
+    isKustomization(withSlashes(file), readTextOrEmpty(file))
   const reader = new BuildReader()
   const inside = [...files.map(({ name }) => name), ...others]
     .filter((file) => hasKustomizationName(withSlashes(file)) && isBuilt(file))
@@ -82,7 +88,9 @@ function includes(outer: Build, inner: Build): boolean {
 
 /** What a kustomization beside or above the input does to the policies of the input. */
 function listChanges({ changed }: Build, files: readonly DiskFile[]): string[] {
-  const policies = files.filter(({ real }) => changed.has(real) && HAS_POLICY.test(peek(real)))
+  const policies = files.filter(
+    ({ real }) => changed.has(real) && HAS_POLICY.test(readTextOrEmpty(real)),
+  )
   return [...new Set(policies.flatMap(({ real }) => changed.get(real) ?? []))]
 }
 
@@ -120,7 +128,7 @@ function describeInside(build: Build, files: readonly DiskFile[], unlisted: Disk
   const shown = toDiskPath(build.file).name
   const given = new Set(files.map(({ real }) => real))
   const outside = [...build.files].filter(
-    (file) => !given.has(file) && file !== build.file && NAMES_POLICY.test(peek(file)),
+    (file) => !given.has(file) && file !== build.file && NAMES_POLICY.test(readTextOrEmpty(file)),
   )
   const patched = listPatchedCopies(build, files)
   const reasons = [

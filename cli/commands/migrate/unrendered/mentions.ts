@@ -35,7 +35,7 @@ export function hasPolicyObject(file: string): boolean {
 }
 
 export function listPolicyObjects(file: string): unknown[] {
-  const text = peek(file)
+  const text = readTextOrEmpty(file)
   // The output of an earlier run may be below a kustomization, which has no reason to list it.
   if (!HAS_POLICY.test(text) || text.startsWith(`# ${HEADER_START}`)) return []
   return Array.from(eachObjectOfKinds(file, text, KINDS), ({ value }) => value).filter((value) =>
@@ -47,13 +47,13 @@ const SUPPORTING = /kind["']?: *["']?(CustomResourceDefinition|Secret)/
 
 /** True for a file that has a policy, or an object or values that a translation may need. */
 export function mayBeNeeded(file: string): boolean {
-  const text = peek(file)
+  const text = readTextOrEmpty(file)
   if (/\bvalidators["']?:/.test(text)) return true
   return /\bapiVersion["']?:/.test(text) && (NAMES_POLICY.test(text) || SUPPORTING.test(text))
 }
 
 /** The text of a regular file, or an empty one. Whoever needs the file reports why it is unreadable. */
-export function peek(file: string): string {
+export function readTextOrEmpty(file: string): string {
   const stats = statIfThere(file)
   if (!stats?.isFile() || stats.size > MAX_EXPORT_BYTES) return ''
   try {

@@ -12,7 +12,7 @@ function isPastLastRelease({ kyvernoVersion }: MigrationOptions): boolean {
 }
 
 /** The end of a note about a rule or policy for which nothing is written. */
-export function describeFate(options: MigrationOptions): string {
+export function describeLeftBehind(options: MigrationOptions): string {
   return isPastLastRelease(options)
     ? `it has no effect until you rewrite it, since ${NO_LONGER_RUN}`
     : `it stays with Kyverno, which runs it up to version 1.${LAST_MINOR}`

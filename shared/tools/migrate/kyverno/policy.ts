@@ -5,7 +5,7 @@ import type { MigrationSettings, PolicyPlan } from '../plan.ts'
 import { STRICT_REVOCATION } from '../signers.ts'
 import { negated, opaque } from '../terms.ts'
 import { enforcedTerm } from './actions.ts'
-import { describeFate, mutatesRequests } from './legacy-support.ts'
+import { describeLeftBehind, mutatesRequests } from './legacy-support.ts'
 import { autogenKinds, translateScope } from './match.ts'
 import { preconditionTerm } from './preconditions.ts'
 import { getRuleType, verifiesImages } from './rules.ts'
@@ -51,7 +51,7 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   const isForImages = (rule: unknown) =>
     settings.validate ? getRuleType(rule) === 'verifyImages' : verifiesImages(rule)
   if (Array.isArray(listed) && !listed.some(isForImages)) {
-    const message = `no rule of this policy has verifyImages: ${describeFate(settings)}${adviseOnMutation(listed)}`
+    const message = `no rule of this policy has verifyImages: ${describeLeftBehind(settings)}${adviseOnMutation(listed)}`
     if (!settings.validate) root.at('kind').report('note', message)
     return []
   }
@@ -71,7 +71,7 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   const rules = spec.rules.flatMap((written, index) => {
     const at = root.at('spec', 'rules', index)
     if (!isForImages(written)) {
-      const message = `this rule verifies no images: ${describeFate(settings)}${adviseOnMutation([written])}`
+      const message = `this rule verifies no images: ${describeLeftBehind(settings)}${adviseOnMutation([written])}`
       if (!settings.validate) at.report('omitted', message)
       return []
     }

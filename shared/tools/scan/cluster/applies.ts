@@ -8,30 +8,30 @@ import type { ScanInput } from '../input.ts'
 import type { PolicyInForce } from './bindings.ts'
 import { type GivenObject, getApply, getScanned } from './gather.ts'
 import { BINDING, getKind, isAdmissionRule, POLICY } from './kinds.ts'
-import type { Dispute } from './name-conflicts.ts'
+import type { Conflict } from './name-conflicts.ts'
 
 const LIMIT_KINDS = ['ResourceQuota', 'LimitRange']
 const WORKLOAD_KINDS = new Set(['Deployment', 'StatefulSet', 'DaemonSet', 'CronJob', 'Job', 'Pod'])
 const ADVICE = "give the cluster's version with --policies, or scan each cluster by itself"
 
-function describeDispute({ versions: [first], rival }: Dispute): string {
+function describeConflict({ versions: [first], differing }: Conflict): string {
   const name = ({ apply }: GivenObject) => apply || 'the plain files'
-  return `${getKind(first)} ${JSON.stringify(getName(first.object))} differs between ${name(first)} and ${name(rival)}`
+  return `${getKind(first)} ${JSON.stringify(getName(first.object))} differs between ${name(first)} and ${name(differing)}`
 }
 
-/** Reports the disputes for which an apply without a version of its own has no safe reading. */
-export function reportDisputes(
-  disputes: readonly Dispute[],
+/** Reports the conflicts for which an apply without a version of its own has no safe reading. */
+export function reportConflicts(
+  conflicts: readonly Conflict[],
   { files, isComplete }: ScanInput,
   diagnostics: ScanDiagnostics,
 ): void {
   const { size } = new Set(files.map(getApply))
-  for (const each of disputes.filter(({ applies }) => applies.size < size)) {
-    const place = each.rival.locate?.('metadata.name')
-    const subject = describeDispute(each)
+  for (const each of conflicts.filter(({ applies }) => applies.size < size)) {
+    const place = each.differing.locate?.('metadata.name')
+    const subject = describeConflict(each)
     if (isComplete)
       diagnostics.addError(`${subject}, but --complete needs one version: ${ADVICE}`, place)
-    else if (isAdmissionRule(each.rival))
+    else if (isAdmissionRule(each.differing))
       diagnostics.notice(
         'assumed',
         `${subject}; the first version is used to decide which of the other files it matches`,
@@ -41,44 +41,46 @@ export function reportDisputes(
 }
 
 /** Makes a policy unknown in an apply that does not say which version of it is in force. */
-export function withDisputedPolicies(
+export function withConflictingPolicies(
   applied: readonly PolicyInForce[],
-  disputes: readonly Dispute[],
+  conflicts: readonly Conflict[],
 ): readonly PolicyInForce[] {
-  if (disputes.length === 0) return applied
+  if (conflicts.length === 0) return applied
   const find = (kind: string, name: string | undefined) =>
-    disputes.find(({ rival }) => getKind(rival) === kind && getName(rival.object) === name)
+    conflicts.find(
+      ({ differing }) => getKind(differing) === kind && getName(differing.object) === name,
+    )
   return applied.map((each) => {
     const { policy } = each
     const ofBinding = find(BINDING, policy.bindings[0]?.name)
-    const dispute = ofBinding ?? find(POLICY, policy.name)
-    if (dispute === undefined) return each
+    const conflict = ofBinding ?? find(POLICY, policy.name)
+    if (conflict === undefined) return each
     // Another version of the binding may select what this one does not.
     const bindings = policy.bindings.map((one) =>
       ofBinding ? { ...one, criteria: undefined } : one,
     )
-    const unknownReason = `${describeDispute(dispute)}; ${ADVICE}`
+    const unknownReason = `${describeConflict(conflict)}; ${ADVICE}`
     return { policy: { ...policy, bindings }, unknownReason }
   })
 }
 
-/** The disputes that the API server's own plugins depend on, by namespace. */
-export function groupDisputes(disputes: readonly Dispute[]): Map<string, Dispute[]> {
-  const read = disputes.filter(({ rival }) =>
-    ['Namespace', ...LIMIT_KINDS].includes(getKind(rival)),
+/** The conflicts that the API server's own plugins depend on, by namespace. */
+export function groupConflicts(conflicts: readonly Conflict[]): Map<string, Conflict[]> {
+  const read = conflicts.filter(({ differing }) =>
+    ['Namespace', ...LIMIT_KINDS].includes(getKind(differing)),
   )
   return grouped(
     read,
-    ({ rival: { object } }) => stringAt(object, 'metadata', 'namespace') || getName(object),
+    ({ differing: { object } }) => stringAt(object, 'metadata', 'namespace') || getName(object),
   )
 }
 
 /** Why the API server's verdict on a write to this resource is unknown, if it is. */
-export function findUnknownReason(disputes: readonly Dispute[], resource: string) {
-  const dispute = disputes.find(({ versions }) =>
+export function findUnknownReason(conflicts: readonly Conflict[], resource: string) {
+  const conflict = conflicts.find(({ versions }) =>
     versions.some(({ object }) => canRefuse(object, resource)),
   )
-  return dispute && `${describeDispute(dispute)}; ${ADVICE}`
+  return conflict && `${describeConflict(conflict)}; ${ADVICE}`
 }
 
 function canRefuse(object: JsonObject, resource: string): boolean {
@@ -93,14 +95,14 @@ function canRefuse(object: JsonObject, resource: string): boolean {
  * Two applies that render the same workload are meant for different clusters, so the quota or
  * LimitRange of one does not hold in the other. Returns the identities of those, by apply.
  */
-export function findForeignLimits(
+export function findLimitsOfOtherApplies(
   given: readonly GivenObject[],
   { files, namespace }: ScanInput,
 ): Map<string, Set<string>> {
-  const foreign = new Map<string, Set<string>>()
+  const limitsOfOthers = new Map<string, Set<string>>()
   const limits = given.filter((each) => LIMIT_KINDS.includes(getKind(each)))
   const scanned = limits.filter(({ from }) => from === 'files')
-  if (scanned.length === 0 || new Set(files.map(getApply)).size === 1) return foreign
+  if (scanned.length === 0 || new Set(files.map(getApply)).size === 1) return limitsOfOthers
   const identify = ({ object }: GivenObject) => getIdentity(placed(object, namespace))
   const scope = ({ apply, object }: GivenObject) =>
     `${apply} ${stringAt(placed(object, namespace), 'metadata', 'namespace')}`
@@ -116,8 +118,8 @@ export function findForeignLimits(
     const all = [...new Set(copies.flatMap((each) => each.limits))].filter((id) => !held.has(id))
     for (const { apply, limits: own } of copies) {
       for (const identity of all.filter((id) => !own.includes(id)))
-        foreign.set(apply, (foreign.get(apply) ?? new Set<string>()).add(identity))
+        limitsOfOthers.set(apply, (limitsOfOthers.get(apply) ?? new Set<string>()).add(identity))
     }
   }
-  return foreign
+  return limitsOfOthers
 }

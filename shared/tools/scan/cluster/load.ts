@@ -93,9 +93,9 @@ export async function loadCluster(
   )
   const resolved = withoutNameConflicts(held, input, diagnostics)
   // A CRD that differs between applies is missing for the others, but shared params need one.
-  const disputed = new Set(resolved.disputes.map(({ rival }) => getName(rival.object)))
+  const inConflict = new Set(resolved.conflicts.map(({ differing }) => getName(differing.object)))
   const defined = given.filter(
-    (each) => getKind(each) !== DEFINITION || !disputed.has(getName(each.object)),
+    (each) => getKind(each) !== DEFINITION || !inConflict.has(getName(each.object)),
   )
   const objects = [...resolved.shared, ...assumeDefinitions(defined, diagnostics)]
   const isSent = createSentTest(given, input)

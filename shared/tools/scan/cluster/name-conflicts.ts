@@ -25,10 +25,10 @@ const CLUSTER_SCOPED =
   /^(Namespace|CustomResourceDefinition|ClusterRole(Binding)?|(Priority|Runtime|Storage|Ingress)Class)$/
 
 /** An object that applies disagree about, and of which no version from the cluster was given. */
-export interface Dispute {
+export interface Conflict {
   versions: NonEmpty<GivenObject>
   /** A version that differs from the first. */
-  rival: GivenObject
+  differing: GivenObject
   /** The applies that have a version of their own. */
   applies: ReadonlySet<string>
 }
@@ -38,7 +38,7 @@ export interface ResolvedObjects {
   shared: GivenObject[]
   /** By apply, its versions of the objects that differ between applies. */
   own: Map<string, GivenObject[]>
-  disputes: Dispute[]
+  conflicts: Conflict[]
 }
 
 /** Of a manifest's annotations, the API server's plugins read only these. */
@@ -58,7 +58,7 @@ export function withoutNameConflicts(
   const oldNamespaces = [...getScanned(old, new Set(['Namespace']), () => true)].map(scoped)
   const previous = new Map(oldNamespaces.map((each) => [getIdentity(each.object), each.object]))
   const children = grouped(files, ({ rendered }) => rendered?.parent)
-  const { shared, own, disputes }: ResolvedObjects = { shared: [], own: new Map(), disputes: [] }
+  const { shared, own, conflicts }: ResolvedObjects = { shared: [], own: new Map(), conflicts: [] }
   for (const group of groupsOf(given.map(scoped), ({ object }) => getIdentity(object))) {
     const resolve = (versions: readonly GivenObject[]) =>
       resolveName(versions, isParam, previous.get(getIdentity(group[0].object)), diagnostics)
@@ -67,10 +67,10 @@ export function withoutNameConflicts(
     const applies = groupsOf(scanned, ({ apply }) => apply)
     const [first, ...others] = applies.flatMap((each) => resolve([...held, ...each]))
     const getPart = (each: GivenObject) => (isParam(each) ? each.object : getReadPart(each))
-    const rival = first && others.find((each) => !isJsonEqual(getPart(each), getPart(first)))
+    const differing = first && others.find((each) => !isJsonEqual(getPart(each), getPart(first)))
     if (applies.length === 0) shared.push(...resolve(held))
-    else if (first && !rival) shared.push(first)
-    if (!first || !rival) continue
+    else if (first && !differing) shared.push(first)
+    if (!first || !differing) continue
     const versions = withInherited([first, ...others], children)
     for (const each of versions) {
       const list = own.get(each.apply ?? '') ?? []
@@ -79,12 +79,16 @@ export function withoutNameConflicts(
     }
     if (held.length > 0) shared.push(...resolve(held))
     else {
-      disputes.push({ versions, rival, applies: new Set(versions.map(({ apply = '' }) => apply)) })
+      conflicts.push({
+        versions,
+        differing,
+        applies: new Set(versions.map(({ apply = '' }) => apply)),
+      })
       // Without any version, a policy would be passed over instead of being unknown.
       if (isAdmissionRule(first)) shared.push(first)
     }
   }
-  return { shared: withoutSharedControls(shared, diagnostics), own, disputes }
+  return { shared: withoutSharedControls(shared, diagnostics), own, conflicts }
 }
 
 /** A release installs into the cluster of the apply that it is in. */
@@ -122,17 +126,17 @@ function resolveName(
   const own = group.filter(({ from }) => from !== 'libraries')
   const isRule = group.some(isAdmissionRule)
   // A library is never applied, so it replaces nothing in the cluster.
-  const rivals = (isRule && !own.some(isLive)) || own.length === 0 ? group : own
+  const competing = (isRule && !own.some(isLive)) || own.length === 0 ? group : own
   // A change under review must not weaken the rules that check it.
-  const isGuarded = isRule || rivals.some(isParam) || rivals.some(isLive)
+  const isGuarded = isRule || competing.some(isParam) || competing.some(isLive)
   const yields = (each: GivenObject) => (isGuarded ? isLive(each) : each.from === 'policies')
-  if (rivals.every(yields)) return agreed(rivals, diagnostics)
-  const [held] = agreed(rivals.filter(yields), diagnostics)
+  if (competing.every(yields)) return agreed(competing, diagnostics)
+  const [held] = agreed(competing.filter(yields), diagnostics)
   const [written] = agreed(
-    rivals.filter((each) => !yields(each)),
+    competing.filter((each) => !yields(each)),
     diagnostics,
   )
-  if (written === undefined || (held === undefined && rivals.some(yields))) return []
+  if (written === undefined || (held === undefined && competing.some(yields))) return []
   const stored = held?.object ?? (old && !isJsonEqual(old, written.object) ? old : undefined)
   return [stored ? reapplyManifests(stored, written, old, diagnostics) : written]
 }
@@ -148,13 +152,13 @@ function agreed(
   diagnostics: ScanDiagnostics,
 ): GivenObject[] {
   if (first === undefined) return []
-  const rival = others.find(({ object }) => !isJsonEqual(object, first.object))
-  if (rival === undefined) return [first]
-  const message = `${getSubject(rival)} differs from the one at ${describeLocation(first)}, so neither is used`
+  const differing = others.find(({ object }) => !isJsonEqual(object, first.object))
+  if (differing === undefined) return [first]
+  const message = `${getSubject(differing)} differs from the one at ${describeLocation(first)}, so neither is used`
   // Overlays often differ in these, and a check that depends on one becomes unknown.
   if (getKind(first) === 'ServiceAccount')
-    diagnostics.notice('info', message, rival.locate?.('metadata.name'))
-  else diagnostics.addError(message, rival.locate?.('metadata.name'))
+    diagnostics.notice('info', message, differing.locate?.('metadata.name'))
+  else diagnostics.addError(message, differing.locate?.('metadata.name'))
   return []
 }
 
@@ -162,13 +166,13 @@ function withoutSharedControls(all: GivenObject[], diagnostics: ScanDiagnostics)
   const labelled = all.filter((each) => getKind(each) === POLICY && getControl(each) !== '')
   const dropped = new Set<GivenObject>()
   for (const group of groupsOf(labelled, (each) => getControl(each).toLowerCase())) {
-    const [first, ...rivals] = group
+    const [first, ...competing] = group
     // The user's own policies may share a label: the cluster applies them all.
     if (!group.some(({ from }) => from === 'libraries')) continue
-    for (const rival of rivals) {
-      const message = `control ${getControl(first)} is claimed by both ${getName(rival.object)} and ${getName(first.object)} at ${describeLocation(first)}, so neither is used; --skip one by its name`
-      diagnostics.addError(message, rival.locate?.('metadata.labels.controlId'))
-      dropped.add(first).add(rival)
+    for (const differing of competing) {
+      const message = `control ${getControl(first)} is claimed by both ${getName(differing.object)} and ${getName(first.object)} at ${describeLocation(first)}, so neither is used; --skip one by its name`
+      diagnostics.addError(message, differing.locate?.('metadata.labels.controlId'))
+      dropped.add(first).add(differing)
     }
   }
   return all.filter((each) => !dropped.has(each))

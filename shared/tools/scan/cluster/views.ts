@@ -8,11 +8,11 @@ import type { AdmissionChain } from '../../apiserver/types.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
 import {
-  findForeignLimits,
+  findLimitsOfOtherApplies,
   findUnknownReason,
-  groupDisputes,
-  reportDisputes,
-  withDisputedPolicies,
+  groupConflicts,
+  reportConflicts,
+  withConflictingPolicies,
 } from './applies.ts'
 import { applyPolicies, type PolicyInForce } from './bindings.ts'
 import { createParamTest, createSentTest, type GivenObject } from './gather.ts'
@@ -40,9 +40,9 @@ export class ClusterViews {
   readonly #shared: SharedCluster
   readonly #resolved: ResolvedObjects
   readonly #diagnostics: ScanDiagnostics
-  readonly #foreign: ReturnType<typeof findForeignLimits>
-  readonly #disputes: ReturnType<typeof groupDisputes>
-  readonly #disputedRules: ResolvedObjects['disputes']
+  readonly #limitsOfOthers: ReturnType<typeof findLimitsOfOtherApplies>
+  readonly #conflicts: ReturnType<typeof groupConflicts>
+  readonly #conflictingRules: ResolvedObjects['conflicts']
   readonly #rules: readonly InputObject[]
   readonly #rulesAndParams: readonly GivenObject[]
   readonly #isParam: (input: InputObject) => boolean
@@ -58,31 +58,36 @@ export class ClusterViews {
     this.#shared = shared
     this.#resolved = resolved
     this.#diagnostics = diagnostics
-    this.#foreign = findForeignLimits(given, input)
-    this.#disputes = groupDisputes(resolved.disputes)
-    this.#disputedRules = resolved.disputes.filter(({ rival }) => isAdmissionRule(rival))
+    this.#limitsOfOthers = findLimitsOfOtherApplies(given, input)
+    this.#conflicts = groupConflicts(resolved.conflicts)
+    this.#conflictingRules = resolved.conflicts.filter(({ differing }) =>
+      isAdmissionRule(differing),
+    )
     this.#rules = entries.filter(isAdmissionRule)
     this.#isParam = createParamTest(given.filter(isAdmissionRule))
     this.#isSent = createSentTest(given, input)
     this.#rulesAndParams = given.filter((each) => isAdmissionRule(each) || this.#isParam(each))
-    reportDisputes(resolved.disputes, input, diagnostics)
+    reportConflicts(resolved.conflicts, input, diagnostics)
   }
 
   async get(apply: string): Promise<ClusterView> {
     const own = this.#resolved.own.get(apply)
-    const foreign = this.#foreign.get(apply)
+    const limitsOfOthers = this.#limitsOfOthers.get(apply)
     const { chain, applied } = own ? await this.#load(own) : this.#shared
     return {
-      chain: foreign ? { ...chain, cluster: withoutObjects(chain.cluster, foreign) } : chain,
-      applied: withDisputedPolicies(
+      chain: limitsOfOthers
+        ? { ...chain, cluster: withoutObjects(chain.cluster, limitsOfOthers) }
+        : chain,
+      applied: withConflictingPolicies(
         applied,
-        this.#disputedRules.filter(({ applies }) => !applies.has(apply)),
+        this.#conflictingRules.filter(({ applies }) => !applies.has(apply)),
       ),
       findUnknownReason: (namespace, resource) => {
-        const open = this.#disputes
+        const open = this.#conflicts
           .get(namespace)
           ?.filter(
-            ({ applies, rival }) => !applies.has(apply) && !foreign?.has(getIdentity(rival.object)),
+            ({ applies, differing }) =>
+              !applies.has(apply) && !limitsOfOthers?.has(getIdentity(differing.object)),
           )
         return open && findUnknownReason(open, resource)
       },

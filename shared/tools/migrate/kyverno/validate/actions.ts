@@ -9,7 +9,7 @@ import { hasNamespace, isForNamespace, selectsNamespace } from './match.ts'
 import { getNamespace } from './request.ts'
 import type { Scope } from './scope.ts'
 import type { ValidateRule } from './shapes.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 import { printValue } from './values.ts'
 
 type Overrides = NonNullable<KyvernoSpec['validationFailureActionOverrides']>
@@ -35,12 +35,12 @@ export function translateActions(rule: ValidateRule, spec: KyvernoSpec, scope: S
   )
   const isMixed = new Set(actions).size > 1 || own.length + ofSpec.length > 0
   if (spec.webhookConfiguration?.matchConditions?.length && isMixed)
-    refuse(
+    throwUntranslatable(
       'a policy with matchConditions and several failure actions',
       at.root('spec', 'webhookConfiguration'),
     )
   if (own.length + ofSpec.length > 0 && isForNamespace(scope, at) !== false)
-    refuse('an override of the failure action for a rule that matches Namespaces')
+    throwUntranslatable('an override of the failure action for a rule that matches Namespaces')
   if (ofSpec.some(({ namespaceSelector }) => namespaceSelector))
     specAt.report(
       'note',
@@ -61,9 +61,12 @@ function override(overrides: Overrides, otherwise: Formula, scope: Scope, at: Or
   return overrides.reduceRight((rest, { action, namespaces = [], namespaceSelector }, index) => {
     const origin = at.at(index)
     if (namespaces.length > 0 === (namespaceSelector !== undefined))
-      refuse('an override with both or neither of namespaces and namespaceSelector', origin)
+      throwUntranslatable(
+        'an override with both or neither of namespaces and namespaceSelector',
+        origin,
+      )
     if (hasWildcard(JSON.stringify(namespaceSelector ?? {})))
-      refuse('a wildcard in the selector of an override', origin)
+      throwUntranslatable('a wildcard in the selector of an override', origin)
     const fits = namespaceSelector
       ? selectsNamespace(namespaceSelector, scope, origin)
       : fromCel(fitsCel(printValue(getNamespace(scope)), namespaces))

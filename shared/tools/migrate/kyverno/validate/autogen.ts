@@ -8,7 +8,7 @@ import type { Parent } from '../policy.ts'
 import { getRuleType } from '../rules.ts'
 import type { ValidateRule } from './shapes.ts'
 import { parseKind } from './targets.ts'
-import { refuse, Untranslatable } from './untranslatable.ts'
+import { throwUntranslatable, Untranslatable } from './untranslatable.ts'
 
 /** The controllers for which Kyverno copies a rule. */
 export function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origin): string[] {
@@ -30,7 +30,9 @@ export function listAutogenKinds(rule: ValidateRule, { spec }: Parent, at: Origi
   const isSent = (kind: string) =>
     spec.rules.flatMap(listKinds).some((each) => parseKind(each).kind === kind)
   if (kinds.length === 0 && findKinds(policy, alike).some(isSent))
-    refuse('a rule whose autogen is turned off only by a rule of another type or action')
+    throwUntranslatable(
+      'a rule whose autogen is turned off only by a rule of another type or action',
+    )
   // Kyverno looks for the exact kind in the annotation. It neither trims spaces nor expands `all`.
   const requested = textAt(policy, 'metadata', 'annotations', AUTOGEN)?.split(',')
   const ignored = kinds.filter((kind) => requested?.includes(kind) === false)

@@ -4,7 +4,7 @@ import { toOneLine } from './messages.ts'
 import { type Scope, toPod } from './scope.ts'
 import type { Cel } from './shapes.ts'
 import { type Source, translatePreconditions } from './source.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 import { fromRoot, printValue } from './values.ts'
 
 /**
@@ -18,7 +18,7 @@ import { fromRoot, printValue } from './values.ts'
 export function copyCel({ rule, at }: Source, scope: Scope) {
   const { cel = {} } = rule.validate
   if (cel.paramKind !== undefined)
-    refuse('a rule with params', at.at('validate', 'cel', 'paramKind'))
+    throwUntranslatable('a rule with params', at.at('validate', 'cel', 'paramKind'))
   return {
     variables: copyNamed(cel.variables, scope),
     validations: (cel.expressions ?? []).map(
@@ -44,10 +44,10 @@ export function copyCelPreconditions(source: Source, scope: Scope) {
   const preconditions = rule.validate.cel && rule.celPreconditions
   // Kyverno denies for an error in one of these, whatever the failurePolicy is.
   if (ignoresErrors && preconditions?.length)
-    refuse('celPreconditions under failurePolicy: Ignore', at.at('celPreconditions'))
+    throwUntranslatable('celPreconditions under failurePolicy: Ignore', at.at('celPreconditions'))
   // Kyverno denies for an error in `preconditions` before it evaluates the `celPreconditions`.
   if (preconditions?.length && translatePreconditions(source, scope).isDecided !== true)
-    refuse(
+    throwUntranslatable(
       'celPreconditions together with a precondition whose variable can be missing',
       at.at('preconditions'),
     )

@@ -9,7 +9,7 @@ import { matchPattern, type Question } from './patterns.ts'
 import type { Leaf } from './scalars.ts'
 import type { Scope } from './scope.ts'
 import type { Deny } from './shapes.ts'
-import { refuse, within } from './untranslatable.ts'
+import { throwUntranslatable, withOrigin } from './untranslatable.ts'
 import type { Use, Value } from './values.ts'
 import { substitute, useAll } from './variables.ts'
 
@@ -109,7 +109,7 @@ export function translatePatterns(
   const origin = at.at(isAnyPattern ? 'anyPattern' : 'pattern')
   const listTexts = (part: unknown) => [...new Set(listLeaves(part).filter(hasVariables))]
   const read = (text: string, then: Use, error: Formula) =>
-    within(origin, () => substitute(splitOperator(text).rest, scope, then, error))
+    withOrigin(origin, () => substitute(splitOperator(text).rest, scope, then, error))
   const note = (message: string) => origin.report('note', message)
   const check = (part: unknown, admits: (ask: Ask) => Formula) => {
     const texts = listTexts(part)
@@ -127,7 +127,9 @@ export function translatePatterns(
         admits((each, question) => matchPattern(value, each, question, place)),
       )
     }
-    return within(origin, () => useAll(texts, (text, then) => read(text, then, true), withValues))
+    return withOrigin(origin, () =>
+      useAll(texts, (text, then) => read(text, then, true), withValues),
+    )
   }
   const isThere = (text: string) => read(text, () => true, false)
   const fallible = listTexts(pattern ?? anyPattern).filter((text) => isThere(text) !== true)
@@ -160,7 +162,7 @@ function listLeaves(pattern: unknown): string[] {
 function splitOperator(text: string): { operator: string; rest: string } {
   const [whole = '', operator = ''] = /^([<>]=?|!) */.exec(text) ?? []
   if (/[|&]/.test(text.replaceAll(/\{\{.*?\}\}/gs, '')))
-    refuse('a pattern with both a variable and | or &')
+    throwUntranslatable('a pattern with both a variable and | or &')
   return { operator, rest: text.slice(whole.length) }
 }
 

@@ -8,7 +8,7 @@ import { simplify } from './cel/shorten.ts'
 import { applyOperator } from './operators.ts'
 import type { Scope } from './scope.ts'
 import { conditionShape, readPart } from './shapes.ts'
-import { refuse, within } from './untranslatable.ts'
+import { throwUntranslatable, withOrigin } from './untranslatable.ts'
 import type { Value } from './values.ts'
 import { substitute } from './variables.ts'
 
@@ -72,9 +72,9 @@ function translateOne(
   scope: Scope,
   denyingResult: boolean,
 ): Outcome {
-  return within(origin, () => {
+  return withOrigin(origin, () => {
     if (written === null)
-      refuse('an "any" that is empty, or anything other than a list of conditions,')
+      throwUntranslatable('an "any" that is empty, or anything other than a list of conditions,')
     const { key, operator, value, message } = readPart(conditionShape, written, origin)
     const withOperands = (use: (key: Value, value: Value) => Formula) =>
       substitute(key, scope, (a) => substitute(value, scope, (b) => use(a, b), false), false)

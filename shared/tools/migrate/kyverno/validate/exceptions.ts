@@ -13,10 +13,10 @@ import type { Formula } from './cel/formula.ts'
 import { and } from './cel/logic.ts'
 import { translateConditions } from './conditions.ts'
 import { byTarget, translateMatch } from './match.ts'
-import { isSince, type Scope } from './scope.ts'
+import { isKyvernoAtLeast, type Scope } from './scope.ts'
 import { exceptionShape, readPart, type ValidateRule } from './shapes.ts'
 import type { Target } from './targets.ts'
-import { refuse, Untranslatable } from './untranslatable.ts'
+import { throwUntranslatable, Untranslatable } from './untranslatable.ts'
 
 /** An exception of the input, with a formula for the requests that it exempts from one rule. */
 export interface Exemption {
@@ -100,7 +100,7 @@ export function translateExceptions(rule: ValidateRule, parent: Parent, outer: S
 function translateException(rule: ValidateRule, scope: Scope, at: Origin, hasOthers: boolean) {
   const spec = readPart(exceptionShape, valueAt(at.object.value, 'spec') ?? {}, at)
   if (rule.validate.podSecurity && spec.podSecurity?.length)
-    refuse('an exception for individual Pod Security controls', at.at('podSecurity'))
+    throwUntranslatable('an exception for individual Pod Security controls', at.at('podSecurity'))
   const { any = [], all = [] } = spec.match
   const isMatched =
     any.length + all.length > 0 &&
@@ -112,8 +112,8 @@ function translateException(rule: ValidateRule, scope: Scope, at: Origin, hasOth
     false,
   )
   const before = 'drops all exceptions to a rule if a variable is missing in one of them'
-  if (hasOthers && isDecided !== true && !isSince(scope, 19, before))
-    refuse(`before 1.19, Kyverno ${before}, which`, at.at('conditions'))
+  if (hasOthers && isDecided !== true && !isKyvernoAtLeast(scope, 19, before))
+    throwUntranslatable(`before 1.19, Kyverno ${before}, which`, at.at('conditions'))
   return and(isMatched, isTrue)
 }
 

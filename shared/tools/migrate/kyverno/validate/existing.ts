@@ -7,7 +7,7 @@ import { translateExceptions } from './exceptions.ts'
 import { isOperation, type Scope, toOldScope } from './scope.ts'
 import type { ValidateRule } from './shapes.ts'
 import { type Source, translateFilters, translateVerdict } from './source.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 
 /** `allowExistingViolations`: true for an update of an object whose creation would have failed. */
 export function isExistingViolation(source: Source, scope: Scope): Formula {
@@ -24,7 +24,7 @@ export function isExistingViolation(source: Source, scope: Scope): Formula {
   const applied = and(before.match, before.exclude)
   if (applied === false) return false
   if (mayLoadLate(rule))
-    refuse(
+    throwUntranslatable(
       'allowExistingViolations with a context variable that only some conditions read',
       at.at('context'),
     )

@@ -7,9 +7,9 @@ import { type Check, toVerdict, translateDeny, translatePatterns, type Verdict }
 import { translateConditions } from './conditions.ts'
 import { toValue } from './jmespath.ts'
 import { exists, hasListName, some, toList, withItem } from './lists.ts'
-import { isOperation, isSince, type Scope } from './scope.ts'
+import { isKyvernoAtLeast, isOperation, type Scope } from './scope.ts'
 import { type Foreach, readForeach } from './shapes.ts'
-import { refuse, within } from './untranslatable.ts'
+import { throwUntranslatable, withOrigin } from './untranslatable.ts'
 import {
   type Data,
   expectType,
@@ -55,7 +55,7 @@ export function translateForeach(
 ): Verdict {
   const verdicts = written.map((each, index) => {
     const origin = at.at('foreach', index)
-    return within(origin, () => translateEntry(readForeach(each, origin), scope, origin, judge))
+    return withOrigin(origin, () => translateEntry(readForeach(each, origin), scope, origin, judge))
   })
   const hasError = or(...verdicts.map((each) => each.hasError))
   const checks = verdicts.flatMap((each) => each.checks)
@@ -102,8 +102,8 @@ function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge):
   const [inner = []] = verdicts.map((each) => each.checks).sort((a, b) => b.length - a.length)
   const fallible = verdicts.flatMap((each) => each.fallible)
   const mayMisreport = verdicts.some((each) => each.mayMisreport)
-  if (mayMisreport && !isSince(scope, 18, IGNORES_ERRORS))
-    refuse('before Kyverno 1.18, a pattern in a foreach with these anchors')
+  if (mayMisreport && !isKyvernoAtLeast(scope, 18, IGNORES_ERRORS))
+    throwUntranslatable('before Kyverno 1.18, a pattern in a foreach with these anchors')
   const fails = () => inAny((verdict) => verdict.fails())
   const path = (check: Check) => [
     `${entry.list.replace(/^request\.object\.|\[\]$/g, '')}[]`,
@@ -119,10 +119,13 @@ function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge):
   const errsIn = (pick: (list: Data) => Formula) =>
     withList(
       (list) =>
-        pick(toList(list) ?? refuse('a variable that can be missing in a foreach over this list')),
+        pick(
+          toList(list) ??
+            throwUntranslatable('a variable that can be missing in a foreach over this list'),
+        ),
       elementErrs,
     )
-  if (!isSince(scope, 18, IGNORES_ERRORS)) {
+  if (!isKyvernoAtLeast(scope, 18, IGNORES_ERRORS)) {
     const lastErrs = errsIn((list) => isLast(list, elementErrs))
     const errs = () => and(lastErrs, not(fails()))
     return { checks: [{ holds: not(fails()) }], hasError: lastErrs, fallible, fails, errs }
@@ -142,10 +145,11 @@ function readList(expression: string, scope: Scope, at: Origin, use: Use): Formu
       { value: (each) => value(toValue(each)), missing: () => false, error },
       true,
     )
-  within(at, () => {
-    if (expression.includes('{{')) refuse('a foreach list that is written between {{ and }}')
+  withOrigin(at, () => {
+    if (expression.includes('{{'))
+      throwUntranslatable('a foreach list that is written between {{ and }}')
     if (simplify(run(() => false, true)) !== false)
-      refuse('a foreach list whose expression can fail')
+      throwUntranslatable('a foreach list whose expression can fail')
   })
   return run(use, false)
 }
@@ -171,7 +175,7 @@ function isFirst(list: Data, decides: Use, holds: Use): Formula {
 function translateElement(entry: Foreach, element: Value, outer: Scope, at: Origin, judge: Judge) {
   const scope = withContext({ ...outer, elements: [...outer.elements, element] }, entry.context)
   if (entry.elementScope === true && hasType(element, 'map') !== true)
-    refuse('elementScope on an element that may not be a map')
+    throwUntranslatable('elementScope on an element that may not be a map')
   const inner: Judge =
     entry.elementScope === false
       ? judge
@@ -179,7 +183,9 @@ function translateElement(entry: Foreach, element: Value, outer: Scope, at: Orig
   const applies = translateConditions(entry.preconditions, scope, at.at('preconditions'))
   const body = translateBody(entry, scope, at, inner)
   const errsEarly =
-    applies.isDecided !== true && !isSince(scope, 18, IGNORES_ERRORS) && not(applies.isDecided)
+    applies.isDecided !== true &&
+    !isKyvernoAtLeast(scope, 18, IGNORES_ERRORS) &&
+    not(applies.isDecided)
   const orEarly = (errs: Formula) => or(errsEarly, errs && and(applies.isTrue, errs))
   const verdict: Verdict = {
     ...body,

@@ -5,7 +5,7 @@ import { type FieldType, type JsonType, listOf, TEXT } from './field-types.ts'
 import { countItems, fromItems, hasListName, isFilled, some, someEntry } from './lists.ts'
 import { numberToText, relateNumbers } from './scalars.ts'
 import { asString, fitsPattern, matchesRegex } from './texts.ts'
-import { refuse, refuseType } from './untranslatable.ts'
+import { throwUnknownType, throwUntranslatable } from './untranslatable.ts'
 import {
   byBoolean,
   byType,
@@ -59,7 +59,8 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
   'starts_with/2': withStrings((a, b, use) => useAsBoolean(callMethod(a, 'startsWith', b), use)),
   'ends_with/2': withStrings((a, b, use) => useAsBoolean(callMethod(a, 'endsWith', b), use)),
   'split/2': withStrings((text, at, use) => {
-    const separator = getText(at) || refuse('split() with a separator that is a variable or empty')
+    const separator =
+      getText(at) || throwUntranslatable('split() with a separator that is a variable or empty')
     return use(
       compute(text, listOf(TEXT), (cel) => `${cel}.split(${printValue(constant(separator))})`),
     )
@@ -68,7 +69,7 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
   'to_lower/1': changeCase('lowerAscii'),
   'regex_match/2': matchText((text, regex) => {
     if (evaluate(`''.matches(${printValue(constant(regex))})`) === undefined)
-      refuse(`the invalid regular expression ${regex}`)
+      throwUntranslatable(`the invalid regular expression ${regex}`)
     return matchesRegex(text, regex)
   }),
   'pattern_match/2': matchText((text, pattern) => fitsPattern(text, constant(pattern))),
@@ -83,7 +84,7 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
       'list',
       (list) => {
         if (some(list, (item) => listTypes(item).join() !== 'string') !== false)
-          refuseType('sort() on items that may not be strings')
+          throwUnknownType('sort() on items that may not be strings')
         return use({ kind: 'sequence', some: (holds) => some(list, holds) })
       },
       error,
@@ -92,7 +93,8 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
 
 export function callFunction(name: string, given: readonly Value[], use: Use, error: Formula) {
   const [first = constant(null), second = constant(null)] = given
-  const translate = FUNCTIONS[`${name}/${given.length}`] ?? refuse(`JMESPath's ${name}()`)
+  const translate =
+    FUNCTIONS[`${name}/${given.length}`] ?? throwUntranslatable(`JMESPath's ${name}()`)
   return translate([first, second], use, error)
 }
 
@@ -138,9 +140,9 @@ function changeCase(method: string): Translation {
  */
 function matchText(matches: (text: Value, pattern: string) => Formula): Translation {
   return ([pattern, value], use, error) => {
-    const written = getText(pattern) ?? refuse('a pattern that is a variable')
+    const written = getText(pattern) ?? throwUntranslatable('a pattern that is a variable')
     return byType(value, (own, type) => {
-      if (isNumber(type)) return refuseType('matching a value that may be a number')
+      if (isNumber(type)) return throwUnknownType('matching a value that may be a number')
       return type === 'string' ? useAsBoolean(matches(own, written), use) : error
     })
   }
@@ -159,7 +161,7 @@ function useAsJson(value: Value, type: JsonType, use: Use): Formula {
   if (type === 'null') return use(constant('null'))
   if (type === 'bool') return byBoolean(value, (each) => use(constant(String(each))))
   if (type === 'int') return use(numberToText(value))
-  return refuseType('a value that may be a list, a map or a decimal inside a string')
+  return throwUnknownType('a value that may be a list, a map or a decimal inside a string')
 }
 
 /** JMESPath's `==`. */
@@ -169,7 +171,8 @@ export function isEqual(a: Value, b: Value): Formula {
       if (isNumber(leftType) && isNumber(rightType)) {
         // Kyverno may hold a field's number as an integer or as a float, and never finds those
         // equal.
-        if (isField(left) !== isField(right)) refuse('comparing a field with a number in JMESPath')
+        if (isField(left) !== isField(right))
+          throwUntranslatable('comparing a field with a number in JMESPath')
         return relateNumbers(left, '==', right)
       }
       return leftType === rightType && (leftType === 'null' || compare(left, '==', right))

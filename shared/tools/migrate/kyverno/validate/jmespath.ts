@@ -6,7 +6,7 @@ import { ANY, JSON_TYPES } from './field-types.ts'
 import { callFunction, EMPTY, isEqual, isTruthy } from './functions.ts'
 import { concatenate, filter, flatten, some, toList, withNull } from './lists.ts'
 import { relateNumbers } from './scalars.ts'
-import { refuse, Untranslatable } from './untranslatable.ts'
+import { throwUntranslatable, Untranslatable } from './untranslatable.ts'
 import {
   constant,
   derive,
@@ -47,7 +47,7 @@ export type Input = Value | Context
 
 /** `written` is the expression as the rule has it, for the message. */
 export function parse(expression: string, written = expression): Node {
-  if (hasVariables(expression)) refuse('a variable within a variable')
+  if (hasVariables(expression)) throwUntranslatable('a variable within a variable')
   // In Kyverno, a backslash in a raw string escapes only the quote.
   const escaped = expression.replaceAll(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:\\'|[^'])*'/gs, (token) =>
     token.startsWith("'") ? token.replaceAll(/\\(?!')/g, '\\\\') : token,
@@ -66,7 +66,7 @@ export function orNull(use: Use, error: Formula): Next {
 }
 
 export function toValue(input: Input): Value {
-  return input.kind === 'context' ? refuse(`${input.name} as a whole`) : input
+  return input.kind === 'context' ? throwUntranslatable(`${input.name} as a whole`) : input
 }
 
 /** The values of `$name`, which stands for a variable within an expression. */
@@ -92,7 +92,7 @@ export function evaluate(node: Node, input: Input, next: Next, bound: Bindings):
     case 'Current':
       return next.value(input)
     case 'Variable':
-      return next.value(bound.get(node.name) ?? refuse(`$${node.name}`))
+      return next.value(bound.get(node.name) ?? throwUntranslatable(`$${node.name}`))
     case 'Field': {
       if (input.kind === 'context') return input.read(node.name, next)
       const read = (map: Value) => ifField(map, node.name, next.value, next.missing)
@@ -151,7 +151,7 @@ export function evaluate(node: Node, input: Input, next: Next, bound: Bindings):
         ),
       )
     default:
-      return refuse(`JMESPath's ${NAMES[node.type] ?? 'operator in this expression'}`)
+      return throwUntranslatable(`JMESPath's ${NAMES[node.type] ?? 'operator in this expression'}`)
   }
 }
 
@@ -207,7 +207,8 @@ function compareValues(left: Value, name: string, right: Value): Formula {
   // Whether Kyverno can order a field's number depends on its Go type, so only computed integers
   // and constants are translated.
   const isCounted = (value: Value) => listTypes(value).join() === 'int' && !isField(value)
-  if (!isCounted(left) || !isCounted(right)) return refuse(`${operator} on a field in JMESPath`)
+  if (!isCounted(left) || !isCounted(right))
+    return throwUntranslatable(`${operator} on a field in JMESPath`)
   return relateNumbers(left, operator, right)
 }
 
@@ -215,7 +216,7 @@ function index(value: Value, position: number, use: Use): Formula {
   const item = (list: Value) => {
     if (list.kind === 'constant')
       return use(constant((Array.isArray(list.value) ? list.value.at(position) : null) ?? null))
-    const data = toList(list) ?? refuse('an index into this list')
+    const data = toList(list) ?? throwUntranslatable('an index into this list')
     const at = (cel: string) => (position < 0 ? `${cel}.size() - ${-position}` : position)
     return branch(
       test(data, (cel) => `${cel}.size() > ${position < 0 ? -position - 1 : position}`),

@@ -5,7 +5,7 @@ import { Names, nameItem } from './cel/names.ts'
 import { isLiteral, print, printMacro, printReference, splitComparison } from './cel/print.ts'
 import { toCel } from './cel/shorten.ts'
 import { ANY, INTEGER, JSON_TYPES, listOf, TEXT, unite } from './field-types.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 import {
   byType,
   constant,
@@ -115,7 +115,7 @@ export function countItems(value: Value, use: Use): Formula {
   if (counted !== undefined) return use(derive(counted, INTEGER, (cel) => `${cel}.size()`))
   const positive: Data = {
     ...fromRoot('', INTEGER, new Names()),
-    write: () => refuse('the length of nested lists, unless it is compared with 0,'),
+    write: () => throwUntranslatable('the length of nested lists, unless it is compared with 0,'),
     isPositive: true,
   }
   return branch(

@@ -11,7 +11,7 @@ import { getNamespace, isNamespaced } from './request.ts'
 import { hasMetadata, isOperation, type Scope } from './scope.ts'
 import { type KindSelector, parseKind, type Target } from './targets.ts'
 import { fitsPattern } from './texts.ts'
-import { refuse, Untranslatable } from './untranslatable.ts'
+import { throwUntranslatable, Untranslatable } from './untranslatable.ts'
 import { constant, fromRoot, ifField, printValue, type Value } from './values.ts'
 
 export interface MatchOptions {
@@ -106,7 +106,8 @@ export function byTarget(
       other.target.kind === target.kind && !isSame(other.result, result)
     return target.subresource !== '' || (!isOpen && results.some(differs))
   })
-  if (isAmbiguous) refuse('a match that has to tell these kinds or subresources apart', at)
+  if (isAmbiguous)
+    throwUntranslatable('a match that has to tell these kinds or subresources apart', at)
   if (isOpen) return get({ ...first.target, group: '*', version: '*', kind: '*', subresource: '' })
   return or(...results.map(({ target, result }) => and(isKind(target.kind), result)))
 }
@@ -143,7 +144,7 @@ function describe(
   } = resources
   const readsObject = name || names.length > 0 || selector || Object.keys(annotations).length > 0
   if (readsObject && !hasMetadata(scope))
-    refuse('a name, a label or an annotation of this subresource', at)
+    throwUntranslatable('a name, a label or an annotation of this subresource', at)
   const fitsName = (patterns: readonly string[]) => {
     const fitsAny = (text: Value) =>
       or(...patterns.map((each) => fitsPattern(text, constant(each))))

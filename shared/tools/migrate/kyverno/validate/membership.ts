@@ -7,7 +7,7 @@ import { every, fromItems, some } from './lists.ts'
 import { matchesLeaf, numberToText, RANGE, relateNumbers } from './scalars.ts'
 import { allowForWildcards, invert, isListed, type Strictness } from './strictness.ts'
 import { asString, fitsPattern, hasOwnWildcard } from './texts.ts'
-import { refuse, refuseType } from './untranslatable.ts'
+import { throwUnknownType, throwUntranslatable } from './untranslatable.ts'
 import {
   byBoolean,
   byType,
@@ -39,7 +39,7 @@ export function isAmong(key: Value, operator: string, value: Value, ofResult: St
       const text =
         valueType === 'string'
           ? (getText(ownValue) ??
-            refuseType('a value of In that is a variable and may be a string'))
+            throwUnknownType('a value of In that is a variable and may be a string'))
           : undefined
       if (keyType === 'list') return areAmong(ownKey, operator, ownValue, text, strictness)
       if (text !== undefined) return isInText(ownKey, keyType, operator, text)
@@ -61,7 +61,7 @@ function parseMembers(text: string): string[] | undefined {
   } catch {
     return [text]
   }
-  if (json === null) return refuse('the string "null" as a value')
+  if (json === null) return throwUntranslatable('the string "null" as a value')
   return Array.isArray(json) && json.every((each) => typeof each === 'string') ? json : undefined
 }
 
@@ -84,7 +84,8 @@ function isInText(key: Value, type: JsonType, operator: string, text: string): F
   const members = isOlder && parsed?.[0] === text ? undefined : parsed
   const asRange = !isOlder && isRange(text)
   const isMember = (member: string) => !hasWildcard(member) && fitsOne(key, type, member)
-  if (members?.[0] !== text && members?.some(hasWildcard)) refuse('a wildcard in a list in JSON')
+  if (members?.[0] !== text && members?.some(hasWildcard))
+    throwUntranslatable('a wildcard in a list in JSON')
   const isIn = asRange
     ? isInRange(key, text)
     : or(fitsOne(key, type, text), ...(members ?? []).map(isMember))
@@ -114,7 +115,9 @@ function areAmong(
       ? isList
         ? value
         : fromItems([value])
-      : constant(parseMembers(text) ?? refuse(`comparing a list with the text ${text}`))
+      : constant(
+          parseMembers(text) ?? throwUntranslatable(`comparing a list with the text ${text}`),
+        )
   if (operator === 'allin' || operator === 'anynotin') {
     const areAll = every(keys, (key) => fitsSome(key, members, strictness))
     return operator === 'allin' ? areAll : not(areAll)
@@ -130,7 +133,7 @@ function areListed(keys: Value, operator: string, value: Value): Formula {
     listTypes(list).join() === 'list' &&
     some(list, (item) => listTypes(item).join() !== 'string') === false
   if (!hasOnlyStrings(keys) || !hasOnlyStrings(value))
-    refuseType('In or NotIn on a key that may be a list of values other than strings')
+    throwUnknownType('In or NotIn on a key that may be a list of values other than strings')
   const areAll = every(keys, (key) => some(value, (each) => compare(key, '==', each)))
   return operator === 'in' ? areAll : not(areAll)
 }
@@ -144,7 +147,7 @@ function fitsSome(item: Value, members: Value, strictness: Strictness): Formula 
   const asText = (value: Value, use: (text: Value) => Formula) =>
     byType(value, (own, type) => {
       if (type !== 'string' && type !== 'int')
-        refuseType('comparing two variables that may have values other than strings')
+        throwUnknownType('comparing two variables that may have values other than strings')
       return use(type === 'int' ? numberToText(own) : own)
     })
   const fitsEitherWay = (a: Value, b: Value) =>
@@ -164,7 +167,7 @@ function toText(json: unknown): string {
   if (json === null) return '<nil>'
   // Go prints a large number as 1e+06 or as 1000000, depending on its type inside Kyverno.
   if (typeof json === 'object' || (typeof json !== 'string' && Math.abs(Number(json)) >= 1e6))
-    refuse(`${toLiteral(json)} as a member of a list`)
+    throwUntranslatable(`${toLiteral(json)} as a member of a list`)
   return String(json)
 }
 
@@ -194,5 +197,5 @@ function fitsOne(item: Value, type: JsonType, pattern: string): Formula {
     return String(number) === pattern && relateNumbers(item, '==', constant(Number(toText(number))))
   }
   const mayFit = /^(map\[|\[|m?a?p?[*?])/.test(pattern) && /[\]*?]$/.test(pattern)
-  return mayFit && refuseType(`matching ${pattern} with an item that may be a list or a map`)
+  return mayFit && throwUnknownType(`matching ${pattern} with an item that may be a list or a map`)
 }

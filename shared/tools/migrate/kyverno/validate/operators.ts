@@ -6,7 +6,7 @@ import type { JsonType } from './field-types.ts'
 import { isFilled } from './lists.ts'
 import { isAmong } from './membership.ts'
 import { relateNumbers } from './scalars.ts'
-import { isSince, type Scope } from './scope.ts'
+import { isKyvernoAtLeast, type Scope } from './scope.ts'
 import { allowForWildcards, equalsAsText, invert, type Strictness } from './strictness.ts'
 import {
   areBoth,
@@ -19,7 +19,7 @@ import {
   isDuration,
   isQuantity,
 } from './texts.ts'
-import { refuse, refuseType } from './untranslatable.ts'
+import { throwUnknownType, throwUntranslatable } from './untranslatable.ts'
 import {
   byType,
   compare,
@@ -63,7 +63,8 @@ export function applyOperator(
   // Kyverno needs the exact spelling of these operators, and ignores case for the others.
   const isOrder = /^(Greater|Less)Than(OrEquals)?$/.test(operator)
   const order = isOrder ? ORDER[operator.toLowerCase().replace(/s$/, '')] : undefined
-  if (order === undefined && !/^(not)?equals?$/i.test(operator)) refuse(`the operator ${operator}`)
+  if (order === undefined && !/^(not)?equals?$/i.test(operator))
+    throwUntranslatable(`the operator ${operator}`)
   const isNegated = /^not/i.test(operator)
   const ofEquality = isNegated ? invert(strictness) : strictness
   return byType(key, (ownKey, keyType) =>
@@ -120,10 +121,11 @@ function equals(key: Typed, value: Typed, strictness: Strictness): Formula {
     )
   if (isNumber(key.type)) {
     if (value.type !== 'string') return isNumber(value.type) && relateNumbers(a, '==', b)
-    const text = getText(b) ?? refuseType('comparing a number with a variable that may be a string')
+    const text =
+      getText(b) ?? throwUnknownType('comparing a number with a variable that may be a string')
     if (/^[-+]?\d{1,15}$/.test(text)) return relateNumbers(a, '==', constant(Number(text)))
     // Kyverno may hold the number as an integer or a float, and only a float equals a decimal text.
-    return isDecimal(b) === true && refuse(`comparing a number with the text ${text}`)
+    return isDecimal(b) === true && throwUntranslatable(`comparing a number with the text ${text}`)
   }
   if (key.type !== value.type) return false
   const isEmpty = (each: Value) => each.kind === 'constant' && printValue(each) === '[]'
@@ -153,7 +155,7 @@ function mayFitQuantity(pattern: Value): boolean {
 function differs(key: Typed, value: Typed, scope: Scope, ofEquality: Strictness): Formula {
   const [a, b] = [key.value, value.value]
   if (key.type === 'int' && value.type === 'double')
-    refuseType('NotEquals between a whole number and a decimal')
+    throwUnknownType('NotEquals between a whole number and a decimal')
   const result = not(equals(key, value, ofEquality))
   if (key.type !== 'string' || value.type !== 'string' || getText(b) === '') return result
   const areDurations = areBoth(hasUnit, a, b)
@@ -165,7 +167,7 @@ function differs(key: Typed, value: Typed, scope: Scope, ofEquality: Strictness)
   )
   if (isMixed === false) return result
   const before = 'treats NotEquals as false if the field holds a number in a string, such as "10"'
-  if (isSince(scope, 19, before)) return result
+  if (isKyvernoAtLeast(scope, 19, before)) return result
   ofEquality.note(
     `before 1.19, Kyverno ${before}; the migrated policy uses isQuantity to do the same`,
   )
@@ -181,7 +183,7 @@ function isInOrder(key: Typed, operator: string, value: Typed): Formula {
   const areQuantities = isText(key) && isText(value) && areBoth(isQuantity, a, b)
   if (areQuantities === true) return compareQuantities(a, operator, b)
   if (isText(value) && b.kind !== 'constant')
-    return refuseType(`${operator} with a value that is a variable and may be a string`)
+    return throwUnknownType(`${operator} with a value that is a variable and may be a string`)
   const number = toNumber(value)
   // Kyverno truncates a number to whole seconds when it compares it with a duration.
   const isSeconds = isText(value) && hasUnit(b) === true

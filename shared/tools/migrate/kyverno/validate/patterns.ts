@@ -10,7 +10,7 @@ import { concatenate, every, hasListName, isFilled, some, someEntry } from './li
 import { canSkip, groupKeys, hasAnchor, listKeys, type PatternKey } from './pattern-keys.ts'
 import { type Leaf, matchesLeaf } from './scalars.ts'
 import { fitsPattern, isAlwaysQuantity } from './texts.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 import {
   constant,
   derive,
@@ -125,7 +125,8 @@ function matchLeaf(value: Value, pattern: unknown, place: PatternPlace): Formula
 
 /** Only the first item of a list in a pattern counts. */
 function matchList(list: Value, [first]: readonly unknown[], question: Question, at: PatternPlace) {
-  if (first === undefined || Array.isArray(first)) refuse('an empty or nested list in a pattern')
+  if (first === undefined || Array.isArray(first))
+    throwUntranslatable('an empty or nested list in a pattern')
   if (!isRecord(first)) return every(list, (item) => matchLeaf(item, first, at))
   const place = { ...at, path: [...at.path, '[]'] }
   const each = (asked: Question) => every(list, (item) => matchPattern(item, first, asked, place))
@@ -150,7 +151,7 @@ function matchMap(map: Value, all: readonly PatternKey[], question: Question, pl
     anchors.length + conditions.length > 1 &&
     anchors.some(({ pattern }) => hasAnchor(pattern, 'global'))
   )
-    refuse('a global anchor below one of several anchors')
+    throwUntranslatable('a global anchor below one of several anchors')
   const isMet = and(...conditions.map((key) => ask(key, 'passes')))
   const anchorsAdmit = and(...anchors.map((key) => ask(key, 'admits')))
   const areSkipped =
@@ -190,7 +191,7 @@ function dropUnread(keys: readonly PatternKey[], place: PatternPlace): readonly 
     }
     const variable = place.leaves.get(pattern)?.pattern
     if (variable && listTypes(variable).join() !== 'string')
-      refuse('a variable for a label or an annotation that may not be a string')
+      throwUntranslatable('a variable for a label or an annotation that may not be a string')
     return true
   })
 }
@@ -210,7 +211,7 @@ function matchGroup(map: Value, keys: readonly PatternKey[], place: PatternPlace
 
 function matchKey(map: Value, key: PatternKey, question: Question, at: PatternPlace): Formula {
   const { anchor, name, pattern } = key
-  if (hasVariables(name)) refuse('a variable in a key of a pattern')
+  if (hasVariables(name)) throwUntranslatable('a variable in a key of a pattern')
   const isCondition = at.isCondition || anchor === 'condition' || anchor === 'global'
   const place = { ...at, isCondition, path: [...at.path, name] }
   const match = (asked: Question) => (value: Value) => matchPattern(value, pattern, asked, place)
@@ -233,7 +234,7 @@ function matchKey(map: Value, key: PatternKey, question: Question, at: PatternPl
     case 'existence':
       return !isSkip && read((value) => matchSome(value, pattern, place), true)
     case 'addition':
-      return refuse('the anchor +()')
+      return throwUntranslatable('the anchor +()')
     default: {
       const variable = typeof pattern === 'string' ? place.leaves.get(pattern) : undefined
       const text =
@@ -249,7 +250,7 @@ function matchKey(map: Value, key: PatternKey, question: Question, at: PatternPl
 /** Each map of the pattern passes for some item of the list. */
 function matchSome(value: Value, patterns: unknown, at: PatternPlace): Formula {
   if (!Array.isArray(patterns) || !patterns.every(isRecord))
-    return refuse('an existence anchor on anything but a list of maps')
+    return throwUntranslatable('an existence anchor on anything but a list of maps')
   const place = { ...at, path: [...at.path, '[]'] }
   const hasAll = (list: Value) =>
     and(...patterns.map((each) => some(list, (item) => matchPattern(item, each, 'passes', place))))
@@ -265,7 +266,7 @@ function readEntries(
   place: PatternPlace,
 ) {
   // Kyverno keeps the key that it found in one item for the next.
-  if (place.path.includes('[]')) refuse('a wildcard in a key within a list')
+  if (place.path.includes('[]')) throwUntranslatable('a wildcard in a key within a list')
   const someFitting = (holds: Use) =>
     someEntry(map, (name, value) =>
       and(fitsPattern(name, constant(key.name)), ifType(value, 'string', holds, false)),

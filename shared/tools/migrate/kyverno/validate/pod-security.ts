@@ -10,7 +10,7 @@ import { ANY } from './field-types.ts'
 import { isOperation, type Scope, toPod } from './scope.ts'
 import type { PodSecurity } from './shapes.ts'
 import type { Target } from './targets.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 import { printValue } from './values.ts'
 
 /** Before this version, the Pod Security Standards require Linux settings of Windows Pods too. */
@@ -29,17 +29,20 @@ const IS_WINDOWS = "variables.spec.?os.?name.orValue('') == 'windows'"
 /** One check for each control of the built-in library. */
 export function translatePodSecurity(written: PodSecurity, scope: Scope, at: Origin): Verdict {
   const { level, version = 'latest', exclude = [] } = written
-  if (exclude.length > 0) refuse('podSecurity with exclusions', at.at('exclude'))
+  if (exclude.length > 0) throwUntranslatable('podSecurity with exclusions', at.at('exclude'))
   const minor = /^(latest)?$/.test(version)
     ? Number.POSITIVE_INFINITY
     : Number(/^v1\.(\d+)$/.exec(version)?.[1])
   if (!(minor >= OLDEST_MINOR))
-    refuse(`a version of the Pod Security Standards before v1.${OLDEST_MINOR}`, at.at('version'))
+    throwUntranslatable(
+      `a version of the Pod Security Standards before v1.${OLDEST_MINOR}`,
+      at.at('version'),
+    )
   const isWorkload = ({ group, kind, subresource }: Target) =>
     ['', 'ephemeralcontainers'].includes(subresource) &&
     WORKLOADS.some((each) => each.group === group && each.kind === kind)
   if (!scope.targets.every(isWorkload))
-    refuse('podSecurity on kinds other than Pods and their controllers', at)
+    throwUntranslatable('podSecurity on kinds other than Pods and their controllers', at)
   const controls = [...BASELINE, ...(level === 'baseline' ? [] : RESTRICTED)]
   const checks = [...controls, ...listOlderControls(minor)].map(
     ({ rule, remedy, conditions, check }): Check => ({

@@ -9,7 +9,7 @@ import { getRuleType, listWrittenRules } from '../rules.ts'
 import type { ValidatingPlan } from './plan.ts'
 import { planRule } from './rule.ts'
 import { readPart, validateRuleShape } from './shapes.ts'
-import { refuse, Untranslatable } from './untranslatable.ts'
+import { throwUntranslatable, Untranslatable } from './untranslatable.ts'
 
 /** The plans for the validate rules of a policy. Every other rule but `verifyImages` is reported. */
 export function planValidation(source: Origin, settings: MigrationSettings) {
@@ -29,7 +29,8 @@ export function planValidation(source: Origin, settings: MigrationSettings) {
         )
       if (reportFluxVariable(written, at)) return []
       const rule = readPart(validateRuleShape, written, at)
-      if (parent.spec.applyRules === 'One' && !isAlone) refuse('a rule under applyRules: One')
+      if (parent.spec.applyRules === 'One' && !isAlone)
+        throwUntranslatable('a rule under applyRules: One')
       if (isAlone) return planRule(rule, parent.name, parent, at)
       const name = joinNames(parent, rule.name)
       return planRule(rule, name, parent, at).map((plan) => ({

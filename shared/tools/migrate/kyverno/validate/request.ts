@@ -3,7 +3,7 @@ import { branch } from './cel/logic.ts'
 import { listOf, NAME, required, TEXT, WORD, withFields } from './field-types.ts'
 import type { Context, Next } from './jmespath.ts'
 import { byOperation, isOperation, type Scope } from './scope.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 import { compare, constant, type Data, fromRoot, NULL, type Value } from './values.ts'
 
 const USER = withFields(
@@ -35,7 +35,7 @@ export function readBuiltIn(name: string, scope: Scope, next: Next, isBare: bool
     const cel = names.define(name, `${parts}.size() > 1 ? ${parts}[${part}] : ''`)
     return next.value(fromRoot(cel, TEXT, names))
   }
-  if (name !== 'request') return refuse(`the variable ${name}`)
+  if (name !== 'request') return throwUntranslatable(`the variable ${name}`)
   const request: Context = {
     kind: 'context',
     name,
@@ -79,7 +79,7 @@ function readRequest(field: string, scope: Scope, next: Next, isBare: boolean): 
     case 'kind':
       return next.value(fromRoot('request.kind', KIND, names))
     default:
-      return refuse(`the variable request.${field}`)
+      return throwUntranslatable(`the variable request.${field}`)
   }
 }
 

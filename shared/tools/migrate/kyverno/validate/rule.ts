@@ -20,7 +20,7 @@ import { hoistSelector, listTargets } from './selection.ts'
 import type { ValidateRule } from './shapes.ts'
 import { createRuleScope, type Source, translatePreconditions } from './source.ts'
 import { toResourceRules } from './targets.ts'
-import { refuse, Untranslatable } from './untranslatable.ts'
+import { throwUntranslatable, Untranslatable } from './untranslatable.ts'
 import { listValidations } from './validations.ts'
 
 /**
@@ -37,7 +37,7 @@ export function planRule(rule: ValidateRule, name: string, parent: Parent, at: O
   if (hasVariables([rule.match, rule.exclude]))
     throw new Untranslatable('match and exclude cannot have variables', at.at('match'))
   if (hasRoundedNumber([rule.validate, rule.preconditions, rule.context]))
-    refuse('a number of more than 15 digits')
+    throwUntranslatable('a number of more than 15 digits')
   const { spec } = parent
   const failurePolicy = spec.webhookConfiguration?.failurePolicy ?? spec.failurePolicy
   const { targets, hoisted } = hoistSelector(rule, listTargets(rule, parent, at), at)

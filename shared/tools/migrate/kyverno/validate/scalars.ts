@@ -15,7 +15,7 @@ import {
   isQuantity,
   matchesRegex,
 } from './texts.ts'
-import { refuse, refuseType } from './untranslatable.ts'
+import { throwUnknownType, throwUntranslatable } from './untranslatable.ts'
 import {
   byBoolean,
   byType,
@@ -59,18 +59,18 @@ export function matchesLeaf(value: Value, leaf: Leaf): Formula {
   return byType(leaf.pattern, (pattern, patternType) =>
     byType(value, (own, type) => {
       if (patternType === 'list' || patternType === 'map')
-        return refuseType('a variable in a pattern that may be a list or a map')
+        return throwUnknownType('a variable in a pattern that may be a list or a map')
       if (type === 'list' || type === 'map') return false
       if (patternType !== 'string') return equalsLiteral(own, type, { ...leaf, pattern })
       const text = getText(pattern)
       if (text !== undefined) {
         const matches = (as: JsonType) => matchesText(own, as, `${leaf.operator ?? ''}${text}`)
         if (type === 'int' && leaf.isInElement && !isSame(matches('int'), matches('double')))
-          refuse(`matching ${text} with a number in a foreach`)
+          throwUntranslatable(`matching ${text} with a number in a foreach`)
         return matches(type)
       }
       if (pattern.kind === 'data' && mayHaveOperators(pattern))
-        return refuse('a variable in a pattern whose value may have operators')
+        return throwUntranslatable('a variable in a pattern whose value may have operators')
       return (
         matchesName(own, type, { ...leaf, pattern }) ??
         compareWith(own, type, leaf.operator ?? '', pattern)
@@ -113,7 +113,8 @@ function equalsLiteral(value: Value, type: JsonType, leaf: Leaf): Formula {
   if (patternType === 'bool') return type === 'bool' && compare(value, '==', pattern)
   if (isNumber(type)) return relateNumbers(value, '==', pattern)
   if (type !== 'string') return false
-  if (pattern.kind !== 'constant') return refuseType('comparing a string with a numeric variable')
+  if (pattern.kind !== 'constant')
+    return throwUnknownType('comparing a string with a numeric variable')
   const [, sign, digits] = /^(-?)(\d+)$/.exec(String(pattern.value)) ?? []
   if (digits !== undefined && !leaf.isDecimal)
     return matchesRegex(value, `^${sign || (digits === '0' ? '[-+]?' : '[+]?')}0*${digits}$`)
@@ -198,7 +199,7 @@ function fitsNumber(number: Value, type: JsonType, pattern: string): Formula {
   if (/^\**(\?\*+|\*\??)$/.test(pattern)) return true
   // Kyverno writes 1.5 as 1.5E+00.
   if (type === 'double')
-    return refuseType(`matching ${pattern} with a number that may be a decimal`)
+    return throwUnknownType(`matching ${pattern} with a number that may be a decimal`)
   return fitsPattern(numberToText(number), constant(pattern))
 }
 

@@ -138,7 +138,7 @@ export function byOperation(requests: Requests, use: Use): Formula {
  * True if Kyverno is at least 1.`minor`. If its version is unknown, throws an error in which
  * `before` describes the older behavior.
  */
-export function isSince({ version }: Requests, minor: number, before: string): boolean {
+export function isKyvernoAtLeast({ version }: Requests, minor: number, before: string): boolean {
   if (version !== undefined) return version.minor >= minor
   throw new Untranslatable(`set --kyverno-version, since before 1.${minor} Kyverno ${before}`)
 }

@@ -11,7 +11,7 @@ import { translateMatch } from './match.ts'
 import { translatePodSecurity } from './pod-security.ts'
 import { createScope, hasMetadata, isOperation, type Requests, type Scope } from './scope.ts'
 import type { ValidateRule } from './shapes.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 import type { Use } from './values.ts'
 import { withContext } from './variables.ts'
 
@@ -53,7 +53,8 @@ export function translateForAnyTypes(source: Source, given: Scope): Verdict {
   const at = source.at.at('validate')
   const scope = { ...given, errorsDeny: !source.ignoresErrors }
   for (const field of ['assert', 'manifests'] as const) {
-    if (Object.keys(validate[field] ?? {}).length > 0) refuse(`validate.${field}`, at.at(field))
+    if (Object.keys(validate[field] ?? {}).length > 0)
+      throwUntranslatable(`validate.${field}`, at.at(field))
   }
   if (validate.podSecurity)
     return translatePodSecurity(validate.podSecurity, scope, at.at('podSecurity'))
@@ -61,7 +62,7 @@ export function translateForAnyTypes(source: Source, given: Scope): Verdict {
   if (validate.deny) return translateDeny(validate.deny, scope, at.at('deny'))
   if (validate.pattern === undefined && validate.anyPattern === undefined)
     return translateForeach(validate.foreach ?? [], scope, at)
-  if (!hasMetadata(scope)) refuse('a pattern for this subresource', at)
+  if (!hasMetadata(scope)) throwUntranslatable('a pattern for this subresource', at)
   const judge = (admits: Use) => branch(isOperation(scope, 'DELETE'), true, () => admits(scope.pod))
   return translatePatterns(validate, judge, scope, at)
 }

@@ -16,7 +16,7 @@ import {
   unite,
   withMetadata,
 } from './field-types.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 
 export const OPERATIONS = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT'] as const
 
@@ -77,9 +77,9 @@ export function findTargets(
     hasWildcard(subresource) ||
     (kind === '*' && subresource)
   )
-    refuse(`the wildcard in ${written}`, at)
+    throwUntranslatable(`the wildcard in ${written}`, at)
   if (!/^([A-Z]\w*|\*)$/.test(kind))
-    refuse(`the kind ${written}, which lacks a capital letter,`, at)
+    throwUntranslatable(`the kind ${written}, which lacks a capital letter,`, at)
   const unknown = {
     ...selector,
     isNamespaced: undefined,

@@ -12,19 +12,19 @@ export class Untranslatable extends Error {
 }
 
 /** Throws for a construct that `migrate` cannot translate, and that the user can write in CEL. */
-export function refuse(what: string, origin?: Origin): never {
+export function throwUntranslatable(what: string, origin?: Origin): never {
   throw new Untranslatable(`${what} cannot be translated exactly: write this rule in CEL`, origin)
 }
 
 /** Throws for a construct that might be translatable if a CRD gave the field's type. */
-export function refuseType(what: string): never {
+export function throwUnknownType(what: string): never {
   throw new Untranslatable(
     `${what} cannot be translated exactly: for a custom resource, add its CustomResourceDefinition to the input; otherwise write this rule in CEL`,
   )
 }
 
 /** Runs `translate`, and sets `origin` on an `Untranslatable` error that has no location yet. */
-export function within<T>(origin: Origin, translate: () => T): T {
+export function withOrigin<T>(origin: Origin, translate: () => T): T {
   try {
     return translate()
   } catch (error) {

@@ -7,7 +7,7 @@ import { translateMessage } from './messages.ts'
 import type { Validation } from './plan.ts'
 import type { Scope } from './scope.ts'
 import { type Source, translatePreconditions, translateVerdict } from './source.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 
 /**
  * Lists a policy's validations: first those for the cases that are errors in Kyverno, and then one
@@ -19,7 +19,10 @@ export function listValidations(source: Source, scope: Scope, hasExcuse: boolean
   const preconditions = translatePreconditions(source, scope)
   const verdict = translateVerdict(source, scope)
   if (ignoresErrors && verdict.mayMisreport)
-    refuse('a pattern with these anchors under failurePolicy: Ignore', at.at('validate'))
+    throwUntranslatable(
+      'a pattern with these anchors under failurePolicy: Ignore',
+      at.at('validate'),
+    )
   const mayErr = verdict.hasError !== false
   const errors = ignoresErrors
     ? []

@@ -6,7 +6,7 @@ import { and, branch, groupByResult, type Lazy, not, or } from './cel/logic.ts'
 import { type Names, toIdentifier } from './cel/names.ts'
 import { isLiteral, print, printReference, splitComparison } from './cel/print.ts'
 import { ANY, type FieldType, type JsonType } from './field-types.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 
 /** The symbolic value of a variable or a field while a rule is translated. */
 export type Value = Constant | Data | Sequence
@@ -74,7 +74,9 @@ export function toVariable(value: Value): Value {
 export function printValue(value: Value): string {
   if (value.kind === 'constant') return toLiteral(value.value)
   const data = value.kind === 'data' ? value : value.toList?.()
-  return data ? data.write(printReference(data.reference)) : refuse('this use of a computed list')
+  return data
+    ? data.write(printReference(data.reference))
+    : throwUntranslatable('this use of a computed list')
 }
 
 export function listTypes(value: Value): readonly JsonType[] {
@@ -108,7 +110,7 @@ function decide(cel: string): boolean {
   const result = evaluate(cel)
   return typeof result === 'boolean'
     ? result
-    : refuse('a comparison of constants that fails with an error')
+    : throwUntranslatable('a comparison of constants that fails with an error')
 }
 
 /** A test of two values. */

@@ -10,7 +10,7 @@ import { fromItems } from './lists.ts'
 import { readBuiltIn } from './request.ts'
 import type { Scope, Variable } from './scope.ts'
 import type { ContextEntry } from './shapes.ts'
-import { refuse } from './untranslatable.ts'
+import { throwUntranslatable } from './untranslatable.ts'
 import {
   constant,
   fromRoot,
@@ -34,7 +34,7 @@ export function substitute(written: unknown, scope: Scope, use: Use, error: Form
     const read = (item: unknown, then: Use) => substitute(item, scope, then, error)
     return useAll(written, read, (items) => use(fromItems(items)))
   }
-  if (isRecord(written)) return refuse('a variable within a map')
+  if (isRecord(written)) return throwUntranslatable('a variable within a map')
   const parts = splitVariables(String(written))
   const read = (part: Part, then: Use) =>
     'text' in part
@@ -69,8 +69,8 @@ type Part = { text: string } | { expression: string }
  * expression stays part of that expression.
  */
 export function splitVariables(written: string): Part[] {
-  if (written.includes('$(')) refuse('a reference with $(…)')
-  if (written.includes('\\{{')) refuse('an escaped variable')
+  if (written.includes('$(')) throwUntranslatable('a reference with $(…)')
+  if (written.includes('\\{{')) throwUntranslatable('an escaped variable')
   const parts: Part[] = []
   let rest = written
   for (let start = rest.indexOf('{{'); start >= 0; start = rest.indexOf('{{')) {
@@ -78,7 +78,7 @@ export function splitVariables(written: string): Part[] {
       at > start ? '_'.repeat(each.length) : each,
     )
     const found = VARIABLE.exec(masked)
-    if (found?.index !== start) return refuse('a variable within a variable')
+    if (found?.index !== start) return throwUntranslatable('a variable within a variable')
     const end = start + found[0].length
     parts.push(
       { text: rest.slice(0, start) },
@@ -151,7 +151,7 @@ function readQuoted(expression: string, scope: Scope, use: Use, error: Formula):
   // Kyverno pastes the value into the expression, where a quote would end the string.
   const ifPlain = (text: Value) =>
     text.kind === 'data' && text.type.form === undefined
-      ? refuse(`'{{${expression}}}', whose value may contain a quote,`)
+      ? throwUntranslatable(`'{{${expression}}}', whose value may contain a quote,`)
       : use(text)
   const asText = (value: Value) => useAsText(value, ifPlain)
   return substitute(`{{${expression}}}`, scope, asText, error)
@@ -168,7 +168,9 @@ export function withContext(scope: Scope, [entry, ...rest]: readonly ContextEntr
 function readEntry(entry: ContextEntry, scope: Scope, use: Use, error: Formula): Formula {
   const { name, variable, ...sources } = entry
   if (variable === undefined)
-    return refuse(`the context entry ${name}, with its ${Object.keys(sources).join(' and ')},`)
+    return throwUntranslatable(
+      `the context entry ${name}, with its ${Object.keys(sources).join(' and ')},`,
+    )
   const { jmesPath = '', value } = variable
   const orError = (found: Value) => unlessNull(found, use, error)
   const withDefault = (fallback: Value) => {

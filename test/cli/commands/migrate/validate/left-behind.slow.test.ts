@@ -128,7 +128,7 @@ test.each<[string, object, string]>([
 )
 
 test.each([
-  ['1.19', 'stays with Kyverno, which runs it up to 1.19'],
+  ['1.19', 'stays with Kyverno, which runs it up to version 1.19'],
   ['1.20', 'has no effect until you rewrite it'],
 ])('without --validate, a note says what Kyverno %s does with a policy', async (version, text) => {
   const { notes } = await migrated([POLICY, clusterPolicy({})], [`--kyverno-version=${version}`])

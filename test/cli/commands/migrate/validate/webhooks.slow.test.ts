@@ -216,7 +216,7 @@ test.each([
   ['Pod/binding', kinds('Pod/binding')],
 ])('a rule that names %s gets a note, since Kyverno skips it by default', async (named, match) => {
   const { notes } = await translated([oldPolicy(NEVER, { match })])
-  expect(notes.map(({ message }) => message).join()).toContain(`Kyverno skips ${named}, and`)
+  expect(notes.map(({ message }) => message).join()).toContain(`Kyverno skips ${named}, but`)
 })
 
 test('an error in celPreconditions denies an object that passes, unless it is excluded', async () => {

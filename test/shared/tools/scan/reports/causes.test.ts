@@ -71,7 +71,7 @@ describe('causes', () => {
     const markdown = await rendered('markdown', scan)
     expect(markdown.match(/nginx:latest.{16}|pin the tag/g)).toEqual([
       'pin the tag',
-      'nginx:latest`** · 20 findings<',
+      'nginx:latest`** · 20 places<',
     ])
     expect(await rendered('html', scan)).toContain('<code>nginx:latest ×20</code>')
   })

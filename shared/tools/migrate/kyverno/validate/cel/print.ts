@@ -1,5 +1,5 @@
 import { and, indented, LINE_CHARS, not, or, quoted } from '../../../expression.ts'
-import { refuse } from '../untranslatable.ts'
+import { throwUntranslatable } from '../untranslatable.ts'
 import type { Formula, Junction, Loop, Presence, Reference } from './formula.ts'
 
 /**
@@ -14,7 +14,8 @@ const printed = new WeakMap<object, string>()
 export function print(formula: Formula): string {
   if (typeof formula === 'boolean') return String(formula)
   const text = printed.get(formula) ?? printNode(formula)
-  if (text.length > MAX_FORMULA_CHARS) refuse('a rule that needs such a long CEL expression')
+  if (text.length > MAX_FORMULA_CHARS)
+    throwUntranslatable('a rule that needs such a long CEL expression')
   printed.set(formula, text)
   return text
 }

@@ -1,6 +1,6 @@
 import { compile } from '#shared/cel/compile/compile.ts'
 import { createEnvironment, type Environment } from '#shared/cel/compile/environment.ts'
-import { refuse } from '../untranslatable.ts'
+import { throwUntranslatable } from '../untranslatable.ts'
 
 const VARIABLES = ['object', 'oldObject', 'request', 'namespaceObject', 'variables']
 
@@ -14,7 +14,8 @@ let environment: Environment | undefined
 export function ensureTypes(cel: string): string {
   const loose = cel.replaceAll(/\.orValue\((\[\]|\{\})\)/g, '.orValue(dyn($1))')
   return (
-    [cel, loose].find(compiles) ?? refuse('a rule whose values have types that CEL cannot compare')
+    [cel, loose].find(compiles) ??
+    throwUntranslatable('a rule whose values have types that CEL cannot compare')
   )
 }
 

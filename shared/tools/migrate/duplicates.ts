@@ -7,7 +7,7 @@ import type { Origin } from './notes.ts'
  * Adds a note to each policy that occurs twice in the input, for example in a chart's sources and
  * in its rendered output.
  */
-export function noteTwins(origins: readonly Origin[]): Origin[] {
+export function reportDuplicates(origins: readonly Origin[]): Origin[] {
   const policies = origins.filter(({ object }) => migratableKind(object.value))
   const identify = ({ object: { value } }: Origin) =>
     [value.kind, textAt(value, 'metadata', 'namespace'), textAt(value, 'metadata', 'name')].join()
