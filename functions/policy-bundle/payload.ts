@@ -37,7 +37,7 @@ export interface PolicyPayload {
   expiresAt?: number
   pinned?: PinnedKeys
   policies: readonly CompiledPolicy[]
-  /** The policies that only an audit judges by. */
+  /** The policies that only an audit evaluates. */
   background?: readonly CompiledPolicy[]
 }
 

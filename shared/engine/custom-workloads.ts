@@ -27,7 +27,7 @@ export interface CustomWorkload {
   refused: readonly Finding[]
 }
 
-/** Takes a request apart as Kyverno's autogen does. Undefined if no policy has to judge it so. */
+/** Takes a request apart as Kyverno's autogen does. Undefined if no policy applies to its templates. */
 export async function readCustomWorkload(
   view: RequestView,
   run: EngineRun,
@@ -50,7 +50,7 @@ export async function readCustomWorkload(
   }
   // A workload that is older than the policy must still be able to lose its finalizers.
   const isSame = equals([...before], [...templates])
-  if (request.operation === 'UPDATE' && isSame && !call.judgesEveryUpdate) return undefined
+  if (request.operation === 'UPDATE' && isSame && !call.evaluatesEveryUpdate) return undefined
   const refused = await refuse(policies, view, run, describeCount(templates.size, request))
   return { call, pods: new Map(), refused }
 }
@@ -60,40 +60,40 @@ export function atTemplate(message: string, path: string): string {
   return `${message} (pod template at ${path})`
 }
 
-type JudgePod = (pod: RequestView, run: EngineRun) => Promise<readonly Finding[]>
+type EvaluatePod = (pod: RequestView, run: EngineRun) => Promise<readonly Finding[]>
 
 /**
- * Judges each Pod template of a custom workload as a Pod, with the policies as written. A policy
+ * Evaluates each Pod template of a custom workload as a Pod, with the policies as written. A policy
  * gets one finding, that of its first template that fails.
  */
-export async function judgeCustomWorkload(
+export async function evaluateCustomWorkload(
   view: RequestView,
   run: EngineRun,
-  judgePod: JudgePod,
+  evaluatePod: EvaluatePod,
 ): Promise<Finding[]> {
   // A stale webhook gets the policies of every kind.
   const scopes = run.call.stale ? (['ivpol', 'vpol'] as const) : [run.call.scope]
   const findings = scopes.map((scope) =>
-    judgeInScope(view, { ...run, call: { ...run.call, scope } }, judgePod),
+    evaluateInScope(view, { ...run, call: { ...run.call, scope } }, evaluatePod),
   )
   return (await Promise.all(findings)).flat()
 }
 
-async function judgeInScope(
+async function evaluateInScope(
   view: RequestView,
   run: EngineRun,
-  judgePod: JudgePod,
+  evaluatePod: EvaluatePod,
 ): Promise<Finding[]> {
   const workload = await readCustomWorkload(view, run)
   if (workload === undefined) return []
   const { call, pods, refused } = workload
-  const judged = await Promise.all(
+  const byTemplate = await Promise.all(
     [...pods].map(async ([path, pod]) => {
-      const findings = await judgePod(createView(pod, view), { ...run, call })
+      const findings = await evaluatePod(createView(pod, view), { ...run, call })
       return findings.map((each) => (isBad(each) ? placeFinding(each, path) : each))
     }),
   )
-  const all = [...refused, ...judged.flat()]
+  const all = [...refused, ...byTemplate.flat()]
   return [...new Set(all.map(({ prepared }) => policyId(prepared.policy)))].flatMap((id) =>
     combine(all.filter(({ prepared }) => policyId(prepared.policy) === id)),
   )

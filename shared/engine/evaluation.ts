@@ -58,7 +58,7 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   exempt?: true
   /** Exempt image → name of its exception. */
   exempted?: ReadonlyMap<string, string>
-  /** Why exceptions that might have applied could not be judged; never empty. */
+  /** Why exceptions that might have applied could not be evaluated; never empty. */
   unjudged?: readonly string[]
   /** For each expired exception that would have applied, a text with its expiry; never empty. */
   ended?: readonly string[]

@@ -30,7 +30,7 @@ import {
 import { needsNoSeal } from './unsealed-workloads.ts'
 
 /**
- * Makes a fact of each digest that mutate resolved and did not write, so that validate judges the
+ * Makes a fact of each digest that mutate resolved and did not write, so that validate verifies the
  * same digest without asking the registry.
  */
 export function toTagFacts(pins: readonly Pin[], digests: ReadonlyMap<string, string>): Fact[] {

@@ -30,7 +30,12 @@ import { withFirstOutageMessage, withPinningFailures } from './messages/explain.
 import { withFailingImages } from './messages/failing-images.ts'
 import { withOtherImages } from './messages/other-images.ts'
 import { warnOfIgnoredAnnotation, warnOfUnwantedPins } from './messages/pin-annotation.ts'
-import { toRecord, toResults, unjudgedWarnings, unpinnedWarnings } from './messages/reporting.ts'
+import {
+  exceptionErrorWarnings,
+  toRecord,
+  toResults,
+  unpinnedWarnings,
+} from './messages/reporting.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
 import { annotationsOn, keepAnnotations, unmutated } from './own-annotations.ts'
 import {
@@ -44,7 +49,7 @@ import {
   selectKeepingTags,
   writePins,
 } from './pinning.ts'
-import { selectMatching } from './policies-to-judge.ts'
+import { selectMatching } from './policies-to-evaluate.ts'
 import { requireEvidence, selectExempting } from './required.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
@@ -265,7 +270,7 @@ function respond(
         .warnings,
       // With `onMissing: deny`, validate calls no registry, so only mutate knows why an exception
       // could not be evaluated for a tag.
-      ...(instance.options.outcomes.onMissing === 'deny' ? unjudgedWarnings(findings) : []),
+      ...(instance.options.outcomes.onMissing === 'deny' ? exceptionErrorWarnings(findings) : []),
     ],
     record: Object.assign(toRecord(findings, { resolver, seal: incoming.use }), {
       pinned: written.length,

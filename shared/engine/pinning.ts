@@ -14,17 +14,17 @@ import { isOnTrial, isPinnedOnTrial } from '../policy/trial.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { ResolvePurpose } from '../registry/types.ts'
 import type { Applied } from './evaluation.ts'
-import { selectJudgingPodImages, withoutJudgedPods } from './existing/controlled.ts'
+import { selectCoveringPodImages, withoutPoliciesLeftToPods } from './existing/controlled.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { EngineRun } from './instance.ts'
 import { describeUnpinned } from './messages/outage.ts'
 import type { EngineCall } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 
-/** A tag that a policy judges with its digest. */
+/** A tag that a policy verifies with its digest. */
 export interface Pin extends ImagePlace {
   policy: CompiledPolicy
-  /** False if the object keeps the tag, and is only judged as if it had the digest. */
+  /** False if the object keeps the tag, and is only evaluated as if it had the digest. */
   isWritten: boolean
   /** True if a node may pull by the tag. False if the tag is kept only because of a trial. */
   staysTag: boolean
@@ -49,13 +49,13 @@ export interface PinningFailure {
   images: readonly Failure[]
 }
 
-/** Drops the policies that leave a ReplicaSet without replicas to the judgement of its Pods. */
+/** Drops the policies that skip a ReplicaSet without replicas and evaluate its Pods instead. */
 export async function policiesToPin(
   policies: readonly PreparedPolicy[],
   view: RequestView,
   run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
-  return isEmptyReplicaSet(view.request) ? withoutJudgedPods(policies, view, run) : policies
+  return isEmptyReplicaSet(view.request) ? withoutPoliciesLeftToPods(policies, view, run) : policies
 }
 
 /**
@@ -71,10 +71,10 @@ export async function selectKeepingTags(
   const scope = getPinScopeOf(view.request.object, run.call.pin)
   if (scope === 'nothing' || isControllerOwned(view.request)) return policies
   const isTemplate = scope === 'pods' && getPodTemplate(view.request) !== undefined
-  const judgingPods = isTemplate ? await selectJudgingPodImages(policies, view, run) : []
+  const leftToPods = isTemplate ? await selectCoveringPodImages(policies, view, run) : []
   return policies.filter(
     (each) =>
-      judgingPods.includes(each) ||
+      leftToPods.includes(each) ||
       (isOnTrial(each.policy, run.call) && !isPinnedOnTrial(view.request)),
   )
 }
@@ -90,12 +90,12 @@ export async function leavesTagsToPods(
   const pinning = policies.filter(
     (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
   )
-  return (await selectJudgingPodImages(pinning, view, run)).length === pinning.length
+  return (await selectCoveringPodImages(pinning, view, run)).length === pinning.length
 }
 
 /**
  * Lists the tags to pin. A policy with `mutateDigest` writes the digests of the tags that the
- * request brings in. One of `keeping` writes none, and is judged with the digests of all its tags,
+ * request brings in. One of `keeping` writes none, and is evaluated with the digests of all its tags,
  * as it would be if they had been written.
  *
  * An exempt tag is pinned in Pods only. Its exception covers a digest only while the tag points to

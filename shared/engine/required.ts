@@ -40,9 +40,9 @@ function lacksEvidence({ prepared, images }: Finding, callCache: CallCache): boo
 interface EvidenceSources {
   callCache: CallCache
   /** Evaluates the policies, honouring their match conditions and exceptions. */
-  judge(policies: readonly PreparedPolicy[]): Promise<unknown>
+  evaluateIfApplicable(policies: readonly PreparedPolicy[]): Promise<unknown>
   /** Evaluates the policies, ignoring their match conditions and exceptions. */
-  evaluate(policies: readonly PreparedPolicy[]): Promise<unknown>
+  evaluateUnconditionally(policies: readonly PreparedPolicy[]): Promise<unknown>
 }
 
 /**
@@ -53,11 +53,11 @@ export async function gatherEvidence(
   findings: readonly Finding[],
   skipped: readonly PreparedPolicy[],
   view: RequestView,
-  { callCache, judge, evaluate }: EvidenceSources,
+  { callCache, evaluateIfApplicable, evaluateUnconditionally }: EvidenceSources,
 ): Promise<void> {
   if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, callCache)))
-    await judge(skipped)
-  await evaluate(selectExempting(findings, view, callCache))
+    await evaluateIfApplicable(skipped)
+  await evaluateUnconditionally(selectExempting(findings, view, callCache))
 }
 
 /**

@@ -98,7 +98,7 @@ function applyWebhookSelector(
 
 /**
  * True if the call looks like that of a generated webhook, which carries the namespace selector of
- * the cluster-wide policies that it names. Should the webhook lack it, they judge more namespaces,
+ * the cluster-wide policies that it names. Should the webhook lack it, they apply to more namespaces,
  * never fewer. Policies with different selectors are not taken on trust: one that does not apply
  * could supply the evidence that another requires.
  */

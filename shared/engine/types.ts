@@ -45,14 +45,14 @@ export interface EngineCall extends TrialSetting {
   /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */
   standsInForMutate?: boolean
   /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */
-  judgesEveryUpdate?: boolean
+  evaluatesEveryUpdate?: boolean
   /**
    * Also runs each MutatingPolicy on its own result, with and without digests. This only sets
    * `breaksPin` and `mutatesAgain`.
    */
   triesAgain?: boolean
   /**
-   * Set while a Pod template of this custom workload is judged as a Pod. Only then are the autogen
+   * Set while a Pod template of this custom workload is evaluated as a Pod. Only then are the autogen
    * variants for custom workloads selected, and no other policies.
    */
   workload?: AdmissionRequest

@@ -17,7 +17,7 @@ import {
   checkOutcomesAnnotation,
   failUnevaluated,
 } from './on-missing.ts'
-import { type Selection, selectImagePolicies } from './policies-to-judge.ts'
+import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
 import { gatherEvidence, requireEvidence } from './required.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
@@ -33,7 +33,7 @@ async function validateImages(
   const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.policies)
   if (refusal) return denied(refusal)
   const seal = await openSeal(matched, view, run)
-  const findings = await judgeMatched(matched, view, seal, run)
+  const findings = await evaluateMatched(matched, view, seal, run)
   const decision = toDecision([...findings, ...others], run.resolver, seal.use, run.call)
   const warnings = warnOfSkipped(matched, view)
   return warnings.length === 0
@@ -52,8 +52,8 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
       const view = createView(request)
       const run = { call, instance, resolver: instance.createResolver(call, request) }
       if (!hasCustom) return await validate(view, run, [])
-      const { judgeCustomWorkload } = await loadCustomWorkloads()
-      return await validate(view, run, await judgeCustomWorkload(view, run, judgeTemplate))
+      const { evaluateCustomWorkload } = await loadCustomWorkloads()
+      return await validate(view, run, await evaluateCustomWorkload(view, run, evaluateTemplatePod))
     } catch (thrown) {
       return unvalidated(toAdmissionError(thrown, 'validating'))
     }
@@ -79,8 +79,8 @@ async function validateOthers(
   run: EngineRun,
   custom: readonly Finding[],
 ): Promise<EngineDecision> {
-  const { judgeValidating } = await loadValidating()
-  const findings = [...(await judgeValidating(view, run)), ...custom]
+  const { evaluateValidatingPolicies } = await loadValidating()
+  const findings = [...(await evaluateValidatingPolicies(view, run)), ...custom]
   return toDecision(findings, run.resolver, { status: 'unused' }, run.call)
 }
 
@@ -93,18 +93,19 @@ async function validateStale(
   const under = (scope: PolicyScope): EngineRun => ({ ...run, call: { ...run.call, scope } })
   const others = !run.instance.options.policies.some(({ kind }) => isValidatingKind(kind))
     ? []
-    : await (await loadValidating()).judgeValidating(view, under('vpol'))
+    : await (await loadValidating()).evaluateValidatingPolicies(view, under('vpol'))
   return validateImages(view, under('ivpol'), [...others, ...custom])
 }
 
-/** Judges the Pod of a custom workload's template. Mutate leaves such workloads alone, so there is no seal. */
-async function judgeTemplate(pod: RequestView, run: EngineRun): Promise<readonly Finding[]> {
-  if (!isImageScope(run.call.scope)) return (await loadValidating()).judgeValidating(pod, run)
+/** Evaluates the Pod of a custom workload's template. Mutate leaves such workloads alone, so there is no seal. */
+async function evaluateTemplatePod(pod: RequestView, run: EngineRun): Promise<readonly Finding[]> {
+  if (!isImageScope(run.call.scope))
+    return (await loadValidating()).evaluateValidatingPolicies(pod, run)
   const matched = { ...(await matchPolicies(pod, run)), needsSeal: false }
-  return judgeMatched(matched, pod, emptySeal({ status: 'unused' }), run)
+  return evaluateMatched(matched, pod, emptySeal({ status: 'unused' }), run)
 }
 
-async function judgeMatched(
+async function evaluateMatched(
   matched: Matched,
   view: RequestView,
   seal: IncomingSeal,
@@ -176,8 +177,9 @@ async function evaluatePolicies(
   const found = [...settled, ...missing, ...findings]
   await gatherEvidence(found, skipped, view, {
     callCache,
-    judge: async (some) => evaluate(await applyPolicies(some, sent, run)),
-    evaluate: (some) => evaluateAll(some, view, { callCache, resolver, exemptions: new Map() }),
+    evaluateIfApplicable: async (some) => evaluate(await applyPolicies(some, sent, run)),
+    evaluateUnconditionally: (some) =>
+      evaluateAll(some, view, { callCache, resolver, exemptions: new Map() }),
   })
   const all = requireEvidence(found, view, callCache)
   return { findings: all, view, callCache, exemptions }

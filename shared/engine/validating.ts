@@ -8,13 +8,13 @@ import { withoutMatchedPods } from './existing/controlled.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
 import { withEndedExceptions } from './messages/ended-exceptions.ts'
-import type { Selection } from './policies-to-judge.ts'
+import type { Selection } from './policies-to-evaluate.ts'
 
 /**
  * Evaluates the ValidatingPolicies of a call with the scope `vpol` or `nvpol`. No seal is opened,
  * and none of the allowances for objects with images applies.
  */
-export async function judgeValidating(
+export async function evaluateValidatingPolicies(
   view: RequestView,
   run: EngineRun,
 ): Promise<readonly Finding[]> {
@@ -38,7 +38,7 @@ export async function selectValidatingPolicies(
   const { request } = view
   const selected = await run.instance.select(request, run.call)
   const all = { concerned: selected, skipped: [], isNew: true, keepsTags: false }
-  if (request.operation !== 'UPDATE' || run.call.judgesEveryUpdate) return all
+  if (request.operation !== 'UPDATE' || run.call.evaluatesEveryUpdate) return all
   const changed = filterByUpdate(selected, view, run.call.workload)
   const concerned = onlyScalesDown(request) ? await withoutMatchedPods(changed, view, run) : changed
   return { ...all, concerned, skipped: selected.filter((each) => !concerned.includes(each)) }

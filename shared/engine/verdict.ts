@@ -8,7 +8,7 @@ import type { SealUse } from '../seal/incoming.ts'
 import type { Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
 import type { Resolver } from './host-calls/resolver.ts'
-import { toRecord, toResults, unjudgedWarnings } from './messages/reporting.ts'
+import { exceptionErrorWarnings, toRecord, toResults } from './messages/reporting.ts'
 import type { EngineDecision } from './types.ts'
 
 /** The decision that follows from the findings. `seal` goes into the log line. */
@@ -25,7 +25,7 @@ export function toDecision(
   return {
     patch: [],
     ...ruling,
-    warnings: [...ruling.warnings, ...unjudgedWarnings(told)],
+    warnings: [...ruling.warnings, ...exceptionErrorWarnings(told)],
     record: toRecord(findings, { resolver, seal }),
     applied: () => appliedPolicies(findings, resolver),
   }

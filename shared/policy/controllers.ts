@@ -13,7 +13,7 @@ const known = new WeakMap<CompiledPolicy, boolean>()
 
 /**
  * True if a policy may pass a Pod because a controller created it, in a way that evaluating the
- * template would not reveal. Such a policy must judge the workload itself, even if it has an owner.
+ * template would not reveal. Such a policy must evaluate the workload itself, even if it has an owner.
  */
 export function mayTrustControllers(policy: CompiledPolicy): boolean {
   const answer = known.get(policy) ?? readsControllers(policy)
@@ -23,7 +23,7 @@ export function mayTrustControllers(policy: CompiledPolicy): boolean {
 
 function readsControllers(policy: CompiledPolicy): boolean {
   const { matchConditions, images, variables, validations, attestors } = policy
-  const judging = [
+  const deciding = [
     ...images,
     ...variables,
     ...validations,
@@ -31,9 +31,9 @@ function readsControllers(policy: CompiledPolicy): boolean {
   ]
   const texts = [
     JSON.stringify(policy.matchConstraints.objectSelector ?? {}),
-    ...[...judging, ...matchConditions].map(({ expression }) => expression.source),
+    ...[...deciding, ...matchConditions].map(({ expression }) => expression.source),
   ]
-  return readsCreator(judging) || texts.some((text) => ADDED_LABELS.test(text))
+  return readsCreator(deciding) || texts.some((text) => ADDED_LABELS.test(text))
 }
 
 /**

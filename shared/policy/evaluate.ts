@@ -127,7 +127,7 @@ export function evaluate(
   if (!isImagePolicy(prepared.policy)) return evaluateValidating(prepared, view, host, exemption)
   const matched = getImages(prepared, view)
   if (matched.status === 'error') return failure(matched)
-  const images = exemption === undefined ? matched : exemption.judge(matched, host)
+  const images = exemption === undefined ? matched : exemption.removeExempt(matched, host)
   if (images.status === 'pending') return images
   const isChecked = prepared.policy.verifyDigest && runsImages(view) && !isMirrorPod(view.request)
   const digests = isChecked ? missingDigest(prepared, view, images.all) : undefined

@@ -24,7 +24,7 @@ export interface ConditionError extends Faulted {
 type Policy = Pick<CompiledPolicy, 'autogen' | 'matchConstraints'>
 
 /**
- * True if a policy that judges Pods is asked about a workload, or about a subresource that is no
+ * True if a policy for Pods is asked about a workload, or about a subresource that is no
  * Pod. An exception that was written for its Pods may not find its fields there.
  */
 export function isAskedBesidePods(policy: Policy, { request }: RequestView): boolean {
@@ -36,7 +36,7 @@ export function isAskedBesidePods(policy: Policy, { request }: RequestView): boo
 /**
  * Evaluates the conditions of an exception. Kyverno shows them the workload alone, so that one which
  * was written for Pods fails on every Deployment. Here it also applies to a workload if it holds for
- * the Pod template. That lets nothing more run, because the Pods are judged when they are created.
+ * the Pod template. That lets nothing more run, because the Pods are evaluated when they are created.
  */
 export function matchException(
   conditions: readonly PreparedCondition[],

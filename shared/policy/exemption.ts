@@ -36,12 +36,12 @@ export interface PartialExemption {
   exceptions: readonly string[]
   /** Those with `allowedValues`, whose effect only the expressions know. */
   withValues: readonly string[]
-  /** Why exceptions could not be judged; `judge` adds to it. They exempt nothing and deny nothing. */
+  /** Why exceptions could not be evaluated; `removeExempt` adds to it. They have no effect. */
   unjudged: ReadonlySet<string>
   /** The CEL variable `exceptions`. */
   variable: { allowedImages: readonly string[]; allowedValues: readonly string[] }
   /** Moves the exempt images out of the matched ones, noting each one's exception. */
-  judge(images: MatchedImages, host: Host): JudgedImages
+  removeExempt(images: MatchedImages, host: Host): RemainingImages
   /** True if an image without a digest is exempt as it is written. That needs no registry. */
   exemptsTag(image: string): boolean
   /** True if an image is exempt, assuming that the tag of a pinned image points to its digest. */
@@ -50,7 +50,7 @@ export interface PartialExemption {
 
 export type MatchedImages = Extract<ImagesResult, { status: 'ok' }>
 
-export type JudgedImages = { status: 'pending' } | MatchedImages
+export type RemainingImages = { status: 'pending' } | MatchedImages
 
 /** The prepared exceptions of one policy, reusable across requests. */
 export interface Exceptions {
@@ -186,7 +186,7 @@ function partial({ applying, errors }: Matches): PartialExemption {
     exceptions: applying.map(({ name }) => name).sort(),
     withValues: applying.flatMap(({ name, allowedValues }) => (allowedValues ? [name] : [])),
     variable: { allowedImages: merged('images'), allowedValues: merged('allowedValues') },
-    judge: (images, host) => judge(images, applying, host, unjudged),
+    removeExempt: (images, host) => removeExempt(images, applying, host, unjudged),
     exemptsTag: (image) => isExempt(image, { kind: 'pending' }),
     namesImage: (image) => isExempt(image, { kind: 'value', value: true }),
     unjudged,
@@ -194,12 +194,12 @@ function partial({ applying, errors }: Matches): PartialExemption {
 }
 
 /** Visits every image before deciding, so that all tags are resolved concurrently. */
-function judge(
+function removeExempt(
   images: MatchedImages,
   applying: readonly Prepared[],
   host: Host,
   unjudged: Set<string>,
-): JudgedImages {
+): RemainingImages {
   const exempted = new Map<string, string>()
   let isPending = false
   for (const image of images.all) {
@@ -209,10 +209,10 @@ function judge(
     else if (answer.by !== undefined) exempted.set(image, answer.by)
   }
   if (isPending) return { status: 'pending' }
-  const isJudged = (image: string) => !exempted.has(image)
+  const remains = (image: string) => !exempted.has(image)
   const map: Record<string, readonly string[]> = Object.create(null)
-  for (const [name, list] of Object.entries(images.map)) map[name] = list.filter(isJudged)
-  return { status: 'ok', map, all: images.all.filter(isJudged), exempted }
+  for (const [name, list] of Object.entries(images.map)) map[name] = list.filter(remains)
+  return { status: 'ok', map, all: images.all.filter(remains), exempted }
 }
 
 type Answer =

@@ -139,7 +139,7 @@ export function isMutatingKind(kind: string | undefined): boolean {
  */
 export interface CompiledPolicy {
   kind: PolicyKind
-  /** `evaluation.mode: JSON`: the policy judges files, not requests, and is never deployed. */
+  /** `evaluation.mode: JSON`: the policy is for files, not requests, and is never deployed. */
   mode?: 'JSON'
   apiVersion: string
   name: string

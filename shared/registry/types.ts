@@ -83,7 +83,7 @@ export type CredentialProvider = (typeof CREDENTIAL_PROVIDERS)[number]
 export const CREDENTIAL_PROVIDERS = ['default', 'amazon', 'azure', 'google', 'github'] as const
 
 /**
- * Why a tag is resolved. `pin`: the object is judged with the digest. `write`: the digest is also
+ * Why a tag is resolved. `pin`: the object is evaluated with the digest. `write`: the digest is also
  * written into it, so that it is what runs.
  */
 export type ResolvePurpose = 'pin' | 'write'

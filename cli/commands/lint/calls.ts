@@ -6,9 +6,9 @@ import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import {
   type Call,
-  type Cause,
   listPodCalls,
   MAX_CALLS_PER_POD,
+  type SplitCause,
 } from '#shared/tools/webhook/calls.ts'
 import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
@@ -21,7 +21,7 @@ const MAX_NAMES = 3
 /** Most projects have one shared webhook in each phase, so the warning does not blame those. */
 const USUAL_CALLS = 2
 
-const CAUSES: Readonly<Record<Cause, { field: string; reason: string; fix: string }>> = {
+const CAUSES: Readonly<Record<SplitCause, { field: string; reason: string; fix: string }>> = {
   matchConditions: {
     field: 'spec.matchConditions',
     reason: 'policies with match conditions',

@@ -128,8 +128,8 @@ async function report(io: Io, files: readonly string[], options: ReportOptions):
   const { fail, error } = summarize(results)
   if (failOn === undefined) return 0
   // A request that was denied before any policy was evaluated is an error too.
-  const unjudged = options.admitted ? 0 : (fold?.omitted.withoutPolicy ?? 0)
-  if (error + unjudged > 0 || (failOn === 'fail' && fail > 0)) return 1
+  const unevaluated = options.admitted ? 0 : (fold?.omitted.withoutPolicy ?? 0)
+  if (error + unevaluated > 0 || (failOn === 'fail' && fail > 0)) return 1
   // Missing or unreadable events could hide a failure, so `--fail-on` must not pass.
   return gaps.length > 0 ? 2 : 0
 }

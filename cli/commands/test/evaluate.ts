@@ -29,7 +29,7 @@ interface EvaluateOptions {
   operation: TestOperation
   /** The kind of the policies. */
   scope: ClusterScope
-  /** The test's MutatingPolicies. As in a cluster, the other kinds judge their result. */
+  /** The test's MutatingPolicies. As in a cluster, the other kinds are evaluated on their result. */
   mutating: readonly CompiledPolicy[]
   options: TestEngineOptions
   /** If this is set, images are pinned first, as the mutating webhook does it. */
@@ -156,7 +156,7 @@ class TestEngine {
       cluster: CLUSTER,
       scope,
       policies: [],
-      judgesEveryUpdate: true,
+      evaluatesEveryUpdate: true,
       triesAgain: true,
       signal,
     }))

@@ -5,9 +5,9 @@ import type { ImageReference } from '#shared/image/types.ts'
 import { markIfCounted } from '#shared/policy/prepare.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { LocatedImage, RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
+import { decideByAny, decideByPolicies } from './decide.ts'
 import type { Check, Demands } from './demands.ts'
 import { explainUnsignedIndex } from './index-images.ts'
-import { judgeByAny, judgeByPolicies } from './judge.ts'
 import { type ImageReport, toAttestorReport, toVerdict } from './report.ts'
 import { evaluateOnImage } from './validations.ts'
 
@@ -77,8 +77,8 @@ export async function examineImage(
   const pinned = reference.digest === undefined ? `${reference.text}@${digest}` : reference.text
   const evaluate = (asked: readonly CompiledPolicy[]) => evaluateOnImage(asked, pinned, resolver)
   const { reports, validations } = options.any
-    ? await judgeByAny(found, policies, evaluate, options.warn)
-    : judgeByPolicies(checks, found, await evaluate(policies))
+    ? await decideByAny(found, policies, evaluate, options.warn)
+    : decideByPolicies(checks, found, await evaluate(policies))
   const verdict = toVerdict(reports, validations, options.any)
   const explained =
     verdict.verdict === 'rejected'

@@ -7,7 +7,7 @@ import { readFields } from './report.ts'
 
 /** The value of the dry-run Pod's `CHECK_ANNOTATION`. */
 export type CheckQuestion = {
-  /** The Pod to judge, which need not be of the dry-run Pod's namespace. */
+  /** The Pod to evaluate, which need not be of the dry-run Pod's namespace. */
   pod: JsonObject
   /** The labels of that Pod's namespace. */
   namespaceLabels: JsonObject

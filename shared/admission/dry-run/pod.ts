@@ -3,7 +3,7 @@ import type { HashPort } from '../../ports.ts'
 import type { AdmissionRequest } from '../types.ts'
 
 /**
- * The name of the Pod with which `countersign sync` and `status` test webhooks. A dry run of it is judged like
+ * The name of the Pod with which `countersign sync` and `status` test webhooks. A dry run of it is evaluated like
  * any other, and gets two more warnings: without them, an admission by the functions looks the same
  * as a webhook that failed open.
  */

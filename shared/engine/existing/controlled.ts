@@ -11,11 +11,11 @@ import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 
 /**
- * Drops the policies that will judge the workload's Pods anyway. Denying a workload that a
+ * Drops the policies that will evaluate the workload's Pods anyway. Denying a workload that a
  * controller owns would make that controller retry for ever, and a forged owner reference gains
- * nothing because the Pods are still judged.
+ * nothing because the Pods are still evaluated.
  */
-export async function withoutJudgedPods(
+export async function withoutPoliciesLeftToPods(
   policies: readonly PreparedPolicy[],
   view: RequestView,
   run: EngineRun,
@@ -46,8 +46,8 @@ function withoutMatching(policies: readonly PreparedPolicy[], pods: readonly Mat
   )
 }
 
-/** Selects the policies that will judge each of the workload's images again in its Pods. */
-export async function selectJudgingPodImages(
+/** Selects the policies that will evaluate each of the workload's images again in its Pods. */
+export async function selectCoveringPodImages(
   policies: readonly PreparedPolicy[],
   view: RequestView,
   run: EngineRun,
@@ -67,7 +67,7 @@ export async function selectJudgingPodImages(
   })
 }
 
-/** The creation of one of a workload's Pods, and the policies that judge it, by key. */
+/** The creation of one of a workload's Pods, and the policies that evaluate it, by key. */
 interface MatchedPod {
   view: RequestView
   matching: ReadonlyMap<string, PreparedPolicy>

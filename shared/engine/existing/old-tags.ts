@@ -45,7 +45,7 @@ export interface OldTags {
 }
 
 /** The digests of the tags, or why the update has to keep its tags. */
-type Trial = { digests: ReadonlyMap<string, string> } | { obstacle: string }
+type PinOutcome = { digests: ReadonlyMap<string, string> } | { obstacle: string }
 
 /**
  * Pins the tags that an update keeps from the old object, if the update changes the Pod template.
@@ -57,10 +57,10 @@ type Trial = { digests: ReadonlyMap<string, string> } | { obstacle: string }
 export async function pinOldTags(view: RequestView, run: EngineRun): Promise<OldTags> {
   const pins = mayPinOldTags(view, run) ? await planOldPins(view, run) : []
   if (pins.length === 0) return { patch: [], warnings: [] }
-  const trial = findSharedField(pins, view) ?? (await tryInTime(view, run))
-  if ('digests' in trial) return { patch: pinPatches(pins, trial.digests), warnings: [] }
+  const outcome = findSharedField(pins, view) ?? (await tryInTime(view, run))
+  if ('digests' in outcome) return { patch: pinPatches(pins, outcome.digests), warnings: [] }
   const tags = [...new Set(pins.map(({ image }) => image))].join(', ')
-  const warning = `no digest was added to ${tags}, so this workload does not come back in an outage: ${trial.obstacle}`
+  const warning = `no digest was added to ${tags}, so this workload does not come back in an outage: ${outcome.obstacle}`
   return { patch: [], warnings: [warning] }
 }
 
@@ -84,7 +84,7 @@ function mayPinOldTags(view: RequestView, { call }: EngineRun): boolean {
  * A server-side apply of the tag changes a pinned field. That is a conflict if another manager owns
  * the field too, and the API server refuses it before any webhook can write the digest back.
  */
-function findSharedField(pins: readonly Pin[], { request }: RequestView): Trial | undefined {
+function findSharedField(pins: readonly Pin[], { request }: RequestView): PinOutcome | undefined {
   const owners = pins
     .map(({ pointer }) => listFieldOwners(request.object, pointer))
     .find(({ length }) => length > 1)
@@ -120,7 +120,7 @@ async function planAsNew(
  * Runs `tryPins` with a timeout. It gets its own resolver, so that its failed lookups do not affect
  * the rest of the mutate phase.
  */
-function tryInTime(view: RequestView, { call, instance }: EngineRun): Promise<Trial> {
+function tryInTime(view: RequestView, { call, instance }: EngineRun): Promise<PinOutcome> {
   const timeMs = Math.min(OLD_TAGS_TIMEOUT_MS, (call.timeMs ?? Number.POSITIVE_INFINITY) / 2)
   const what = 'pinning old tags'
   const run = (signal: AbortSignal) => {
@@ -137,7 +137,7 @@ function tryInTime(view: RequestView, { call, instance }: EngineRun): Promise<Tr
 }
 
 /** Evaluates the policies of every webhook on the workload as it would be with all its digests. */
-async function tryPins(view: RequestView, run: EngineRun): Promise<Trial> {
+async function tryPins(view: RequestView, run: EngineRun): Promise<PinOutcome> {
   const { resolver } = run
   const calls = await listCalls(['ivpol', 'nivpol'], view, run)
   const selected = await Promise.all(calls.map((each) => run.instance.select(view.request, each)))
@@ -195,8 +195,8 @@ async function findValidatingDenial(
   run: EngineRun,
 ): Promise<Finding | undefined> {
   for (const call of await listCalls(['vpol', 'nvpol'], view, run)) {
-    const { judgeValidating } = await import('../validating.ts')
-    const findings = await judgeValidating(view, { ...run, call })
+    const { evaluateValidatingPolicies } = await import('../validating.ts')
+    const findings = await evaluateValidatingPolicies(view, { ...run, call })
     const denial = findings.find((each) => isFailure(each) && denies(each))
     if (denial !== undefined) return denial
   }

@@ -14,7 +14,7 @@ import type { Resolver } from '../host-calls/resolver.ts'
 import { requireEvidence } from '../required.ts'
 
 /**
- * The call cache is the request's own, so that the old and the new object are judged by the same
+ * The call cache is the request's own, so that the old and the new object are evaluated with the same
  * facts.
  */
 export interface PreexistingOptions {
@@ -26,7 +26,7 @@ export interface PreexistingOptions {
 
 /**
  * Marks the failures that the object already had before an UPDATE without a new image: scaling it,
- * labelling it or removing a finalizer did not cause them. If an outage prevents judging the old
+ * labelling it or removing a finalizer did not cause them. If an outage prevents evaluating the old
  * object, the update is excused only when no answer could have changed the verdict.
  */
 export async function markPreexisting(
@@ -39,7 +39,7 @@ export async function markPreexisting(
   const bad = findings.filter(
     (each) => isBad(each) && !mayBringUnlisted(each.prepared, view, unchanged),
   )
-  const before = await judgeBefore(
+  const before = await evaluateOldObject(
     bad.map(({ prepared }) => prepared),
     unchanged,
     options,
@@ -75,7 +75,7 @@ function failedBefore(
 }
 
 /** The findings for the old object; none for policies that did not match it. */
-async function judgeBefore(
+async function evaluateOldObject(
   policies: readonly PreparedPolicy[],
   unchanged: RequestView,
   { callCache, resolver, now, enabled }: PreexistingOptions,

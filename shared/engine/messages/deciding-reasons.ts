@@ -1,5 +1,11 @@
 import type { Finding, Reason } from '../evaluation.ts'
-import { type Evaluated, type Evidence, keyOf, MAX_RETRIED_IMAGES, retry } from './retrial.ts'
+import {
+  type Evaluated,
+  type Evidence,
+  keyOf,
+  MAX_REEVALUATED_IMAGES,
+  reevaluate,
+} from './reevaluate.ts'
 
 /**
  * Selects the reasons that contributed to a failure. For example, during a key rotation every good
@@ -19,10 +25,10 @@ export function listDecidingReasons(finding: Finding, evaluated: Evaluated): rea
   if (byImage.size === 1 && reasons.every(isMissing)) return reasons
   let doesAnyFail = false
   const deciding = [...byImage].flatMap(([image, own], index) => {
-    if (index >= MAX_RETRIED_IMAGES) return own.filter(isMissing)
+    if (index >= MAX_REEVALUATED_IMAGES) return own.filter(isMissing)
     const resultIf = (isVerified: (evidence: Evidence) => boolean) => {
       const assume = (each: Evidence) => (isVerified(each) ? 'all' : undefined)
-      const result = retry(finding, [image], assume, evaluated)
+      const result = reevaluate(finding, [image], assume, evaluated)
       return result.status === 'fail' ? `fail: ${result.message}` : result.status
     }
     if (resultIf((each) => each.image !== image) === 'pass') return []

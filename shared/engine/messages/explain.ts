@@ -16,8 +16,8 @@ import { withEndedExceptions } from './ended-exceptions.ts'
 import { withFailingImages } from './failing-images.ts'
 import { withOtherImages } from './other-images.ts'
 import { describeUnpinned, NO_SEALING_KEY } from './outage.ts'
+import type { Evaluated } from './reevaluate.ts'
 import { recordKey } from './reporting.ts'
-import type { Evaluated } from './retrial.ts'
 import { withFailures } from './summary.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */

@@ -8,7 +8,13 @@ import { isGood } from '../host-calls/call-parts.ts'
 import { type Learned, unreadOf } from '../host-calls/settled.ts'
 import { listDecidingReasons } from './deciding-reasons.ts'
 import type { ImageFailure } from './failure.ts'
-import { type Assume, type Evaluated, keyOf, MAX_RETRIED_IMAGES, retry } from './retrial.ts'
+import {
+  type Assume,
+  type Evaluated,
+  keyOf,
+  MAX_REEVALUATED_IMAGES,
+  reevaluate,
+} from './reevaluate.ts'
 import { listCauses, withFailures } from './summary.ts'
 
 /**
@@ -61,7 +67,7 @@ function explainFailure(finding: Finding, evaluated: Evaluated): Finding {
   if (alone === undefined || [...alone.values()].every(({ status }) => status === 'pass')) {
     // No single image explains the failure. Signatures are blamed only if the result would be
     // different with all of them verified.
-    const atBest = retry(finding, finding.images, () => 'all', evaluated)
+    const atBest = reevaluate(finding, finding.images, () => 'all', evaluated)
     const isSame = atBest.status === 'fail' && atBest.message === finding.message
     const reasons = isSame ? [] : deciding
     return withFailures({ ...finding, reasons }, selectLearned(finding, reasons).flatMap(toFailure))
@@ -145,10 +151,10 @@ function evaluateEachImage(
 ): Map<string, EvaluationResult> | undefined {
   const assumptions = [undefined, 'all', 'none'] as const
   const at = assumptions.findIndex(
-    (assumed) => retry(finding, [], () => assumed, evaluated).status === 'pass',
+    (assumed) => reevaluate(finding, [], () => assumed, evaluated).status === 'pass',
   )
   if (at < 0) return undefined
-  // Only `MAX_RETRIED_IMAGES` are evaluated, so the likely causes of the failure go first.
+  // Only `MAX_REEVALUATED_IMAGES` are evaluated, so the likely causes of the failure go first.
   const { policy } = finding.prepared
   const isSuspect = (image: string) =>
     evaluated.callCache
@@ -156,14 +162,16 @@ function evaluateEachImage(
       .some(({ settled }) =>
         policy.moreNeverHurts ? settled.status === 'rejected' : isGood(settled),
       )
-  const retried = [...new Set([...images.filter(isSuspect), ...images])].slice(
+  const chosen = [...new Set([...images.filter(isSuspect), ...images])].slice(
     0,
-    MAX_RETRIED_IMAGES,
+    MAX_REEVALUATED_IMAGES,
   )
   const about = (image: string): Assume => {
     return (evidence) => (evidence.image === image ? undefined : assumptions[at])
   }
-  return new Map(retried.map((image) => [image, retry(finding, [image], about(image), evaluated)]))
+  return new Map(
+    chosen.map((image) => [image, reevaluate(finding, [image], about(image), evaluated)]),
+  )
 }
 
 /**
@@ -178,7 +186,7 @@ function evaluateAtBest(
   if (!finding.prepared.policy.moreNeverHurts) return undefined
   const assume: Assume = ({ image }, isInconclusive) =>
     isInconclusive || !images.includes(image) ? 'all' : undefined
-  return retry(finding, images, assume, evaluated)
+  return reevaluate(finding, images, assume, evaluated)
 }
 
 /** Lists the valid signatures of an image that would pass without any, as under a block list. */
@@ -189,7 +197,7 @@ function listUnwanted(finding: Finding, image: string, evaluated: Evaluated): Im
     .learned(policy, image)
     .filter(({ settled }) => isGood(settled))
   if (verified.length === 0) return []
-  if (retry(finding, [image], () => 'none', evaluated).status !== 'pass') return []
+  if (reevaluate(finding, [image], () => 'none', evaluated).status !== 'pass') return []
   return verified.map(({ query: { attestor, attestation } }) => ({
     image,
     attestor,

@@ -2,7 +2,7 @@ import { isPinned } from '../../image/pin.ts'
 import { evaluateAll, type Finding } from '../evaluation.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import { withFailingImages } from './failing-images.ts'
-import { type Evaluated, exemptOthers } from './retrial.ts'
+import { type Evaluated, exemptOthers } from './reevaluate.ts'
 import { withFailures } from './summary.ts'
 
 /**

@@ -10,7 +10,7 @@ import { isOnlyOutage } from './causes.ts'
 import { toPolicyRecord, truncateRecorded } from './policy-record.ts'
 
 /** Warnings about exceptions on one denial: enough to act on, few enough to read. */
-const MAX_UNJUDGED_WARNINGS = 5
+const MAX_EXCEPTION_ERROR_WARNINGS = 5
 
 /** The findings as `policy/decide.ts` takes them. */
 export function toResults(findings: readonly Finding[]): PolicyResult[] {
@@ -87,12 +87,12 @@ export function unpinnedWarnings(
 }
 
 /** Warns of the exceptions that could not be evaluated for a failure. Audit-only policies give none. */
-export function unjudgedWarnings(findings: readonly Finding[]): string[] {
+export function exceptionErrorWarnings(findings: readonly Finding[]): string[] {
   const texts = findings
     .filter(({ status }) => status === 'fail' || status === 'error')
     .filter(({ prepared }) => prepared.policy.validationActions.some((name) => name !== 'Audit'))
     .flatMap(({ unjudged = [] }) => unjudged)
-  return [...new Set(texts)].slice(0, MAX_UNJUDGED_WARNINGS)
+  return [...new Set(texts)].slice(0, MAX_EXCEPTION_ERROR_WARNINGS)
 }
 
 /**

@@ -19,7 +19,7 @@ const DIGEST = `sha256:${'0'.repeat(64)}`
 /** The maximum length of an image or an error that a message quotes. */
 const MAX_QUOTED_CHARS = 200
 
-interface Trial {
+interface Simulation {
   policies: readonly PreparedPolicy[]
   view: RequestView
   run: EngineRun
@@ -38,13 +38,13 @@ interface Culprit {
 export async function markBrokenPins(
   findings: Finding[],
   mutated: JsonObject,
-  trial: Trial,
+  simulation: Simulation,
 ): Promise<void> {
   if (findings.some(({ status }) => status === 'error')) return
-  const all = [...(await selectEarlier(trial)), ...trial.policies]
+  const all = [...(await selectEarlier(simulation)), ...simulation.policies]
   // The digest is made up, so policies that call a registry cannot be tried.
-  const tried = { ...trial, policies: all.filter(({ policy }) => !needs(policy, 'image.')) }
-  const sent = trial.view.request.object ?? {}
+  const tried = { ...simulation, policies: all.filter(({ policy }) => !needs(policy, 'image.')) }
+  const sent = simulation.view.request.object ?? {}
   // The unmutated object is tried too, since a template that was stored before the policies existed
   // is pinned without their changes.
   const culprit =
@@ -61,7 +61,11 @@ export async function markBrokenPins(
  * Selects the policies of earlier webhooks, since they also see the pinned images in the Pods.
  * Policies that make external calls are left out.
  */
-async function selectEarlier({ policies: [first], view, run }: Trial): Promise<PreparedPolicy[]> {
+async function selectEarlier({
+  policies: [first],
+  view,
+  run,
+}: Simulation): Promise<PreparedPolicy[]> {
   if (first === undefined) return []
   const all = await run.instance.select(view.request, { ...run.call, policies: [] })
   return all.filter(
@@ -77,7 +81,7 @@ function needs(policy: PreparedPolicy['policy'], host: string): boolean {
 async function findCulprit(
   start: JsonObject,
   isFinal: boolean,
-  { policies, view, run }: Trial,
+  { policies, view, run }: Simulation,
 ): Promise<Culprit | undefined> {
   const images = listImages(view, start).filter(({ image }) => isReference(image))
   if (images.length === 0) return undefined

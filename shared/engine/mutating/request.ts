@@ -62,7 +62,7 @@ export async function mutateObject(
     mutated = after
   }
   mutated = await keepTemplatePins(view, keepOwnAnnotations(request, mutated), run)
-  const object = run.call.judgesEveryUpdate ? mutated : keepStored(request, mutated)
+  const object = run.call.evaluatesEveryUpdate ? mutated : keepStored(request, mutated)
   const found = [...findings, ...(await failUnverified(steps, object, view, run))]
   if (run.call.triesAgain) await markBrokenPins(found, mutated, { policies, view, run })
   return {
@@ -84,7 +84,7 @@ async function selectPolicies(
   { call, instance }: EngineRun,
 ): Promise<PreparedPolicy[]> {
   if (request.object === null || !isPatchableIfUnowned(request)) return []
-  if (call.judgesEveryUpdate) return instance.select(request, call)
+  if (call.evaluatesEveryUpdate) return instance.select(request, call)
   if (isOwnedReplicaSet(request) || changesAtMostFinalizers(request)) return []
   const selected = await instance.select(request, call)
   return runsAsStored(request, request.object)
@@ -130,7 +130,7 @@ function excuseErrors(
     // An outage fails the stored object too, and says nothing about it.
     if (
       !stored ||
-      run.call.judgesEveryUpdate ||
+      run.call.evaluatesEveryUpdate ||
       run.resolver.isInconclusive ||
       !runsAsStored(view.request, object)
     )

@@ -13,7 +13,7 @@ import type { EngineRun } from '../instance.ts'
 /**
  * Puts back the digests that a Pod or Job has from its template, where a mutation has set the same
  * tag again. Each replica would otherwise follow the tag by itself. Anybody can write an owner and
- * a digest, so this holds only for an image that a pinning policy is going to judge.
+ * a digest, so this holds only for an image that a pinning policy is going to verify.
  */
 export async function keepTemplatePins(
   sent: RequestView,

@@ -47,7 +47,7 @@ export async function failUnverified(
     known.set(each, coverage)
     return coverage
   }
-  const judge = async (step: Step): Promise<Finding> => {
+  const checkStep = async (step: Step): Promise<Finding> => {
     const { finding, before, after } = step
     if (!mayEndVerification(step)) return finding
     const rewrites = listRewrites(imagesOf(before), imagesOf(after))
@@ -70,7 +70,7 @@ export async function failUnverified(
       isAsStored(findAtPlace(final, to) ?? to.image, findAtPlace(stored, to))
     return withLosses(finding, losses.flat(), isStored)
   }
-  return Promise.all(steps.map(judge))
+  return Promise.all(steps.map(checkStep))
 }
 
 function mayEndVerification({ finding: { mutated, prepared } }: Step): boolean {

@@ -1,6 +1,6 @@
 /**
  * Whose images a value depends on. The review of an update has either the containers and init
- * containers of a Pod (`workload`) or its `ephemeral` containers, so the two groups are judged at
+ * containers of a Pod (`workload`) or its `ephemeral` containers, so the two groups are evaluated at
  * different times. That is safe unless the dependency is `joint`.
  *
  * - `either`: one group, but it is not known which, as in `images[name]`.

@@ -24,9 +24,9 @@ export interface WriteRequest {
   mayHave?: (parent: GroupResource) => boolean
   /** The field that the request changes and the read depends on. Paths start inside the object. */
   findChanged: (read: FieldRead, parent: GroupResource) => readonly string[] | undefined
-  /** Set if Kubernetes sends the request all the time, so that only changes should be judged. */
+  /** Set if Kubernetes sends the request all the time, so that only changes should be evaluated. */
   isFrequent?: true
-  /** Set if the request's object is of another kind than the one that the policy judges. */
+  /** Set if the request's object is of another kind than the one that the policy is written for. */
   otherKind?: {
     kind: string
     /** Where that kind has the field. */

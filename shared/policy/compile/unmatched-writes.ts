@@ -16,7 +16,7 @@ export interface PolicyRead extends FieldRead {
   validation?: number
 }
 
-/** A request that changes what a policy reads, and that no policy judges. */
+/** A request that changes what a policy reads, and that no policy evaluates. */
 export interface UnmatchedWrite {
   request: WriteRequest
   /** The position of the rule that matches the object. */
@@ -29,7 +29,7 @@ export interface UnmatchedWrite {
 }
 
 /**
- * Finds the requests that go past a denying ValidatingPolicy. One of `all` may judge a request in
+ * Finds the requests that go past a denying ValidatingPolicy. One of `all` may evaluate a request in
  * its place, since a policy with autogen can have no second rule, and a Scale is another kind.
  */
 export function findUnmatchedWrites(
@@ -169,7 +169,7 @@ function isCoveredBy(
 
 function listChanged(policy: CompiledPolicy, request: WriteRequest, parent: GroupResource) {
   return listReads(policy).flatMap((read) => {
-    // A condition on the status picks the objects to judge, and forbids no status.
+    // A condition on the status picks the objects to evaluate, and forbids no status.
     const isAsked = read.validation !== undefined || !request.isFrequent
     const field = isAsked ? request.findChanged(read, parent) : undefined
     return field === undefined ? [] : [{ read, field }]

@@ -20,7 +20,7 @@ interface Reads {
   matching: readonly Path[]
   extracting: readonly Path[]
   /** Read for the verdict. */
-  judging: readonly Path[]
+  deciding: readonly Path[]
 }
 
 /** False for an UPDATE that changes nothing the policy reads, which then needs no evaluation. */
@@ -36,7 +36,7 @@ export function changesVerdict(prepared: PreparedPolicy, view: RequestView): boo
   const [before, after] = [view.update?.unchanged.extraction, view.extraction]
   if (before?.status !== 'ok' || after.status !== 'ok') return true
   if (JSON.stringify(before.found.map) !== JSON.stringify(after.found.map)) return true
-  return changesExtracted(prepared, view) || changes(readsOf(prepared).judging, view)
+  return changesExtracted(prepared, view) || changes(readsOf(prepared).deciding, view)
 }
 
 /** False where the policy's own extractors read nothing that an UPDATE changes. */
@@ -62,7 +62,7 @@ function readsOf(prepared: PreparedPolicy): Reads {
       ...readBy(matchConditions),
     ],
     extracting: readBy(images),
-    judging: [
+    deciding: [
       ...readByExceptions(prepared.policy),
       ...readBy([
         ...variables,

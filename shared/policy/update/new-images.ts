@@ -3,7 +3,7 @@ import type { PreparedPolicy } from '../prepare.ts'
 import type { RequestView } from '../request-view.ts'
 
 /**
- * True when a request adds an image; then all its images are judged as on creation. An UPDATE does
+ * True when a request adds an image; then all its images are evaluated as on creation. An UPDATE does
  * if any container's image changes, matched by a policy or not, or if a policy's extractor finds
  * one that it did not find in the old object.
  */

@@ -19,7 +19,7 @@ import { changes, readBy, readByExceptions } from './affected.ts'
 const EXCUSABLE_SUBRESOURCES = ['', 'status', 'finalize']
 
 /**
- * The ValidatingPolicies that have to judge an UPDATE. None has to if it only removes finalizers or
+ * The ValidatingPolicies that have to evaluate an UPDATE. None has to if it only removes finalizers or
  * changes nothing: otherwise an object that is older than a policy could never finish its deletion.
  * `workload` is the real request where the view is that of a custom workload's Pod template.
  */
@@ -150,11 +150,11 @@ const known = new WeakMap<CompiledPolicy, Fields | undefined>()
  * forbids the request, not a state of the object.
  */
 export function findDecidingFields(policy: CompiledPolicy): Fields | undefined {
-  const judging = [...policy.variables, ...policy.validations]
-  const all = [...policy.matchConditions, ...judging]
-  const judged = readBy(judging)
-  if (judged.length === 0 || all.some(({ expression }) => readsMore(expression))) return undefined
-  return [...judged, ...readBy(policy.matchConditions), ...readByExceptions(policy)]
+  const deciding = [...policy.variables, ...policy.validations]
+  const all = [...policy.matchConditions, ...deciding]
+  const fields = readBy(deciding)
+  if (fields.length === 0 || all.some(({ expression }) => readsMore(expression))) return undefined
+  return [...fields, ...readBy(policy.matchConditions), ...readByExceptions(policy)]
 }
 
 /** The members of `request` that are the same for every request about one object, and the object. */

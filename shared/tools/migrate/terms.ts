@@ -36,7 +36,7 @@ export interface RequestTerm {
 export const ALWAYS: RequestTerm = { cel: 'true', holds: () => true, hints: [] }
 export const NEVER: RequestTerm = { cel: 'false', holds: () => false, hints: [] }
 
-/** A condition that tests cannot judge, such as the safe stand-in for one without a counterpart. */
+/** A condition that tests cannot evaluate, such as the safe stand-in for one without a counterpart. */
 export function opaque(cel: string): RequestTerm {
   return { cel, holds: () => undefined, hints: [] }
 }

@@ -17,7 +17,7 @@ export const MAX_CALLS_PER_POD = 5
 const MAX_SAMPLES = 20
 
 /** Why a webhook is not shared with more policies. */
-export type Cause =
+export type SplitCause =
   | 'matchConditions'
   | 'imageConditions'
   | 'timeout'
@@ -28,7 +28,7 @@ export type Cause =
 /** A webhook that the API server calls for a new Pod. */
 export interface Call {
   policies: CompiledPolicy[]
-  cause: Cause
+  cause: SplitCause
 }
 
 interface Sample {
@@ -62,7 +62,12 @@ export async function listPodCalls(
   }))
 }
 
-function findCause({ identity, sources: [source], timeoutSeconds, matchPolicy }: Entry): Cause {
+function findCause({
+  identity,
+  sources: [source],
+  timeoutSeconds,
+  matchPolicy,
+}: Entry): SplitCause {
   if (!('policy' in identity.of)) return 'settings'
   if (timeoutSeconds !== undefined) return 'timeout'
   if (matchPolicy === 'Exact') return 'matchPolicy'

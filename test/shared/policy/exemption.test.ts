@@ -46,7 +46,7 @@ function registry(answer: 'same' | 'other' | 'unknown' | 'pending') {
 
 function judge(images: readonly string[], globs: readonly string[], host: Host) {
   const exemption = about([exception({ images: globs })]) as PartialExemption
-  return exemption.judge({ status: 'ok', map: { containers: images }, all: images }, host)
+  return exemption.removeExempt({ status: 'ok', map: { containers: images }, all: images }, host)
 }
 
 describe('what an image is exempt by', () => {
@@ -148,7 +148,7 @@ describe('what an image is exempt by', () => {
     ]) as PartialExemption
     const all = ['r.test/aa:1', 'r.test/bb:1', 'r.test/cc:1']
     const map = { containers: all, initContainers: ['r.test/bb:1'] }
-    expect(exemption.judge({ status: 'ok', map, all }, registry('other').host)).toEqual({
+    expect(exemption.removeExempt({ status: 'ok', map, all }, registry('other').host)).toEqual({
       status: 'ok',
       map: { containers: ['r.test/cc:1'], initContainers: [] },
       all: ['r.test/cc:1'],

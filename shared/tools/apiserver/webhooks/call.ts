@@ -28,7 +28,7 @@ export interface HookOutcome {
 
 type Ending = Pick<StepReport, 'outcome' | 'reason'> & Omit<HookOutcome, 'hook' | 'step'>
 
-/** Sends one review and judges the answer. */
+/** Sends one review and interprets the answer. */
 export async function callHook(
   invocation: HookInvocation,
   round: 0 | 1,

@@ -1,7 +1,7 @@
 import type { Finding } from '../../../engine/evaluation.ts'
 import { excuseFailures } from '../../../engine/excuses.ts'
 import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
-import type { Selection } from '../../../engine/policies-to-judge.ts'
+import type { Selection } from '../../../engine/policies-to-evaluate.ts'
 import { gatherEvidence, requireEvidence } from '../../../engine/required.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { matchesImage } from '../../../policy/images.ts'
@@ -44,8 +44,8 @@ export async function examine(
   const { outcomes, findings, evaluated, exam } = await judge(concerned)
   await gatherEvidence(findings, skipped, exam.view, {
     callCache,
-    judge,
-    async evaluate(policies) {
+    evaluateIfApplicable: judge,
+    async evaluateUnconditionally(policies) {
       for (const prepared of policies) {
         const result = await evaluateChecks({ prepared, exemption: undefined }, exam)
         open.set(prepared, result.unknownReasons)

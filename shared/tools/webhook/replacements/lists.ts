@@ -77,14 +77,14 @@ export async function planLists(
   const rewriting = mutations
     .filter(({ base, failure }) => failure === 'ignore' && mayWriteImages(base))
     .map(({ base }) => base)
-  const judged = await Promise.all(
+  const analyzed = await Promise.all(
     policies.filter(({ source }) => matchesPods(source, 'CREATE')).map(analyzePolicy),
   )
   const lists: PlannedList[] = []
   for (const phase of [policies, pinning]) {
     const entries = await groupIntoEntries(phase.filter(({ source }) => checksImages(source)))
     for (const { sources, selectors } of entries) {
-      const own = judged.filter(({ source }) => sources.includes(source))
+      const own = analyzed.filter(({ source }) => sources.includes(source))
       const qualifies = own.length > 0 && own.every(({ causes }) => causes.length === 0)
       if (!qualifies || findList(lists, sources)) continue
       // A pinning webhook gets a list only if validate has one for each of its policies. Otherwise
@@ -120,7 +120,7 @@ export async function planLists(
     // Even behind a webhook that fails open, such a policy denies while a registry is down.
     const denies = checksImages(source) && source.base.validationActions.includes('Deny')
     const blocks = failure === 'fail' || denies
-    const onPods = judged.find((each) => each.source === source)
+    const onPods = analyzed.find((each) => each.source === source)
     const found = onPods && (onPods.causes[0] ?? uncopied.get(source))
     const cause =
       (blocks && found?.reason !== 'deletion' && found) ||

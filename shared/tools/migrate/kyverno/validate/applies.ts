@@ -6,10 +6,10 @@ import { toCel } from './cel/shorten.ts'
 import { ensureTypes } from './cel/typed.ts'
 import { copyCelPreconditions } from './cel-rule.ts'
 import {
-  isAmong,
   isNotPublic,
   isWrittenByKubelets,
   listFilterConditions,
+  targetsAnyKind,
 } from './default-filters.ts'
 import type { Named } from './plan.ts'
 import { bindRepeated, type Scope } from './scope.ts'
@@ -121,7 +121,7 @@ function listParts(source: Source, scope: Scope, where: Parts) {
 function needsMatchConditions({ rule }: Source, { targets }: Scope): boolean {
   // An audit annotation is recorded for every request that a policy matches.
   const hasAnnotations = (rule.validate.cel?.auditAnnotations ?? []).length > 0
-  const isSpared = isAmong(targets, SPARED_KINDS) || isWrittenByKubelets(targets)
+  const isSpared = targetsAnyKind(targets, SPARED_KINDS) || isWrittenByKubelets(targets)
   return isSpared || hasAnnotations
 }
 

@@ -85,7 +85,7 @@ export interface Patterns {
 }
 
 /**
- * Translates the patterns of a rule or a `foreach`. `judge` applies the test of one value to the
+ * Translates the patterns of a rule or a `foreach`. `applyToSubject` applies the test of one value to the
  * pattern's subject, which is the object or an element. For a Service,
  *
  *     pattern:
@@ -100,7 +100,7 @@ export interface Patterns {
  */
 export function translatePatterns(
   { pattern, anyPattern = [] }: Patterns,
-  judge: (admits: (value: Value) => Formula) => Formula,
+  applyToSubject: (admits: (value: Value) => Formula) => Formula,
   scope: Scope,
   at: Origin,
 ): Verdict {
@@ -123,7 +123,7 @@ export function translatePatterns(
         isCondition: false,
         errorsDeny: scope.errorsDeny === true,
       }
-      return judge((value) =>
+      return applyToSubject((value) =>
         admits((each, question) => matchPattern(value, each, question, place)),
       )
     }

@@ -61,7 +61,10 @@ const NOT_TERMINATING: Named = {
 }
 
 /** True if a target is one of the kinds, which are listed by group and separated by spaces. */
-export function isAmong(targets: readonly Target[], kinds: Readonly<Record<string, string>>) {
+export function targetsAnyKind(
+  targets: readonly Target[],
+  kinds: Readonly<Record<string, string>>,
+) {
   return Object.entries(kinds).some(([group, names]) =>
     names.split(' ').some((name) => {
       const [kind = '', subresource = ''] = name.split('/')
@@ -103,7 +106,7 @@ export function listNamedFilters(rule: ValidateRule, targets: readonly Target[])
 }
 
 export function isWrittenByKubelets(targets: readonly Target[]): boolean {
-  return isAmong(targets, WRITTEN_BY_KUBELETS)
+  return targetsAnyKind(targets, WRITTEN_BY_KUBELETS)
 }
 
 /**
@@ -128,12 +131,14 @@ export function listFilterConditions(rule: ValidateRule, targets: readonly Targe
 
 export function deletesPods(targets: readonly Target[]): boolean {
   const deleted = targets.filter(({ operations }) => operations.includes('DELETE'))
-  return isAmong(deleted, { '': 'Pod' })
+  return targetsAnyKind(deleted, { '': 'Pod' })
 }
 
 /** False in `kube-public`. The webhooks leave out the other namespaces that the filters skip. */
 export function isNotPublic(rule: ValidateRule, scope: Scope): Formula {
   if (namesPublic(rule)) return true
   const namespace = printValue(getNamespace(scope))
-  return !isAmong(scope.targets, PUBLIC_KINDS) || not(fromCel(`${namespace} == 'kube-public'`))
+  return (
+    !targetsAnyKind(scope.targets, PUBLIC_KINDS) || not(fromCel(`${namespace} == 'kube-public'`))
+  )
 }

@@ -25,13 +25,13 @@ import {
 import { query, withContext } from './variables.ts'
 
 /** Applies the test of one value to a pattern's subject, which is the object or an element. */
-type Judge = (admits: Use) => Formula
+type ApplyToSubject = (admits: Use) => Formula
 
 /**
  * Applies a pattern to the whole object, as Kyverno does outside an element's scope. Autogen does
  * not redirect such a pattern to the Pod template.
  */
-function judgeObject(scope: Scope): Judge {
+function applyToObject(scope: Scope): ApplyToSubject {
   return (admits) => branch(isOperation(scope, 'DELETE'), true, () => admits(scope.object))
 }
 
@@ -51,11 +51,13 @@ export function translateForeach(
   written: readonly unknown[],
   scope: Scope,
   at: Origin,
-  judge = judgeObject(scope),
+  applyToSubject = applyToObject(scope),
 ): Verdict {
   const verdicts = written.map((each, index) => {
     const origin = at.at('foreach', index)
-    return withOrigin(origin, () => translateEntry(readForeach(each, origin), scope, origin, judge))
+    return withOrigin(origin, () =>
+      translateEntry(readForeach(each, origin), scope, origin, applyToSubject),
+    )
   })
   const hasError = or(...verdicts.map((each) => each.hasError))
   const checks = verdicts.flatMap((each) => each.checks)
@@ -79,7 +81,12 @@ export function translateForeach(
 
 const IGNORES_ERRORS = 'ignores a missing variable in all elements of a foreach but the last'
 
-function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge): Verdict {
+function translateEntry(
+  entry: Foreach,
+  scope: Scope,
+  at: Origin,
+  applyToSubject: ApplyToSubject,
+): Verdict {
   // A value that is no list counts as the only element.
   const withList = (useList: Use, useElement: Use) =>
     readList(entry.list, scope, at.at('list'), (value) => {
@@ -88,7 +95,11 @@ function translateEntry(entry: Foreach, scope: Scope, at: Origin, judge: Judge):
       return ifType(value, 'list', useList, () => useElement(narrow(value, ...others)))
     })
   const ofElement = (element: Value, get: (verdict: Verdict) => Formula) =>
-    unlessNull(element, (own) => get(translateElement(entry, own, scope, at, judge)), false)
+    unlessNull(
+      element,
+      (own) => get(translateElement(entry, own, scope, at, applyToSubject)),
+      false,
+    )
   const inAny = (get: (verdict: Verdict) => Formula) => {
     const holds = (element: Value) => ofElement(element, get)
     return withList((list) => some(list, holds), holds)
@@ -172,14 +183,20 @@ function isFirst(list: Data, decides: Use, holds: Use): Formula {
   })
 }
 
-function translateElement(entry: Foreach, element: Value, outer: Scope, at: Origin, judge: Judge) {
+function translateElement(
+  entry: Foreach,
+  element: Value,
+  outer: Scope,
+  at: Origin,
+  applyToSubject: ApplyToSubject,
+) {
   const scope = withContext({ ...outer, elements: [...outer.elements, element] }, entry.context)
   if (entry.elementScope === true && hasType(element, 'map') !== true)
     throwUntranslatable('elementScope on an element that may not be a map')
-  const inner: Judge =
+  const inner: ApplyToSubject =
     entry.elementScope === false
-      ? judge
-      : (admits) => ifType(element, 'map', admits, () => judge(admits))
+      ? applyToSubject
+      : (admits) => ifType(element, 'map', admits, () => applyToSubject(admits))
   const applies = translateConditions(entry.preconditions, scope, at.at('preconditions'))
   const body = translateBody(entry, scope, at, inner)
   const errsEarly =
@@ -198,9 +215,14 @@ function translateElement(entry: Foreach, element: Value, outer: Scope, at: Orig
   return verdict
 }
 
-function translateBody(entry: Foreach, scope: Scope, at: Origin, judge: Judge): Verdict {
+function translateBody(
+  entry: Foreach,
+  scope: Scope,
+  at: Origin,
+  applyToSubject: ApplyToSubject,
+): Verdict {
   if (entry.deny !== undefined) return translateDeny(entry.deny, scope, at.at('deny'))
   if (entry.pattern !== undefined || entry.anyPattern !== undefined)
-    return translatePatterns(entry, judge, scope, at)
-  return translateForeach(entry.foreach ?? [], scope, at, judge)
+    return translatePatterns(entry, applyToSubject, scope, at)
+  return translateForeach(entry.foreach ?? [], scope, at, applyToSubject)
 }

@@ -1,4 +1,4 @@
-import { evaluate } from './cel/constant.ts'
+import { evaluateConstant } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
 import { branch } from './cel/logic.ts'
 import { type FieldType, type JsonType, listOf, TEXT } from './field-types.ts'
@@ -68,7 +68,7 @@ const FUNCTIONS: Readonly<Record<string, Translation>> = {
   'to_upper/1': changeCase('upperAscii'),
   'to_lower/1': changeCase('lowerAscii'),
   'regex_match/2': matchText((text, regex) => {
-    if (evaluate(`''.matches(${printValue(constant(regex))})`) === undefined)
+    if (evaluateConstant(`''.matches(${printValue(constant(regex))})`) === undefined)
       throwUntranslatable(`the invalid regular expression ${regex}`)
     return matchesRegex(text, regex)
   }),
@@ -113,7 +113,9 @@ function callMethod(text: Value, method: string, argument: Value): Formula {
 
 function compute(text: Value, type: FieldType, write: (cel: string) => string): Value {
   const own = asString(text)
-  return own.kind === 'data' ? derive(own, type, write) : constant(evaluate(write(printValue(own))))
+  return own.kind === 'data'
+    ? derive(own, type, write)
+    : constant(evaluateConstant(write(printValue(own))))
 }
 
 function withStrings(translate: (a: Value, b: Value, use: Use) => Formula): Translation {

@@ -81,8 +81,8 @@ export type Bindings = ReadonlyMap<string, Value>
  *
  *     object.spec.containers.filter(container, container.image.endsWith(':latest')).size()
  */
-export function evaluate(node: Node, input: Input, next: Next, bound: Bindings): Formula {
-  const run = (each: Node, on: Input, then: Next) => evaluate(each, on, then, bound)
+export function translateNode(node: Node, input: Input, next: Next, bound: Bindings): Formula {
+  const run = (each: Node, on: Input, then: Next) => translateNode(each, on, then, bound)
   const lenient = (each: Node, use: Use) => run(each, input, orNull(use, next.error))
   const answer = (holds: Formula) => useAsBoolean(holds, next.value)
   switch (node.type) {
@@ -179,7 +179,7 @@ function listAlternatives(node: Node): Node[] {
 function alternatives(nodes: readonly Node[], input: Input, next: Next, bound: Bindings): Formula {
   const [node, ...others] = nodes
   if (node === undefined) return next.error
-  const run = (use: Use, error: Formula) => evaluate(node, input, orNull(use, error), bound)
+  const run = (use: Use, error: Formula) => translateNode(node, input, orNull(use, error), bound)
   if (others.length === 0) return run(next.value, next.error)
   const rest = alternatives(others, input, next, bound)
   if (typeof rest !== 'boolean') {
@@ -234,13 +234,13 @@ function index(value: Value, position: number, use: Use): Formula {
 function ifList(node: Node, input: Input, next: Next, bound: Bindings, use: Use): Formula {
   const none = next.value(NULL)
   const ifItIs = (value: Value) => ifExpected(value, 'list', use, none)
-  return evaluate(node, input, orNull(ifItIs, none), bound)
+  return translateNode(node, input, orNull(ifItIs, none), bound)
 }
 
 /** `[a, b]` */
 function select(nodes: readonly Node[], input: Value, next: Next, bound: Bindings): Formula {
   const inAny = (use: Use, error: Formula) =>
-    or(...nodes.map((node) => evaluate(node, input, orNull(use, error), bound)))
+    or(...nodes.map((node) => translateNode(node, input, orNull(use, error), bound)))
   const names = nodes.flatMap((node) => (node.type === 'Field' ? node.name : []))
   const all = names.length === nodes.length ? concatenate(input, names) : undefined
   const lacksOne = () => or(...names.map((name) => ifField(input, name, () => false, true)))
@@ -265,10 +265,10 @@ function project(
 ): Formula {
   const forItem = (item: Value, use: Use, error: Formula) => {
     const unlessDropped = (value: Value) => skipNull(value, use, false)
-    const result = () => evaluate(right, item, orNull(unlessDropped, error), bound)
+    const result = () => translateNode(right, item, orNull(unlessDropped, error), bound)
     if (condition === undefined) return result()
-    const meets = evaluate(condition, item, orNull(isTruthy, false), bound)
-    const errs = evaluate(
+    const meets = translateNode(condition, item, orNull(isTruthy, false), bound)
+    const errs = translateNode(
       condition,
       item,
       orNull(() => false, error),

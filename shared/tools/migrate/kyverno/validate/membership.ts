@@ -31,7 +31,12 @@ import {
  *
  *     object.spec.?ports.orValue([]).all(port, port.port in [80, 443])
  */
-export function isAmong(key: Value, operator: string, value: Value, ofResult: Strictness): Formula {
+export function translateMembership(
+  key: Value,
+  operator: string,
+  value: Value,
+  ofResult: Strictness,
+): Formula {
   const strictness = operator.includes('not') ? invert(ofResult) : ofResult
   return byType(key, (ownKey, keyType) =>
     byType(value, (ownValue, valueType) => {

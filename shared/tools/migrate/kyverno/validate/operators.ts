@@ -1,10 +1,10 @@
 import { ORDER } from '../conditions.ts'
-import { evaluate } from './cel/constant.ts'
+import { evaluateConstant } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
 import { and, branch, not } from './cel/logic.ts'
 import type { JsonType } from './field-types.ts'
 import { isFilled } from './lists.ts'
-import { isAmong } from './membership.ts'
+import { translateMembership } from './membership.ts'
 import { relateNumbers } from './scalars.ts'
 import { isKyvernoAtLeast, type Scope } from './scope.ts'
 import { allowForWildcards, equalsAsText, invert, type Strictness } from './strictness.ts'
@@ -59,7 +59,7 @@ export function applyOperator(
   strictness: Strictness,
 ): Formula {
   if (/^(any|all)?(not)?in$/i.test(operator))
-    return isAmong(key, operator.toLowerCase(), value, strictness)
+    return translateMembership(key, operator.toLowerCase(), value, strictness)
   // Kyverno needs the exact spelling of these operators, and ignores case for the others.
   const isOrder = /^(Greater|Less)Than(OrEquals)?$/.test(operator)
   const order = isOrder ? ORDER[operator.toLowerCase().replace(/s$/, '')] : undefined
@@ -215,7 +215,9 @@ function toNumber({ value, type }: Typed): Value | undefined {
   if (type !== 'string') return value
   if (hasUnit(value) !== true)
     return isDecimal(value) === true ? constant(Number(getText(value))) : undefined
-  return constant(Number(evaluate(`duration(${printValue(value)}).getMilliseconds()`)) / 1000)
+  return constant(
+    Number(evaluateConstant(`duration(${printValue(value)}).getMilliseconds()`)) / 1000,
+  )
 }
 
 function asVersions(a: Value, operator: string, b: Value): Formula {

@@ -45,9 +45,9 @@ export function listVariables(
   }
   // Kyverno evaluates every update. Countersign passes an update that changes no checked field,
   // unless the policy reads `oldObject`, so a variable that reads it may have to be added.
-  const judging = [...kept, ...parts.validations]
+  const deciding = [...kept, ...parts.validations]
   const isSpared =
-    reads(judging, 'object') && !reads([...judging, ...parts.matchConditions], 'oldObject')
+    reads(deciding, 'object') && !reads([...deciding, ...parts.matchConditions], 'oldObject')
   if (!deniesUpdates || !isSpared) return kept
   const taken = kept.map(({ name }) => name)
   return [...kept, { ...EVERY_UPDATE, name: findFree(EVERY_UPDATE.name, taken) }]

@@ -63,6 +63,7 @@ export function translateForAnyTypes(source: Source, given: Scope): Verdict {
   if (validate.pattern === undefined && validate.anyPattern === undefined)
     return translateForeach(validate.foreach ?? [], scope, at)
   if (!hasMetadata(scope)) throwUntranslatable('a pattern for this subresource', at)
-  const judge = (admits: Use) => branch(isOperation(scope, 'DELETE'), true, () => admits(scope.pod))
-  return translatePatterns(validate, judge, scope, at)
+  const applyToSubject = (admits: Use) =>
+    branch(isOperation(scope, 'DELETE'), true, () => admits(scope.pod))
+  return translatePatterns(validate, applyToSubject, scope, at)
 }

@@ -1,6 +1,6 @@
 import { isRecord } from '#shared/json.ts'
 import { ANY_BLANK } from './cel/chain.ts'
-import { evaluate, toLiteral } from './cel/constant.ts'
+import { evaluateConstant, toLiteral } from './cel/constant.ts'
 import type { Formula, Reference } from './cel/formula.ts'
 import { and, branch, groupByResult, type Lazy, not, or } from './cel/logic.ts'
 import { type Names, toIdentifier } from './cel/names.ts'
@@ -107,7 +107,7 @@ export function test(value: Value, write: (cel: string) => string): Formula {
 }
 
 function decide(cel: string): boolean {
-  const result = evaluate(cel)
+  const result = evaluateConstant(cel)
   return typeof result === 'boolean'
     ? result
     : throwUntranslatable('a comparison of constants that fails with an error')

@@ -5,7 +5,7 @@ import { branch } from './cel/logic.ts'
 import { parenthesize } from './cel/print.ts'
 import { type FieldType, TEXT } from './field-types.ts'
 import { useAsText } from './functions.ts'
-import { type Context, evaluate, type Next, orNull, parse, toValue } from './jmespath.ts'
+import { type Context, type Next, orNull, parse, toValue, translateNode } from './jmespath.ts'
 import { fromItems } from './lists.ts'
 import { readBuiltIn } from './request.ts'
 import type { Scope, Variable } from './scope.ts'
@@ -142,7 +142,7 @@ export function query(expression: string, scope: Scope, next: Next, isBare = fal
           return value ? then.value(value) : readBuiltIn(name, scope, then, isBare)
         },
       }
-      return evaluate(node, context, next, bound)
+      return translateNode(node, context, next, bound)
     },
   )
 }
@@ -189,7 +189,7 @@ function readEntry(entry: ContextEntry, scope: Scope, use: Use, error: Formula):
       branch(
         jmesPath === '',
         () => orError(given),
-        () => evaluate(parse(jmesPath), given, next, new Map()),
+        () => translateNode(parse(jmesPath), given, next, new Map()),
       )
     return substitute(value, scope, apply, error)
   }

@@ -236,7 +236,7 @@ test('the functions ask no signature of an image that an entry leaves out', asyn
       // A registry that never answers shows what is exempt without one.
       const needed =
         found.status === 'ok' && exemption?.status === 'partial'
-          ? exemption.judge(found, () => ({ kind: 'pending' }))
+          ? exemption.removeExempt(found, () => ({ kind: 'pending' }))
           : found
       const about = `seed ${seed}: ${image} under ${JSON.stringify(documents)}`
       expect([isReference(image), needed], about).toMatchObject([true, { status: 'ok', all: [] }])

@@ -1,4 +1,4 @@
-import { evaluate } from './constant.ts'
+import { evaluateConstant } from './constant.ts'
 import type { Choice, Formula, Junction, Loop, Presence, Reference, Test } from './formula.ts'
 import { join, listOperands } from './logic.ts'
 import { isLiteral, print, printReference, splitComparison } from './print.ts'
@@ -141,8 +141,8 @@ function decide(reading: Reading): boolean | undefined {
   const { fallback } = reading.subject
   if (fallback === undefined) return undefined
   const root = `dyn(${fallback})`
-  if (reading.op !== 'test' && evaluate(`size(${reading.write(root)})`) === 0)
+  if (reading.op !== 'test' && evaluateConstant(`size(${reading.write(root)})`) === 0)
     return reading.op === 'all'
-  const result = evaluate(print({ ...reading, subject: { root, steps: [] } }))
+  const result = evaluateConstant(print({ ...reading, subject: { root, steps: [] } }))
   return typeof result === 'boolean' ? result : undefined
 }

@@ -12,7 +12,7 @@ let environment: Environment | undefined
  * Evaluates CEL that has no variables, so that the same code can translate a test of a constant and
  * a test of a field. Returns undefined if the CEL has variables or ends in an error.
  */
-export function evaluate(cel: string): unknown {
+export function evaluateConstant(cel: string): unknown {
   environment ??= createEnvironment({ profile: 'kyverno', variables: {} })
   const compiled = compile(cel, environment)
   if (!compiled.ok) return undefined

@@ -5,7 +5,7 @@ import { print, printReference } from './print.ts'
 import { ensureTypes } from './typed.ts'
 
 /** The tests whose results are already known, keyed by their CEL. */
-type Facts = ReadonlyMap<string, boolean>
+type KnownResults = ReadonlyMap<string, boolean>
 
 /** The CEL of a formula, without the tests that its earlier tests decide. */
 export function toCel(formula: Formula): string {
@@ -27,33 +27,33 @@ export function simplify(formula: Formula, given: Formula = true): Formula {
   return reduce(formula, learn(new Map(), given, true))
 }
 
-function learn(facts: Facts, formula: Formula, value: boolean): Facts {
-  const known = new Map(facts)
+function learn(results: KnownResults, formula: Formula, value: boolean): KnownResults {
+  const known = new Map(results)
   for (const each of listOperands(value ? 'and' : 'or', formula)) {
     if (typeof each === 'object') known.set(print(each), value).set(print(not(each)), !value)
   }
   return known
 }
 
-function reduce(formula: Formula, facts: Facts): Formula {
+function reduce(formula: Formula, results: KnownResults): Formula {
   if (typeof formula === 'boolean') return formula
-  const known = facts.get(print(formula))
+  const known = results.get(print(formula))
   if (known !== undefined) return known
   switch (formula.op) {
     case 'and':
     case 'or':
-      return reduceJunction(formula, facts)
+      return reduceJunction(formula, results)
     case 'if': {
-      const condition = reduce(formula.condition, facts)
+      const condition = reduce(formula.condition, results)
       return branch(
         condition,
-        () => reduce(formula.ifTrue, learn(facts, condition, true)),
-        () => reduce(formula.ifFalse, learn(facts, condition, false)),
+        () => reduce(formula.ifTrue, learn(results, condition, true)),
+        () => reduce(formula.ifFalse, learn(results, condition, false)),
       )
     }
     case 'all':
     case 'exists': {
-      const body = reduce(formula.body, facts)
+      const body = reduce(formula.body, results)
       return body === (formula.op === 'all') ? body : { ...formula, body }
     }
     default:
@@ -62,10 +62,10 @@ function reduce(formula: Formula, facts: Facts): Formula {
 }
 
 /** Also writes `(a && b) || (a && c)` as `a && (b || c)`, and its negation likewise. */
-function reduceJunction({ op, of }: Junction, facts: Facts): Formula {
+function reduceJunction({ op, of }: Junction, results: KnownResults): Formula {
   const inner = op === 'and' ? 'or' : 'and'
   const kept: Formula[] = []
-  let known = facts
+  let known = results
   for (const operand of of) {
     const reduced = reduce(operand, known)
     known = learn(known, reduced, op === 'and')

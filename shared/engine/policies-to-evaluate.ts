@@ -48,8 +48,8 @@ export async function selectImagePolicies(view: RequestView, run: EngineRun): Pr
     (isUnderPinPods(request, run.call) && (await (await loadUnchanged()).rollsOutTags(view, run)))
   let concerned: readonly PreparedPolicy[] = selected
   if (isControllerOwned(request) || isEmptyReplicaSet(request)) {
-    const { withoutJudgedPods } = await loadControlled()
-    concerned = await withoutJudgedPods(selected, view, run)
+    const { withoutPoliciesLeftToPods } = await loadControlled()
+    concerned = await withoutPoliciesLeftToPods(selected, view, run)
   }
   if (!isNew && concerned.length > 0) {
     const { isAffected } = await loadAffected()

@@ -14,7 +14,7 @@ import { type CallCache, createPass } from '../host-calls/call-cache.ts'
  * Images for which a failed policy is evaluated again, to tell which of them caused it: more than
  * real Pods have, and few enough that a denial stays cheap.
  */
-export const MAX_RETRIED_IMAGES = 32
+export const MAX_REEVALUATED_IMAGES = 32
 
 /** The inputs of the evaluation that gave the findings. */
 export interface Evaluated {
@@ -36,7 +36,7 @@ export type Assume = (evidence: Evidence, isInconclusive: boolean) => 'all' | 'n
  * Evaluates the policy again, with the CEL variable `images` limited to these images. `assume` also
  * applies if the policy reads its images directly from the object.
  */
-export function retry(
+export function reevaluate(
   { prepared }: Finding,
   images: readonly string[],
   assume: Assume,
@@ -69,7 +69,7 @@ export function exemptOthers(
     exemptsTag: () => false,
     namesImage: () => false,
     variable: exemption?.variable ?? { allowedImages: [], allowedValues: [] },
-    judge: ({ map, all }) => ({
+    removeExempt: ({ map, all }) => ({
       status: 'ok',
       map: Object.fromEntries(Object.entries(map).map(([name, images]) => [name, only(images)])),
       all: only(all),

@@ -5,7 +5,7 @@ import type { Check } from './demands.ts'
 import { type AttestorReport, toVerdict, type ValidationReport } from './report.ts'
 
 /** The parts from which the verdict follows. */
-export interface JudgedParts {
+export interface VerdictParts {
   reports: readonly AttestorReport[]
   validations: readonly ValidationReport[]
 }
@@ -21,11 +21,11 @@ const STATUSES = {
  * Lets each policy say which attestors have to verify, as at admission. `found` has the report of
  * each check, in their order. A policy's own result is listed unless its attestors say the same.
  */
-export function judgeByPolicies(
+export function decideByPolicies(
   checks: readonly Check[],
   found: readonly AttestorReport[],
   findings: readonly Finding[],
-): JudgedParts {
+): VerdictParts {
   const hasEvidence = found.some(({ status }) => status === 'verified')
   const reports = found.map((report, index): AttestorReport => {
     const finding = findings.find(({ prepared }) => policyKey(prepared.policy) === report.policy)
@@ -59,12 +59,12 @@ function hasDecided({ attestor, attestation, status }: AttestorReport, finding: 
 }
 
 /** With `--any`, a policy that only counts signatures and wants more gives a note. */
-export async function judgeByAny(
+export async function decideByAny(
   reports: readonly AttestorReport[],
   policies: readonly CompiledPolicy[],
   evaluate: (policies: readonly CompiledPolicy[]) => Promise<Finding[]>,
   warn: (note: string) => void,
-): Promise<JudgedParts> {
+): Promise<VerdictParts> {
   const isSigned = toVerdict(reports, [], true).verdict === 'verified'
   const validations: ValidationReport[] = []
   for (const finding of await evaluate(policies.filter((each) => isSigned || readsContent(each)))) {
