@@ -9,8 +9,8 @@ type Verifiers = Map<string, KeyVersion | undefined>
 /** Counts which attestors and key versions verify which running digests, over all clusters. */
 export class AttestorTally {
   /**
-   * The keys are the policy, the digest and the attestation. The empty name stands for the
-   * signature.
+   * The nested maps are keyed by policy, digest and attestation name. The image's own signature is
+   * stored under the empty name.
    */
   readonly #verified = new Map<string, Map<string, Map<string, Verifiers>>>()
 
@@ -22,8 +22,8 @@ export class AttestorTally {
     )
     const kinds = getOrAdd(digests, digest, () => new Map<string, Verifiers>())
     const verifiers = getOrAdd(kinds, attestation, (): Verifiers => new Map())
-    // Each repository has its own signatures of a digest. The copy with the oldest key version
-    // counts, because that copy would fail first.
+    // A digest may be in several repositories, each with its own signatures. The oldest key version
+    // is kept, because the image in that repository would fail first when old versions are retired.
     const known = verifiers.get(attestor)
     if (known === undefined || (keyVersion?.rank ?? 0) > known.rank)
       verifiers.set(attestor, keyVersion)

@@ -1,6 +1,6 @@
 import type { AuditReport, ClusterAudit } from './report.ts'
 
-// The sentences with which every format says what an audit could not see.
+// These functions describe what an audit could not see. All output formats share them.
 
 /** A sentence for each resource that could not be listed. */
 export function describeUnlisted({ clusters }: AuditReport): string[] {

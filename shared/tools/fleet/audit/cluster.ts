@@ -83,7 +83,10 @@ function listPolicies({ policies }: AuditPlan) {
   return [...policies.values()].map(({ policy }) => policy)
 }
 
-/** A what-if asks what the policies would deny, whatever the cluster's mode is today. */
+/**
+ * Counts the covered images. A what-if counts a Deny policy as denying even if the cluster is in
+ * audit mode.
+ */
 function getCoverage(
   pods: readonly EvaluatedPod[],
   { cluster, shared: { plan }, isWhatIf }: AuditRun,
@@ -95,7 +98,7 @@ function getCoverage(
   return { ...countCoverage(pods, denies), ...(isPartial && { isPartial }) }
 }
 
-/** A template's Pod, and the Pod that the ValidatingPolicies were given in its place. */
+/** A template's Pod. `validated` is the version that the ValidatingPolicies evaluated. */
 type NextObjects = NextPod['objects'] & { validated: JsonObject | undefined }
 
 /** What the evaluations of Pods, templates and other objects share. */
@@ -178,7 +181,10 @@ export function evaluatePods(
   )
 }
 
-/** `isShown` marks a template that needs no verdict of its own, and has that of its running Pod. */
+/**
+ * Evaluates the Pod that each template would create. `isShown` marks a template that reuses the
+ * verdict of a running Pod, because that Pod has the same images and no findings.
+ */
 export async function evaluateTemplates(
   templates: readonly Template[],
   run: AuditRun,
@@ -191,7 +197,8 @@ export async function evaluateTemplates(
   return pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
     const { namespace, sample } = template
     if (sample && !mutate && isSampleEnough && isShownBySample(template)) {
-      // A finding about the running Pod does not show whether a new Pod would be admitted.
+      // Only a verdict without findings is reused, because a finding about the running Pod may not
+      // apply to a new Pod.
       const { verdict } = await evaluatePod({ ...sample, stored: undefined }, run)
       if (verdict.findings.length === 0) return { template, verdict, validated: [], isShown: true }
     }

@@ -41,7 +41,8 @@ export async function listContents(
   const pods = await listPods(cluster, source, shared, (pod) => recordFinishedPod(finished, pod))
   const finishObjects = plan.routes.length > 0 ? await startListingObjects(plan, source) : undefined
   await onPods(pods.length)
-  // Owners and namespaces are listed after the Pods, so that those of a new Pod are included.
+  // Owners and namespaces are listed after the Pods, so that the owner and the namespace of a Pod
+  // that was just created are found.
   const policies = listTemplatePolicies(shared)
   const options = { cluster: cluster.name, isWhatIf: current !== undefined }
   const needsTemplates = policies.length > 0 || cluster.replacements !== undefined

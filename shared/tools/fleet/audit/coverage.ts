@@ -92,7 +92,8 @@ export class Namespaces {
   }
 
   /**
-   * Returns a client for policies that serves these namespaces, and reads the rest through `api`.
+   * Returns a cluster client for policies. It reads Namespaces from this listing, and all other
+   * objects through `api`.
    */
   toClient(api: ClusterClient | undefined): ClusterClient {
     const namespace: ClusterSession['namespace'] = async (name) =>
@@ -126,8 +127,9 @@ export class Namespaces {
 }
 
 /**
- * Says why the platform keeps a namespace from the webhooks. A selector term that somebody else has
- * added is drift, which the next sync removes, so the Pods that it excludes are still audited.
+ * Explains why the cluster's platform excludes a namespace from the webhooks. A selector term that
+ * somebody else has added is drift, which the next sync removes, so the Pods that it excludes are
+ * still audited.
  */
 function explainPlatformExclusion(
   name: string,

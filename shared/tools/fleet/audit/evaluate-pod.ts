@@ -87,7 +87,7 @@ export function createAuditValidate(
   return createValidate(createAuditInstance(policies, ports))
 }
 
-/** What the engine's steps need to evaluate these image policies. It has no key to seal with. */
+/** Creates the engine state for evaluating these image policies. It has no seal key. */
 export function createAuditInstance(
   policies: readonly CompiledPolicy[],
   { live, context, now }: Omit<EvaluationPorts, 'signal'>,
@@ -183,7 +183,8 @@ async function evaluatePod(
 }
 
 /**
- * Adds the findings about the Pod's debug containers, from the policies that `kubectl debug` meets.
+ * Adds the findings about the Pod's debug containers, from the policies that apply to
+ * `kubectl debug`.
  */
 async function addDebugContainers(
   created: PodVerdict,

@@ -39,7 +39,10 @@ export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> 
   proposed?: readonly CompiledPolicy[] | undefined
   /** The deployment's own policies may not be in force yet, so every denial counts as new. */
   isUndeployed?: boolean
-  /** Only the command line passes this, because it loads the model of the API server. */
+  /**
+   * Counts the workloads whose Pods could be replaced during an outage. Only the command line
+   * passes this function, because it has to load the model of the API server.
+   */
   countReplacements?:
     | ((
         cluster: ClusterConfig,
@@ -125,7 +128,10 @@ export async function openSource(target: AuditTarget): Promise<ObjectSource> {
     : createApiSource(await target.connect())
 }
 
-/** For each validating webhook of the cluster, the terms that its platform has added. */
+/**
+ * Returns the namespace selector terms that the cluster's platform has added to each validating
+ * webhook.
+ */
 export function getAddedTerms(target: AuditTarget, policies: readonly CompiledPolicy[]) {
   const applied = 'objects' in target ? undefined : target.getWebhooks?.()
   return applied?.addedTerms?.map((terms) => withoutPolicyTerms(terms, policies))

@@ -26,8 +26,8 @@ export function pinsOnlyPods(
 
 /**
  * Records in each Pod's group which pinned images a replacement Pod would be created with as a
- * plain tag. Only the templates show that, and they are listed after the Pods, so a group may have
- * to be split.
+ * plain tag. That depends on the templates, which are listed after the Pods are grouped, so a group
+ * may have to be split.
  */
 export function markFollowedTags(
   { pods, templates, findTopOwner }: Listed & { findTopOwner: (pod: Owned) => Owner },

@@ -36,7 +36,8 @@ export async function listCluster(
   { getPlan, onProgress }: ListingOptions,
 ): Promise<Listing> {
   const shared = await getPlan(cluster)
-  // The refresh of the verified list also evaluates the policies that an audit leaves out.
+  // A cluster with a verified list is listed even if no policy can be audited, because the refresh
+  // also evaluates the policies that an audit leaves out.
   if (cluster.replacements === undefined) refuseIfNothingAudited(shared)
   const onPods = (count: number) => onProgress?.('listed', count)
   const contents = await listContents(cluster, source, shared, onPods)
@@ -47,7 +48,9 @@ export function refuseIfNothingAudited({ plan, objects, mutations }: SharedPlan)
   refuseIfAllSkipped([plan, objects.plan, mutations.plan])
 }
 
-/** The ports with which policies see the namespaces as they were listed. */
+/**
+ * Returns ports through which policies read Namespaces from the listing, and not from the cluster.
+ */
 export function toRunPorts<Ports extends EvaluationPorts>(
   { cluster, contents }: Listing,
   ports: Ports,

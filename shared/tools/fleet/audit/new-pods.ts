@@ -33,18 +33,24 @@ export interface NewPod {
   /** The top owner, or the Pod itself. */
   owner: Owner
   namespace: { name: string; labels: Labels }
-  /** As the MutatingPolicies make it. */
+  /** The Pod after the MutatingPolicies have run. */
   object: JsonObject
   /** It is made from a template, and is not the copy of a running Pod. */
   isTemplate: boolean
-  /** What other MutatingPolicies may make of the same template: itself, and a Pod that runs. */
+  /**
+   * Other forms of this Pod, which the deployed MutatingPolicies may produce: the template's Pod
+   * without mutations (`written`), and a copy of a running Pod (`running`).
+   */
   alternatives: { written?: JsonObject; running?: JsonObject }
   findings: readonly PodFinding[]
-  /** About the Job that a CronJob has to create first. */
+  /** The findings about the Job that a CronJob has to create first. */
   jobFindings: readonly PodFinding[]
   /** The keys of the image policies that have passed it. */
   passed: readonly string[]
-  /** The same object for all Pods, in any cluster, that the image policies cannot tell apart. */
+  /**
+   * The verdict, which is compared only by identity. All Pods that the image policies cannot tell
+   * apart share one object, even across clusters.
+   */
   verdict: object
 }
 
@@ -64,7 +70,8 @@ export function createNewPodLister(
   policies: readonly CompiledPolicy[],
   ports: NewPodOptions,
 ): (target: AuditTarget) => Promise<NewPods> {
-  // No policy counts as being in force, since only the serving functions know theirs.
+  // The list of current policies is empty, because only the running functions know which are
+  // deployed.
   const getPlan = createPlanner(policies.map(ignoreBackground), [])
   const options = { ...ports, getPlan, tally: new AttestorTally() }
   return async (target) => {
@@ -90,8 +97,9 @@ export function createNewPodLister(
 type FindStored = (pod: Pick<ListedPod, 'namespace' | 'name'>) => JsonObject | undefined
 
 /**
- * Keeps one Pod for each controller and set of images. The audit keeps only one of all the Pods that
- * its policies cannot tell apart, and the policies in force may treat those differently.
+ * Wraps a source so that it keeps one Pod for each controller and set of images. The audit's own
+ * groups are too coarse: the deployed policies may distinguish Pods that the proposed policies
+ * cannot tell apart.
  */
 function recordListedPods(given: ObjectSource): { source: ObjectSource; findStored: FindStored } {
   const byContent = new Map<string, JsonObject>()
@@ -117,7 +125,10 @@ function recordListedPods(given: ObjectSource): { source: ObjectSource; findStor
   }
 }
 
-/** Each running Pod with the digests that it runs, and as it would be created again if that differs. */
+/**
+ * Lists each running Pod with the digests that it runs, and also its replacement if that would have
+ * other images.
+ */
 async function listRunning(
   listing: Listing,
   run: AuditRun,
@@ -160,7 +171,8 @@ async function listRunning(
       if (!known.some((template) => listImages(template.object).join() === images))
         pods.push(await pin(next))
     }
-    // No template shows an operator's Pod or an injected sidecar, so the Pod itself is mutated.
+    // No template has an operator's Pod or an injected sidecar, so in these cases the
+    // MutatingPolicies are applied to a copy of the running Pod.
     const names = known.flatMap(({ object }) => [...readImages(object).keys()])
     const isShown = [...readImages(running).keys()].every((name) => names.includes(name))
     if (!mutate || isShown || !findController(stored)) return pods
@@ -178,7 +190,10 @@ const NOT_EVALUATED: PodFinding = {
   reasons: [],
 }
 
-/** A finding about the digest that runs may not hold for the one that its tag has now. */
+/**
+ * Turns an image policy's failure into `unknown`. The running digest has failed, but the tag may
+ * point to another digest now.
+ */
 function markImageFailureUnknown(finding: PodFinding): PodFinding {
   return finding.type === 'fail' && !finding.policyKind ? { ...finding, type: 'unknown' } : finding
 }
@@ -187,7 +202,8 @@ async function listTemplates(listing: Listing, run: AuditRun, findStored: FindSt
   const pin = createPodPinner(run)
   const evaluated = await evaluateTemplates(listing.contents.templates, run)
   const pods = evaluated.flatMap(({ template, verdict, validated, next }) => {
-    // Without `next`, a running Pod that has passed is exactly what the template makes.
+    // `next` is absent if a running Pod has the template's images and has passed. `listRunning`
+    // returns that Pod.
     if (next === undefined) return []
     const { owner, namespace, sample } = template
     const stored = sample && findStored(sample)
@@ -209,7 +225,10 @@ async function listTemplates(listing: Listing, run: AuditRun, findStored: FindSt
   return Promise.all(pods)
 }
 
-/** The stored Pod as it is sent to a webhook: with the digests that it runs, or as its replacement. */
+/**
+ * Returns a stored Pod as a webhook would receive it at creation. It has the digests that it runs
+ * or, with `replacement`, the images that a new Pod would have.
+ */
 function toCreated(stored: JsonObject, replacement?: ListedPod['group']): JsonObject {
   const read = readPod(stored)
   if (read === undefined) return stored

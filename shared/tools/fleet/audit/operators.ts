@@ -62,8 +62,8 @@ export async function warnOfOperators(
     const [{ namespace, owner }] = pods
     const groups = [...new Set(pods.map(({ group }) => group))]
     const running = groups.flatMap(({ images }) => images.map(({ image }) => image))
-    // No warning is needed if a Pod already runs the tag with a digest: that shows how its operator
-    // reacts.
+    // No warning is needed if a Pod already runs the tag with a digest, because the operator has
+    // then already been exposed to pinning.
     const isTried = ({ image }: { image: string }) =>
       running.some((each) => each.startsWith(`${image}@`))
     return (await Promise.all(groups.map(examine)))
@@ -147,7 +147,8 @@ function toWarning(
     ...listEvaluatedImages(result),
     ...(result.exempted?.keys() ?? []),
   ])
-  // The functions may be able to resolve an exempt tag that the audit's login cannot.
+  // The running digest is the fallback, because the audit's login may be unable to resolve an
+  // exempt tag that the functions can resolve.
   const running = pod.containers.find(({ image }) => image === tag)?.digest
   const digest = references.filter(isOfTag).map(pinnedDigest).find(Boolean) ?? running
   const upgrade =

@@ -29,8 +29,9 @@ interface MiddleOwner {
 }
 
 /**
- * Reserves the lists of ReplicaSets and Jobs. Reading them gives the function that finds a Pod's
- * top owner. Any other owner is known by its reference only, and counts as the top owner.
+ * Registers with the shared lists of ReplicaSets and Jobs. The returned function reads those lists,
+ * and resolves to a function that finds a Pod's top owner. An owner of any other kind is known only
+ * by its reference, and counts as the top owner.
  */
 export function reserveOwners(source: SharedSource): () => Promise<(pod: Owned) => Owner> {
   const readers = MIDDLE_OWNERS.map(({ apiVersion, kind }) =>

@@ -21,9 +21,10 @@ interface Evaluated {
 }
 
 /**
- * ValidatingPolicies see a Pod after its tags were pinned, and may require a digest or read the tag.
- * Returns the function that pins a new Pod as the mutate phase would, and evaluates them again.
- * `validated` is the Pod with what other webhooks add, if a running one shows that.
+ * Returns a function that pins a new Pod as the mutate phase would, and evaluates the
+ * ValidatingPolicies again. At admission they see the pinned Pod, and they may require a digest or
+ * read the tag. `validated` is the Pod with the additions of other webhooks, if a running Pod has
+ * them.
  */
 export function createPodPinner({ cluster, shared, ports, evaluateObject }: AuditRun) {
   const { plan, objects } = shared
@@ -50,7 +51,8 @@ export function createPodPinner({ cluster, shared, ports, evaluateObject }: Audi
     return object
   }
   return async <Pod extends Evaluated>(pod: Pod, validated = pod.object): Promise<Pod> => {
-    // An image that this machine cannot resolve gets no digest here, and an excluded Pod none at all.
+    // The Pod is left as it is if admission would not pin it because it is excluded, or if its
+    // digests may be unknown because an image could not be verified here.
     const isOpen = ({ type, policyKind }: PodFinding) =>
       type === 'not-covered' || (type === 'unknown' && policyKind === undefined)
     if (!objects.plan.needs.some(needsPods) || pod.findings.some(isOpen)) return pod

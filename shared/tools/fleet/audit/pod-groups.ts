@@ -19,9 +19,7 @@ import type { Replacement } from './restart.ts'
 export interface PodGroup extends Replacement {
   key: string
   first: RunningPod
-  /**
-   * In a what-if, the Pod as the current MutatingPolicies make it, if that differs from `first`.
-   */
+  /** In a what-if, the Pod after the current MutatingPolicies, if that differs from `first`. */
   current?: RunningPod | undefined
   images: readonly RunningImage[]
 }
@@ -36,7 +34,7 @@ export interface ListedPod extends Owned {
   isEdited: boolean
   /** A controller would create another Pod in its place. */
   isReplaced: boolean
-  /** The mutate function has seen it, and may have added the digests that its images have. */
+  /** The Pod has the outcomes annotation, so mutate may have added the digests of its images. */
   hasOutcomes: boolean
   /** The stored Pod. It is kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
@@ -90,8 +88,8 @@ export async function listPods(
 }
 
 /**
- * Finds the controller that would replace the Pod. A Node is none: the kubelet runs a static Pod
- * even if its mirror Pod is denied.
+ * Finds the controller that would replace the Pod. A Node does not count, because the kubelet runs
+ * a static Pod even if its mirror Pod is denied.
  */
 function findReplacer(pod: JsonObject): Owner | undefined {
   const controller = findController(pod)
@@ -118,7 +116,10 @@ function readRevision(pod: JsonObject): string {
   return stringAt(labels, 'pod-template-generation') || stringAt(labels, 'controller-revision-hash')
 }
 
-/** A second field manager shows an edit, because a webhook's changes at creation add no manager. */
+/**
+ * True if the Pod was edited after its creation. An edit by another client adds a field manager,
+ * but a webhook's changes at creation do not.
+ */
 function isEdited(pod: JsonObject): boolean {
   const writers = objectsAt(pod, 'metadata', 'managedFields').filter(
     ({ subresource, fieldsV1 }) =>

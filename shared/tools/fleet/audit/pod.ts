@@ -188,7 +188,8 @@ export function toCreation(
 }
 
 /**
- * An item that is not an object counts as a container without an image, so that the audit names it.
+ * Lists the containers. An item that is not an object counts as a container without an image, so
+ * that the audit reports it.
  */
 function listContainers(spec: JsonObject, list: string): JsonObject[] {
   return listAt(spec, list).map((each) => objectAt(each))

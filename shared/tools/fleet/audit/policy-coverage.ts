@@ -39,7 +39,7 @@ export function listUnusedPolicies(
   unlisted: ClusterAudit['unlisted'] = [],
 ): UnusedPolicy[] {
   const distinct = [...new Set(verdicts)]
-  // A policy may match the very object that could not be evaluated.
+  // If an object could not be evaluated, any policy might match it, so none is reported as unused.
   const isUnread = ({ findings }: PodVerdict) =>
     findings.some(({ type, policy }) => type === 'unknown' && policy === undefined)
   if (distinct.length === 0 || distinct.some(isUnread)) return []

@@ -11,14 +11,15 @@ export interface PolicyUse {
   /** False if it matched no image, or exceptions exempted everything that it matched. */
   hasEvaluated: boolean
   hasExceptions: boolean
-  /** The running references of the containers' images that it has evaluated. */
+  /** The container images that the policy evaluated, each with the digest that runs. */
   images: readonly string[]
   /** All references that it has evaluated or exempted, as the engine saw them. */
   references: readonly string[]
 }
 
 /**
- * `evaluatedAs` has the containers as they were evaluated, perhaps with the digests of their tags.
+ * Summarizes a policy's result. `evaluatedAs` has the same containers with the digests that were
+ * evaluated, which may be those of their tags and not the running ones.
  */
 export function toPolicyUse(
   result: AppliedPolicy,

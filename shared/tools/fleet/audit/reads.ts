@@ -17,9 +17,9 @@ import { hasDebugContainers, type RunningPod } from './pod.ts'
 
 /** What policies read of a Pod. */
 interface Reads {
-  /** Every field that these expressions name can tell two Pods apart. */
+  /** Two Pods get different keys if they differ in any field that these expressions read. */
   expressions: CheckedExpression[]
-  /** Only the result of these image extractors can tell two Pods apart. */
+  /** For these image extractors, the key has only the result, and not the fields that they read. */
   extractors: { expression: CheckedExpression; program: PlannedExpression }[]
 }
 

@@ -35,7 +35,8 @@ export class Replay {
   }
 
   /**
-   * `images` has one image for each container. Throws if the engine could not evaluate the request.
+   * Evaluates the Pod with these images, one for each container. Throws if the engine could not
+   * evaluate the request.
    */
   async run(images: readonly string[]): Promise<Results> {
     const key = JSON.stringify(images)

@@ -30,7 +30,10 @@ export interface ClusterAudit {
   objects?: number
   /** The resources that could not be listed: workloads, and those that ValidatingPolicies match. */
   unlisted?: readonly UnlistedResource[]
-  /** The workload resources that a dump has no object of. The cluster may have none either. */
+  /**
+   * The workload resources of which the dump has no object. The audit cannot tell whether the
+   * cluster has none, or whether they were not dumped.
+   */
   notInDump?: readonly string[]
   /** Set if the cluster has image policies. */
   coverage?: ImageCoverage
@@ -40,7 +43,10 @@ export interface ClusterAudit {
   replacements?: ReplacementCount
 }
 
-/** The workloads whose controllers could replace their Pods while the functions, a registry or a key service are down. */
+/**
+ * Counts the workloads whose controllers could replace their Pods while the functions, a registry
+ * or a key service are down.
+ */
 export interface ReplacementCount {
   /** The top owners of Pods and templates. Pods without a controller are not counted. */
   workloads: number
@@ -49,7 +55,7 @@ export interface ReplacementCount {
   listUnread?: string
   /** The largest group comes first. A workload with several reasons is in several groups. */
   blocked: readonly WorkloadGroup<BlockReason>[]
-  /** Workloads that count as coming back, and may not do so later. Absent if there are none. */
+  /** The workloads in `comeBack` that may be blocked later. Absent if there are none. */
   atRisk?: readonly WorkloadGroup<RiskReason>[]
 }
 
@@ -101,7 +107,7 @@ export interface ImageCoverage {
 export interface UnusedPolicy {
   key: string
   kind: string
-  /** Why, and what to check. */
+  /** Why the policy matched nothing, and what to check. */
   message: string
 }
 
@@ -140,8 +146,8 @@ export interface AuditedWorkload {
 
 /**
  * `operator-tag`: proposed policies would pin a tag in the Pods of a custom controller.
- * `untagged-digest`: no tag points to a digest that new Pods need. `unchecked-digest`: the registry
- * did not tell whether one does.
+ * `untagged-digest`: no tag points to a digest that new Pods need. `unchecked-digest`: the audit
+ * could not find out whether such a digest exists and has a tag.
  */
 export type AuditWarningType = 'operator-tag' | 'untagged-digest' | 'unchecked-digest'
 

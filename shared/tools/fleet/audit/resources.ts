@@ -34,7 +34,7 @@ export type AuditedKind = (typeof AUDIT_RESOURCES)[number]['kind']
 export interface ObjectSource {
   /** True for a dump, which may lack the owners and namespaces of its Pods. */
   isDump: boolean
-  /** Absent for a dump. */
+  /** The client for the API server. Absent for a dump. */
   client?: KubeClient | undefined
   /** Passes each object through `keep` as it arrives. */
   list<T>(kind: AuditedKind, keep: (object: JsonObject) => T): Promise<T[]>

@@ -16,7 +16,7 @@ import type { PodRun, RunningResult } from './same-content.ts'
 
 /** What is known of the Pod that would replace a running one. */
 export interface Replacement {
-  /** The running images with a tag and a digest of which the new Pod would have only the tag. */
+  /** The running `IMAGE:TAG@DIGEST` references that the new Pod would have as `IMAGE:TAG`. */
   followedTags: readonly string[]
   /** An operator creates the Pod, from a custom resource that the audit cannot read. */
   hasCustomController?: boolean
@@ -29,7 +29,10 @@ export function listRestartImages(pod: RunningPod, { followedTags }: Replacement
   )
 }
 
-/** A Pod does not show whether its digest was written by its operator or by the mutate function. */
+/**
+ * True if the finding assumes that an operator asks only for the tag. A Pod does not record whether
+ * its operator or mutate wrote the digest.
+ */
 function assumesOperatorTag(
   { images }: PodFinding,
   { followedTags, hasCustomController }: Replacement,
@@ -80,7 +83,8 @@ export async function explainRestart(
     if (tag === undefined || isPinned(tag) || !evaluated.includes(container)) continue
     tagged.push(own)
     try {
-      // The engine may have used the origin's digest in place of a mirror's.
+      // The digest that the engine evaluated is preferred to a new lookup, because the engine may
+      // have used the origin's digest in place of a mirror's.
       const pinned = listEvaluatedImages(result).find((image) =>
         isEvaluatedAs({ image: tag }, image),
       )

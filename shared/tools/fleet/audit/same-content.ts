@@ -18,7 +18,10 @@ export interface RunningResult {
   result: AppliedPolicy
   /** The Pod's containers, with the digests that were evaluated. */
   containers: readonly Container[]
-  /** A failing container may have the same content as its tag, and that tag may pass. */
+  /**
+   * True if a failing container could not be compared with its tag, whose image may pass. The
+   * failure is then reported as `unknown`.
+   */
   isInDoubt: boolean
   /** Sentences that say why a failing container does not run the digest of its tag. */
   notes: readonly string[]

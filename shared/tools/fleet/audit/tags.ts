@@ -93,9 +93,9 @@ export class TagLookup {
 }
 
 /**
- * Returns undefined if the container runs other content than the tag's digest. A container runtime
- * identifies an image by its config, which has the hashes of all layers. Throws if the comparison
- * is not possible.
+ * Compares the running image with the tag's digest, and returns undefined if their content differs.
+ * It compares configs, as a container runtime does, because a config has the hashes of all layers.
+ * Throws if the comparison is not possible.
  */
 async function findSameContent(
   session: RegistrySession,
@@ -114,7 +114,8 @@ async function findSameContent(
   const shared = candidates.filter((config) => ofTag.includes(config))
   if (shared.length === 0) return undefined
   const isElsewhere = running.repository !== repository
-  // If the index is from another repository, the container can only be running the shared image.
+  // An index from another repository can be reported only because the node knows the tag's image
+  // under that index too, so the container runs that image.
   if (shared.length === candidates.length || isElsewhere) return { isElsewhere }
   if (await isOfReportedTag(session, container)) return {}
   const message = `the index ${digest} has the tag's image for only some platforms, and the node's platform is not known`
@@ -143,7 +144,8 @@ async function readReported(
   try {
     return await read(session, repository, digest)
   } catch (thrown) {
-    // With `askOrigin: false`, the origin may not be called, so the mirror's answer is final.
+    // With `askOrigin: false`, calling the origin is forbidden. That error then means that no
+    // mirror has the digest.
     const { code } = toAdmissionError(thrown, `reading ${name}`)
     const isAbsent = code === 'REGISTRY_NOT_FOUND' || code === 'REGISTRY_FORBIDDEN_ADDRESS'
     if (!isAbsent || IMPORTED.test(name) || !isReference(name)) throw thrown

@@ -84,7 +84,10 @@ export class WorkloadIndex {
     return [...this.#all].sort(([a], [b]) => compareTexts(a, b)).map(([, workload]) => workload)
   }
 
-  /** A Deployment that was inferred from a dump of Pods has no uid. */
+  /**
+   * Finds the owner's key, with its uid or else without. A Deployment that was inferred from a dump
+   * of Pods has no uid.
+   */
   #findKey(namespace: string, owner: Owner): string {
     const [key, withoutUid] = [getKey(namespace, owner), getOwnerKey(namespace, owner)]
     return !this.#all.has(key) && this.#all.has(withoutUid) ? withoutUid : key

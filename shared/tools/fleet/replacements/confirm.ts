@@ -28,7 +28,10 @@ import { generateObjects, type Subject } from '../inspect/wanted.ts'
 // A refresh may add entries only if the functions run the policies and settings that it verified
 // with. This file confirms that.
 
-/** The version and the build are those of this code. Other code may verify in another way. */
+/**
+ * `version` and `build` identify the code that runs this refresh. The functions must run the same
+ * code, because other code may verify differently.
+ */
 export interface ConfirmOptions extends Caller, CodeVersion {
   client: KubeClient
   /**
@@ -46,9 +49,9 @@ export interface ConfirmOptions extends Caller, CodeVersion {
 
 export interface Confirmation {
   state: FunctionsState
-  /** What each function that has answered runs, as `describeRunning` writes it. */
+  /** The policy set and settings that each function reported, formatted like `describeRunning`. */
   running: string[]
-  /** Why nothing may be added or renewed. Absent if the functions run these files. */
+  /** Why no entry may be added or renewed. Absent if the functions run the project's files. */
   refusal?: string
   /** The functions work, but were built from other files. */
   hasOtherFiles?: true
@@ -84,7 +87,8 @@ export async function confirmFiles(options: ConfirmOptions): Promise<Confirmatio
 }
 
 /**
- * After a rotation, the key service has a new key that functions with pinned keys do not trust yet.
+ * Refuses the refresh if the keys that are pinned in the functions differ from those that it used.
+ * After a rotation, the key service has a new key that such functions do not trust yet.
  */
 async function checkPinnedKeys(
   { reports }: FunctionsComparison,
@@ -122,7 +126,8 @@ async function askFunctions(options: ConfirmOptions): Promise<FunctionsCompariso
   const has = (...results: DryRunOutcome['result'][]) =>
     dryRun.outcomes.some((each) => results.includes(each.result))
   if (has('call-failed')) {
-    // While these functions are down, another deployment may be the only one that has answered.
+    // A webhook call failed, so the reports may all come from another deployment. Only reports that
+    // certainly come from this deployment are kept.
     const own = describeOwnReport(options)
     return { ...dryRun, reports: dryRun.reports.filter((each) => isSurelyOwn(each, own)) }
   }
@@ -157,7 +162,7 @@ export function confirmAnswer(
   subject: Subject & CodeVersion,
 ): Confirmation {
   const files = describeFiles(subject)
-  // Another deployment may answer the same Pod.
+  // Another deployment's webhooks may answer the same dry-run Pod, so their reports are ignored.
   const own = all.filter((each) => !differsIn(each, files, 'cluster'))
   // An instance that could not load its policy bundle is having an outage. It does not show that
   // the policies have changed.

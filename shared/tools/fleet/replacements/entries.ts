@@ -22,7 +22,7 @@ interface Candidate {
 interface Candidates {
   gaps: string[]
   ports: ListingPorts
-  /** The Pods by the names of their entries. */
+  /** Groups the Pods by the name of the entry that each needs in this list. */
   find: (list: ImageList) => ReadonlyMap<string, readonly Candidate[]>
 }
 
@@ -36,7 +36,7 @@ export function createEntryVerifier(
   return async (lists, stored = []) => {
     if (lists.length === 0) return { entries: [], isComplete: true, gaps: [] }
     const { gaps, ports, find } = await listCandidates(list, given)
-    // An older hash of a list has the same policies, and so the same verdicts.
+    // A list and its copies under older hashes have the same policies, so they share a verifier.
     const verifiers = new Map<ImageList['policies'], NameVerifier>()
     const entries: EntryResult[][] = []
     for (const each of lists) {

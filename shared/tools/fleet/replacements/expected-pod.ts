@@ -20,13 +20,22 @@ export interface ExpectedPod {
   foreign: readonly string[]
   /** The names of the containers and volumes that another webhook adds to a template's Pod. */
   injected?: readonly string[]
-  /** A running Pod of the same template. It also shows what others change besides images. */
+  /**
+   * A running Pod of the same template. It has all changes by other webhooks, not only to images.
+   */
   sample?: JsonObject | undefined
-  /** Set if this is the Pod that arrives without the MutatingPolicies: what they would make of it. */
+  /**
+   * The same Pod after the MutatingPolicies have run. Set only if `object` is the unmutated Pod,
+   * which is created when an outage skips those policies.
+   */
   mutated?: JsonObject | undefined
 }
 
-/** A Pod without the outcomes annotation was not pinned by us, so its creator wrote its digests. */
+/**
+ * Describes a Pod that a controller may create. A digest in a `foreign` image may have been added
+ * by mutate, unless a running Pod without the outcomes annotation has it: mutate never saw that
+ * Pod.
+ */
 export function expectPod(
   object: JsonObject,
   sender: string,
@@ -55,8 +64,8 @@ interface Sidecar {
 }
 
 /**
- * Gives each next Pod the sidecars that the newest Pod of its namespace has got. After an upgrade of
- * an injector, a workload's own Pods still show the old version.
+ * Updates the sidecar images of each expected Pod to those of the newest Pod in its namespace.
+ * After an injector is upgraded, a workload's own Pods still run the old sidecar.
  */
 export function withNewestSidecars<Each extends Workload>(workloads: readonly Each[]): Each[] {
   const getTime = ({ pod }: Sidecar) => stringAt(pod, 'metadata', 'creationTimestamp')
@@ -103,7 +112,10 @@ function getSidecarKey(namespace: string, item: JsonObject): string {
   return `${namespace} ${stringAt(item, 'name')} ${getRepository(getImage(item))}`
 }
 
-/** Injectors let a Pod name its own sidecar in an annotation. That says nothing about other Pods. */
+/**
+ * True if an annotation of the Pod names this image's repository. Injectors let a Pod override its
+ * sidecar image that way, so that image is not the one that other Pods would get.
+ */
 function isNamedInAnnotations(pod: JsonObject, item: JsonObject): boolean {
   const repository = getRepository(getImage(item))
   return Object.values(objectAt(pod, 'metadata', 'annotations')).some(

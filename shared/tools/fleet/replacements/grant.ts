@@ -10,10 +10,11 @@ import {
 } from '../../webhook/replacements/names.ts'
 import type { Entry } from './role.ts'
 
-// A condition skips a Pod only if the authorizer's reason names the list's binding. Another grant or
-// authorizer can answer first, and Kubernetes may reword that reason. An access review shows both.
+// A match condition skips the webhook only if the authorizer's reason names the binding of the
+// verified list. That fails if another binding or authorizer answers first, or if Kubernetes
+// rewords the reason. This file detects both cases with a SubjectAccessReview.
 
-/** How the reason begins if any binding has allowed a check. */
+/** The prefix of the authorizer's reason when any RBAC binding has allowed a request. */
 const RBAC_ALLOWS = 'RBAC: allowed by '
 
 export type Grant =
@@ -23,8 +24,9 @@ export type Grant =
   | { status: 'unknown'; isForbidden: boolean; message: string }
 
 /**
- * Asks the API server about one entry that these conditions look up, as they would. Undefined if none
- * of them depends on the reason for a stored entry. It never throws.
+ * Makes the same authorization check as these match conditions, for one stored entry. Returns
+ * undefined if no condition both reads the authorizer's reason and looks up a stored hash. It never
+ * throws.
  */
 export async function reviewGrant(
   client: KubeClient,
@@ -40,8 +42,8 @@ export async function reviewGrant(
     const { isAllowed, reason } = await review(client, entry)
     if (!isAllowed) return { status: 'refused', reason }
     if (!reason.startsWith(GRANT_REASON)) return { status: 'other-reason', reason }
-    // RBAC tries its bindings in any order, so a wildcard answers first only for some Pods. It always
-    // answers for a name that is never listed.
+    // RBAC tries its bindings in any order, so a binding with a wildcard answers first only for
+    // some Pods. A check of a name that is never listed always reveals such a binding.
     const other = await review(client, { ...entry, name: UNLISTED_NAME })
     const isOtherBinding =
       other.reason.startsWith(RBAC_ALLOWS) && !other.reason.startsWith(GRANT_REASON)

@@ -8,8 +8,9 @@ import type { ImageList, VerifiedList } from '../../webhook/replacements/lists.t
 import { readEntryPod } from './entry-pod.ts'
 import { type Entry, getEntryKey } from './role.ts'
 
-// Between a deployment and the next sync, webhooks ask for other hashes than those of the files.
-// These functions say which of those a refresh may keep, and fill the new ones from them.
+// Entries are stored under a hash of a webhook's policies and exceptions. Between a deployment and
+// the next sync, the cluster's webhooks still look up the old hashes. These functions decide which
+// old hashes a refresh may keep, and copy their entries to the new hashes.
 
 export type Lists = Pick<ReplacementLists, 'lists' | 'passing'>
 
@@ -23,17 +24,23 @@ export function listHashes({ lists, passing }: Lists): string[] {
   return [...lists, ...passing].map(({ hash }) => hash)
 }
 
-/** True if a webhook that asks for this hash lets in no more than one of the files' would. */
+/** True if this hash is compatible with one of the lists that the project's files describe. */
 export function isUsable(hash: string, { lists, passing }: Lists): boolean {
   return [...lists, ...passing].some((list) => isHashCompatible(hash, list))
 }
 
-/** True if a webhook that asks for this hash lets in no more than that of the list would. */
+/**
+ * True if a webhook that looks up this hash skips no request that the list's own webhook would not
+ * skip.
+ */
 export function isHashCompatible(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
   return isWithin(hash, list.widestHash ?? list.hash) || hash === list.formerHash
 }
 
-/** Adds the lists of the usable hashes among `stored`, after those of the files. */
+/**
+ * Appends a copy of each list for the older, compatible hashes in `stored`, so that their entries
+ * are renewed too.
+ */
 export async function addOlderLists(files: Lists, stored: readonly string[]): Promise<Lists> {
   // A longer hash has more exceptions, and so is the newer one.
   const newestFirst = stored.toSorted((a, b) => b.length - a.length)
@@ -52,9 +59,9 @@ export async function addOlderLists(files: Lists, stored: readonly string[]): Pr
 }
 
 /**
- * Copies the stored entries of the same policies to each list's own hash, with the hours that they
- * have. An entry's images have passed without exceptions, so no registry is needed for that. This is
- * what keeps the list when an exception is deployed during an outage.
+ * Copies the stored entries of the same policies to each list's current hash, without extending
+ * their validity. An entry's images have passed without exceptions, so they need not be verified
+ * again. This keeps the verified list working when an exception is deployed during an outage.
  */
 export function carryOver(
   stored: readonly Entry[],

@@ -5,8 +5,8 @@ import { parseReference } from '../../../image/reference.ts'
 import type { ImageReference } from '../../../image/types.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 
-// An error hides what a policy would have said after it. These functions find out whether an outage
-// is the only reason for a failure, or whether the image was also revoked.
+// A policy that ends in an error gives no verdict on the image. These functions find out whether an
+// outage is the only reason for a failure, or whether the image was also revoked.
 
 /**
  * These errors mean that a registry refused our credentials, or that none are configured. A key
@@ -66,7 +66,8 @@ export function assumeVerified(
           ? verified
           : verifier.recall(image, attestor, cluster),
       recallAttestation(image, attestation, attestor, cluster) {
-        // Its payload stays unknown, so a policy that reads it ends in the same outage.
+        // The attestation's payload is still unknown, so a policy that reads it gets the original
+        // error.
         const unread = prevented.get(toKey(image, attestor.hash, attestation.name))
         const payload = { blob: { digest: '', size: 0 } }
         return unread

@@ -17,14 +17,14 @@ export function listImages(pod: JsonObject): string[] {
   return listImageItems(pod).map(getImage)
 }
 
-/** The Pod with other images in the same places. */
+/** Returns a copy of the Pod in which `change` has replaced each container's and volume's image. */
 export function mapImages(pod: JsonObject, change: (image: string) => string): JsonObject {
   return mapLists(pod, (items) =>
     items.map((item) => (getImage(item) ? withImage(item, change(getImage(item))) : item)),
   )
 }
 
-/** A running Pod, which shows what other webhooks change. */
+/** An existing Pod, from which the changes of other webhooks are copied to a new Pod. */
 export interface ExamplePod {
   pod: JsonObject
   /** True for the name of a container or volume that another webhook has added. */
@@ -33,7 +33,10 @@ export interface ExamplePod {
   mayBeReplaced: (name: string) => boolean
 }
 
-/** Adds injected containers and volumes where they stand in the running Pod, since order counts in an entry. */
+/**
+ * Adds the injected containers and volumes at the positions that they have in the running Pod,
+ * because an entry's name depends on the order of the images.
+ */
 export function addInjected(next: JsonObject, example: ExamplePod): JsonObject {
   return mapLists(next, (items, list) => {
     const running = objectsAt(example.pod, 'spec', list).filter(getImage)

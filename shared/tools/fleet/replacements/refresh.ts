@@ -18,7 +18,7 @@ import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from
 import { dropRejected, findNeededUntil, listUnused, updateEntries } from './update.ts'
 import type { EntryResult, EntryResults, EntryVerifier } from './verdicts.ts'
 
-/** How often a refresh starts over if another refresh writes in the meantime. */
+/** How many times a refresh is attempted if another refresh writes in the meantime. */
 const MAX_ROUNDS = 2
 
 /** What a refresh needs besides the files and the cluster. */
@@ -37,11 +37,14 @@ export interface RefreshPorts extends Pick<ConfirmOptions, 'version' | 'build' |
 
 export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
   /**
-   * `dry-run` verifies and writes nothing. `check` only reads the verified list. Defaults to
-   * `apply`.
+   * `dry-run` verifies the images, but writes nothing. `check` only reads the verified list.
+   * Defaults to `apply`.
    */
   mode?: 'apply' | 'dry-run' | 'check'
-  /** Whether a webhook asks for a hash. Without it, any stored hash may still be in use. */
+  /**
+   * Whether one of the cluster's webhooks looks up this hash. If the function is absent, every
+   * stored hash is assumed to be in use.
+   */
   isAsked?: ((hash: string) => boolean) | undefined
 }
 
@@ -50,12 +53,12 @@ interface Run extends RefreshOptions {
 }
 
 interface RefreshProblem {
-  /** An `excusable` problem is only a warning in a sync by hand, and otherwise an error. */
+  /** An `excusable` problem is only a warning if `isOptional` is set, and otherwise an error. */
   level: 'warning' | 'excusable' | 'error'
   message: string
 }
 
-/** What the last round has left in the list, and what went wrong in it. */
+/** The entries of the verified list after the last attempt, and the problems of that attempt. */
 interface Outcome {
   entries: readonly Entry[] | undefined
   neededUntil?: number | undefined
@@ -73,7 +76,7 @@ interface Round {
   entries: Entry[]
   leftOut: Entry[]
   neededUntil: number | undefined
-  /** The list has entries, but none under a hash that the files' webhooks ask for. */
+  /** The list has entries, but at least one hash that the project's files need has none. */
   lacksOwnHash: boolean
 }
 
@@ -84,7 +87,7 @@ interface Round {
 export async function refreshList(options: RefreshOptions): Promise<ListResult> {
   const store = new ListStore(options)
   const run = { ...options, store }
-  // These warnings come before the steps that can throw, and must outlast their failure.
+  // These warnings are collected separately, so that they are reported even if a later step throws.
   const early: RefreshProblem[] = []
   const warn = (message: string) => early.push({ level: 'warning', message })
   const { entries, neededUntil, summary, problems } = await refresh(run, warn).catch(
@@ -124,7 +127,8 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
       "none of these policies' webhooks can use the verified list: `countersign status` says why",
     )
   for (let count = 1; ; count++) {
-    // The role is read first, so that a removal after any of the verdicts makes the write fail.
+    // The role is read before any image is verified. If another refresh then removes an entry, the
+    // write below fails with a conflict and cannot restore that entry.
     const stored = await read()
     if (mode !== 'dry-run') await store.checkRight()
     const round = await verifyRound(run, files, stored)
@@ -159,7 +163,7 @@ async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<
     await run.verify(all.lists, carried).catch(toEmptyResults),
     all,
   )
-  // They are asked last, because a deployment may replace them while images are verified.
+  // The functions are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
   // The command line may lack the functions' credentials, and an unconfirmed refresh could not add
   // a removed entry again. In both cases, missing credentials remove nothing.
@@ -177,7 +181,10 @@ async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<
   return { ...updated, neededUntil, lacksOwnHash, stored, results, functions, isDeployedHash }
 }
 
-/** The API server evaluates ValidatingPolicies itself, so their entries need only the confirmation. */
+/**
+ * Adds a passing entry for each webhook of ValidatingPolicies. The API server evaluates those
+ * policies itself, so the entry only confirms that the functions still run them.
+ */
 function addValidatingPolicyEntries(results: EntryResults, { passing }: Lists): EntryResults {
   const verdict = { status: 'pass', isUncovered: true } as const
   const current = passing.map(({ hash }) => ({ hash, name: CURRENT_NAME, workloads: [], verdict }))
@@ -228,7 +235,7 @@ function dropRevoked(current: StoredList, { stored, results, isDeployedHash }: R
   )
 }
 
-/** True if the other writer has done this refresh's work. */
+/** True if the verified list already has every wanted entry, and none of them expires earlier. */
 function includesAllEntries(current: readonly Entry[], wanted: readonly Entry[]): boolean {
   const ends = new Map(current.map((entry) => [getEntryKey(entry), entry.until]))
   return wanted.every((entry) => (ends.get(getEntryKey(entry)) ?? 0) >= entry.until)
@@ -242,7 +249,8 @@ const NOT_DEPLOYED: RefreshProblem = {
 
 function describeRound(round: Round, entries: readonly Entry[]): Outcome {
   const { stored, functions, neededUntil } = round
-  // A workload that is gone may take its registry or its login along, which is no failure.
+  // The registry or the credentials of a deleted workload may be gone too, so an unused entry that
+  // cannot be verified is not reported.
   const unverifiable = new Set(listUnused(round.results).filter(isUnverified))
   const reported = round.results.entries.filter((entry) => !unverifiable.has(entry))
   const results = { ...round.results, entries: reported }
@@ -268,7 +276,8 @@ function describeRound(round: Round, entries: readonly Entry[]): Outcome {
   const hasPass = results.entries.some(
     ({ verdict }) => verdict.status === 'pass' && !verdict.isUncovered,
   )
-  // One workload whose registry is always out of reach must not fail every refresh.
+  // One workload whose registry is never reachable must not fail every refresh. So if any image was
+  // verified, only the entries that were already on the list count as failures.
   const failed = hasPass ? lost : unverified
   if (failed.length > 0) {
     const message = `${counted(failed.length, 'entry', 'entries')} could not be verified. Check that the registries and key services are up, that no key is disabled, and that this refresh has the same access to them as the functions`

@@ -4,7 +4,9 @@ import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import { type Entry, getEntryKey } from './role.ts'
 import type { EntryResult, EntryResults } from './verdicts.ts'
 
-/** How many entries a message names for each cause, if a command can list the rest. */
+/**
+ * How many entries are named for each cause, before the message refers to a command for the rest.
+ */
 const MAX_NAMED = 10
 
 /** An entry as it is reported: its workloads, and what happened to it. */
@@ -31,8 +33,9 @@ export interface ListChanges {
 /** The result of refreshing a cluster's verified list. */
 export interface ListResult extends Partial<ListChanges> {
   /**
-   * `partial`: the list was renewed, and lacks what is `unverified` or `leftOut`. `failed`: it was not
-   * renewed, or not wholly. `skipped`: it was not renewed, and this run did not have to.
+   * `partial`: the list was renewed, except for the entries in `unverified` and `leftOut`.
+   * `failed`: there are `errors`, although some entries may have been renewed. `skipped`: the list
+   * was not renewed, and that is not an error for this run.
    */
   status: 'refreshed' | 'partial' | 'failed' | 'skipped'
   written: boolean

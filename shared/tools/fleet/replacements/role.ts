@@ -24,8 +24,9 @@ const CLOCK_SKEW_HOURS = 1
 export const RUNNING_ANNOTATION = 'countersign.dev/confirmed'
 
 /**
- * Records when the first entry that a workload needs expires, if others run out before it. Only a
- * refresh knows which entries are needed.
+ * Records the earliest expiry among the entries that workloads need. It is set only if an unused
+ * entry expires earlier. It has to be stored, because only a refresh knows which entries are
+ * needed.
  */
 export const NEEDED_ANNOTATION = 'countersign.dev/needed-until'
 
@@ -38,7 +39,7 @@ export interface Entry {
   /** The hash of those policies. */
   hash: string
   name: string
-  /** The start of its first hour and the end of its last, epoch milliseconds. */
+  /** The entry is valid from `from` to `until`. Both are full hours, in epoch milliseconds. */
   from: number
   until: number
 }
@@ -51,7 +52,9 @@ export interface StoredList {
   running: string
   /** The value of `NEEDED_ANNOTATION`, epoch milliseconds. */
   neededUntil?: number | undefined
-  /** Describes what the role has that no refresh writes. Such rules are not part of `entries`. */
+  /**
+   * Describes content of the role that no refresh would write. `entries` leaves that content out.
+   */
   edited?: string
 }
 
@@ -118,7 +121,7 @@ export function findFirstEnd(entries: readonly Entry[], neededUntil = 0): number
       )
 }
 
-/** The end of an entry as RFC 3339. */
+/** Formats an expiry time as RFC 3339. */
 export function formatEnd(until: number): string {
   return new Date(until).toISOString().replace('.000', '')
 }

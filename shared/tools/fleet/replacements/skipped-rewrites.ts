@@ -17,10 +17,13 @@ import { applyToEveryPod, type EntryPod } from './entry-pod.ts'
 import { listImages } from './pod-images.ts'
 import type { EntryVerdict } from './verdicts.ts'
 
-// A MutatingPolicy that fails open does not run during an outage, so a Pod then arrives with the
-// images that it would have replaced. Those must not be listed.
+// A MutatingPolicy that fails open does not run during an outage, so a Pod then keeps the images
+// that the policy would have replaced. Such images must not be put on the verified list.
 
-/** Rejects an entry, or returns undefined. `examples` are real Pods with the entry's images. */
+/**
+ * Rejects an entry if such a policy may rewrite one of its images, and otherwise returns undefined.
+ * `examples` are real Pods with the entry's images.
+ */
 export type RewriteCheck = (
   entry: EntryPod,
   examples: readonly JsonObject[],
@@ -34,7 +37,8 @@ export async function createRewriteCheck(
   const covering = await Promise.all(
     policies.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
   )
-  // One policy may prepare another's rewrite, or hide it.
+  // One policy may enable or hide another's rewrite, so the policies are run both alone and
+  // together.
   const chains = [
     ...rewriting.map((policy) => [policy]),
     ...(mutating.length > 1 ? [mutating] : []),
@@ -56,12 +60,13 @@ export async function createRewriteCheck(
       const to = images.find((image) => !entry.images.includes(image) && isCovered(image))
       if (from === undefined || to === undefined) continue
       const policy = rewriting.map(policyKey).find((key) => changedBy.includes(key))
-      // What only a policy that fails closed rewrites never arrives like this.
+      // A policy that fails closed is never skipped, so a rewrite by such policies alone is safe.
       if (policy === undefined) continue
       const message = `it rewrites ${from} to ${to}, and is skipped during an outage`
       return { status: 'rejected', policy, message, isRewritten: true }
     }
-    // A policy may fail on the entry's bare Pod alone. If it fails on all, nothing is known of it.
+    // An error on the minimal Pod that is built from the entry is tolerated. But if a policy ends
+    // in an error on the real Pods too, it may rewrite any image that no image policy covers.
     const unverified = entry.images.find((image) => !isCovered(image))
     const at = rewriting.findIndex((_, index) => tried[index]?.every(({ error }) => error))
     const [failed] = tried[at] ?? []

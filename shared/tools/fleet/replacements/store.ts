@@ -169,7 +169,7 @@ export function describeSetup({ name }: ClusterConfig): string {
   return `run \`${formatSetupCommand(name)}\``
 }
 
-/** False for a role or binding that was set up for another cluster of a config. */
+/** False if the role or binding has the label of another cluster. */
 export function isOwn(object: JsonObject, { name }: ClusterConfig): boolean {
   return ['', name].includes(stringAt(object, 'metadata', 'labels', CLUSTER_LABEL))
 }

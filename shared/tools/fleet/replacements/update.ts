@@ -13,7 +13,10 @@ export const MAX_LIST_BYTES = 1_000_000
 
 export interface Update {
   results: EntryResults
-  /** The hashes of the files. Copies under other hashes give way to them in a full list. */
+  /**
+   * The hashes that the project's files need. If the list is full, entries under other hashes are
+   * dropped first.
+   */
   hashes: readonly string[]
   /** How long a verified entry is valid. If this is undefined, nothing is added or renewed. */
   validity: Pick<Entry, 'from' | 'until'> | undefined
@@ -44,14 +47,15 @@ export function updateEntries(
   return { entries, leftOut: leftOut.filter((entry) => !unused.has(getEntryKey(entry))) }
 }
 
-/** The stored entries that certainly no Pod or template needs now. They run out. */
+/** Lists the stored entries that certainly no Pod or template needs. They are left to expire. */
 export function listUnused({ entries, isComplete }: EntryResults): EntryResult[] {
   return entries.filter(({ isUnused }) => isUnused && isComplete)
 }
 
 /**
- * When the first entry that a workload may need expires. Undefined if none runs out before that.
- * An entry without a result is taken to be unused if it ends before `previous`.
+ * Returns the earliest expiry among the entries that workloads may need, or undefined if no unused
+ * entry expires earlier. An entry without a result counts as unused if it expires before
+ * `previous`, the value from the last refresh.
  */
 export function findNeededUntil(
   entries: readonly Entry[],
@@ -73,7 +77,10 @@ export function dropRejected(stored: readonly Entry[], { entries }: EntryResults
   return stored.filter((entry) => !rejected.has(getEntryKey(entry)))
 }
 
-/** Sorts by name first, because a Pod needs its entry under every hash. */
+/**
+ * Sorts by name first. A Pod needs its entry under every hash, so a full list should keep or drop
+ * those entries together.
+ */
 function compareEntries(a: Entry, b: Entry): number {
   return compareTexts(a.name, b.name) || compareTexts(a.hash, b.hash)
 }

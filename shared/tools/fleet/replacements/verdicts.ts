@@ -35,10 +35,10 @@ export type EntryVerdict =
 export interface EntryResult {
   hash: string
   name: string
-  /** The top owners of such Pods, as `namespace/Kind/name`. Empty if the cluster showed none. */
+  /** The top owners of such Pods, as `namespace/Kind/name`. Empty if no such Pod was found. */
   workloads: readonly string[]
   verdict: EntryVerdict
-  /** The cluster showed no Pod or template that needs this stored entry. It is not renewed. */
+  /** No Pod or template was found that needs this stored entry, so it is not renewed. */
   isUnused?: boolean
 }
 
@@ -48,7 +48,7 @@ export interface EntryResults {
   entries: readonly EntryResult[]
   /** False if some workloads could not be listed, so a missing entry may still be needed. */
   isComplete: boolean
-  /** What could not be listed, a sentence each. */
+  /** One sentence for each resource that could not be listed. */
   gaps: readonly string[]
 }
 

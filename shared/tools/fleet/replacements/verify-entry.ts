@@ -24,7 +24,10 @@ import type { EntryVerdict } from './verdicts.ts'
 
 type EntryPorts = Omit<ListingPorts, 'context'>
 
-/** Verifies the images in an entry's name. `examples` are Pods that have this name. It never rejects. */
+/**
+ * Verifies the images in an entry's name. `examples` are Pods that need this entry. The promise
+ * never rejects.
+ */
 export type NameVerifier = (name: string, examples?: readonly JsonObject[]) => Promise<EntryVerdict>
 
 /** Policies that are evaluated in one request, and so can satisfy each other's `required`. */
@@ -130,8 +133,8 @@ function createGroup(policies: readonly CompiledPolicy[], ports: EntryPorts): Gr
 }
 
 /**
- * Rejects what needs no registry: an invalid reference, or a tag without a digest. A node resolves
- * a tag by itself, so verifying the tag would prove nothing.
+ * Rejects an entry with an invalid reference or a tag without a digest, without calling a registry.
+ * A node resolves a tag by itself, so verifying the tag would prove nothing.
  */
 function rejectInvalidOrUnpinned(
   pod: EntryPod,
@@ -177,7 +180,8 @@ async function verifyGroup(
     const { status, policy, message } = result
     if (status === 'pass') return { status }
     const best = assumed[at] ?? result
-    // A block list fails when signatures are assumed to verify, which says nothing about the image.
+    // A block list always fails when signatures are assumed to verify. So for such a policy, the
+    // real result must be a failure too.
     const isRejected =
       failsRegardlessOfOutage(best) &&
       (policies[at]?.moreNeverHurts || failsRegardlessOfOutage(result))

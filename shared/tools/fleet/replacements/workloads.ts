@@ -109,7 +109,8 @@ async function listTemplatePods(
       ...known,
       injected: added,
     }
-    // A Pod of an older template may have a container that has been removed since.
+    // An example Pod from an older template may have a container that was removed since, and that
+    // only looks injected. So the Pod without the additions is expected too.
     return template.sample ? injected : [injected, plain]
   })
   const getKey = (pod: ExpectedPod) =>

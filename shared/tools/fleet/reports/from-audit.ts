@@ -30,9 +30,9 @@ const RESULTS: Readonly<Record<AuditFindingType, Pick<Outcome, 'result' | 'rule'
 }
 
 /**
- * The report of one top owner, or undefined if no policy is about it. It names no Pods, so that a
- * restart does not change it. From `stored`, it keeps the admission results of policies that the
- * audit skips.
+ * Builds the report of one top owner, or returns undefined if it would have no results. The report
+ * names no Pods, so that a restart does not change it. Admission results in `stored` are kept if
+ * the audit skips their policies.
  */
 export function toWorkloadReport(
   workload: AuditedWorkload,

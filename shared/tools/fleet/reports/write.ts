@@ -141,9 +141,9 @@ async function listClusterScoped(
 }
 
 /**
- * Whether to remove a report that the audit has nothing for. A report from admission may be about a
- * workload without Pods, such as a CronJob, and stays for as long as one of its policies does. A
- * report about an object that could not be listed stays too.
+ * Whether to remove a report for which the audit has no workload. A report from admission may be
+ * about a workload without Pods, so it is kept while one of its policies is still deployed. A
+ * report about an object that could not be listed is kept too.
  */
 function isStale(
   { writer, results }: StoredReport,

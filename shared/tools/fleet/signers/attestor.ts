@@ -7,11 +7,11 @@ export interface KeylessSigner {
   issuer: string
   subject: string
   cosign: CosignSpec
-  /** Sentences that say what the attestor accepts, if that is more or less than all releases. */
+  /** Notes for the user, if the attestor accepts more or less than the releases of one workflow. */
   notes: readonly string[]
 }
 
-/** What an attestor asks of a certificate, beside its issuer. */
+/** What an attestor requires of a certificate, besides its issuer. */
 interface Match {
   /** RE2 for what follows the `@` of the subject. Undefined if the subject is exact. */
   pattern?: string | undefined
@@ -19,10 +19,13 @@ interface Match {
   notes: string[]
 }
 
-/** A workflow, and the ref or commit of its file. */
+/** Splits a certificate's subject into the workflow's URL and the ref or commit after the `@`. */
 const WORKFLOW = /^(https:\/\/[^@]+@)(.+)$/s
 
-/** `lint` takes a `*` in an exact name for a mistake, and other characters can look like ASCII. */
+/**
+ * The characters for which a name is written as a regular expression: `lint` reports a `*` in an
+ * exact name as a mistake, and non-ASCII characters can look like ASCII ones.
+ */
 const NEEDS_PATTERN = /\*|[^ -~]/
 
 /** How many characters a suggested attestor name may have. People type it in expressions. */
@@ -93,7 +96,7 @@ function isNamedBy(subject: string, { repository, ref, config }: Run): boolean {
   return !ref || (subject.endsWith(`@${ref[1]}`) && subject.includes(`${repository?.[1]}/`))
 }
 
-/** Matches a subject that names the workflow that ran. Only the version in its ref is left open. */
+/** Matches a subject that names the workflow that ran. Only the version in its ref may vary. */
 function matchWorkflow(version: string | undefined, { repository, ref, trigger }: Run): Match {
   const extensions = pin(repository)
   if (version === undefined) return { extensions, notes: [] }
@@ -112,8 +115,8 @@ function matchWorkflow(version: string | undefined, { repository, ref, trigger }
 
 /**
  * Matches a reusable workflow. The certificate's extensions name its caller, and they are compared
- * exactly. The version of the reusable workflow is the caller's choice, so it is left open once the
- * caller is named.
+ * exactly. The caller chooses the version of the reusable workflow, so any version is accepted if
+ * the calling repository is known.
  */
 function matchCaller(version: string | undefined, run: Run): Match {
   const { repository, ref, trigger, config, name } = run
@@ -124,7 +127,7 @@ function matchCaller(version: string | undefined, run: Run): Match {
     pattern !== undefined && version !== at
       ? ['This accepts any version of the reusable workflow that the repository calls.']
       : []
-  // The trigger is left open on a branch, where a schedule may run the same workflow again.
+  // Any trigger is accepted on a main branch, where a schedule may run the same workflow again.
   if (isMainBranch(at)) return { pattern, extensions: pin(repository, config ?? name, ref), notes }
   // GitHub's release event always runs at a tag, so no branch can have this trigger.
   if (isTag(at) && trigger?.[1] === 'release' && name !== undefined) {

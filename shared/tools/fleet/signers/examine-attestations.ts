@@ -9,13 +9,13 @@ import { type Identify, searchSources } from './search.ts'
 import { searchAttestations } from './search-attestations.ts'
 import type { KnownAttestor } from './trust.ts'
 
-/** Who vouches for an image by an attestation. */
+/** Who has signed an image's attestations. */
 export interface ExaminedAttestations {
   /** The type that `signers` and `attestors` have signed. Undefined if none verifies. */
   attestation?: AttestationType
   signers: KeylessSigner[]
   attestors: string[]
-  /** If none verifies, the signatures whose signer is not known. */
+  /** The signatures without a known signer. It is empty if an attestation verifies. */
   open: Exclude<Signature, { kind: 'keyless' }>[]
   notes: string[]
   errors: string[]

@@ -23,7 +23,7 @@ export type Examined = Pick<
   signers: readonly KeylessSigner[]
 }
 
-/** Finds who signed one digest or, if nobody is known to have, who has attested it. */
+/** Finds who signed one digest. If it has no known signer, finds who signed its attestations. */
 export async function examineImage(
   image: ResolvedImage,
   registry: RegistrySession,

@@ -46,7 +46,8 @@ export async function identifySigner(
       furthest = { steps, reason: verdict.reason }
   }
   if (isInconclusive) {
-    // A log is unknown only if none of the roots has it.
+    // The signature is verified again with all roots together, because its transparency log is
+    // unknown only if no root has it.
     const all = trusts.flatMap(({ trust }) => trust)
     const verdict = await checkSigstore(content, { identity: () => ({ isMatch: true }) }, all, now)
     if (verdict.status === 'inconclusive') {
@@ -58,8 +59,9 @@ export async function identifySigner(
 }
 
 /**
- * True if a trusted root issued the certificate. An unknown log or format then hides a real signer,
- * which is an error. A certificate from an untrusted Sigstore is only unverified.
+ * True if a trusted root issued the certificate. In that case an unknown log or format is an error,
+ * because the signature may be valid. With any other certificate, the signature is only reported as
+ * unverified.
  */
 async function isIssuedUnder(roots: readonly Trust[], certificate: Certificate): Promise<boolean> {
   const issued = { signing: { times: [certificate.notBefore] }, untrusted: [] }

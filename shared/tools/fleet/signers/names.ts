@@ -1,6 +1,6 @@
 import { isReference, parseReference } from '../../../image/reference.ts'
 
-/** The registry and path of an image, in one spelling. Undefined for an invalid name. */
+/** Returns the normalized registry and path of an image, or undefined for an invalid name. */
 export function getRepositoryName(image: string): string | undefined {
   if (!isReference(image)) return undefined
   const { registry, repository } = parseReference(image)

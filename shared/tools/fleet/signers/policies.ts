@@ -19,7 +19,10 @@ export interface DraftPolicy {
   repositories: readonly string[]
   credentials: CredentialNames | undefined
   attestors: readonly DraftAttestor[]
-  /** An image passes if it has one of these, by one of its attestors. */
+  /**
+   * An image passes if it meets one of these items: one of the `attestors` has signed the
+   * `attestation` or, if that is undefined, the image itself.
+   */
   accepted: readonly { attestation: AttestationType | undefined; attestors: readonly string[] }[]
   /** Running images of these repositories that are not known to pass. */
   others: readonly ListedImage[]
@@ -31,7 +34,7 @@ export interface DraftAttestor {
   comments: readonly string[]
 }
 
-/** A signer: an identity of the report by its name, or an attestor of the project. */
+/** The name of one of the report's `identities`, or an attestor of the project. */
 type Signer = string | KnownAttestor
 
 interface Repository {
@@ -71,7 +74,9 @@ export async function draftPolicies(
   })
 }
 
-/** True if an image has a signer, and none that the project may have on a block list. */
+/**
+ * True if an image has a known signer, and no attestor that may belong to a block list verifies it.
+ */
 export function isTrusted({ identities, attestors, blocking }: ListedImage): boolean {
   return identities.length + attestors.length > 0 && blocking === undefined
 }
@@ -91,7 +96,8 @@ function toRepository(
       signers: [...new Set(same.flatMap(signersOf))].sort(compare),
     }))
     .sort((a, b) => compare(a.attestation, b.attestation))
-  // Signatures in an attestor's own repository were read with its policy's login.
+  // An attestor with a `source` read its signatures with its policy's credentials, so the draft may
+  // need those credentials too.
   const logins = [
     ...signed.map(({ credentials }) => credentials),
     ...signed.flatMap(signersOf).map((each) => (hasSource(each) ? each.credentials : undefined)),
@@ -124,7 +130,8 @@ function nameSigners(
     signers
       .filter((each) => typeof each !== 'string')
       .map((each) => {
-        // No reserved word of CEL has an underscore, and the slash of `policy/name` becomes one.
+        // The slash in `policy/name` becomes an underscore, so the name cannot be a reserved word
+        // of CEL.
         const suggested = `${each.names[0]}`.replace(/\W/g, '_').replace(/^(?=\d)/, 'signer_')
         return [each, { ...each.attestor, name: takeName(suggested, '_', taken) }]
       }),
@@ -155,7 +162,9 @@ export function toDraftAttestor({ subjects, attestor, note }: SigningIdentity): 
   }
 }
 
-/** `signed-fluxcd-source-controller` for `ghcr.io/fluxcd/source-controller`. */
+/**
+ * Suggests a policy name: `signed-fluxcd-source-controller` for `ghcr.io/fluxcd/source-controller`.
+ */
 function suggestName(place: string): string {
   const words = place.replace(/^[^/]*\//, '').match(/[a-z0-9]+/g) ?? []
   return ['signed', ...words].join('-').slice(0, MAX_NAME_CHARS).replace(/-$/, '')

@@ -12,7 +12,10 @@ export interface ExaminePorts {
   signal: AbortSignal
 }
 
-/** The context for trying an attestor. Its own repository is read with its policy's login. */
+/**
+ * Returns the context for verifying with an attestor. If the attestor keeps signatures in a
+ * separate repository, the credentials of its policy are used.
+ */
 export function toContext(
   { attestor, credentials }: KnownAttestor,
   session: RegistrySession,

@@ -3,7 +3,7 @@ import { escapeRegex } from '../../escape-regex.ts'
 const TAGS = 'refs/tags/'
 const BRANCHES = 'refs/heads/'
 
-/** Branches that outlive a release. */
+/** The long-lived branches, whose names stay the same from one release to the next. */
 const MAIN_BRANCH = /^refs\/heads\/(main|master|trunk|develop|release|stable)$/
 
 /** `release-1.2`, `1.x`, `v3` or `stable/2026`. */
@@ -28,9 +28,9 @@ export function toPattern(text: string): string {
 }
 
 /**
- * RE2 for a tag or release branch and those of later releases. Undefined if it has no version to
- * leave open. No pattern matches a second `@refs/`, with which a branch or a file could pose as a
- * tag.
+ * Returns an RE2 pattern that matches this tag or release branch, and those of later releases.
+ * Returns undefined if the ref has no version that could vary. No pattern matches a second
+ * `@refs/`, with which a branch or a file could pose as a tag.
  */
 export function toReleasesPattern(ref: string): string | undefined {
   if (isTag(ref)) {

@@ -18,7 +18,8 @@ export type SignerStatus = (typeof SIGNER_STATUSES)[number]
 export type AttestationType = { intoto: string } | { referrer: string }
 
 /**
- * Every output has this, because a list of signers is easily mistaken for a list of whom to trust.
+ * Every output format prints this caution, because a list of signers is easily mistaken for a list
+ * of whom to trust.
  */
 export const SIGNERS_CAUTION =
   'A signature shows who signed an image, not who should have. Before you trust an identity, compare it with the one that the publisher documents.'
@@ -49,7 +50,10 @@ export interface ListedImage extends RunningPlaces {
   /** The digest whose signatures were examined. */
   digest?: string | undefined
   status: SignerStatus
-  /** For status `attested`: what its identities and attestors have signed, in place of the image. */
+  /**
+   * For status `attested`: the type of the attestation that `identities` and `attestors` have
+   * signed.
+   */
   attestation?: AttestationType
   /** Those of its `attestors` whose signature can make a validation fail, as on a block list. */
   blocking?: readonly string[]

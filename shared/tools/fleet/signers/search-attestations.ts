@@ -22,7 +22,8 @@ import type { Identify, Search } from './search.ts'
 const PROVENANCE = 'https://slsa.dev/provenance/v1'
 
 /**
- * How many types of each kind are searched for signers. Further types rarely have other signers.
+ * How many predicate types, and how many referrer types, are searched for signers. Further types
+ * rarely have other signers.
  */
 const MAX_TYPES = 5
 
@@ -85,8 +86,8 @@ function isPredicateType(type: string): boolean {
 }
 
 /**
- * Returns a check that passes the keyless signatures that `accepts` allows, and collects all in
- * `seen`.
+ * Returns a check that passes a keyless signature if `accepts` allows its signer. The check adds
+ * every signature to `seen`.
  */
 function createCheck(
   identify: Identify,
@@ -100,7 +101,8 @@ function createCheck(
       ? { kind: 'verified' as const, signer: signature.signer.subject, detail: '' }
       : { kind: 'rejected' as const, detail: '' }
   }
-  // No attestor is asked about here, so an unsupported signature is only listed.
+  // This search has no attestor to match, so an unsupported signature is only recorded as
+  // unverified.
   const fitsAttestor = async () => {
     seen.push({ kind: 'unverified', reason: 'it is in a form that is not supported' })
     return false
@@ -149,7 +151,10 @@ async function searchStatements(type: string, searching: AttestationSearch): Pro
   return others.flat()
 }
 
-/** The types of the referrers that are not signatures: the image's own, or else a platform's. */
+/**
+ * Lists the types of the image's referrers, apart from signatures. If an index has none, those of
+ * its first platform are listed.
+ */
 async function listReferrerTypes(image: ResolvedImage, registry: RegistrySession) {
   const list = async (digest: string) => {
     const { descriptors, error } = await registry.referrers(image.repository, digest)
@@ -181,7 +186,7 @@ async function searchReferrers(type: string, searching: AttestationSearch): Prom
   await verify(createCheck(identify, seen))
   for (const signature of new Map(seen.map((each) => [JSON.stringify(each), each])).values()) {
     const key = signature.kind === 'keyless' ? toSignerKey(signature.signer) : undefined
-    // The signer may have left out a platform.
+    // Each keyless signer is verified again alone, because it may not have signed every platform.
     if (key === undefined || (await verify(createCheck(identify, [], (each) => each === key))))
       record([signature], { referrer: type }, searching)
   }

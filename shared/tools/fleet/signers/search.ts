@@ -13,7 +13,10 @@ import type { AttestationType } from './report.ts'
 
 /** The signatures that are stored with an image. */
 export interface Search<Found extends Signature = Signature> {
-  /** The signatures of the image itself are keyed by their location, as in `Candidate`. */
+  /**
+   * For image signatures, the key is `Candidate.location`, so that attestors' results can be
+   * matched.
+   */
   signatures: Map<string, Found>
   /** The types of its attestations, if those were searched. */
   attestations: AttestationType[]

@@ -27,7 +27,7 @@ export interface KnownAttestor {
   attestor: Attestor
   names: readonly string[]
   credentials: CredentialNames | undefined
-  /** The attestations of those policies. */
+  /** The attestation types that the policies with this attestor declare. */
   attestations: readonly AttestationType[]
 }
 

@@ -7,7 +7,8 @@ import type { CheckedDigest } from './check.ts'
 import { toKeepTag } from './state.ts'
 
 /**
- * Adds a finding for each deleted digest, and a warning for each that has no tag, or may have none.
+ * Adds a finding for each deleted digest, and a warning for each digest that is untagged or could
+ * not be checked.
  */
 export function addDigests(
   workloads: readonly AuditedWorkload[],
@@ -27,7 +28,10 @@ export function addDigests(
   return index.toList()
 }
 
-/** No policy can verify a deleted image, so this finding takes the place of their `unknown` ones. */
+/**
+ * Reports a deleted digest. No policy can verify a deleted image, so this finding replaces the
+ * policies' `unknown` findings about that image.
+ */
 function addDeletedDigestFinding(
   workload: AuditedWorkload,
   { image, template, mayBeTag, pods }: CheckedDigest,

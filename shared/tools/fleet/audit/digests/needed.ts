@@ -24,9 +24,12 @@ export interface NeededDigest {
    * The template that has the digest. It is absent if the digest is known only from running Pods.
    */
   template?: { kind: string; name: string }
-  /** Admission may have added the digest to a tag that an operator asks for. */
+  /**
+   * True if the Pod's operator may ask only for the tag, so that a new Pod may not need this
+   * digest.
+   */
   mayBeTag: boolean
-  /** The names of the running Pods that have it. */
+  /** The names of the running Pods that use the image. */
   pods: readonly string[]
 }
 
@@ -88,7 +91,8 @@ function listOfTemplate({ template, images, verdict }: NextImages): Omit<NeededD
 function listOfPod(pod: Evaluated['pods'][number]): Omit<NeededDigest, 'pods'>[] {
   const { namespace, owner, group, verdict } = pod
   const { containers, object } = dropDebugContainers(group.first)
-  // The Pods of a group may differ in the volumes that no policy reads.
+  // Only image volumes that a policy has read are used, because the group's Pods may differ in
+  // others.
   const volumes = listVolumeImages(object).filter((image) => findPolicy(verdict, image))
   return [...containers.map(({ image }) => image), ...volumes].flatMap((image) => {
     const policy = findPolicy(verdict, image)

@@ -29,7 +29,7 @@ const SIGNATURE_TAG = /^sha256-[0-9a-f]{64}(\.|$)/
 /** How many digits of a digest go into the suggested tag. Docker shows twelve too. */
 const TAG_DIGITS = 12
 
-/** The tag that the audit advises for a digest that may have none. */
+/** Returns the tag that the audit suggests adding to an untagged digest. */
 export function toKeepTag(digest: string): string {
   return `keep-${digest.slice('sha256:'.length).slice(0, TAG_DIGITS)}`
 }
@@ -89,7 +89,7 @@ async function resolveTag(
   }
 }
 
-/** True if a tag points to the digest, or to an index that has it. Throws if that cannot be told. */
+/** True if a tag points to the digest, or to an index that lists it. Throws if the search fails. */
 async function searchTags(search: Search): Promise<boolean> {
   const { reference, wanted, session } = search
   const repository = toRepository(reference)
@@ -113,7 +113,10 @@ async function searchTags(search: Search): Promise<boolean> {
   return isInIndex(found, search)
 }
 
-/** The image of one platform has no tag of its own, and a registry keeps it for its tagged index. */
+/**
+ * True if one of these tagged indexes lists the digest. The image of a single platform has no tag
+ * of its own, but a registry keeps it as long as its index is tagged.
+ */
 async function isInIndex(tagged: readonly Descriptor[], search: Search): Promise<boolean> {
   const { reference, wanted, session } = search
   if (isIndexType(wanted.mediaType)) return false

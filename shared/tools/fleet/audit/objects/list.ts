@@ -14,7 +14,10 @@ import type { SharedSource } from '../shared-source.ts'
 import type { ObjectPlan } from './plan.ts'
 import { type Api, hasJobEnded, readObject, type StoredObject } from './stored.ts'
 
-/** A report about a report would be evaluated in the next audit, and so on without end. */
+/**
+ * The API groups of policy reports, which are never audited. A report about a report would be
+ * evaluated in the next audit, and so on without end.
+ */
 const REPORT_GROUPS = Object.values(REPORT_APIS).map(({ apiVersion }) => apiVersion.split('/')[0])
 
 /** A resource that some policies need, and that cannot be listed. */
@@ -124,7 +127,7 @@ function whyNotListed({ group, isListable }: ApiResource): string | undefined {
 function explainFailure(resource: string, thrown: unknown): Pick<Gap, 'type' | 'message'> {
   const { message } = toAdmissionError(thrown, `listing ${resource}`)
   if (!isForbidden(thrown)) return { type: 'unknown', message }
-  // `countersign rbac` never grants this, so the refusal is expected.
+  // `countersign rbac` never grants the right to list Secrets, so the refusal is expected.
   if (resource === 'secrets')
     return { type: 'not-covered', message: 'the login may not list Secrets' }
   return { type: 'unknown', message: `${message}; \`countersign rbac\` prints the rights it needs` }
@@ -159,8 +162,9 @@ function findDiscoveryGaps(need: ResourceNeed, discovery: Discovery, isDump: boo
 }
 
 /**
- * In a what-if, an unlisted resource is `unknown` if a changed policy matches it. A resource that
- * is matched only through autogen is not, because its Pods show the result.
+ * Merges the gaps by resource and message. In a what-if, an unlisted resource is `unknown` if a
+ * changed policy matches it. A match through autogen does not count, because that policy is
+ * evaluated on the resource's Pods anyway.
  */
 function mergeGaps(gaps: readonly Gap[], { changed }: ObjectPlan): UnlistedResource[] {
   return [...grouped(gaps, ({ resource, message }) => `${resource} ${message}`)]

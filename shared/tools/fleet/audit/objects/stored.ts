@@ -16,7 +16,9 @@ export interface StoredObject {
   request: AdmissionRequest
   /** The keys of the policies that it was listed for. Undefined means all policies. */
   granted: ReadonlySet<string> | undefined
-  /** In a what-if, the new Pod or Job as the current MutatingPolicies make it, if that differs. */
+  /**
+   * In a what-if, the new Pod or Job after the current MutatingPolicies, if that result differs.
+   */
   current?: StoredObject | undefined
 }
 

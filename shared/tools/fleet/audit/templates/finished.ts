@@ -6,7 +6,8 @@ import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../../seal/annotation.
 import { getOwnerKey } from '../owners.ts'
 import type { PodFinding, RunningImage } from '../report.ts'
 
-// Between two runs of a CronJob, only its finished Pods show which containers other webhooks add.
+// A CronJob has no running Pod between its runs, so these functions read its finished Pods to learn
+// which containers other webhooks inject.
 
 const LISTS = ['containers', 'initContainers'] as const
 
@@ -21,8 +22,8 @@ export interface FinishedPod {
   /** The creation time in RFC 3339, which sorts correctly as text. */
   created: string
   /**
-   * It has only the names and images of the containers, without digests that admission may have
-   * added.
+   * The Pod, reduced to the names and images of its containers. Digests that admission may have
+   * added are removed.
    */
   object: JsonObject
 }
@@ -59,7 +60,7 @@ export async function listFinished(kept: FinishedPods, client: KubeClient): Prom
   try {
     await client.list(pods, (pod) => recordFinishedPod(kept, pod), FINISHED_PODS_OF_JOBS)
   } catch (thrown) {
-    // Without that right, the CronJob is audited as if it had never run.
+    // If the login may not list these Pods, the CronJob is audited as if it had never run.
     if (!isForbidden(thrown)) throw thrown
   }
 }
@@ -107,7 +108,10 @@ function isInjectedImage(image: string, { object, injected }: InjectedPod): bool
   )
 }
 
-/** Says where an image comes from that the template does not have, since the injector may have changed. */
+/**
+ * Adds a remark to a finding about an injected image, because the template does not have that
+ * image, and the next run may get a different one.
+ */
 function markInjected(finding: PodFinding, pod: InjectedPod): PodFinding {
   const isAbout = finding.images.some(({ image }) => isInjectedImage(image, pod))
   if (!isAbout || finding.type === 'skip' || finding.type === 'not-covered') return finding

@@ -30,7 +30,9 @@ interface Workload {
 
 /** One of the Pod templates of a top owner, which has several during a rollout. */
 export interface Template extends Workload {
-  /** A running Pod that was created from exactly this template. It shows what webhooks add. */
+  /**
+   * A running Pod that was created from exactly this template, with all that webhooks have added.
+   */
   sample: ListedPod | undefined
   /**
    * If there is no sample, this is the newest finished Pod to which other webhooks added
@@ -73,7 +75,8 @@ export function reserveTemplates(
         const found = await read()
         if (source.isDump && found.length === 0) listed.notInDump.push(resource)
         workloads.push(found.flat())
-        // Jobs are read after CronJobs, and look their finished Pods up as they arrive.
+        // Finished Pods are listed now, because Jobs are read later and each Job then looks up its
+        // Pod.
         if (kind === 'CronJob' && found.length > 0 && source.client)
           await listFinished(finishedPods, source.client)
       } catch (thrown) {
@@ -97,7 +100,10 @@ function noteFinished(newest: Map<string, InjectedPod>, job: Workload, pods: Fin
     newest.set(key, findInjected(pod, getTemplate(job.object)))
 }
 
-/** Injectors decide by labels and annotations, so a release with another image keeps its sidecars. */
+/**
+ * Returns the same key for the templates of one owner that would get the same sidecars. Injectors
+ * decide by labels and annotations, so the images are not part of the key.
+ */
 function getInjectionKey({ namespace, owner, object }: Workload): string {
   return `${getOwnerKey(namespace, owner)}${canonicalJson(getOwnMetadata(object))}`
 }
@@ -130,8 +136,8 @@ function isOld({ self, owner, object }: Workload): boolean {
 }
 
 /**
- * Roles from earlier releases may not list workloads. That fails only a what-if, so that other
- * audits keep working.
+ * Explains why workloads could not be listed. A missing right makes only a what-if fail, so that
+ * plain audits keep working with RBAC roles that do not grant it.
  */
 function explainFailure(
   resource: string,
@@ -146,7 +152,10 @@ function explainFailure(
   }
 }
 
-/** Merges the equal templates of a top owner, and names each after its highest workload. */
+/**
+ * Merges the equal templates of a top owner. Each is attributed to the workload that is highest in
+ * the chain of owners, such as the Deployment and not its ReplicaSet.
+ */
 function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPod[]): Template[] {
   const podsByOwner = grouped(pods, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   const findSamples = (workload: Workload) =>

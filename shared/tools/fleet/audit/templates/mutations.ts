@@ -180,7 +180,8 @@ function toFindings(
 ): PodFinding[] {
   const { policy, kind: policyKind, status, message, unverified } = result
   if (unverified) return [{ type: 'unknown', message: unverified, images: [], reasons: [] }]
-  // The functions in force may be of a version that only warned of such a rewrite.
+  // A MutatingPolicy fails if its rewrite lets an image escape verification. Such a failure is left
+  // out for the current policies, because older functions may only warn of it.
   if (status === 'fail')
     return isCurrent ? [] : [{ type: 'fail', policy, policyKind, message, images: [], reasons: [] }]
   const compiled = policies.get(policy)?.policy

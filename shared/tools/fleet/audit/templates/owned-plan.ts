@@ -19,7 +19,8 @@ export function planOwned(all: readonly CompiledPolicy[], plan: AuditPlan): Vari
 }
 
 /**
- * False if each policy treats all Pods of a namespace alike, so owned workloads need no evaluation.
+ * True if a policy may treat the Pods of one namespace differently. Only then do owned ReplicaSets
+ * and Jobs have to be evaluated.
  */
 export function mayTellPodsApart({ variants }: VariantPlan): boolean {
   return variants.some(

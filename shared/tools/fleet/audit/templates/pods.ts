@@ -31,7 +31,7 @@ export interface NextPod {
   owned: StoredObject | undefined
 }
 
-/** The keys of the policies that evaluate what templates make. */
+/** Lists the keys of the policies that apply to the Pods and Jobs that templates would create. */
 export function listTemplatePolicies({ plan, objects, mutations }: SharedPlan): string[] {
   const needs = objects.plan.needs.filter((need) => needsPods(need) || needsJobs(need))
   const keys = [...plan.routes, ...mutations.plan.routes].flatMap(({ granted = [] }) => [
@@ -62,7 +62,8 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
     const shown = sample?.group.first.containers.filter(({ name }) =>
       [pod, now].every((each) => readImages(each).get(name) === readImages(sent).get(name)),
     )
-    // A container that one of our MutatingPolicies adds today may be gone under the proposed ones.
+    // Containers that the project's own MutatingPolicies add are not copied from the finished Pod,
+    // because the proposed policies may no longer add them.
     const inject = (each: JsonObject) =>
       finished ? withInjected(each, finished, [pod, now].flatMap(listNames)) : each
     const first = readNewPod(inject(pod), shown)
@@ -85,7 +86,10 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
   }
 }
 
-/** The object is new, so the autogen variants evaluate it although it has a controller. */
+/**
+ * Reads a new ReplicaSet or Job without its controller. An audit ignores autogen results for stored
+ * objects that have a controller, but they count for an object that has yet to be admitted.
+ */
 function readOwned(owned: JsonObject): StoredObject {
   return { ...readObject(owned, owned.kind === 'Job' ? JOBS : REPLICA_SETS), controller: undefined }
 }
@@ -113,8 +117,8 @@ async function chooseValidated(
 }
 
 /**
- * Turns a running Pod into the next one, because it shows what other webhooks add. The next Pod has
- * no node and no status yet, and gets a new name unless it belongs to a StatefulSet.
+ * Builds the next Pod from a running Pod, which has what other webhooks add. The next Pod has no
+ * node and no status yet, and gets a new name unless it belongs to a StatefulSet.
  */
 function renew(sample: Template['sample'], made: JsonObject): JsonObject {
   const running = sample?.stored?.request.object

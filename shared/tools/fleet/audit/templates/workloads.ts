@@ -10,7 +10,8 @@ export interface EvaluatedTemplate {
   /** The verdict of the image policies on the template's Pod. */
   verdict: PodVerdict
   /**
-   * The verdicts of the other policies on that Pod, and of all policies on its ReplicaSet or Job.
+   * The verdicts of ValidatingPolicies and MutatingPolicies on the template's Pod, and of all
+   * policies on its ReplicaSet or Job.
    */
   validated: readonly { kind: string; verdict: PodVerdict }[]
 }
@@ -82,7 +83,7 @@ function attributeToTemplate(
   return { ...attributed, type: isIdle ? 'fail' : 'cannot-restart', message }
 }
 
-/** True if the known finding already tells the user what to fix for the other one. */
+/** True if `finding` would only repeat `known`. */
 function covers(known: AuditFinding, finding: PodFinding): boolean {
   const identify = ({ type, policy, policyKind, exceptions }: PodFinding) =>
     JSON.stringify([type === 'cannot-restart' ? 'fail' : type, policy, policyKind, exceptions])

@@ -12,7 +12,7 @@ import { findAskedHash } from '../../../webhook/replacements/conditions.ts'
 import { createList } from '../../rbac/replacements.ts'
 import { type Entry, formatRules } from '../role.ts'
 
-/** A match condition of a cluster's webhook that asks the verified list. */
+/** A match condition of a cluster's webhook that looks requests up in the verified list. */
 export interface AppliedCondition {
   hash: string
   /** True if the API server would skip the webhook for the creation of this Pod or Job. */
@@ -27,8 +27,9 @@ const EVERY_CREATION = {
 }
 
 /**
- * Plays the conditions that a cluster has in the model of the API server, against these entries. They
- * may be older than the files, so only their own text tells what they skip.
+ * Prepares the match conditions of a cluster's webhooks for evaluation against these entries, in
+ * the model of the API server. They may be older than the project's files, so the files cannot be
+ * used to predict which requests they skip.
  */
 export async function readAppliedConditions(
   expressions: readonly string[],

@@ -22,8 +22,9 @@ export interface Calls {
    */
   refusals: ReadonlyMap<CompiledPolicy, string>
   /**
-   * The MutatingPolicies that fail open and may have changed a stored object. Their match conditions
-   * and object selectors are set aside, because they often test for what the policy then adds.
+   * The MutatingPolicies that fail open and may have changed a stored object. Their match
+   * conditions and object selectors are ignored, because they often stop matching once the policy
+   * has been applied.
    */
   skippedMutations: CompiledPolicy[]
 }

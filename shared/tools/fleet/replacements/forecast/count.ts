@@ -23,7 +23,9 @@ import { createPassingForecast, type PassingForecast } from './passing.ts'
 import { type Block, fromObstacle, type Reason, toBlock, toRisk } from './reasons.ts'
 import type { Forecast } from './shared.ts'
 
-/** A webhook that can skip creations, with the policies that it is called for. */
+/**
+ * A webhook that the API server can skip by using the verified list, and the webhook's policies.
+ */
 interface SkippableWebhook<Forecaster> {
   policies: readonly CompiledPolicy[]
   forecast: Forecaster
@@ -117,7 +119,8 @@ function groupByReason<Name extends string>(
 
 async function forecastWorkload(workload: ReplacedWorkload, run: Run): Promise<Forecast[]> {
   const { namespaces } = run.listing.contents
-  // These obstacles stop a Pod outside the webhooks that are called for its creation.
+  // These obstacles stop a Pod when it is bound to a node or its images are reviewed, so they apply
+  // whichever webhooks are called for its creation.
   const blocks = run.obstacles
     .filter(({ reason }) => reason === 'binding' || reason === 'image-review')
     .filter(({ selectors }) =>
@@ -137,7 +140,7 @@ const NOT_WAITING = ['ReplicaSet', 'ReplicationController', 'Job']
 
 function forecastDeletion({ object, sender }: ExpectedPod, run: Run): Block[] {
   const obstacles = run.obstacles.filter(({ reason }) => reason === 'deletion')
-  // An operator has to wait too, if it gives the new Pod the name of the old one.
+  // An operator that reuses the Pod's name must also wait until the old Pod is deleted.
   const hasFixedName =
     !NOT_WAITING.includes(sender) && stringAt(object, 'metadata', 'generateName') === ''
   if (obstacles.length === 0 || !(DELETING_FIRST.includes(sender) || hasFixedName)) return []
@@ -166,9 +169,11 @@ async function forecastPod(
     .map(([policy, detail]) =>
       toBlock('match-condition', cluster.name, { policy: policyKey(policy), detail }),
     )
-  // The list's condition shares the error of a match condition, so it has nothing to add.
+  // The verified list's condition fails with the same error as the policy's match condition, so a
+  // forecast for the list would only repeat that error.
   if (refused.length > 0) return [{ blocks: [...blocks, ...refused] }]
-  // Without a template, nothing shows the Pod as its operator sends it.
+  // Without a template, only the stored Pod is known. It may already have been mutated, and the Pod
+  // that the operator sends during an outage will not be.
   const mayLackMutation =
     workload.running.includes(pod.object) && passing.length > 0 && skippedMutations.length > 0
   const mutations = skippedMutations.map(policyKey).join(', ')

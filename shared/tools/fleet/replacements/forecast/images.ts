@@ -25,7 +25,10 @@ import {
   type ForecastRun,
 } from './shared.ts'
 
-/** Tells whether one image webhook skips a workload's next Pod, and what to change if it does not. */
+/**
+ * Predicts whether the API server would skip one image webhook for a workload's next Pod. If not,
+ * the result says what to change.
+ */
 export type ImageForecast = (workload: ReplacedWorkload, pod: ExpectedPod) => Promise<Forecast>
 
 interface Run extends ForecastRun {
@@ -79,12 +82,18 @@ function getUser({ sender }: ExpectedPod) {
   return creatorsOf(sender)[0]
 }
 
-/** A login that only this command lacks says nothing about the images. */
+/**
+ * True if the images were rejected. Missing credentials do not count, because the functions may
+ * have credentials that this command lacks.
+ */
 function isRejection(verdict: EntryVerdict): verdict is Rejection {
   return verdict.status === 'rejected' && !verdict.lacksLogin
 }
 
-/** Verifies the Pod without the digests that mutate may have added to its running example. */
+/**
+ * Verifies the Pod as its creator may send it, without the digests that mutate may have added to
+ * the running Pod. Returns the rejection if the Pod then has a tag that needs a digest.
+ */
 async function findTagAsSent(
   each: PodForecastInput,
 ): Promise<{ name: string; verdict: Rejection } | undefined> {
@@ -100,8 +109,8 @@ async function findTagAsSent(
 }
 
 /**
- * A verdict names only the first fault. So each one is repaired as its advice says, and the rest is
- * verified again. Whoever follows all of the advice is then done.
+ * Lists the reasons why an entry is rejected. A verdict names only the first, so this function
+ * applies the advised fix and verifies the entry again. The user then gets all fixes in one audit.
  */
 async function explainRejection(
   name: string,
@@ -125,7 +134,9 @@ async function explainRejection(
   return [block, ...(hasMore ? await explainRejection(repaired, rest, each) : [])]
 }
 
-/** The name of the same entry with another image in the place of this one, or with none. */
+/**
+ * Returns the entry's name with `image` replaced by `other`, or removed if `other` is undefined.
+ */
 function replaceImage(name: string, image: string, other: string | undefined): string {
   const { namespace = '', object = {} } = readEntryPod(name) ?? {}
   const lists = listEntryImages(namespace, objectAt(object, 'spec')) ?? []
@@ -136,7 +147,10 @@ function replaceImage(name: string, image: string, other: string | undefined): s
   )
 }
 
-/** The images of an entry that run only under an exception which the condition does not repeat. */
+/**
+ * Finds the images of an entry that pass only because of an exception that the webhook's match
+ * condition cannot apply. During an outage, such an exception does not help.
+ */
 async function findFailingExempt(name: string, each: PodForecastInput) {
   const found = (readEntryPod(name)?.images ?? []).map(async (image) => {
     const block = explainException(image, each)
@@ -159,7 +173,10 @@ function explainException(image: string, each: PodForecastInput): Block | undefi
   return kept && { reason: 'exception', message: kept.message, fix: kept.fix, detail: image }
 }
 
-/** A digest helps an exempt image only if it is signed, which a running Pod can show. */
+/**
+ * Explains what to do about an image without a digest. For an image that an exception exempts,
+ * adding a digest is advised only if a running Pod has a digest that passes without the exception.
+ */
 async function explainTag(
   tag: string,
   { policy }: Rejection,

@@ -9,7 +9,10 @@ import { isHashCompatible } from '../hashes.ts'
 import { type Entry, getEntryKey, isListBound, type ListClock, readList } from '../role.ts'
 import { readAppliedConditions } from './applied-conditions.ts'
 
-/** A creation that the webhook of the files would skip if the list had the entry `name`. */
+/**
+ * A CREATE request that skips the webhook, as the project's files describe it, if the verified list
+ * has the entry `name`.
+ */
 export interface Wanted {
   list: VerifiedList
   name: string
@@ -18,8 +21,9 @@ export interface Wanted {
 }
 
 /**
- * Whether the cluster, as it is, skips such a creation. With `unread`, nothing speaks against it.
- * `not-synced` means that the webhook asks for an older hash, which may need other entries.
+ * Whether the cluster currently skips the webhook for such a request (`listed`), or why it does
+ * not. `unread` means that the list could not be read, and no other obstacle was found.
+ * `not-synced` means that the webhook looks up an older hash, which may need other entries.
  */
 export type Presence =
   | 'listed'
@@ -36,7 +40,10 @@ export interface ListLookup {
   find: (wanted: Wanted) => Presence
 }
 
-/** Reads the list. Without the webhooks' conditions, the cluster is taken to have those of the files. */
+/**
+ * Reads the verified list. If the match conditions of the cluster's webhooks are unknown, they are
+ * assumed to be those that the project's files describe.
+ */
 export async function createListLookup(
   { client, listConditions }: Listing,
   clock: ListClock,

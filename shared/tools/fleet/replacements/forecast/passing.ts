@@ -21,7 +21,10 @@ import {
 /** A Pod or a Job that a controller may create. */
 type Expected = Pick<ExpectedPod, 'object' | 'sample' | 'mutated'>
 
-/** Tells whether one webhook of ValidatingPolicies skips a creation, and what to change if it does not. */
+/**
+ * Predicts whether the API server would skip one webhook of ValidatingPolicies for a new Pod or
+ * Job. If not, the result says what to change.
+ */
 export type PassingForecast = (expected: Expected, user: UserInfo) => Forecast
 
 export async function createPassingForecast(
@@ -33,7 +36,7 @@ export async function createPassingForecast(
   const findExceptions = await createExceptionFinder(list.policies, run)
   return ({ object: made, sample, mutated }, user) => {
     const passes = (each: JsonObject) => test(toCreated(each), user, now).length === 0
-    // The mutated Pod has its own forecast, which then says all that is wrong.
+    // If the mutated Pod fails too, its own forecast reports that, so nothing is reported here.
     if (mutated !== undefined && !passes(mutated)) return { blocks: [] }
     // Another webhook or a LimitRange may supply what the template lacks.
     const isRepaired =
@@ -50,7 +53,7 @@ export async function createPassingForecast(
   }
 }
 
-/** A running Pod has a node, and may have debug containers, which its replacement is created without. */
+/** Removes the node and the debug containers from a stored Pod, because a new Pod has neither. */
 function toCreated(object: JsonObject): JsonObject {
   if (objectAt(object, 'metadata').resourceVersion === undefined) return object
   const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(object, 'spec')

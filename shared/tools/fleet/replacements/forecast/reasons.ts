@@ -11,11 +11,14 @@ export type Reason<Name> = Omit<WorkloadGroup<Name>, 'workloads'> & { detail?: s
 /** Why a workload's Pods could not be replaced during an outage. */
 export type Block = Reason<BlockReason>
 
-/** Why a workload that would come back now may not do so later. */
+/** Why a workload's Pods could be replaced during an outage now, but perhaps not later. */
 export type Risk = Reason<RiskReason>
 
 interface ReasonDetails {
-  /** The condition would leave out an image that an exception names. */
+  /**
+   * True if an exception would help, because the webhook's match condition would ignore the images
+   * that the exception names.
+   */
   mayExempt?: boolean
   maxItems?: number | undefined
 }
@@ -141,7 +144,10 @@ const WRITE_DIGEST = 'write the digest into the template, as IMAGE:TAG@sha256:â€
 /** The kinds that `kubectl rollout restart` knows. */
 const RESTARTED_KINDS = ['Deployment', 'StatefulSet', 'DaemonSet']
 
-/** Who can put a digest into a template depends on its owner. With `isPinning`, a restart can. */
+/**
+ * Advises how to get a digest into a workload's template, which depends on the workload's owner.
+ * `isPinning` means that mutate pins the image, so that a rollout restart may be enough.
+ */
 export function adviseOnTag(
   { policy, detail }: Pick<Block, 'policy' | 'detail'>,
   { owner, hasOwnedTemplate, pinsOnlyPods }: ReplacedWorkload,

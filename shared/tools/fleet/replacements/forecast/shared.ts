@@ -20,18 +20,21 @@ export interface ForecastRun {
   until: number
 }
 
-/** What stops a creation during an outage, and what soon may. */
+/** What would stop a new Pod or Job during an outage (`blocks`), and what may soon (`risks`). */
 export interface Forecast {
   blocks: Block[]
   risks?: Risk[]
 }
 
-/** The reason why the cluster does not skip a creation that passes. */
+/** Explains why the cluster still calls the webhook for a request that passes the policies. */
 export function explainPresence(presence: Presence, { cluster }: ForecastRun): Block[] {
   return presence === 'listed' || presence === 'unread' ? [] : [toBlock(presence, cluster.name)]
 }
 
-/** Lists the exceptions whose conditions hold for a creation. They need not name any of its images. */
+/**
+ * Lists the exceptions whose match conditions hold for a new Pod or Job, whether or not they name
+ * any of its images.
+ */
 export type ExceptionFinder = (object: JsonObject, user: UserInfo) => CompiledException[]
 
 export async function createExceptionFinder(
@@ -56,7 +59,10 @@ export async function createExceptionFinder(
   }
 }
 
-/** For a creation that is skipped now, and no longer once the list's hours are over. */
+/**
+ * Describes the risk for a request that skips the webhook only because of an exception that expires
+ * within `validHours`.
+ */
 export function describeEnding(
   applying: readonly CompiledException[],
   { cluster, until }: ForecastRun,
