@@ -199,10 +199,10 @@ describe.skipIf(['vault', 'etcd', 'kube-apiserver', 'kubectl'].some(isMissing))(
       [
         { ttl: '1h', renewable: false },
         'vault-token-ends',
-        /ends at .+ is not renewable; replace it/,
+        /expires at .+ is not renewable; replace it/,
       ],
       [{ ttl: '1h', type: 'batch' }, 'vault-token-ends', /is not renewable/],
-      [{ ttl: '1h' }, 'vault-token-ends', /may end at .+ periodic/],
+      [{ ttl: '1h' }, 'vault-token-ends', /may expire at .+ periodic/],
       [{ period: '1h', explicit_max_ttl: '48h' }, 'vault-token-ends', /explicit maximum TTL/],
       [{ period: '1h', no_default_policy: true }, 'vault-token-not-renewed', /default policy/],
     ])('a server says that it cannot keep a token with %j', async (options, event, reason) => {

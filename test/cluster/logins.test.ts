@@ -247,7 +247,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
         .toMatch(
           /^1\nfail .+ login api, whose token expired at .+\nfail .+ refuses the login vault: replace it/,
         )
-      expect(ran.out).toMatch(/"login-failed".+"vault".+the token has ended/)
+      expect(ran.out).toMatch(/"login-failed".+"vault".+the token has expired/)
       inFile(issue(3600))
       expect(await doctor()).toBe('ok api, FAIL vault')
     },

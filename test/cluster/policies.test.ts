@@ -183,7 +183,7 @@ describeCluster('policies', () => {
     test('an exception that has expired excuses nothing, and the denial names it', async () => {
       const refusal = await ns.refusal('create -f -', pod(images.alsoUnsigned.tag))
       expect(refusal).toContain(DENIED)
-      expect(refusal).toContain('exception default/expired ended at 2020-01-01T00:00:00Z')
+      expect(refusal).toContain('exception default/expired expired at 2020-01-01T00:00:00Z')
     })
 
     test('an excused namespace takes an image as it is written', async () => {

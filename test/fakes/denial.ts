@@ -3,7 +3,7 @@ const SUMMARY =
   / \((?:images? |no (?:valid )?(?:signature|attestation)|attest(?:or|ation) |same cause as policy |it has a signature|registry \S+ |the key service )(?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)/g
 
 /** The remarks that share those parentheses. */
-const REMARKS = /; ((?:exception \S+ ended|already failing|admitted, because).*)\)$/
+const REMARKS = /; ((?:exception \S+ expired|already failing|admitted, because).*)\)$/
 
 /** A denial or warning without the failing images and their causes, for tests about something else. */
 export function withoutSummaries(text = ''): string {

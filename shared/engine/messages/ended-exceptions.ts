@@ -16,7 +16,7 @@ export function withEndedExceptions(
     if (ended.length === 0) return finding
     const remarks = ended.map(
       ({ name, expiresAt }) =>
-        `exception ${name} ended at ${new Date(expiresAt).toISOString().replace('.000', '')}`,
+        `exception ${name} expired at ${new Date(expiresAt).toISOString().replace('.000', '')}`,
     )
     return { ...finding, ended: remarks, endedExceptions: ended.map(({ name }) => name) }
   })

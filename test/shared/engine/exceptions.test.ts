@@ -458,7 +458,7 @@ describe('an exception for images', () => {
 
 describe('an exception that has ended', () => {
   const expiresAt = '2026-02-01T00:00:00Z'
-  const ENDED = ` (exception shop/let ended at ${expiresAt})`
+  const ENDED = ` (exception shop/let expired at ${expiresAt})`
   const elsewhere = [{ name: 'a', expression: "request.namespace == 'elsewhere'" }]
 
   test.each([

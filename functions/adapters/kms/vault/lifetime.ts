@@ -35,7 +35,7 @@ export function renewToken(
   return callSelf('renew', () => undefined, { vault, platform, signal })
 }
 
-/** Says when and why the token may end within a week although it is renewed, if it may. */
+/** Says when and why the token may expire within a week although it is renewed, if it may. */
 export function findEarlyEnd(
   token: TokenLifetime,
   now: number,
@@ -43,13 +43,13 @@ export function findEarlyEnd(
   const { leftMs, periodMs, isRenewable, limitAt } = token
   const format = (time: number) => `${new Date(time).toISOString().slice(0, 16)}Z`
   if (limitAt - now < LOGIN_NOTICE_MS && isRenewable)
-    return { at: limitAt, text: `ends by ${format(limitAt)}, its explicit maximum TTL` }
+    return { at: limitAt, text: `expires by ${format(limitAt)}, its explicit maximum TTL` }
   if (leftMs >= LOGIN_NOTICE_MS) return undefined
   const at = now + leftMs
-  if (!isRenewable) return { at, text: `ends at ${format(at)} and is not renewable` }
+  if (!isRenewable) return { at, text: `expires at ${format(at)} and is not renewable` }
   if (periodMs !== undefined) return undefined
   const why = 'Vault does not show it as periodic, and renews other tokens only up to a maximum TTL'
-  return { at, text: `may end at ${format(at)}: ${why}` }
+  return { at, text: `may expire at ${format(at)}: ${why}` }
 }
 
 async function callSelf<T>(
@@ -71,7 +71,7 @@ async function callSelf<T>(
     ...(action === 'renew' ? { body: {}, member: 'auth' } : { member: 'data' }),
     read,
     refusals: {
-      403: `permission denied; the token has ended or was revoked, or it lacks Vault's default policy, which allows ${path}`,
+      403: `permission denied; the token has expired or was revoked, or it lacks Vault's default policy, which allows ${path}`,
     },
     signal,
   })

@@ -35,7 +35,7 @@ export type Verdicts = Record<string, string[]>
 
 const NAMESPACE = 'shop'
 const DEVELOPER = { username: 'dev', groups: ['system:authenticated'] }
-const REMARKS = /exception \S+ ended|already failing|mirrors a static Pod|tag not found/g
+const REMARKS = /exception \S+ expired|already failing|mirrors a static Pod|tag not found/g
 
 const placed = (objects: JsonObject[]) =>
   objects.map((each) =>

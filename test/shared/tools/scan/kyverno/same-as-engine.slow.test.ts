@@ -216,7 +216,7 @@ const ROWS: Row[] = [
     'an exception that has ended',
     () => [signed(), exempting(signed(), { ...ENDED, images: [IMAGES.unsigned] })],
     'pod-unsigned',
-    ['exception shop/some ended', 'fail signed'],
+    ['exception shop/some expired', 'fail signed'],
   ],
   [
     'a condition with an error',
@@ -234,13 +234,13 @@ const ROWS: Row[] = [
     'a ValidatingPolicy with an exception that has ended',
     () => [LABELS, exempting(LABELS, ENDED)],
     'relabelled-pod-signed',
-    ['exception shop/some ended', 'fail labels'],
+    ['exception shop/some expired', 'fail labels'],
   ],
   [
     'a MutatingPolicy with an error and an exception that has ended',
     () => [BROKEN, exempting(BROKEN, ENDED)],
     'pod-signed',
-    ['exception shop/some ended', 'fail broken'],
+    ['exception shop/some expired', 'fail broken'],
   ],
   [
     'a rewrite out of a policy',
