@@ -155,7 +155,7 @@ function* renderYaml({
 
 const HELP = `
 Each Pod is evaluated as if it were created now, with the digest in its spec or else the one that it
-runs. The next Pod of each workload is evaluated too, even if the workload has no Pods at the moment.
+runs. The next Pod of each workload is evaluated too, even if the workload has no Pods now.
 ValidatingPolicies are also evaluated on the other stored objects that they match.
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 

@@ -41,7 +41,9 @@ clusters:
 `
 
 /** Matches what `lint` writes to standard error if it only has notes on the keys that `CONFIG` lacks. */
-export const ONLY_ABSENT_KEYS = expect.stringMatching(/^(note: .*upgrading\.md#\w+\n)*$/)
+export const ONLY_ABSENT_KEYS = expect.stringMatching(
+  /^(note: .*upgrading\.md#\w+\n|The pages named docs\/… are in .*\n)*$/,
+)
 
 export const POD = `apiVersion: v1
 kind: Pod

@@ -90,7 +90,9 @@ secrets: { variables: { ROBOT: { parameter: robot } } }
   )
   const verify = () =>
     run('verify', `${host}/app:1.0`, '--key', at('key.pem'), '--insecure-ignore-tlog')
-  expect((await verify()).err).toContain('is not used: variable ROBOT cannot be read')
+  expect((await verify()).err).toContain(
+    'skipped a registry login in the config: variable ROBOT cannot be read',
+  )
   aws.values.set('robot', 'robot')
   expect(await verify()).toMatchObject({ code: 0 })
 })

@@ -159,7 +159,7 @@ describe.each(['basic', 'bearer'] as const)('a registry with %s authentication',
     const project = await createStoredProject(kind)
     const send = startInstance(project)
     project.login.password = 's3cr3t-2'
-    for (const _ of [1, 2, 3]) expect(await project.admit(send)).toMatch(/401|refused/)
+    for (const _ of [1, 2, 3]) expect(await project.admit(send)).toMatch(/rejected the login/)
     expect(aws.reads.filter((name) => name === '/registry/password')).toHaveLength(1)
   })
 })

@@ -230,7 +230,7 @@ describe('the configurations', () => {
   test('do not ask it if a Pod webhook sorts later, and say why', async () => {
     expect(await summarize([imagePolicy()], {}, [injector('zzzz', 'pods')])).toEqual([
       ...USUAL.map((line) => line.replace('?', '')),
-      expect.stringMatching(/inject.example.com of zzzz: .* before zzz.mutate.countersign.dev$/),
+      expect.stringMatching(/inject.example.com of zzzz; .* before zzz.mutate.countersign.dev$/),
     ])
   })
 })
