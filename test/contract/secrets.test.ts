@@ -28,7 +28,7 @@ test('every runtime reads secrets and parameters, and follows a rotation', async
     expect(await admitThree(each), each.name).toEqual(['admitted', 'admitted', 'admitted'])
 
   login.password = 's3cr3t-2'
-  for (const each of runtimes) expect(await each.admit(), each.name).toMatch(/401|refused/)
+  for (const each of runtimes) expect(await each.admit(), each.name).toMatch(/rejected the login/)
   aws.values.set('/registry/password', login.password)
   for (const each of runtimes) {
     await expect
