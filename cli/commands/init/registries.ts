@@ -143,7 +143,7 @@ function listNotes(
   const route =
     target === 'cloudflare'
       ? 'A Worker reaches only public addresses, so it needs a public mirror in registries.mirrors.'
-      : `The functions need a network route to it${isOnAws(target) ? ', such as a VPC' : ''}. If it has a private CA, add that CA to registries.tls. If it has no TLS, add the host to registries.plainHttp.`
+      : `The functions need a network route to it${isOnAws(target) ? ', such as a VPC' : ''}. If it has a private CA, add that CA to registries.tls. If it has no TLS, add the host to registries.plainHttp. Both keys go into ${CONFIG_FILE}, and \`countersign verify\` shows whether you need one.`
   return [
     anonymous.length > 0 &&
       `Images are read without a login from ${anonymous.join(', ')}. For private ones, add a login to registries.credentials in ${CONFIG_FILE}, such as \`{provider: amazon, hosts: [HOST]}\` for ECR. See ${guide}.`,

@@ -55,14 +55,14 @@ const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
     path: ['spec', 'images'],
     isEnforced: true,
     note: always(
-      'Kyverno ignores this field for image policies and skips the whole policy; Countersign exempts only these images',
+      'Countersign exempts only these images. Kyverno ignores this field for image policies, and would skip the whole policy',
     ),
   },
   {
     path: ['spec', 'allowedValues'],
     isEnforced: true,
     note: always(
-      'Kyverno ignores this field for image policies and skips the whole policy; Countersign evaluates the policy, with these values in exceptions.allowedValues',
+      'Countersign evaluates the policy, with these values in exceptions.allowedValues. Kyverno ignores this field for image policies, and would skip the whole policy',
     ),
   },
   {

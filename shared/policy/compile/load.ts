@@ -233,7 +233,7 @@ class Loader {
     const notes = new Diagnostics()
     if (isFirst && options.namespaces === undefined) {
       const message =
-        'exceptions from every namespace apply; set exceptions.namespaces in the config to restrict them'
+        'the config accepts exceptions with any metadata.namespace; to accept only some namespaces, set exceptions.namespaces in the config'
       addNote(notes, [...path, 'metadata'], message)
     }
     addTargetNotes(exception, this.#named, options, path, notes)

@@ -166,7 +166,7 @@ describe('whom an exception reaches', () => {
     expect(warnings).toEqual([
       note(
         'metadata',
-        'exceptions from every namespace apply; set exceptions.namespaces in the config to restrict them',
+        'the config accepts exceptions with any metadata.namespace; to accept only some namespaces, set exceptions.namespaces in the config',
       ),
     ])
   })
