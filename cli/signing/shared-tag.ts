@@ -66,7 +66,7 @@ export class SharedTag {
       this.#remember(entries)
       await this.#write([...entries, ...lost], before, started)
     }
-    const message = `the signature was pushed ${MAX_SETTLE_ROUNDS} times and is still missing from the tag ${this.#tag}. Either another program overwrites the tag, or the registry serves an old copy`
+    const message = `entries disappeared from the tag ${this.#tag} ${MAX_SETTLE_ROUNDS} times after they were pushed, so the signature may be missing. Either another program overwrites the tag, or the registry serves an old copy`
     throw new AdmissionError('REGISTRY_UNREACHABLE', message)
   }
 

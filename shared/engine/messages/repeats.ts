@@ -6,7 +6,7 @@ export function describeRepeats(
 ): string[] {
   return results.flatMap(({ policy, mutatesAgain, breaksPin }) => {
     if (mutatesAgain)
-      return `MutatingPolicy ${policy} changes its own result again, so a Pod is changed twice, first in its template; make the policy skip what it has already changed`
+      return `MutatingPolicy ${policy} changes its own result again, so it can change an object twice, such as a Pod whose template it has changed; make the policy skip what it has already changed`
     return breaksPin === undefined
       ? []
       : `MutatingPolicy ${policy} ${breaksPin}. Pods from a pinned template have such images, so keep the digest, as in c.image.startsWith('OLD/') ? c.image.replace('OLD/', 'NEW/', 1) : c.image, or skip the image if c.image.contains('@')`

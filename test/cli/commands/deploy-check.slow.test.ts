@@ -410,7 +410,7 @@ describe('without deployCheck: stop, deploy only warns', () => {
 describe('a webhook that names a policy which the new version lacks', () => {
   const route = 'mpol/mutate/first'
   const evaluating = () => good({ config: { staleWebhooks: 'evaluate' } })
-  const advice = 'prod: the webhooks name policy first, .* Run `countersign sync` first'
+  const advice = 'prod: the webhooks name first, .* Run `countersign sync` first'
   testRows([
     [
       'stops the deployment before it begins',
@@ -444,7 +444,7 @@ describe('a webhook that names a policy which the new version lacks', () => {
         route: null,
       }),
       '2',
-      /^error: prod: its webhooks may still name policy first, .* could not be read: .*403/,
+      /^error: prod: its webhooks may still name first, .* could not be read: .*403/,
     ],
     [
       'is warned of without deployCheck',

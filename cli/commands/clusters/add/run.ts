@@ -66,7 +66,7 @@ export async function addClusters(
   return carryOut(io, plans, flags, {
     done: 'saved',
     ask: (count) =>
-      `After the next sync, these clusters call the functions, and a policy that denies can stop their Pods.\nMake these changes for ${count}?`,
+      `After the next sync, these clusters call the functions. Their Pods can then be stopped by a policy that denies, or by an outage of the functions.\nMake these changes for ${count}?`,
     next: (changed) =>
       changed.some((name) => run.toDeploy.has(name))
         ? 'Next: deploy, then run `countersign sync`.'

@@ -61,7 +61,7 @@ export function checkAppliedWebhooks(
         'unknown',
         listRemoved(subject, was ?? []),
         (list) =>
-          `its webhooks may still name policy ${list}, which the new version does not have, and the webhooks could not be read: ${read.unreadWebhooks}`,
+          `its webhooks may still name ${list}, which the new version does not have, and the webhooks could not be read: ${read.unreadWebhooks}`,
       ),
       ...toFault(
         'unknown',
@@ -84,7 +84,7 @@ export function checkAppliedWebhooks(
       'broken',
       listMissingPolicies(subject, webhooks),
       (list) =>
-        `the webhooks name policy ${list}, which the new version does not have, so it would deny every request from those webhooks. Run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
+        `the webhooks name ${list}, which the new version does not have, so it would deny every request from those webhooks. Run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
     ),
     ...toFault(
       hasSameLabels && undecidable.every((each) => enforced.some(({ id }) => id === policyId(each)))

@@ -216,7 +216,7 @@ function describeUnread(what: string, { name }: ClusterConfig): Problem {
   return unknown(
     'replacements-unread',
     `this login may not read ${what}, so status could not tell whether Pods come back during an outage`,
-    `apply this login's roles again, from \`countersign rbac --cluster ${name}\` with --for sync or --for replacements`,
+    `apply this login's roles again, from \`countersign rbac --cluster ${name}\` with the same options as before. Its tasks must include sync or replacements`,
   )
 }
 

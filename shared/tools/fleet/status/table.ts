@@ -42,7 +42,7 @@ export function getStatusLabel({ status, enforcement, problems }: ClusterStatus)
 /** Each label's wording in the summary, and whether it is printed even with a count of zero. */
 const SUMMARY: readonly [StatusLabel, string, isAlwaysShown?: true][] = [
   ['protected', 'protected and up to date', true],
-  ['differs', 'enforcing but out of date'],
+  ['differs', 'enforcing but different from your files'],
   ['audit-only', 'only auditing'],
   ['covers-nothing', 'with no image covered'],
   ['not-protected', 'not protected', true],

@@ -83,7 +83,7 @@ function noteUntried({ subject, sample, answers, findings, outcomes }: Asked): P
     return outcomes.some(isOld)
       ? describe('the functions are too old to try their keys and these policies', policies, DEPLOY)
       : describe(
-          'the functions answered none of the test requests, so these policies were not tried',
+          'no check of keys and policies reached the functions, so these policies were not tried',
           policies,
         )
   if (answers.some(isLimited))

@@ -51,7 +51,7 @@ function reportUnmatched(
   const but =
     unseen === 0
       ? ''
-      : `, but it was not evaluated for ${counted(unseen, 'object or its Pods', 'objects or their Pods')}`
+      : `, but ${counted(unseen, 'object or its Pods', 'objects or their Pods')} could not be evaluated`
   for (const { name, place } of own)
     diagnostics.notice('unused-policy', `policy ${name} matched no object${but}`, place)
   const others = unused.length - own.length

@@ -109,11 +109,11 @@ describe('a scan never passes in silence', () => {
   const REFUSED = object('ConfigMap', 'Not_A_Name')
   test.each([
     ['all objects were judged', [], ''],
-    ['one is undecided', [NEWER], ', but it was not evaluated for 1 object or its Pods'],
+    ['one is undecided', [NEWER], ', but 1 object or its Pods could not be evaluated'],
     [
       'another is refused',
       [NEWER, REFUSED],
-      ', but it was not evaluated for 2 objects or their Pods',
+      ', but 2 objects or their Pods could not be evaluated',
     ],
   ])('the notice of an unused policy says what it rests on if %s', async (_, more, end) => {
     const policies = [GOOD, policy('p', 'false', about(['csidrivers']))]

@@ -24,7 +24,7 @@ export function* renderControls(
   const [shown, rest] = printer.fold(
     controls.filter((each) => !passing.includes(each) && !idle.includes(each)),
     layout.policies,
-    'more controls that are waived or applied to no object',
+    'more controls that are waived, undecided or skipped',
   )
   const columns = (['id', 'severity', 'policy'] as const).map((key) => {
     const cells = shown.map((each) => printable(each[key] ?? ''))

@@ -72,7 +72,7 @@ test('the summary counts only a cluster that denies as protected', () => {
     cluster('covers-nothing'),
   ]
   expect(summarizeStatus(all)).toBe(
-    '4 clusters: 1 protected and up to date, 1 enforcing but out of date, 1 only auditing, 1 with no image covered, 0 not protected, 0 unknown',
+    '4 clusters: 1 protected and up to date, 1 enforcing but different from your files, 1 only auditing, 1 with no image covered, 0 not protected, 0 unknown',
   )
 })
 

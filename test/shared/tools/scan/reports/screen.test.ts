@@ -70,7 +70,7 @@ describe('a scan that passes', async () => {
     /API server: 75 findings\n.*resources-finalizer/,
     /Workloads: 8 judged, 75 not judged \(75 releases without --render\)/,
     /… 19 more policies that were not evaluated \(--verbose\)/,
-    /… 19 more controls that are waived or applied to no object \(--verbose\)/,
+    /… 19 more controls that are waived, undecided or skipped \(--verbose\)/,
     /… \d+ more causes \(--verbose\)/,
     /note wrote a file/,
     /171 warnings, 160 waived findings/,
