@@ -147,7 +147,9 @@ async function completeJob(story: Story): Promise<void> {
     JSON.parse(await plane.api('GET', `${locateKind(kind, OWN)}?labelSelector=app=cleanup`)).items
   for (const { metadata } of await list('Pod')) {
     const where = `${locateKind('Pod', OWN)}/${metadata.name}/status`
-    await plane.api('PATCH', where, { status: { phase: 'Succeeded' } })
+    const { code, text } = await plane.send('PATCH', where, { status: { phase: 'Succeeded' } })
+    // A CronJob keeps three finished Jobs, so the Pod of the oldest one may be gone by now.
+    expect(code, text).toBeOneOf([200, 404])
   }
   await expect
     .poll(async () => (await list('Job')).filter(({ status }) => !status?.completionTime))
