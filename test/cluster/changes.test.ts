@@ -215,7 +215,7 @@ describeCluster('changes to a running installation', () => {
     expect(await check()).toBeOneOf(['warn', 'FAIL'])
     await stage.project.deploy()
     expect(await ns.refusal('create -f -', pod(images.signed.tag))).toMatch(
-      /names "old".*countersign webhooks/,
+      /names "old".*countersign sync/,
     )
     await apply()
     await ns.create(pod(images.signed.tag))

@@ -200,7 +200,7 @@ describe.skipIf(MISSING.length > 0)('a scan and the API server', () => {
       scanAndApply(namespace, [
         object('ConfigMap', 'a', { data: { a: `<é${'x'.repeat(length)}` } }),
       ])
-    const size = Number(/makes (\d+) bytes/.exec((await apply(300_000)).notices)?.[1])
+    const size = Number(/annotations to (\d+) bytes/.exec((await apply(300_000)).notices)?.[1])
     const largest = 300_000 - (size - 256 * 1024)
     const [above, within] = [await apply(largest + 1), await apply(largest)]
     expect([above.notices, above.applied.stderr]).toEqual([

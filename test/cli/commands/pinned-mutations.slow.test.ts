@@ -17,7 +17,7 @@ const BY_TAG = "'cache.test/' + image(c.image).repository() + ':' + image(c.imag
 const from = (host: string, image: string) => `c.image.startsWith('${host}/') ? ${image} : c.image`
 const REPLACE = from('origin.test', "c.image.replace('origin.test/', 'cache.test/', 1)")
 const INVALID =
-  /use-cache turns the pinned image \S+@sha256:… into an invalid name, cache\.test\/\S+:;/
+  /use-cache turns the pinned image \S+@sha256:… into an invalid name, cache\.test\/\S+:\. /
 const WARNING = /MutatingPolicy \S+ (turns|fails|changes)/
 
 function runOn(line: string, policies: object[]) {
