@@ -11,10 +11,10 @@ import { describeErrorCode } from './errors.ts'
 import { brokenResponse, tryParseObject } from './intact.ts'
 import { getMember } from './json-object.ts'
 
-/** Name of a token service in the circuit breaker and the seal, characters: any registry can choose it. */
+/** The longest name of a token service in the circuit breaker and the seal. Any registry can choose it. */
 const MAX_SERVICE_NAME_CHARS = 300
 
-/** A registry token is given up this long before it ends, milliseconds: it has to last for the requests it was fetched for. */
+/** A token is given up this long before it expires, so that it lasts for the requests it was fetched for. */
 const REGISTRY_TOKEN_SLACK_MS = 10_000
 
 /** A request to a token service. */
@@ -48,7 +48,9 @@ export async function fetchToken(
   const { status } = response
   if (status !== 200) {
     const said = `${status}${describeErrorCode(response)}`
-    throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${what}: answered ${said}`, {
+    const sentLogin = request.basic !== undefined || request.refreshToken !== undefined
+    const rejected = status === 401 && sentLogin ? 'rejected the login and ' : ''
+    throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${what} ${rejected}answered ${said}`, {
       host: request.realm.host,
       status,
     })
@@ -57,7 +59,7 @@ export async function fetchToken(
   if (body === undefined) throw brokenResponse(response, what, 'token')
   const token = getMember(body, 'access_token') || getMember(body, 'token')
   if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token)) {
-    throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: answered without a token`)
+    throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what} answered without a token`)
   }
   return { token, expiresAt: askedAt + lifetimeOf(body) - REGISTRY_TOKEN_SLACK_MS }
 }

@@ -258,6 +258,25 @@ describe('logging in by token', () => {
     expect(await pull(client([registry]), registry)).toBe(expected)
   })
 
+  test.each<[string, RegistryCredential | undefined, number, string]>([
+    ['a password that gets 401', basic, 401, 'rejected the login and answered 401'],
+    [
+      'a refresh token that gets 401',
+      { kind: 'identity', token: 'id' },
+      401,
+      'rejected the login and answered 401',
+    ],
+    ['a 401 without a login', undefined, 401, 'answered 401'],
+    ['a password that gets 404', basic, 404, 'answered 404'],
+  ])('says whether the login was rejected after %s', async (_, credential, status, end) => {
+    const registry = await registryWith({ kind: 'bearer', ...login })
+    registry.failures.add({ kind: 'status', status, body: '' }, { on: /\/token/ })
+    const session = client([registry], { credentials: async () => credential }).session(never())
+    await expect(session.manifest(app(registry), 'v1')).rejects.toThrow(
+      `token service ${registry.host} ${end}`,
+    )
+  })
+
   test('a refresh token is not sent on by a redirect', async () => {
     const registry = await registryWith({ kind: 'bearer', ...login, identityToken: 'id' })
     const other = await start()
