@@ -228,6 +228,12 @@ async function admit({ webhooks }: Cluster, app: App, object: JsonObject, dryRun
   return { ...result, isRefused }
 }
 
+async function generateWebhooks({ deployment }: Build, name: string, token: string) {
+  const cluster = deployment.config.clusters.find((each) => each.name === name)!
+  const subject = { deployment, cluster, hash: nodeHash }
+  return (await generateObjects(subject, toToken(name, token), undefined)).wanted
+}
+
 /** Deploys the first files without a check, and syncs each of their clusters. */
 export async function openFleet(first: Files, workloads: Record<string, Workload[]>) {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
@@ -327,21 +333,20 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
 
   /** Gives a cluster the webhooks of the serving version. */
   async function sync(name: string, token = 'first'): Promise<void> {
-    const { deployment } = getServing()
-    const cluster = deployment.config.clusters.find((each) => each.name === name)!
-    const subject = { deployment, cluster, hash: nodeHash }
-    clusters[name]!.webhooks = (
-      await generateObjects(subject, toToken(name, token), undefined)
-    ).wanted
+    clusters[name]!.webhooks = await generateWebhooks(getServing(), name, token)
   }
 
   /**
    * Creates the Pod of each workload as its controller would, and lists those that are admitted and the
-   * clusters whose calls are answered. It shares no code with the check of `deploy`.
+   * clusters whose calls are answered. It shares no code with the check of `deploy`. The clusters in
+   * `synced` call through the webhooks that a sync of this build would write.
    */
-  async function replay(build = getServing()): Promise<string[]> {
+  async function replay(build = getServing(), synced: Files['clusters'] = {}): Promise<string[]> {
     const app = build.createApp()
-    const lists = Object.entries(clusters).map(async ([name, cluster]) => {
+    const lists = Object.entries(clusters).map(async ([name, stored]) => {
+      const webhooks =
+        synced[name] && (await generateWebhooks(build, name, synced[name].tokens?.[0] ?? 'first'))
+      const cluster = { ...stored, ...(webhooks && { webhooks }) }
       const results = await Promise.all(
         cluster.workloads.map((each) => {
           const pod = ownedPod(

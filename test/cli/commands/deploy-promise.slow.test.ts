@@ -1,5 +1,6 @@
 // Changes a project at random, and holds `deploy` to its promise: after exit 0, every cluster that could
-// call still can, and every workload that could get a Pod still can. Otherwise no traffic has moved.
+// call still can, and every workload that could get a Pod still can, before and after the next sync.
+// Otherwise no traffic has moved.
 import { expect, onTestFinished } from 'vitest'
 import { FAULTS } from '#test/fakes/lambda/service.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
@@ -177,8 +178,10 @@ testVariants(CASES, (_, at) => at < Object.keys(CHANGES).length)(
     if (before.clusters?.[cluster]?.tokens?.includes('next') && random.chance(0.5))
       await fleet.sync(cluster, 'next')
     const worked = await fleet.replay()
-    const wouldWork = await fleet.replay(await fleet.edit(after))
-    const lost = worked.filter((each) => !wouldWork.includes(each))
+    const build = await fleet.edit(after)
+    // The first MutatingPolicy has no webhook yet, so its harm shows only after the sync.
+    const outcomes = [await fleet.replay(build), await fleet.replay(build, after.clusters)]
+    const lost = worked.filter((each) => outcomes.some((works) => !works.includes(each)))
     const isLasting = FAULTY[fault]!(fleet, cluster, random)
 
     const { code, hasMoved, said } = await fleet.deploy({ hasPassword: random.chance(0.5) })
