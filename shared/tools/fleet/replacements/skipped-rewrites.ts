@@ -55,9 +55,9 @@ export async function createRewriteCheck(
     const tried = await Promise.all(
       runners.map((run) => Promise.all(pods.map((object) => run({ ...entry, object })))),
     )
-    for (const { images, changedBy } of tried.flat()) {
-      const from = entry.images.find((image) => !images.includes(image))
-      const to = images.find((image) => !entry.images.includes(image) && isCovered(image))
+    for (const { removed, added, changedBy } of tried.flat()) {
+      const [from] = removed
+      const to = added.find(isCovered)
       if (from === undefined || to === undefined) continue
       const policy = rewriting.map(policyKey).find((key) => changedBy.includes(key))
       // A policy that fails closed is never skipped, so a rewrite by such policies alone is safe.
@@ -78,7 +78,8 @@ export async function createRewriteCheck(
 }
 
 interface Rewritten {
-  images: string[]
+  removed: string[]
+  added: string[]
   /** The keys of the policies that have changed the Pod. */
   changedBy: string[]
   error: string | undefined
@@ -93,9 +94,10 @@ function createRunner(chain: readonly CompiledPolicy[], ports: EvaluationPorts) 
     outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
     now: ports.now,
   })
-  return (pod: EntryPod) =>
+  return (pod: EntryPod): Promise<Rewritten> =>
     withTimeout(ports.signal, POD_TIMEOUT_MS, 'the mutations', async (signal) => {
-      const rewritten: Rewritten = { images: [], changedBy: [], error: undefined }
+      const changedBy: string[] = []
+      let error: string | undefined
       let { object } = pod
       for (const { kind, name, namespace = pod.namespace, matchConstraints } of chain) {
         const request = { ...toPodCreation({ ...pod, object }), userInfo: CREATOR }
@@ -107,12 +109,20 @@ function createRunner(chain: readonly CompiledPolicy[], ports: EvaluationPorts) 
         const mutation = await mutateObject(createView(request), run)
         object = mutation.object
         for (const { status, message, mutated, prepared } of mutation.findings) {
-          if (mutated) rewritten.changedBy.push(policyKey(prepared.policy))
-          if (status === 'error') rewritten.error ??= message
+          if (mutated) changedBy.push(policyKey(prepared.policy))
+          if (status === 'error') error ??= message
         }
       }
-      return { ...rewritten, images: listImages(object) }
+      const [before, after] = [listImages(pod.object), listImages(object)]
+      return { removed: subtract(before, after), added: subtract(after, before), changedBy, error }
     })
+}
+
+/** Counts each use of an image, because a Pod may have it twice and a policy may rewrite only one. */
+function subtract(images: readonly string[], others: readonly string[]): string[] {
+  const left = [...images]
+  for (const image of others) if (left.includes(image)) left.splice(left.indexOf(image), 1)
+  return left
 }
 
 const [CREATOR] = creatorsOf('ReplicaSet')
