@@ -210,8 +210,14 @@ export function drawChange(random: Random, { world }: Supply, documents: Documen
     ...drawException(random, world, policy),
     metadata: { name: 'added', namespace: 'shop' },
   }
-  const edits = policy.kind.includes('Image')
-    ? [{ matchImageReferences: [{ glob: '*' }] }, { validations: [{ expression: SIGNED }] }]
+  // The policy that init writes has another attestor, and variables that use it.
+  const signed = {
+    attestors: getCommonSpec(world).attestors,
+    variables: [],
+    validations: [{ expression: SIGNED }],
+  }
+  const edits: object[] = policy.kind.includes('Image')
+    ? [{ matchImageReferences: [{ glob: '*' }] }, signed]
     : [{ validations: [{ expression: 'false' }] }]
   return random.pick([
     documents,
