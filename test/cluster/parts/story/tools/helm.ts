@@ -3,6 +3,9 @@ import { succeeded } from '../../workspace.ts'
 import { locate, renderManifest, type Workload } from '../workloads.ts'
 import { byEditingFiles, markFiles, type Tool } from './tool.ts'
 
+/** Helm 4 sometimes logs this when it ends its own watch of a hook. It is no warning of the API server. */
+const ENDED_WATCH = /^.* reflector\.go:\d+\] "Warning: watch ended with error".*\n/gm
+
 /** The name of the Job that a release runs before each upgrade. */
 export const nameMigration = ({ name }: Workload) => `${name}-migrate`
 
@@ -11,7 +14,10 @@ export function openHelm(stage: Stage, program: 'helm' | 'helm3', release: Workl
   const { workspace, plane } = stage
   const { name, namespace } = release
   const chart = writeChart(stage, release)
-  const helm = (...args: string[]) => workspace.run(program, [`--namespace=${namespace}`, ...args])
+  async function helm(...args: string[]) {
+    const result = await workspace.run(program, [`--namespace=${namespace}`, ...args])
+    return { ...result, stderr: result.stderr.replace(ENDED_WATCH, '') }
+  }
   const upgrade = (...flags: string[]) => {
     const values = `--set-string=image=${release.image},restarts=${release.restarts}`
     return helm('upgrade', '--install', name, chart, values, ...flags)
