@@ -130,7 +130,17 @@ function equals(key: Typed, value: Typed, strictness: Strictness): Formula {
   if (key.type !== value.type) return false
   const isEmpty = (each: Value) => each.kind === 'constant' && printValue(each) === '[]'
   if (isEmpty(a) || isEmpty(b)) return not(isFilled(isEmpty(a) ? b : a))
+  // Kyverno compares the items with their Go types, so the request's 2 differs from the rule's 2.
+  const [written, ...others] = [a, b].filter((each) => each.kind === 'constant')
+  if (written && others.length === 0 && hasWholeNumber(written.value))
+    throwUntranslatable('comparing with a list or an object that has a whole number')
   return compare(a, '==', b)
+}
+
+function hasWholeNumber(value: unknown): boolean {
+  return typeof value === 'object' && value !== null
+    ? Object.values(value).some(hasWholeNumber)
+    : typeof value === 'bigint' || Number.isInteger(value)
 }
 
 /** A key that is a quantity equals only a quantity, and fits no wildcard. */

@@ -83,6 +83,12 @@ test.each<[string, object | object[], string, string]>([
   ],
   ['an unknown operator', deny(LABEL, 'Near'), CONDITION, 'the operator Near'],
   [
+    'a list with a whole number, which Kyverno finds different from the same list in a request',
+    deny('{{ request.object.spec.securityContext.supplementalGroups }}', 'Equals', [2]),
+    CONDITION,
+    'a list or an object that has a whole number',
+  ],
+  [
     'a result that depends on the release',
     deny(LABEL, 'NotEquals'),
     CONDITION,
