@@ -1,5 +1,5 @@
 // Adds this release's inputs and stand-ins to the registry, cluster, keys and clock of a9155503.
-// The checks of 6edcde8d start from the same.
+// The checks of later releases start from the same.
 import { cpSync, readdirSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -34,7 +34,7 @@ export async function scrapeMetrics(port) {
   const names = [...text.matchAll(/^# TYPE (\w+ \w+)/gm)].map(([, nameAndType]) => nameAndType)
   for (const [, name, labels] of text.matchAll(/^(\w+)\{(.*)\}/gm)) {
     for (const [, label, value] of labels.matchAll(/(\w+)="([^"]*)"/g)) {
-      const varies = /^(le|version|deployment)$/.test(label)
+      const varies = /^(le|version|build|deployment)$/.test(label)
       names.push(varies ? `${name}{${label}}` : `${name}{${label}=${value}}`)
     }
   }
