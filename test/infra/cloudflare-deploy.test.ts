@@ -220,7 +220,10 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
     expect(getCheckKey(cloudflare.getServing())).toBe('')
     const { code, text } = await shell('npm run deploy')
     expect(code, text).toBe(0)
-    expect(text).not.toMatch(/^(warning|error): /m)
+    // A version lists its clusters only for its check key.
+    expect(text.match(/^(warning|error): .*/gm)).toEqual([
+      expect.stringMatching(/^warning: the serving version does not report its clusters/),
+    ])
   })
 
   test(
