@@ -19,7 +19,7 @@ import {
 const TARGET = `${CONFIG} --kubeconfig prod.kubeconfig -o json`
 
 const compare = (name, value, how = findMissing) => compareRecorded('list', name, value, how)
-const findRole = (objects = cluster.objects) => objects.find(({ kind }) => kind === 'ClusterRole')
+const findRole = () => cluster.objects.find(({ kind }) => kind === 'ClusterRole')
 
 /** Each entry of a role with its hash and its hours. */
 const listEntries = ({ rules }) =>
@@ -49,7 +49,7 @@ export async function checkList() {
   for (const line of ['status --timeout 240s', 'audit'])
     await check(line, async () => compare(line, await run(line)))
   await checkController()
-  await check('audit warns of a digest that its tag has left', async () => {
+  await check('audit warns if it cannot tell whether a digest has a tag', async () => {
     const pinned = JSON.stringify(listWorkloads()).replaceAll('web:signed@', 'web:unsigned@')
     restoreCluster(JSON.parse(pinned))
     const [{ workloads }] = (await run('audit')).printed.clusters
