@@ -4,15 +4,10 @@ import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import {
-  type ClusterFiles,
-  type Files,
-  type Fleet,
-  openFleet,
-  useRegistries,
-  type Workload,
-  world,
-} from './deploy-fleet.ts'
+import type { Workload } from './deploy-fleet/cluster.ts'
+import type { ClusterFiles, Files } from './deploy-fleet/files.ts'
+import { type Fleet, openFleet } from './deploy-fleet/fleet.ts'
+import { useRegistries, world } from './deploy-fleet/registries.ts'
 
 useRegistries()
 

@@ -7,16 +7,10 @@ import { requireTeam } from '#test/fakes/validating.ts'
 import { Random } from '#test/generator/random.ts'
 import { listSeeds } from '#test/runner/random.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import {
-  type Files,
-  type Fleet,
-  type ImageName,
-  locked,
-  openFleet,
-  useRegistries,
-  type Workload,
-  world,
-} from './deploy-fleet.ts'
+import type { Workload } from './deploy-fleet/cluster.ts'
+import type { Files } from './deploy-fleet/files.ts'
+import { type Fleet, openFleet } from './deploy-fleet/fleet.ts'
+import { type ImageName, locked, useRegistries, world } from './deploy-fleet/registries.ts'
 
 useRegistries()
 
