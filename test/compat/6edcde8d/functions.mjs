@@ -1,9 +1,10 @@
 // What today's functions answer to the release's webhooks, checks and direct invocations.
 import path from 'node:path'
-import { check, compareRecorded, expectCode, shorten } from '../harness/checks.mjs'
+import { checkCalls } from '../harness/calls.mjs'
+import { check, compareRecorded, expectCode } from '../harness/checks.mjs'
 import { createReview } from '../harness/cluster.mjs'
 import { parseWarning } from '../harness/formats.mjs'
-import { callFunctions, countersign, parseLog, read, words, work } from '../harness/workspace.mjs'
+import { countersign, parseLog, read, words, work } from '../harness/workspace.mjs'
 import {
   CONFIG,
   cluster,
@@ -135,15 +136,7 @@ export async function checkFunctions() {
   await check('functions: the schedule in requirements.json', () =>
     compare('schedules', JSON.parse(read(work, 'listed/dist/requirements.json')).schedules),
   )
-  const calls = Object.values(CALLS).map(([call]) => call)
-  const ran = await callFunctions(path.join(work, 'listed/dist'), calls).catch((thrown) => thrown)
-  if (ran instanceof Error) return check('functions: they start', () => [shorten(ran.message)])
-  for (const [index, [name, [, keep]]] of Object.entries(CALLS).entries()) {
-    const answer = ran.answers[index]
-    await check(`functions: ${name}`, () =>
-      answer.error ? [shorten(answer.error)] : compare(name, keep(answer)),
-    )
-  }
+  await checkCalls(path.join(work, 'listed/dist'), CALLS, compare)
   await check('functions: questions to a server', async () => {
     const questions = [{ countersign: 'start' }, { countersign: 'trusted' }, ask(unsigned), {}]
     const input = questions.map((each, id) => `${JSON.stringify({ ...each, id })}\n`).join('')

@@ -1,9 +1,10 @@
 // What today's functions answer to the release's webhooks, stored workloads and direct invocations.
 import path from 'node:path'
-import { check, compareRecorded, expectCode, shorten } from '../harness/checks.mjs'
+import { checkCalls } from '../harness/calls.mjs'
+import { check, compareRecorded, expectCode } from '../harness/checks.mjs'
 import { createReview } from '../harness/cluster.mjs'
 import { parseWarning } from '../harness/formats.mjs'
-import { callFunctions, countersign, words, work } from '../harness/workspace.mjs'
+import { countersign, words, work } from '../harness/workspace.mjs'
 import { CONFIG, createPod, createPodOf, decodePatch, findMissing, readSynced } from './setup.mjs'
 
 const OUTCOMES = 'kyverno.io/image-verification-outcomes'
@@ -13,6 +14,7 @@ const CHECK_KEY = 'c'.repeat(64)
 /** The digest of `shop/web:signed`. */
 const DIGEST = 'sha256:8c2e949777bc18061a6af4238dfb19e5abb7e38d6698739e02abab7c3af5b520'
 
+const compare = (name, value) => compareRecorded('functions', name, value, findMissing)
 const storedPaths = readSynced()
   .flatMap(({ webhooks = [] }) => webhooks)
   .map(({ clientConfig }) => new URL(clientConfig.url).pathname)
@@ -142,15 +144,5 @@ const CALLS = {
 export async function checkFunctions() {
   const built = await countersign(words(`build ${CONFIG} --out exempt/dist`))
   if (built.code !== 0) return check('functions: build', () => [expectCode(built, 0)])
-  const calls = Object.values(CALLS).map(([call]) => call)
-  const ran = await callFunctions(path.join(work, 'exempt/dist'), calls).catch((thrown) => thrown)
-  if (ran instanceof Error) return check('functions: they start', () => [shorten(ran.message)])
-  for (const [index, [name, [, keep]]] of Object.entries(CALLS).entries()) {
-    const answer = ran.answers[index]
-    await check(`functions: ${name}`, () =>
-      answer.error
-        ? [shorten(answer.error)]
-        : compareRecorded('functions', name, keep(answer), findMissing),
-    )
-  }
+  await checkCalls(path.join(work, 'exempt/dist'), CALLS, compare)
 }
