@@ -121,7 +121,11 @@ function listPatch(name: string, versions: Versions<JsonValue[]>, list: TypeSche
     .filter(([id]) => !desired.has(id))
     .map(([, item]) => reference(item))
     .sort((a, b) => compareTexts(itemId(a, list), itemId(b, list)))
-  const isInOrder = isJsonEqual([...live.keys()], [...desired.keys()])
+  // kubectl sorts a stored list of plain values, such as finalizers, before it compares the order.
+  const isInOrder =
+    key === undefined
+      ? isJsonEqual([...versions.live].sort(), versions.desired)
+      : isJsonEqual([...live.keys()], [...desired.keys()])
   if (isInOrder && changed.length + removed.length === 0) return []
   const deletions = removed.filter(isJsonObject).map((item) => ({ ...item, [PATCH]: 'delete' }))
   const lists: [string, JsonValue[]][] = [

@@ -43,6 +43,9 @@ const force = (body: JsonObject) => apply(body, { force: true })
 const noted = (last: JsonObject) => ({
   annotations: { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify(last) },
 })
+const toFinalizers = (names: string) => [...names].map((name) => `a.test/${name}`)
+const withFinalizers = (names: string, metadata: JsonObject = {}) =>
+  deployment({}, {}, { finalizers: toFinalizers(names), ...metadata })
 
 /** A ConfigMap with the keys a, b and c. `me Apply ab` says that `me` applied the first two. */
 function shared(owners: string[], metadata: JsonObject = {}): JsonObject {
@@ -231,6 +234,18 @@ export const APPLY_EXAMPLES: Examples = {
         (field) => `unknown field "spec.template.spec.containers[0].${field}"`,
       ),
     },
+    ...[
+      { stored: 'acb', last: 'a', applied: 'abc', result: 'acb' },
+      { stored: 'abc', last: 'a', applied: 'acb', result: 'acb' },
+      { stored: 'cba', last: 'a', applied: 'acb', result: 'acb' },
+      { stored: 'ca', last: 'a', applied: 'abc', result: 'abc' },
+      { stored: 'ca', last: 'abc', applied: 'ac', result: 'ac' },
+    ].map(({ stored, last, applied, result }) => ({
+      name: `turns the finalizers ${stored} into ${result} when it applies ${applied} after ${last}`,
+      stored: withFinalizers(stored, noted(withFinalizers(last))),
+      manifest: withFinalizers(applied),
+      fields: { 'metadata.finalizers': toFinalizers(result) },
+    })),
     {
       name: 'clears the defaults of another strategy',
       stored: deployment(),
