@@ -1,9 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
-import { listSeeds } from '#test/runner/random.ts'
+import { listSeeds, scale } from '#test/runner/random.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { type Cases, type Comparison, compare, compareInKyverno } from './validate-rules/compare.ts'
+import {
+  type Cases,
+  type Comparison,
+  compare,
+  compareInKyverno,
+  type Outcome,
+} from './validate-rules/compare.ts'
 import { AS_ADMIN, AS_ROBOT, CREATIONS } from './validate-rules/creation-rows.ts'
 import { DIFFERENCES, DIFFERENT } from './validate-rules/different-rows.ts'
 import { drawCustomCases, drawPodCases } from './validate-rules/generated.ts'
@@ -37,6 +43,11 @@ const MIN_WITH_BOTH_VERDICTS = 0.3
 /** On how many objects of a table Kyverno also runs the translation. */
 const SAMPLE_SIZE = 4
 
+const SEED_TIMEOUT_MS = 300_000
+
+const isTranslated = ({ reason }: Outcome) => reason === undefined
+const hasBothVerdicts = ({ verdicts }: Outcome) => new Set(verdicts).size > 1
+
 describe.skipIf(isMissing('kyverno'))('migrated validate rules and Kyverno', () => {
   let workspace: Workspace
   beforeAll(() => {
@@ -44,34 +55,44 @@ describe.skipIf(isMissing('kyverno'))('migrated validate rules and Kyverno', () 
   })
   afterAll(() => workspace.close())
 
-  const expectNone = (found: readonly (string | undefined)[]) =>
-    expect.soft(found.filter(Boolean).length, found.filter(Boolean).join('\n\n')).toBe(0)
+  const expectNone = (found: readonly (string | undefined)[], label?: string) =>
+    expect
+      .soft(found.filter(Boolean).length, [label, ...found].filter(Boolean).join('\n\n'))
+      .toBe(0)
 
-  describe.each(listSeeds(1))('with seed %i', (seed) => {
-    testVariants(FAMILIES, ([name]) => name.includes('Pods'))(
-      'both judge %s alike',
-      async (_, draw) => {
-        const cases = draw(seed)
-        const { outcomes, translation } = await compare(workspace, cases)
-        expectNone(translation.errors)
-        expectNone(outcomes.map(({ difference }) => difference))
-
-        const translated = outcomes.filter(({ reason }) => reason === undefined)
-        const reasons = new Set(outcomes.map(({ reason }) => reason))
-        const count = cases.policies.flatMap(({ spec }) => spec.rules).length
-        expect(outcomes).toHaveLength(count)
-        expect(reasons).not.toContain('no reason')
-        expect
-          .soft(translated.length / count, [...reasons].join('\n'))
-          .toBeGreaterThanOrEqual(MIN_TRANSLATED)
-        const withBoth = translated.filter(({ verdicts }) => new Set(verdicts).size > 1)
-        expect(withBoth.length / translated.length).toBeGreaterThanOrEqual(MIN_WITH_BOTH_VERDICTS)
-
-        const sample = { outcomes: withBoth, translation }
-        expectNone(await compareInKyverno(workspace, cases, sample, cases.requests.slice(2, 3)))
-      },
+  /** Expects that both judge the drawn rules alike, and returns the outcome of each rule. */
+  async function expectAlike(cases: Cases, seed: number) {
+    const { outcomes, translation } = await compare(workspace, cases)
+    const label = `seed ${seed}`
+    expectNone(translation.errors, label)
+    expectNone(
+      outcomes.map(({ difference }) => difference),
+      label,
     )
-  })
+    expect(outcomes, label).toHaveLength(cases.policies.flatMap(({ spec }) => spec.rules).length)
+    const sample = { outcomes: outcomes.filter(isTranslated).filter(hasBothVerdicts), translation }
+    expectNone(await compareInKyverno(workspace, cases, sample, cases.requests.slice(2, 3)), label)
+    return outcomes
+  }
+
+  testVariants(FAMILIES, ([name]) => name.includes('Pods'))(
+    'both judge %s alike',
+    async (_, draw) => {
+      // The shares are taken over all seeds, since the few rules of one seed can miss them by chance.
+      const outcomes: Outcome[] = []
+      for (const seed of listSeeds(1)) outcomes.push(...(await expectAlike(draw(seed), seed)))
+
+      const translated = outcomes.filter(isTranslated)
+      const reasons = new Set(outcomes.map(({ reason }) => reason))
+      expect(reasons).not.toContain('no reason')
+      expect
+        .soft(translated.length / outcomes.length, [...reasons].join('\n'))
+        .toBeGreaterThanOrEqual(MIN_TRANSLATED)
+      const withBoth = translated.filter(hasBothVerdicts)
+      expect(withBoth.length / translated.length).toBeGreaterThanOrEqual(MIN_WITH_BOTH_VERDICTS)
+    },
+    scale(SEED_TIMEOUT_MS),
+  )
 
   describe.each(Object.entries(TABLES))('on %s', (_, table) => {
     let comparison: Comparison
@@ -91,7 +112,7 @@ describe.skipIf(isMissing('kyverno'))('migrated validate rules and Kyverno', () 
     )
 
     test('the translation runs in Kyverno too', async () => {
-      const outcomes = comparison.outcomes.filter(({ reason }) => reason === undefined)
+      const outcomes = comparison.outcomes.filter(isTranslated)
       const created = table.requests.filter(({ operation }) => operation === undefined)
       // The CLI has no result for a policy that matches none of the objects.
       const requests = created.slice(0, SAMPLE_SIZE)
