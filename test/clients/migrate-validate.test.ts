@@ -43,6 +43,7 @@ const MIN_WITH_BOTH_VERDICTS = 0.3
 /** On how many objects of a table Kyverno also runs the translation. */
 const SAMPLE_SIZE = 4
 
+/** One test runs all seeds of a family, and gets this much time for each. */
 const SEED_TIMEOUT_MS = 300_000
 
 const isTranslated = ({ reason }: Outcome) => reason === undefined
