@@ -414,6 +414,12 @@ describe('other changes that can deny more', () => {
       /denies CronJob shop\/web,.*changes the value of PASSWORD/s,
     ],
     [
+      'a password that only an unsigned Pod needs',
+      { after: wrong, workloads: [{ ...WEB, image: 'unsigned', isLocked: true }] },
+      1,
+      /cannot verify Pod shop\/web-x, because the functions cannot read from/,
+    ],
+    [
       'a password, with an expired login',
       { after: wrong, workloads: lockedIdle, prepare: expireLogin },
       2,

@@ -142,6 +142,17 @@ const FAULTY: Record<string, (fleet: Fleet, cluster: string, random: Random) => 
   },
 }
 
+/**
+ * True if the functions lose their sealing key, or a registry that a running Pod pulls from. That stops
+ * a deployment even if the only such Pod is unsigned, since its next, signed image would be denied too.
+ */
+function breaksSecret({ env }: Files, { clusters }: Fleet): boolean {
+  const running = Object.values(clusters)
+    .flatMap(({ workloads }) => workloads)
+    .filter(({ kind }) => kind !== 'CronJob' && kind !== 'at zero')
+  return env?.SEAL === '' || (env?.PASSWORD === 'wrong' && running.some(({ isLocked }) => isLocked))
+}
+
 const CASES = listSeeds(Object.keys(CHANGES).length * 3).map((seed) => {
   const [changes, faults] = [Object.keys(CHANGES), Object.keys(FAULTY)]
   // Each change comes up equally often, with another fault each time.
@@ -185,7 +196,7 @@ testVariants(CASES, (_, at) => at < Object.keys(CHANGES).length)(
       lost: [],
     })
     // Nobody is to learn to type --force: a harmless deployment passes, unless it cannot be told to be one.
-    const isHarmless = lost.length === 0 && after.env?.SEAL !== ''
+    const isHarmless = lost.length === 0 && !breaksSecret(after, fleet)
     if (EMERGENCIES.includes(change) || (isHarmless && !isLasting)) expect(code, said).toBe(0)
   },
 )
