@@ -41,10 +41,6 @@ export interface NodeServer extends Omit<ConnectionServer, 'accept'> {
 
 /** Go's HTTP client drops idle connections after 90 s; closing earlier would race with its next request. Milliseconds. */
 const KEEP_ALIVE_MS = 95_000
-/** The time allowed for receiving a request's headers. */
-const HEADERS_MS = 15_000
-/** The time allowed for receiving a whole request. No API server waits longer. */
-const REQUEST_MS = 35_000
 
 /** Serves an app on this machine. The caller's address is that of its socket. */
 export async function startNodeServer(options: NodeServerOptions): Promise<NodeServer> {
@@ -70,7 +66,10 @@ export function startConnectionServer(
 }
 
 function createServer({ app, tls }: NodeServerOptions): ConnectionServer & { server: Server } {
-  const timeouts = { headersTimeout: HEADERS_MS, requestTimeout: REQUEST_MS }
+  // In a burst, an API server opens spare connections and keeps them for later. Node counts these
+  // two timeouts from the opening, so shorter ones would close an idle connection early too. A slow
+  // body is ended by the review's deadline.
+  const timeouts = { headersTimeout: KEEP_ALIVE_MS, requestTimeout: KEEP_ALIVE_MS }
   const server =
     tls === undefined
       ? createHttpServer(timeouts)

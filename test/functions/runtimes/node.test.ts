@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import http from 'node:http'
 import { connect } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -64,6 +65,22 @@ describe('startNodeServer', () => {
     expect(Number(/timeout=(\d+)/.exec(String(headers['keep-alive']))?.[1])).toBeGreaterThan(90)
     await server.close()
   })
+
+  // Node checks these with a clock that a test cannot move, so the test reads them from the server.
+  test.each(['headersTimeout', 'requestTimeout'] as const)(
+    'does not let its %s close a connection that Go has opened and not used yet',
+    async (timeout) => {
+      const timeouts: number[] = []
+      const note = (message: unknown) =>
+        timeouts.push((message as { server: http.Server }).server[timeout])
+      subscribe('http.server.request.start', note)
+      onTestFinished(() => void unsubscribe('http.server.request.start', note))
+      const server = await startNodeServer({ app: echo, host: '127.0.0.1' })
+      await get(server.port)
+      await server.close()
+      expect(timeouts[0]).toBeGreaterThan(90_000)
+    },
+  )
 
   test('closes although clients keep idle connections', async () => {
     const server = await startNodeServer({ app: echo, host: '127.0.0.1' })
