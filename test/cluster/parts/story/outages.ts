@@ -93,10 +93,15 @@ async function expectRefreshKeeps(story: Story, earlier: Record<string, string[]
   expect(await readVerified(story)).toEqual(earlier)
 }
 
-/** The workloads whose next Pod is refused. All are tried at once, since a silent network lets each one wait. */
+/**
+ * The workloads whose next Pod is refused, which only Countersign's webhooks may do. All are tried
+ * at once, since a silent network lets each one wait.
+ */
 export async function listRefused(story: Story): Promise<string[]> {
   const lasting = listLasting(story)
   const answers = await Promise.all(lasting.map((each) => tryNextPod(story, each)))
+  const refusals = answers.flatMap(({ refusal }) => refusal ?? [])
+  expect(refusals, 'who has refused the next Pods').toEqual(refusals.map(() => BY_COUNTERSIGN))
   return sortNames(lasting.filter((_, at) => answers[at]?.refusal !== undefined))
 }
 
