@@ -2,10 +2,16 @@ import { once } from 'node:events'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
+/** Clients close idle connections earlier than this, an API server after 90 s. Milliseconds. */
+const IDLE_MS = 600_000
+
 /** Listens on the loopback interface and returns the port; 0 picks a free one. Rejects if taken. */
 export async function listenLocally(server: Server, port = 0): Promise<number> {
-  // Generous, so that a client on a busy machine does not reuse a connection that was just closed.
-  server.keepAliveTimeout = 60_000
+  // A request fails if its connection is closed just as it is sent. Node applies the first timeout
+  // after a response, and the other two to a connection that has had no request yet.
+  server.keepAliveTimeout = IDLE_MS
+  server.headersTimeout = IDLE_MS
+  server.requestTimeout = IDLE_MS
   server.listen(port, '127.0.0.1')
   await once(server, 'listening')
   // A TCP server has an AddressInfo; strings belong to pipes.

@@ -14,8 +14,6 @@ export async function startRelay(fetch: FetchPort, tls?: DevCertificates) {
     relay(fetch, request, response).catch(() => response.destroy())
   }
   const server = tls === undefined ? http.createServer(listener) : https.createServer(tls, listener)
-  // Closing an idle connection would race with the next request of a function that was frozen.
-  server.keepAliveTimeout = 0
   return { port: await listenLocally(server), close: () => closeServer(server) }
 }
 

@@ -105,8 +105,6 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
   })
   workspace.onClose(() => closeServer(server))
   const port = await listenLocally(server)
-  // An API server does not send a review again whose idle connection was closed at that moment.
-  server.keepAliveTimeout = 0
 
   return {
     url: `https://127.0.0.1:${port}`,

@@ -28,7 +28,6 @@ export async function startNeighbours(workspace: Workspace, tls: DevCertificates
   })
   workspace.onClose(() => closeServer(server))
   const port = await listenLocally(server)
-  server.keepAliveTimeout = 0
 
   async function register(
     phase: string,

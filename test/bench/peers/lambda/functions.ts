@@ -82,7 +82,5 @@ async function startFunctionUrl({ workspace, tls }: Ground) {
   const server = createServer({ key: tls.key, cert: tls.cert })
   workspace.onClose(() => closeServer(server))
   const url = `https://127.0.0.1:${await listenLocally(server)}`
-  // An API server does not send a review again whose idle connection was closed at that moment.
-  server.keepAliveTimeout = 0
   return { server, url }
 }

@@ -73,11 +73,7 @@ export async function startAwsProxy(workspace: Workspace, account: Account, regi
       outgoing.destroy()
     })
   })
-  for (const server of [api, registry]) {
-    // A frozen function cannot notice that an idle connection was closed.
-    server.keepAliveTimeout = 0
-    workspace.onClose(() => closeServer(server))
-  }
+  for (const server of [api, registry]) workspace.onClose(() => closeServer(server))
   const registryPort = await listenLocally(registry)
   const env = {
     ...AWS_ENV,

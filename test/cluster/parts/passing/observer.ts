@@ -76,7 +76,6 @@ export async function observe(hooks: readonly Hook[]) {
     outgoing.end(JSON.stringify({ ...review, response: { uid: request.uid, allowed: true } }))
   })
   const port = await listenLocally(server)
-  server.keepAliveTimeout = 0
   const toWebhook = (name: string, members: object) => ({
     ...members,
     name: `${name}.example.com`,
