@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers'
 import { test } from 'vitest'
 import { ROOT } from '#test/architecture/imports.ts'
 
-const RELEASES = ['1ca2590', '8e7b51a8', 'a9155503', '445d737d', '6edcde8d', '6266a259']
+const RELEASES = ['1ca2590', '8e7b51a8', 'a9155503', '445d737d', '6edcde8d', 'dd947dec']
 
 // Each script has its own folder and ports, and mostly runs one command at a time.
 test.concurrent.for(RELEASES)(

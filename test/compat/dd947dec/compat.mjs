@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Checks what release 6266a259 added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+// Checks what release dd947dec added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
 import { checkDeployments } from '../6edcde8d/deployments.mjs'
 import { finish } from '../harness/checks.mjs'
 import { checkFlags } from '../harness/flags.mjs'
