@@ -26,10 +26,10 @@ export async function pushIntruders(story: Story): Promise<void> {
 /** Checks what has to hold after every step. A broken invariant fails the step, and the story goes on. */
 export async function checkInvariants(story: Story): Promise<void> {
   await story.settle()
-  const [, audit] = await Promise.all([
-    checkToolsApplyAgain(story),
-    checkIntruders(story).then(() => checkForecasts(story)),
-  ])
+  // New functions fetch their keys here, through a proxy in this process. Starting the tools blocks
+  // this process, and a call to KMS has a short timeout, so the tools wait.
+  await checkIntruders(story)
+  const [, audit] = await Promise.all([checkToolsApplyAgain(story), checkForecasts(story)])
   if (story.intent?.hasList) await checkOutageForecast(story, audit!)
   // The tools may have restarted something just now.
   await story.settle()
