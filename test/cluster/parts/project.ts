@@ -8,6 +8,7 @@ import { newToken } from '#cli/common/logins/token.ts'
 import { countersign as runInProcess } from '#test/cli/harness.ts'
 import type { Functions } from './functions.ts'
 import { CLI, IS_OTHER_CLI } from './programs.ts'
+import { SERVER_VERSION } from './version.ts'
 import { type Result, succeeded, type Workspace } from './workspace.ts'
 
 /** What a scenario wants of config, policies and webhooks. */
@@ -93,7 +94,7 @@ export function createProject(
           {
             name: 'prod-eu',
             tokens: [sha256(token)],
-            kubernetes: '1.34',
+            kubernetes: SERVER_VERSION,
             // A busy machine is not to look like an outage.
             timeouts: { mutateSeconds: 30, validateSeconds: 30 },
             webhooks: { caFile: 'ca.pem' },

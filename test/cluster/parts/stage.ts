@@ -1,20 +1,17 @@
 import { vi } from 'vitest'
-import { startControlPlane } from './control-plane.ts'
+import { IMAGE_VOLUME_FLAGS, startControlPlane } from './control-plane.ts'
 import { Namespace } from './namespace.ts'
 import { startNeighbours } from './neighbours.ts'
 import type { Outside } from './outside.ts'
 import type { Setup } from './project.ts'
 import { succeeded } from './workspace.ts'
 
-/** Kubernetes 1.34 drops image volumes from a Pod unless this gate is on. */
-export const IMAGE_VOLUMES = '--feature-gates=ImageVolume=true'
-
 export type Stage = Awaited<ReturnType<typeof startStage>>
 
 /** A cluster, and the ways to connect it with what is outside. */
 export async function startStage(outside: Outside, serverFlags: readonly string[]) {
   const { workspace, tls, project, functions } = outside
-  const plane = await startControlPlane(workspace, tls, [IMAGE_VOLUMES, ...serverFlags])
+  const plane = await startControlPlane(workspace, tls, [...IMAGE_VOLUME_FLAGS, ...serverFlags])
   const neighbours = await startNeighbours(workspace, tls, plane.api)
   let applied = ''
   let namespaces = 0

@@ -11,12 +11,11 @@ import { RESOURCES, SYNC_RULES } from '#shared/tools/fleet/inspect/cluster/objec
 import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { startApiServer } from './control-plane.ts'
+import { IMAGE_VOLUME_FLAGS, startApiServer } from './control-plane.ts'
 import { pod } from './objects.ts'
 import { startOutside } from './outside.ts'
 import { UNSIGNED } from './policies.ts'
 import { closedPort } from './ports.ts'
-import { IMAGE_VOLUMES } from './stage.ts'
 import { succeeded, Workspace } from './workspace.ts'
 
 export const ADMISSION = '/apis/admissionregistration.k8s.io/v1'
@@ -55,7 +54,7 @@ export async function startFleet(workspace: Workspace) {
     // No controller makes the default service accounts.
     const plane = await startApiServer(own, tls, [
       '--disable-admission-plugins=ServiceAccount',
-      IMAGE_VOLUMES,
+      ...IMAGE_VOLUME_FLAGS,
     ])
     const rbac = '/apis/rbac.authorization.k8s.io/v1'
     const metadata = { name: 'sync' }
