@@ -6,10 +6,10 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { stringify } from 'yaml'
 import { newToken } from '#cli/common/logins/token.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { type Account, openAccount, REGION } from './parts/aws/account.ts'
+import { type Account, ECR, openAccount, REGION } from './parts/aws/account.ts'
 import { type Access, isAllowed } from './parts/aws/iam.ts'
 import { runLambdas } from './parts/aws/lambda.ts'
-import { type AwsProxy, ECR, startAwsProxy } from './parts/aws/proxy.ts'
+import { type AwsProxy, startAwsProxy } from './parts/aws/proxy.ts'
 import { commitGood, listRunbookSteps, TO_POLICIES } from './parts/going-back.ts'
 import { tryCreating, whileAsking } from './parts/load.ts'
 import { pod } from './parts/objects.ts'
@@ -137,7 +137,8 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
 
     /** The distinct calls of a function, with the aliases of keys. */
     function listCalls(name: string): string[] {
-      const calls = proxy.calls
+      const calls = proxy
+        .readCalls()
         .filter(({ caller }) => caller === name)
         .map(({ action, context }) =>
           [action, ...(context?.['kms:ResourceAliases'] ?? [])].join(' '),
@@ -145,12 +146,10 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       return [...new Set(calls)].sort()
     }
 
-    const listRefused = () => proxy.calls.filter(({ allowed }) => !allowed)
-
     beforeAll(async () => {
       const { workspace, plane, registry, tls } = stage
       const tofu = await startTofu(workspace)
-      account = openAccount(workspace, tofu.moto)
+      account = openAccount(tofu.moto)
       proxy = await startAwsProxy(workspace, account, registry.host)
       Object.assign(
         tofu.env,
@@ -166,7 +165,12 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       writePolicy('alias/release')
       const { functions } = await project.deploy()
       const zips = path.join(project.folder, 'dist/terraform')
-      deployed = await account.unpack(functions as Record<string, string>, zips, folder())
+      deployed = await account.unpack(
+        workspace,
+        functions as Record<string, string>,
+        zips,
+        folder(),
+      )
 
       succeeded(
         await plane.kubectl('apply -f -', await countersign(`rbac ${CONFIG} --cluster=prod-eu`)),
@@ -218,14 +222,14 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       await expect
         .poll(() => stage.functions.decisionOf(validated))
         .toMatchObject({ calls: { registry: 0 } })
-      expect(listRefused()).toEqual([])
+      expect(proxy.listRefused()).toEqual([])
     })
 
     test.each(['unsigned', 'signed'] as const)(
       'the image %s, which the deployed key has not signed, is denied',
       async (name) => {
         expect(await ns.refusal('create -f -', pod(inEcr(images[name].tag)))).toContain(DENIED)
-        expect(listRefused()).toEqual([])
+        expect(proxy.listRefused()).toEqual([])
       },
     )
 
@@ -234,7 +238,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         result: { sequence: 1, audit: { pods: 1, findings: 0, unknown: 0 }, errors: [] },
       })
       expect(listCalls('controller')).toEqual([...VERIFYING, 'ssm:GetParameter'].sort())
-      expect(listRefused()).toEqual([])
+      expect(proxy.listRefused()).toEqual([])
     })
 
     test('without a seal validate verifies, and every call so far was allowed', async () => {
@@ -244,7 +248,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       await ns.create(pod(inEcr(released().pinned)))
       expect(listCalls('mutate')).toEqual([...VERIFYING, SEALING].sort())
       expect(listCalls('validate')).toEqual([...VERIFYING, SEALING, 'events:PutEvents'].sort())
-      expect(listRefused()).toEqual([])
+      expect(proxy.listRefused()).toEqual([])
     })
 
     test.each([
@@ -253,7 +257,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       { role: 'validate', call: 'ssm:GetParameter' },
       { role: 'mutate', call: 'events:PutEvents' },
     ])('the role of $role does not allow the $call of another function', ({ role, call }) => {
-      const access: Access = proxy.calls.find(({ action }) => action === call)!
+      const access: Access = proxy.readCalls().find(({ action }) => action === call)!
       expect(isAllowed(deployed.find(({ name }) => name === role)!.role, access)).toBe(false)
     })
 
@@ -269,7 +273,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       await expect
         .poll(create)
         .toMatchObject({ code: 1, stderr: expect.stringContaining('AccessDenied') })
-      expect(listRefused()).toMatchObject([
+      expect(proxy.listRefused()).toMatchObject([
         { caller: 'validate', action: 'kms:GetPublicKey', resource: Arn },
       ])
     })

@@ -126,7 +126,7 @@ function testLaterSteps(): void {
       audit: { pods: 1, findings: 0, unknown: 0 },
       errors: [],
     })
-    expect(aws.calls.filter(({ allowed }) => !allowed)).toEqual([])
+    expect(aws.listRefused()).toEqual([])
   })
 
   test('removing all clusters leaves nothing of ours, and a project that builds', async () => {

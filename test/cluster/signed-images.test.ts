@@ -163,6 +163,6 @@ describe.skipIf(LACKS_PROGRAMS)('the page from an empty folder to Deny', () => {
     await follow('Switch to Deny', { index: 1, exitCode: 1 })
     for (const name of ['api', 'legacy'])
       expect(await tryPod(cluster, nameImage(name))).toBe('admitted')
-    expect(cloud.aws.calls.filter(({ allowed }) => !allowed)).toEqual([])
+    expect(cloud.aws.listRefused()).toEqual([])
   })
 })

@@ -7,6 +7,7 @@ import type { Statement } from './iam.ts'
 export const REGION = AWS_ENV.AWS_REGION
 /** moto's default account. */
 export const ACCOUNT = '123456789012'
+export const ECR = `${ACCOUNT}.dkr.ecr.${REGION}.amazonaws.com`
 
 /** The prefixes of `X-Amz-Target`, by the name that a service signs with. */
 const TARGETS = {
@@ -19,7 +20,7 @@ const TARGETS = {
 export type Account = ReturnType<typeof openAccount>
 
 /** The account in moto, as its administrator reads and changes it. */
-export function openAccount(workspace: Workspace, moto: string) {
+export function openAccount(moto: string) {
   // moto finds the service and the region in the credential's scope, and checks no signature.
   const authorize = (service: string) =>
     `AWS4-HMAC-SHA256 Credential=test/20260101/${REGION}/${service}/aws4_request, SignedHeaders=host, Signature=0`
@@ -73,7 +74,12 @@ export function openAccount(workspace: Workspace, moto: string) {
      * Unpacks the code behind each function's alias `live` into `folder/NAME`, and returns its
      * settings. moto serves no download, so it is the uploaded file in `zips`, if moto has its hash.
      */
-    async unpack(names: Record<string, string>, zips: string, folder: string) {
+    async unpack(
+      workspace: Workspace,
+      names: Record<string, string>,
+      zips: string,
+      folder: string,
+    ) {
       mkdirSync(folder)
       const unpack = async (name: string, deployed: string) => {
         const target = `/2015-03-31/functions/${deployed}?Qualifier=live`

@@ -6,9 +6,9 @@ import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { startFunctions } from '../functions.ts'
 import { startTofu } from '../terraform.ts'
 import type { Workspace } from '../workspace.ts'
-import { ACCOUNT, openAccount, REGION } from './account.ts'
+import { ACCOUNT, ECR, openAccount, REGION } from './account.ts'
 import { runLambdas } from './lambda.ts'
-import { ECR, startAwsProxy } from './proxy.ts'
+import { startAwsProxy } from './proxy.ts'
 
 export type Cloud = Awaited<ReturnType<typeof startCloud>>
 
@@ -18,7 +18,7 @@ export type Cloud = Awaited<ReturnType<typeof startCloud>>
  */
 export async function startCloud(workspace: Workspace, registryHost: string) {
   const tofu = await startTofu(workspace)
-  const account = openAccount(workspace, tofu.moto)
+  const account = openAccount(tofu.moto)
   const aws = await startAwsProxy(workspace, account, registryHost)
   // The user calls moto directly, and this is the password that moto gives out for ECR.
   aws.assumeRole(`${ACCOUNT}-auth-token`, [{ Effect: 'Allow', Action: 'ecr:*', Resource: '*' }])
