@@ -5,6 +5,7 @@ import {
   readFileSync,
   realpathSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -41,7 +42,7 @@ export function setUpTofu(workspace: Workspace): Record<string, string> {
   const mirror = path.join(workspace.folder, 'tofu/mirror')
   // Without a `direct` block, OpenTofu asks no registry.
   const settings = `provider_installation {\n  filesystem_mirror { path = "${mirror}" }\n}\n`
-  if (!existsSync(mirror)) linkProviders(mirror)
+  if (!existsSync(mirror)) fillMirror(mirror)
   return {
     TF_CLI_CONFIG_FILE: workspace.write('tofu/tofurc', settings),
     TF_INPUT: '0',
@@ -50,17 +51,20 @@ export function setUpTofu(workspace: Workspace): Record<string, string> {
   }
 }
 
-/** Links the providers of conda-forge, which are filed under Terraform's registry, into a mirror. */
-function linkProviders(mirror: string): void {
+/**
+ * Gives a mirror the providers of conda-forge, which are filed under Terraform's registry. Each is a
+ * script that starts the real one, because every command of OpenTofu hashes the files of its
+ * providers, and that of AWS has over a gigabyte.
+ */
+function fillMirror(mirror: string): void {
   const programs = SEARCH_PATH.split(path.delimiter).map((folder) => path.join(folder, 'tofu'))
   const program = realpathSync(programs.find(existsSync) ?? 'tofu')
   const plugins = path.resolve(program, '../../plugins/registry.terraform.io')
   const names = readdirSync(plugins, { recursive: true, encoding: 'utf8' })
-  // OpenTofu does not search linked folders.
   for (const name of names.filter((each) => each.includes('terraform-provider-'))) {
-    const link = path.join(mirror, 'registry.opentofu.org', name)
-    mkdirSync(path.dirname(link), { recursive: true })
-    symlinkSync(path.join(plugins, name), link)
+    const script = path.join(mirror, 'registry.opentofu.org', name)
+    mkdirSync(path.dirname(script), { recursive: true })
+    writeFileSync(script, `#!/bin/sh\nexec '${path.join(plugins, name)}' "$@"\n`, { mode: 0o755 })
   }
 }
 
