@@ -18,7 +18,7 @@ export function createChainFlags() {
     complete: new Option('--complete', 'treat the given files as everything that the cluster has'),
     kubernetes: new Option(
       '--kubernetes <version>',
-      'version of the API server (default: that of the config, or 1.34)',
+      'version of the API server (default: that of the config, or 1.35 to 1.37)',
     ),
     namespace: new Option('-n, --namespace <name>', 'for objects without a namespace'),
     group: repeatable('--group <name>', 'a group of that user'),

@@ -2,7 +2,7 @@ import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import type { DiskPath } from '#cli/files/paths.ts'
 import type { SourceFile, SourceGatherer } from '#cli/sources/gather.ts'
-import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import { getReleaseKey } from '#shared/tools/scan/releases.ts'
 import { formatPipedScan } from './command.ts'
@@ -28,7 +28,7 @@ interface Found extends Record<'files' | 'policies' | 'flux', readonly SourceFil
 export async function renderRepository(
   job: RenderJob,
   gatherer: SourceGatherer,
-  { files, policies, above, flux, watch, minor = TYPES_MINOR }: Found,
+  { files, policies, above, flux, watch, minor = ASSUMED_MINOR }: Found,
 ): Promise<RenderedSources> {
   const { io, flags } = job
   const { repositories, omissions } = gatherer

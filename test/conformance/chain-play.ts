@@ -8,6 +8,9 @@ import { Random } from '#test/generator/random.ts'
 // biome-ignore lint/suspicious/noExplicitAny: the comparison itself checks the shape of a case
 export type Recorded = any
 
+/** The version of the API server that the cases were recorded from. */
+export const RECORDED_MINOR = 34
+
 const authority = (name: string) => btoa(`-----BEGIN CERTIFICATE-----\n${name}\n`)
 
 /** Sets up the cluster of a recorded case and sends its request. */
@@ -17,7 +20,7 @@ export async function playCase(recorded: Recorded): Promise<ChainResult> {
   const objects = [...Object.values<Recorded>(lists).flat(), ...RIGHTS].map((object) => ({
     object,
   }))
-  const loaded = await loadChain({ objects, isComplete: true })
+  const loaded = await loadChain({ objects, isComplete: true, minor: RECORDED_MINOR })
   if (!loaded.ok) throw new Error(loaded.errors.map(({ message }) => message).join('; '))
   const random = new Random(1)
   const ports = { answer: network(answers), startedAt: 1e12, random: () => random.next() }

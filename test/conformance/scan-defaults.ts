@@ -3,6 +3,7 @@ import { isRule } from '#shared/tools/scan/cluster/kinds.ts'
 import type { KyvernoJudge } from '#shared/tools/scan/ports.ts'
 import { policy, scanned } from '#test/shared/tools/scan/scanned.ts'
 import { type SuiteResult, Tally } from './cel.ts'
+import { RECORDED_MINOR } from './chain-play.ts'
 import { masked, namespaceOf } from './kinds.ts'
 import { agreement, comparedWith, jsonList, listOf } from './scan-play.ts'
 
@@ -39,7 +40,7 @@ export async function runScanDefaults(casesDir: string): Promise<SuiteResult> {
     const report = await scanned(
       isApplied ? jsonList([manifest, BYSTANDER]) : stringifyJson(manifest),
       jsonList([policy('anything', 'true'), ...namespaceOf(manifest, given), ...given]),
-      { user, isComplete: true, hasControllers: false },
+      { user, isComplete: true, hasControllers: false, minor: RECORDED_MINOR },
       { kyverno: async () => witness },
     )
     const answer = { allowed: refused === undefined, warnings, ...refused }

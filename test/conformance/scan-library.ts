@@ -2,12 +2,13 @@ import { API_SERVER } from '#shared/tools/scan/report.ts'
 import { scanned, yamlOf } from '#test/shared/tools/scan/scanned.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 import type { Recorded } from './chain-play.ts'
+import { RECORDED_MINOR } from './chain-play.ts'
 import { agreement, comparedWith, jsonList, listOf } from './scan-play.ts'
 import { bound, CLUSTER, DEFAULT_PARAMS, libraryOf } from './vap-library.ts'
 import { recordsOf } from './vap-play.ts'
 
 /** No controller ran when the answers were recorded. */
-const AS_RECORDED = { hasControllers: false }
+const AS_RECORDED = { hasControllers: false, minor: RECORDED_MINOR }
 
 /** Each object of the library, as YAML, against the policy that it tests. */
 export async function runScanLibrary(casesDir: string): Promise<SuiteResult> {

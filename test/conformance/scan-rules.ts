@@ -2,7 +2,7 @@ import { stringifyJson } from '#shared/json.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import { scanned } from '#test/shared/tools/scan/scanned.ts'
 import { type SuiteResult, Tally } from './cel.ts'
-import type { Recorded } from './chain-play.ts'
+import { RECORDED_MINOR, type Recorded } from './chain-play.ts'
 import { RULE_DEVIATIONS, WITHHELD_DEVIATIONS } from './scan-deviations.ts'
 import { agreement, comparedWith, jsonList } from './scan-play.ts'
 import { recordsOf } from './vap-play.ts'
@@ -71,5 +71,11 @@ function scannable(casesDir: string, tally: Tally): Recorded[] {
 function scanOf(request: Recorded, cluster: Recorded[], more: Partial<ScanInput>) {
   const { operation, namespace, body, object, oldObject } = request
   const text = body ?? stringifyJson(object ?? oldObject ?? null)
-  return scanned(text, jsonList(cluster), { operation, namespace, hasControllers: false, ...more })
+  return scanned(text, jsonList(cluster), {
+    operation,
+    namespace,
+    hasControllers: false,
+    minor: RECORDED_MINOR,
+    ...more,
+  })
 }

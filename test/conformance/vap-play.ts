@@ -5,7 +5,7 @@ import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.t
 import { loadChain } from '#shared/tools/apiserver/server/load.ts'
 import type { AdmissionChain, ChainResult } from '#shared/tools/apiserver/types.ts'
 import { STARTED_AT } from '#test/shared/tools/apiserver/play.ts'
-import type { Recorded } from './chain-play.ts'
+import { RECORDED_MINOR, type Recorded } from './chain-play.ts'
 
 /** The records of a file in `vap/live`. */
 export function recordsOf(casesDir: string, file: string): Recorded[] {
@@ -20,6 +20,7 @@ export async function chainOf(objects: readonly Recorded[]): Promise<AdmissionCh
   const loaded = await loadChain({
     objects: objects.map((object) => ({ object })),
     isComplete: true,
+    minor: RECORDED_MINOR,
   })
   if (!loaded.ok) throw new Error(loaded.errors.map(({ message }) => message).join('; '))
   return loaded.chain

@@ -7,6 +7,7 @@ import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { AdmissionPlugin } from '#shared/tools/apiserver/context.ts'
 import { loadChain } from '#shared/tools/apiserver/server/load.ts'
 import type { AdmissionChain, ChainResult } from '#shared/tools/apiserver/types.ts'
+import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import type { HookCall, HookReply, WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { listCalls, type MeterReading, measure, type WebhookCall } from './calls.ts'
 import {
@@ -94,7 +95,9 @@ export async function createChain(
   objects: readonly JsonObject[],
   plugins: readonly AdmissionPlugin[] = [],
 ): Promise<AdmissionChain> {
-  const loaded = await loadChain({ objects: objects.map((object) => ({ object })), plugins })
+  const inputs = objects.map((object) => ({ object }))
+  // An API server always decides, so it has one version.
+  const loaded = await loadChain({ objects: inputs, plugins, minor: ASSUMED_MINOR })
   if (loaded.ok) return loaded.chain
   throw new TypeError(loaded.errors.map(({ message }) => message).join('\n'))
 }

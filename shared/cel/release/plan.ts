@@ -152,6 +152,7 @@ function adaptLibrary(minor: number, library: Library): Library {
 export function createReleasePlanner(
   minor: number,
   options: Omit<PlanOptions, 'profile'>,
+  PlannerClass = choosePlanner(minor),
 ): (checked: CheckedExpression) => PlanResult {
   const own = {
     ...options,
@@ -159,7 +160,7 @@ export function createReleasePlanner(
     implementations: adaptLibrary(minor, options.implementations),
     costs: getCosts(minor),
   }
-  return (checked) => planWith(checked, own, choosePlanner(minor))
+  return (checked) => planWith(checked, own, PlannerClass)
 }
 
 function choosePlanner(minor: number): typeof Planner {

@@ -9,6 +9,8 @@ import type { StepReport } from './trace.ts'
 export interface ClusterState {
   /** The Kubernetes minor version. */
   minor: number
+  /** True if nobody stated the version, so that the cluster may have a later one than `minor`. */
+  isVersionAssumed?: boolean
   catalog: Catalog
   /** False if the cluster may hold more than was given, so that absence proves nothing. */
   isComplete: boolean
@@ -58,6 +60,8 @@ export interface ChainContext {
    * that". No input can settle it, so a scan with `--complete` calls the object unknown.
    */
   assumeValid(text: string): void
+  /** Makes the request undecided unless it is refused, since a later version may answer otherwise. */
+  dependsOnVersion(reason: string, path?: string): void
   /** Lets an observer replace the request that a mutating policy's expressions read. */
   shown?(request: RequestAttributes): RequestAttributes
   /** Adds the cost of an expression. Throws 504 once a real API server would have timed out. */

@@ -65,6 +65,8 @@ export interface ChainObserver {
   assumed(text: string, stage: TraceStage): void
   /** Follows `assumed`, if the assumption stands in for a check of the API server. */
   notModelled?(text: string): void
+  /** Takes the place of the verdict `undecided`. `path` is empty if no one field is the cause. */
+  dependsOnVersion(reason: string, path: string): void
 }
 
 /** What the chain needs from outside. */
@@ -105,7 +107,7 @@ export interface ChainResult {
 export interface ChainOptions {
   /** Webhook configurations, policies, bindings, params, Namespaces, CRDs and any other objects. */
   objects: readonly InputObject[]
-  /** The Kubernetes minor version; by default, the one that the built-in types were taken from. */
+  /** The Kubernetes minor version; without one, see `ASSUMED_MINOR`. */
   minor?: number | undefined
   /** True if the cluster holds nothing but `objects`. */
   isComplete?: boolean | undefined

@@ -5,8 +5,8 @@ import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import { userNamed } from '#shared/tools/apiserver/input/user.ts'
-import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
+import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import type { PlaygroundField, PlaygroundState, RequestOptionName } from '../state.ts'
 
 const OPERATIONS = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT'] as const
@@ -35,7 +35,7 @@ export const OPTION_DEFAULTS: Record<RequestOptionName, string> = {
   patchType: 'automatic',
   body: 'e.g. {command: [sh]}',
   dryRun: 'none',
-  kubernetes: `default (1.${TYPES_MINOR})`,
+  kubernetes: `default (1.${ASSUMED_MINOR} and later)`,
 }
 
 /** How the manifests are to be submitted. */

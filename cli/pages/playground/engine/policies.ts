@@ -13,8 +13,8 @@ import {
   resemblesKyvernoDocument,
 } from '#shared/tools/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
-import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
+import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import type { HookCall, HookReply, WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { toScope } from '#shared/tools/webhook/url.ts'
@@ -36,7 +36,7 @@ interface KyvernoPolicies {
 export async function loadKyvernoPolicies(
   files: readonly { name: string; text: string }[],
   objects: readonly InputObject[],
-  { minor = TYPES_MINOR, namespace = 'default', definitions = [] }: PolicyContext,
+  { minor = ASSUMED_MINOR, namespace = 'default', definitions = [] }: PolicyContext,
 ): Promise<KyvernoPolicies> {
   if (!objects.some(resemblesKyvernoDocument))
     return { policies: [], cluster: objects, errors: [], notes: [] }

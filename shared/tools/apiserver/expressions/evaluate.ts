@@ -19,6 +19,7 @@ import { truncate } from '../../../truncate.ts'
 import type { ChainContext } from '../context.ts'
 import type { InputObject, InputPlace } from '../source.ts'
 import type { ExpressionTrace } from '../trace.ts'
+import { runForVersion } from './any-version.ts'
 import { createAuthorizerHost } from './authorizer.ts'
 import type { AdmissionExpression } from './compile.ts'
 
@@ -75,7 +76,9 @@ export class Evaluator {
       const { program } = expression
       if ('error' in program) return new CelError(`compilation error: ${program.error}`)
       const { spent } = budget
-      const result = program.evaluate(activation, options)
+      const result = runForVersion(expression, program, this.#context, (each) =>
+        each.evaluate(activation, options),
+      )
       this.#context.charge?.(budget.spent - spent)
       this.#trace(expression, result)
       if (isOutOfBudget(result, budget)) return new CelError(BUDGET_MESSAGE)
@@ -100,7 +103,9 @@ export class Evaluator {
         // The type checker lets a cycle through when two variables have the same name.
         if (hasStarted) return CYCLE
         hasStarted = true
-        const result = program.evaluateFor(parent, activation)
+        const result = runForVersion(variable, program, this.#context, (each) =>
+          each.evaluateFor(parent, activation),
+        )
         this.#trace(variable, result)
         return result.kind === 'error' ? { ...result, message: serverWording(result) } : result
       },

@@ -8,6 +8,7 @@ import type { InputError, InputObject } from '../source.ts'
 import { type GroupResource, resourceText } from '../status.ts'
 import type { AdmissionChain, ChainPorts, ChainRequest, ChainResult } from '../types.ts'
 import { isUnsupportedPolicy } from '../unsupported-policies.ts'
+import { getStatedMinor } from '../versions.ts'
 import type { SimulationInput } from './options.ts'
 
 /** Returns the objects of a cluster. Those in `old` replace objects of the same name. */
@@ -93,7 +94,8 @@ export class GrowingCluster {
   async settle(next?: JsonObject): Promise<readonly InputError[]> {
     if (this.#changedGroup === undefined || (next && getGroup(next) === this.#changedGroup))
       return []
-    const { minor, isComplete } = this.#chain.cluster
+    const { isComplete } = this.#chain.cluster
+    const minor = getStatedMinor(this.#chain.cluster)
     const loaded = await loadChain({ objects: [...this.#objects.values()], minor, isComplete })
     this.#changedGroup = undefined
     if (!loaded.ok) return loaded.errors

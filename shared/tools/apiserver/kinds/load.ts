@@ -7,7 +7,7 @@ import type { Catalog, ServedKind, ServedResource } from '../catalog.ts'
 import { autoscalerToV1, autoscalerToV2 } from './convert/autoscaler.ts'
 import { customResources } from './custom/definition.ts'
 
-/** The Kubernetes minor version that the built-in types and their defaults are taken from. */
+/** The Kubernetes minor version that the built-in types are taken from. */
 export const TYPES_MINOR = 34
 
 /**
@@ -22,7 +22,7 @@ export async function loadCatalog(options: {
   const { builtInType } = await import('../../../schema/built-in.ts')
   const shared = {
     metadata: builtInType('meta/v1.ObjectMeta'),
-    scale: builtInKind('autoscaling/v1', 'autoscaling/v1.Scale'),
+    scale: builtInKind('autoscaling/v1', 'autoscaling/v1.Scale', options.minor),
   }
   const custom = options.definitions.flatMap((definition) => customResources(definition, shared))
   const all = [...builtInResources(options.minor), ...custom]
@@ -35,7 +35,7 @@ export async function loadCatalog(options: {
   const byStorage = grouped(all, storageKey)
   const equivalents = new Map<ServedResource, ServedResource[]>()
   return {
-    knownKinds: [...builtInResources(Number.POSITIVE_INFINITY), ...custom]
+    knownKinds: [...builtInResources(Math.max(options.minor, TYPES_MINOR)), ...custom]
       .filter(({ subresource }) => subresource === '')
       .map(({ kind }) => kind),
     resource: (gvr, subresource = '') => byPath.get(pathKey(gvr, subresource))?.[0],

@@ -3,10 +3,8 @@ import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import type { ServedKind } from '../catalog.ts'
 import type { RequestAttributes } from '../context.ts'
 import { resourceText } from '../status.ts'
+import { type ClusterVersion, getNewestMinor } from '../versions.ts'
 import { TEMPLATE_BY_RESOURCE } from './strategy/pod-spec.ts'
-
-/** The last minor version whose source the model has been compared with. */
-export const NEWEST_MINOR = 37
 
 /** Ends a request as undecided, because the version has a field or a rule that the model lacks. */
 export class NotModelled extends Error {
@@ -62,15 +60,33 @@ export const NEWER_KINDS: ReadonlyMap<string, number> = new Map([
   ['storagemigration.k8s.io/v1 StorageVersionMigration', 37],
 ])
 
-/** True if this version has a field that decoding has listed as unknown. */
-export function isNewerField(path: string, { gvk, custom }: ServedKind, minor: number): boolean {
+function findEntry(path: string, { gvk, custom }: ServedKind): NewerField | undefined {
   const subject = `${gvk.kind} ${path.replace(/\[\d+\]/g, '')}`
-  return (
-    !custom &&
-    NEWER_FIELDS.some(
-      ([field, first, last = minor]) => minor >= first && minor <= last && field.test(subject),
-    )
-  )
+  return custom ? undefined : NEWER_FIELDS.find(([field]) => field.test(subject))
+}
+
+/** The first version that the cluster may have and that has a field which decoding listed as unknown. */
+export function findMinorWithField(
+  path: string,
+  kind: ServedKind,
+  cluster: ClusterVersion,
+): number | undefined {
+  const [, first, last = Number.POSITIVE_INFINITY] = findEntry(path, kind) ?? []
+  if (first === undefined) return undefined
+  const minor = Math.max(first, cluster.minor)
+  return minor <= Math.min(last, getNewestMinor(cluster)) ? minor : undefined
+}
+
+/** Says so if a field is unknown only because the cluster is too old for it. */
+export function describeLaterField(
+  path: string,
+  kind: ServedKind,
+  minor: number,
+): string | undefined {
+  const [, first = minor] = findEntry(path, kind) ?? []
+  return first > minor
+    ? `the cluster has Kubernetes 1.${minor}, and not 1.${first}, which added the field ${path}`
+    : undefined
 }
 
 /**

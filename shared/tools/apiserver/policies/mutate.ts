@@ -14,7 +14,7 @@ import type { ChainContext, ClusterState } from '../context.ts'
 import { toEncoded } from '../encode.ts'
 import { createActivation, type ExpressionInput } from '../expressions/activation.ts'
 import type { Evaluator } from '../expressions/evaluate.ts'
-import { isNewerField, NotModelled } from '../kinds/newer.ts'
+import { findMinorWithField, NotModelled } from '../kinds/newer.ts'
 import { decodePatched, withinBounds, withOperations } from '../patched.ts'
 import { internalError } from '../status.ts'
 import type { PolicyMutation } from './compile.ts'
@@ -86,17 +86,19 @@ function withJsonPatch(
   value: CelValue,
   input: ExpressionInput,
   shown: JsonObject | null,
-  { catalog, minor }: ClusterState,
+  cluster: ClusterState,
 ): Patched {
   const live = input.request.object ?? {}
-  const operations = readOperations(value, input, minor)
+  const operations = readOperations(value, input, cluster.minor)
   if (shown !== input.request.object) for (const each of operations) readTargets(each, shown)
   try {
     const patched = withOperations(live, operations)
-    const { object, unknownFields } = decodePatched(patched, input.matched.kind, catalog)
+    const { object, unknownFields } = decodePatched(patched, input.matched.kind, cluster.catalog)
     if (unknownFields.length === 0) return { object }
-    const newer = unknownFields.find((path) => isNewerField(path, input.matched.kind, minor))
-    if (newer) throw new NotModelled(`the field ${newer}`, minor)
+    for (const path of unknownFields) {
+      const minor = findMinorWithField(path, input.matched.kind, cluster)
+      if (minor !== undefined) throw new NotModelled(`the field ${path}`, minor)
+    }
     // Unlike a webhook, a policy may not add an unknown field to a built-in kind.
     const unknown = unknownFields.toSorted().map((path) => `unknown field "${path}"`)
     throw internalError(`strict decoding error: ${unknown.join(', ')}`)

@@ -6,7 +6,7 @@ import { DecodeError } from '../../../schema/types.ts'
 import { getTypeMeta } from '../api-version.ts'
 import type { ServedKind } from '../catalog.ts'
 import { TYPES_MINOR } from '../kinds/load.ts'
-import { isNewerField, NotModelled } from '../kinds/newer.ts'
+import { describeLaterField, findMinorWithField, NotModelled } from '../kinds/newer.ts'
 import { quoted } from '../kinds/validation/printed.ts'
 import { badRequest, StatusError } from '../status.ts'
 import type { RoutedRequest } from './route.ts'
@@ -59,7 +59,7 @@ export function readBody(routed: RoutedRequest): JsonObject {
   const refusal = (cause: string) =>
     badRequest(`${kind} in version "${gvk.version}" cannot be handled as a ${gvk.kind}: ${cause}`)
   if (kind !== gvk.kind) throw refusal('unknown conversion')
-  return decodeWritten(withoutNewerFields(written, routed), routed, refusal)
+  return decodeWritten(written, routed, refusal)
 }
 
 /**
@@ -71,14 +71,15 @@ export function withoutNewerFields(
   written: JsonObject,
   { resource, run }: RoutedRequest,
 ): JsonObject {
-  const { minor } = run.cluster
-  if (minor <= TYPES_MINOR || resource.kind.custom) return written
-  const newer = listUnknownFields(written, resource.kind).filter((path) =>
-    isNewerField(path, resource.kind, minor),
-  )
+  const { kind } = resource
+  if (run.cluster.minor <= TYPES_MINOR || kind.custom) return written
+  const newer = listUnknownFields(written, kind).flatMap((path) => {
+    const minor = findMinorWithField(path, kind, run.cluster)
+    return minor === undefined ? [] : { path, minor }
+  })
   const writesStatus = resource.subresource === 'status' || resource.gvr.resource === 'nodes'
-  const path = newer.find((each) => writesStatus || !each.startsWith('status'))
-  if (path !== undefined) throw new NotModelled(`the field ${path}`, minor)
+  const field = newer.find(({ path }) => writesStatus || !path.startsWith('status'))
+  if (field !== undefined) throw new NotModelled(`the field ${field.path}`, field.minor)
   return newer.length > 0 ? withFields(written, { status: undefined }) : written
 }
 
@@ -95,22 +96,30 @@ function listUnknownFields(written: JsonObject, kind: ServedKind): string[] {
 /** Decodes what a client wrote, under its `fieldValidation`, and fills in the defaults. */
 export function decodeWritten(
   written: JsonObject,
-  { request, resource: { kind }, run }: RoutedRequest,
+  routed: RoutedRequest,
   refusal: (cause: string) => StatusError,
 ): JsonObject {
+  const { request, run } = routed
+  const { kind } = routed.resource
   run.begin('request', 'decoding')
   try {
-    const { object, unknownFields } = kind.decode(written)
+    const whole = kind.decode(written)
+    const known = whole.unknownFields.length > 0 ? withoutNewerFields(written, routed) : written
+    const { object, unknownFields } = known === written ? whole : kind.decode(known)
     const mode = stringAt(request.options, 'fieldValidation')
     const reported = mode === 'Ignore' ? [] : unknownFields
     const warnings = reported.map((path) => `unknown field ${quoted(path)}`)
+    for (const path of reported) {
+      const later = describeLaterField(path, kind, run.cluster.minor)
+      if (later) run.assume(later)
+    }
     if (mode === 'Strict' && warnings.length > 0) {
       throw new DecodeError(`strict decoding error: ${warnings.join(', ')}`, reported[0])
     }
     for (const warning of warnings) run.warn(warning)
     const defaulted = kind.withDefaults(object)
     const reason = 'defaults are filled in, and empty or unknown fields dropped'
-    run.endChange(written, defaulted, { reason, warnings })
+    run.endChange(known, defaulted, { reason, warnings })
     return defaulted
   } catch (thrown) {
     if (!(thrown instanceof DecodeError)) throw thrown

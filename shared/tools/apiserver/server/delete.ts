@@ -9,6 +9,7 @@ import {
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { toTimestamp } from '../generated.ts'
+import { TYPES_MINOR } from '../kinds/load.ts'
 import { conflict, invalid, notFound, resourceText } from '../status.ts'
 import { type RoutedRequest, toAttributes } from './route.ts'
 import { runMutation, runValidation } from './stages.ts'
@@ -38,7 +39,7 @@ export async function deleteCollection(routed: RoutedRequest): Promise<void> {
 
 async function checkOptions({ request }: RoutedRequest): Promise<void> {
   const { builtInKind } = await import('../kinds/built-in.ts')
-  const kind = builtInKind('meta.k8s.io/v1', 'meta/v1.DeleteOptions')
+  const kind = builtInKind('meta.k8s.io/v1', 'meta/v1.DeleteOptions', TYPES_MINOR)
   const { propagationPolicy = 'Background' } = kind.decode(request.options ?? {}).object
   if (propagationPolicy === 'Background' || COLLECTOR_FINALIZERS.has(`${propagationPolicy}`)) return
   const value = JSON.stringify(propagationPolicy)

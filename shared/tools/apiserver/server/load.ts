@@ -5,7 +5,7 @@ import { ADMISSION_GROUP, CONFIGURING_GROUPS } from '../api-version.ts'
 import { type Catalog, mayHaveDefinition } from '../catalog.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
 import { getDeprecationWarning } from '../kinds/deprecation.ts'
-import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
+import { loadCatalog } from '../kinds/load.ts'
 import { NotModelled } from '../kinds/newer.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { mutatingPolicies } from '../policies/mutating.ts'
@@ -31,6 +31,7 @@ import {
   formatUnsupportedPolicy,
   isUnsupportedPolicy,
 } from '../unsupported-policies.ts'
+import { ASSUMED_MINOR, withVersionAdvice } from '../versions.ts'
 import { readHooks } from '../webhooks/hook.ts'
 import { readBody } from './body.ts'
 import {
@@ -71,7 +72,7 @@ export async function loadUsable(
   options: ChainOptions,
   isSent: (input: InputObject) => boolean = () => false,
 ): Promise<{ chain: AdmissionChain; entries: ClusterEntry[]; errors: InputError[] }> {
-  const { objects, minor = TYPES_MINOR, isComplete = false, plugins = [], base } = options
+  const { objects, minor = ASSUMED_MINOR, isComplete = false, plugins = [], base } = options
   const definitions = objects
     .map(({ object }) => object)
     .filter(({ kind }) => kind === 'CustomResourceDefinition')
@@ -79,6 +80,7 @@ export async function loadUsable(
     base && definitions.length === 0 ? base.catalog : await loadCatalog({ minor, definitions })
   const settings = {
     minor,
+    isVersionAssumed: options.minor === undefined,
     isComplete,
     catalog: base && catalog !== base.catalog ? layerCatalogs(catalog, base.catalog) : catalog,
   }
@@ -113,10 +115,18 @@ function configurationErrors(
   context: ChainContext,
 ): InputError[] {
   if (!CONFIGURING_GROUPS.includes(resource.gvr.group)) return []
-  return objectErrors(toCreateRequest(object, resource), context)
+  const request = toCreateRequest(object, resource)
+  return objectErrors(request, context)
     .filter((error) => !(isDumped && isLegacy(error)))
     .map((error) => ({
-      message: invalid(resource.kind.gvk, getName(object), [error]).message,
+      message: withVersionAdvice(
+        invalid(resource.kind.gvk, getName(object), [error]).message,
+        context.cluster,
+        (minor) =>
+          objectErrors(request, { ...context, cluster: { ...context.cluster, minor } }).every(
+            ({ path }) => path !== error.path,
+          ),
+      ),
       place: locate?.(error.path, error.offset),
     }))
 }

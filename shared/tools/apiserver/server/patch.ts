@@ -24,7 +24,7 @@ export function readPatched(
   routed.run.begin('request', 'patch')
   checkBodySize(patch.body)
   const patched = merged(live, patch, routed)
-  const object = decodeWritten(withoutNewerFields(patched, routed), routed, (detail) => {
+  const object = decodeWritten(patched, routed, (detail) => {
     const value = JSON.stringify(goJson(patched))
     const nothing = { group: '', version: '', kind: '' }
     return invalid(nothing, '', [{ path: 'patch', type: 'Invalid value', value, detail }])

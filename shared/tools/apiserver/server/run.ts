@@ -35,6 +35,7 @@ export class RequestRun implements HookContext {
   readonly #annotations = new Map<string, string>()
   readonly #assumptions = new Set<string>()
   #current: Pick<TraceStep, 'stage' | 'name'> = { stage: 'request', name: 'request' }
+  #versionReason: string | undefined
   #elapsedMs = 0
   #cost = 0
   #limitMs: number
@@ -152,14 +153,26 @@ export class RequestRun implements HookContext {
     this.observer?.notModelled?.(text)
   }
 
+  dependsOnVersion(reason: string, path = ''): void {
+    if (this.observer) this.observer.dependsOnVersion(reason, path)
+    else this.#versionReason ??= reason
+  }
+
   succeeded(code: number): ChainResult {
+    if (this.#versionReason !== undefined) {
+      this.begin('storage', 'Kubernetes version')
+      return this.undecided(this.#versionReason)
+    }
     const isOpen = this.#steps.some((step) => step.outcome === 'unknown')
     return this.#result(isOpen ? 'undecided' : 'admitted', { code, reason: '', message: '' })
   }
 
   undecided(reason: string): ChainResult {
     this.end({ outcome: 'unknown', reason })
-    return { ...this.succeeded(0), notModelled: reason }
+    return {
+      ...this.#result('undecided', { code: 0, reason: '', message: '' }),
+      notModelled: reason,
+    }
   }
 
   refused(status: ServerStatus): ChainResult {

@@ -25,6 +25,7 @@ export function pastContext(cluster: ClusterState, now: number): ChainContext {
     annotate: ignore,
     assume: ignore,
     assumeValid: ignore,
+    dependsOnVersion: ignore,
   }
 }
 

@@ -34,6 +34,7 @@ import {
   WEBHOOK_KINDS,
 } from './kinds.ts'
 import { isLive, withoutNameConflicts } from './name-conflicts.ts'
+import { reportStaticNames } from './static-names.ts'
 import { reportUnsupported } from './unsupported.ts'
 import { ClusterViews, checkFields } from './views.ts'
 
@@ -103,6 +104,7 @@ export async function loadCluster(
   diagnostics.take({ errors })
   for (const each of entries) checkFields(each, diagnostics)
   reportCaveats(given, chain.cluster.minor, diagnostics)
+  if (input.operation !== 'DELETE') reportStaticNames(given, chain.cluster, diagnostics)
   const applied = applyPolicies({ usable: entries, given }, chain.cluster, diagnostics)
   const judging = new Set(
     [...applied.map(({ policy }) => policy), ...(kyverno?.policies ?? [])].map(({ name }) => name),

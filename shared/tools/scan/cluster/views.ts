@@ -5,6 +5,7 @@ import type { ClusterEntry } from '../../apiserver/server/cluster.ts'
 import { loadUsable } from '../../apiserver/server/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { AdmissionChain } from '../../apiserver/types.ts'
+import { getStatedMinor } from '../../apiserver/versions.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
 import {
@@ -101,9 +102,13 @@ export class ClusterViews {
     const others = hasRules
       ? this.#rules.filter(({ object }) => !replaced.has(getIdentity(object)))
       : []
-    const { minor, isComplete } = base
     const loaded = await loadUsable(
-      { objects: [...own, ...others], minor, isComplete, base },
+      {
+        objects: [...own, ...others],
+        minor: getStatedMinor(base),
+        isComplete: base.isComplete,
+        base,
+      },
       this.#isSent,
     )
     const { cluster } = loaded.chain

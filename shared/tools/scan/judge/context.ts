@@ -39,6 +39,7 @@ export function createTrackingContext(cluster: ClusterState, now: number): Track
       return taken
     },
     assume: (text: string) => markUnknown(describeAssumption(text)),
+    dependsOnVersion: markUnknown,
     namespace(name: string) {
       const given = givenNamespace(cluster, name)
       if (given || cluster.isComplete) return given

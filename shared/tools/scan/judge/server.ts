@@ -121,6 +121,9 @@ export class ScanServer {
     const unknownReasons = new Set<string>()
     const unchecked: string[] = []
     const excused: Placeholder[] = []
+    const byVersion: UnplacedFinding[] = []
+    const toFields = (path: string) =>
+      path === '' ? [] : [{ path: splitFieldPath(path, written) }]
     const rounds: ScanMutation[] = []
     const observer: ChainObserver = {
       mutate: this.#createMutator(served, rounds),
@@ -139,10 +142,9 @@ export class ScanServer {
         return cause !== undefined
       },
       invalid(path, message) {
-        const fields = path === '' ? [] : [{ path: splitFieldPath(path, written) }]
         served.findings.push({
           ...createFinding(SERVER_LABEL, 'fail', 'validation', message),
-          fields,
+          fields: toFields(path),
         })
       },
       assumed: (text, stage) => {
@@ -150,6 +152,10 @@ export class ScanServer {
         else this.#diagnostics.notice('assumed', text)
       },
       notModelled: (text) => unchecked.push(text),
+      dependsOnVersion(reason, path) {
+        const finding = createFinding(SERVER_LABEL, 'unknown', 'validation', reason)
+        byVersion.push({ ...finding, fields: toFields(path) })
+      },
     }
     const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
     const result = await this.#chain.admit(sent, ports, withCatalog(this.#without(sent), assumed))
@@ -178,6 +184,7 @@ export class ScanServer {
     if (served.findings.length === 0) served.findings = findObjections(result)
     if (placeholders) served.findings = placeholders.reviseServer(served.findings, excused)
     served.findings.unshift(...refusals)
+    served.findings.push(...byVersion)
     if (result.verdict === 'admitted' && this.#chain.cluster.isComplete)
       served.findings.push(...unchecked.map(notModelled))
     const disputed =

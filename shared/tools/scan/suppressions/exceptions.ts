@@ -109,6 +109,7 @@ function detach(context: ChainContext, guesses: string[]): ChainContext {
     annotate() {},
     assume: (text) => guesses.push(text),
     assumeValid: (text) => guesses.push(text),
+    dependsOnVersion: (reason) => guesses.push(reason),
   }
 }
 

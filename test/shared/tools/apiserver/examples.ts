@@ -102,7 +102,10 @@ export async function resourceOf({ apiVersion, kind }: JsonObject, given: JsonOb
 }
 
 /** Plays a situation in a cluster that holds nothing else. */
-export async function playSituation(situation: Situation): Promise<ChainResult> {
+export async function playSituation(
+  situation: Situation,
+  minor = TYPES_MINOR,
+): Promise<ChainResult> {
   const { labels = {}, given = [], manifest: applied, ...request } = situation
   const { stored } = request
   if (stored && applied)
@@ -111,7 +114,7 @@ export async function playSituation(situation: Situation): Promise<ChainResult> 
   return play(
     objects,
     { ...request, user: ADMIN, operation: stored ? 'UPDATE' : 'CREATE' },
-    { isComplete: true },
+    { isComplete: true, minor },
   )
 }
 

@@ -1,5 +1,6 @@
 import type { JsonObject } from '#shared/json.ts'
 import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
+import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { loadChain } from '#shared/tools/apiserver/server/load.ts'
 import type { ChainOptions, ChainRequest, ChainResult } from '#shared/tools/apiserver/types.ts'
 import { Random } from '#test/generator/random.ts'
@@ -11,7 +12,8 @@ type Options = Omit<ChainOptions, 'objects'> & { answers?: object }
 
 /**
  * Plays one request in a cluster of these objects: by default a CREATE of `request.object`. An
- * answer may stand without its list. Throws if the objects have errors.
+ * answer may stand without its list. Throws if the objects have errors. Unless `minor` is among
+ * the options, the cluster has the version that the built-in types are taken from.
  */
 export async function play(
   objects: readonly object[],
@@ -21,6 +23,7 @@ export async function play(
   const request = given as Partial<ChainRequest>
   const loaded = await loadChain({
     objects: objects.map((object) => ({ object: object as JsonObject })),
+    minor: TYPES_MINOR,
     ...options,
   })
   if (!loaded.ok) throw new Error(loaded.errors.map(({ message }) => message).join('\n'))

@@ -61,11 +61,11 @@ const job = (suspend: boolean, cpu: string) =>
     },
   })
 
-/** The verdicts of Kubernetes 1.34 to 1.37, with a warning as a pass. */
+/** The verdicts of Kubernetes 1.34 to 1.37, with a warning as a pass. Without a version, only what 1.35 to 1.37 all pass may pass. */
 async function judge(manifest: object, old?: object): Promise<string> {
   const more = old && { old: [{ name: 'old.yaml', text: yamlOf(old) }] }
   const verdicts: string[] = []
-  for (const minor of [34, 35, 36, 37]) {
+  for (const minor of [undefined, 34, 35, 36, 37]) {
     const report = await scanned(yamlOf(manifest), [policy('any', 'true'), ...NAMESPACES], {
       minor,
       ...more,
@@ -74,7 +74,9 @@ async function judge(manifest: object, old?: object): Promise<string> {
     expect(report.faults).toEqual([])
     verdicts.push((['fail', 'unknown'] as const).find((each) => found.includes(each)) ?? 'pass')
   }
-  return verdicts.join(' ')
+  const [assumed, ...stated] = verdicts
+  expect(assumed === 'pass').toBe(stated.slice(1).every((each) => each === 'pass'))
+  return stated.join(' ')
 }
 
 test.each([
@@ -196,6 +198,30 @@ test.each([
     'a template with an empty image volume',
     'pass pass pass fail',
     of('v1', 'PodTemplate', { template: template({}, { volumes: [{ name: 'a', image: {} }] }) }),
+  ],
+  [
+    'an autoscaler that scales to zero',
+    'fail fail fail pass',
+    of('autoscaling/v2', 'HorizontalPodAutoscaler', {
+      spec: {
+        scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' },
+        minReplicas: 0,
+        maxReplicas: 1,
+        metrics: [
+          {
+            type: 'External',
+            external: { metric: { name: 'a' }, target: { type: 'Value', value: '1' } },
+          },
+        ],
+      },
+    }),
+  ],
+  [
+    'a webhook configuration with the name of a static one',
+    'pass pass pass fail',
+    of('admissionregistration.k8s.io/v1', 'ValidatingWebhookConfiguration', {
+      metadata: { name: 'a.static.k8s.io' },
+    }),
   ],
   ['maxUnavailable: 2', 'pass pass pass pass', statefulSet(2)],
   ['maxUnavailable: 0', 'pass pass pass fail', statefulSet(0)],

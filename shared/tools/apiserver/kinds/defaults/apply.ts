@@ -5,20 +5,24 @@ import { isEmpty, type ValueRewrite } from '../go/decode.ts'
 import { CORE_DEFAULTS } from './core.ts'
 import { DERIVED_DEFAULTS } from './derived.ts'
 import { GROUP_DEFAULTS } from './groups.ts'
-import type { RewriteTable } from './rule.ts'
+import { getNewerDefaults } from './newer.ts'
+import type { DefaultsTable, RewriteTable } from './rule.ts'
 
 type Change = RewriteTable[string]
 
-const DEFAULTS = { ...CORE_DEFAULTS, ...GROUP_DEFAULTS }
-
 /** Gives a value the defaults of its type, and then the type's entry in `afterwards`. */
-export function defaulter(afterwards: RewriteTable): ValueRewrite {
+export function defaulter(minor: number, afterwards: RewriteTable): ValueRewrite {
+  const defaults = { ...CORE_DEFAULTS, ...GROUP_DEFAULTS, ...getNewerDefaults(minor) }
   const plans = new Map<GoType, Change[]>()
   const reached = new Map<GoType, boolean>()
   const planOf = (type: GoType) => {
     const known = plans.get(type)
     if (known !== undefined) return known
-    const changes = [...getFillers(type), DERIVED_DEFAULTS[type.name], afterwards[type.name]]
+    const changes = [
+      ...getFillers(type, defaults),
+      DERIVED_DEFAULTS[type.name],
+      afterwards[type.name],
+    ]
     const plan = changes.filter((change) => change !== undefined)
     plans.set(type, plan)
     return plan
@@ -48,13 +52,13 @@ function typesWithin(type: GoType): GoType[] {
   return type.form === 'leaf' ? [] : [type.items]
 }
 
-function getFillers(type: GoType): Change[] {
+function getFillers(type: GoType, defaults: DefaultsTable): Change[] {
   if (type.form !== 'struct') return []
   const fields = type.fields()
   const declared: JsonObject[] = [...fields.values()].flatMap((field) =>
     field.default === undefined ? [] : [{ [field.name]: field.default }],
   )
-  const listed = DEFAULTS[type.name] ?? []
+  const listed = defaults[type.name] ?? []
   return [...declared, ...(Array.isArray(listed) ? listed : [listed])].map(
     (entry) => (struct) =>
       filled(struct, typeof entry === 'function' ? entry(struct) : entry, fields),

@@ -2,6 +2,7 @@ import { CONTAINER_LISTS } from '../../../../admission/workloads.ts'
 import { objectAt, objectsAt, stringAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { resourceText } from '../../status.ts'
+import { getNewestMinor } from '../../versions.ts'
 import { type EditStep, editAt, type Preparation, withValue } from './edit.ts'
 import { TEMPLATE_BY_RESOURCE } from './pod-spec.ts'
 
@@ -70,7 +71,10 @@ const OBJECT_GATES: Readonly<Record<string, readonly Gate[]>> = {
   ],
 }
 
-/** Drops the fields of features that are off by default, unless the stored object uses them. */
+/**
+ * Drops the fields of features that are off by default, unless the stored object uses them. Without
+ * a stated version, what any supported version keeps is kept, so that it is checked.
+ */
 export const dropDisabledFields: Preparation = (object, { resource, oldObject }, context) => {
   const { minor } = context.cluster
   const dropAll = (gates: readonly Gate[], written: JsonObject, old: JsonObject | null) => {
@@ -78,6 +82,12 @@ export const dropDisabledFields: Preparation = (object, { resource, oldObject },
     for (const [name, since, drop, from = 0] of gates) {
       const dropped = minor >= from && minor < since ? drop(result) : result
       if (dropped === result || (old && drop(old) !== old)) continue
+      if (since <= getNewestMinor(context.cluster)) {
+        context.assume(
+          `the feature gate ${name} is on, as from Kubernetes 1.${since}, so its fields are kept`,
+        )
+        continue
+      }
       context.assume(`the feature gate ${name} is off, so its fields are dropped`)
       result = dropped
     }

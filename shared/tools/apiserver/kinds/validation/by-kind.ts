@@ -115,7 +115,8 @@ export function validateObject(request: RequestAttributes, context: ChainContext
   checkMetadata(object.at('metadata'), old.at('metadata'), resource, context.cluster.minor)
   checkOf(resource)?.(object, old, context, request.dryRun)
   if (object.errors.length === 0 && resource.subresource === '') {
-    for (const warning of findWarnings(object, old, resource)) context.warn(warning)
+    for (const warning of findWarnings(object, old, resource, context.cluster.minor))
+      context.warn(warning)
   }
   return object.errors
 }

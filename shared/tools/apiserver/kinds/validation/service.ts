@@ -233,9 +233,13 @@ function checkTraffic(spec: ObjectField, old: ObjectField): void {
   spec.at('trafficDistribution').ifSet?.oneOf('PreferClose', 'PreferSameZone', 'PreferSameNode')
 }
 
-export function serviceWarnings(service: ObjectField): string[] {
+const PREFER_CLOSE_DEPRECATED_SINCE = 35
+const EXTERNAL_IPS_DEPRECATED_SINCE = 36
+
+export function serviceWarnings(service: ObjectField, minor: number): string[] {
   const spec = service.at('spec')
   const isAlias = spec.at('type').text === 'ExternalName'
+  const isRouted = !isAlias && !isHeadless(spec)
   return messagesIf(
     [
       isHeadless(spec) && spec.has('loadBalancerIP'),
@@ -250,12 +254,21 @@ export function serviceWarnings(service: ObjectField): string[] {
       'spec.SessionAffinity is ignored for headless services',
     ],
     [
+      minor >= EXTERNAL_IPS_DEPRECATED_SINCE && isRouted && spec.has('externalIPs'),
+      'spec.externalIPs is deprecated and may no longer be implemented in some clusters',
+    ],
+    [
       isAlias && spec.has('externalIPs'),
       'spec.externalIPs is ignored when spec.type is "ExternalName"',
     ],
     [
       !isAlias && spec.has('externalName'),
       'spec.externalName is ignored when spec.type is not "ExternalName"',
+    ],
+    [
+      minor >= PREFER_CLOSE_DEPRECATED_SINCE &&
+        spec.at('trafficDistribution').text === 'PreferClose',
+      'spec.trafficDistribution: "PreferClose" is deprecated; use "PreferSameZone"',
     ],
   )
 }

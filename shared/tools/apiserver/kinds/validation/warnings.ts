@@ -20,7 +20,7 @@ const NAME_USES: Readonly<Record<string, string>> = {
   'replicasets.apps': IN_POD_NAMES,
 }
 
-const BY_KIND: Readonly<Record<string, (object: ObjectField) => string[]>> = {
+const BY_KIND: Readonly<Record<string, (object: ObjectField, minor: number) => string[]>> = {
   persistentvolumeclaims: (claim) =>
     byteWarnings(claim.at('spec').at('resources').at('requests').key('storage')),
   persistentvolumes: (volume) => driverWarnings(volume.at('spec')),
@@ -33,6 +33,7 @@ export function* findWarnings(
   object: ObjectField,
   old: ObjectField,
   resource: ServedResource,
+  minor: number,
 ): Iterable<string> {
   const key = resourceText(resource.gvr)
   const [metadata, before] = [object.at('metadata'), old.at('metadata')]
@@ -46,7 +47,7 @@ export function* findWarnings(
   if (resource.kind.custom)
     yield* finalizerWarnings(metadata.at('finalizers'), before.at('finalizers'))
   if (key === 'ingresses.networking.k8s.io' && !old.isSet) yield* ingressClassWarnings(object)
-  yield* BY_KIND[key]?.(object) ?? []
+  yield* BY_KIND[key]?.(object, minor) ?? []
 }
 
 function ingressClassWarnings(ingress: ObjectField): string[] {

@@ -9,6 +9,7 @@ import { DERIVED_DEFAULTS } from '#shared/tools/apiserver/kinds/defaults/derived
 import { GROUP_DEFAULTS } from '#shared/tools/apiserver/kinds/defaults/groups.ts'
 import { decodeStruct } from '#shared/tools/apiserver/kinds/go/decode.ts'
 import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import { NEWEST_MINOR } from '#shared/tools/apiserver/versions.ts'
 import { holding, kindOf, valueAt } from './served.ts'
 
 function defaulted(name: string, path: string, value: JsonValue): JsonValue {
@@ -138,7 +139,10 @@ describe('defaults', () => {
       ...roundTrips(builtInType),
     }
     for (const name of Object.keys(tables)) {
-      expect(() => decodeStruct(builtInType(name), {}, defaulter({})), name).not.toThrow()
+      expect(
+        () => decodeStruct(builtInType(name), {}, defaulter(NEWEST_MINOR, {})),
+        name,
+      ).not.toThrow()
     }
   })
 })

@@ -1,5 +1,6 @@
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import type { ScriptedAnswer } from '#shared/tools/apiserver/answers/scripted.ts'
+import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import type { ChainRequest, ChainResult } from '#shared/tools/apiserver/types.ts'
 import { play } from '../play.ts'
 
@@ -156,11 +157,13 @@ export function staged({ hooks, policy, existing = [], ...given }: Scenario, sit
 export function playScenario(
   scenario: Scenario,
   site: Site = { namespace: 'shop', origin: 'https://hooks.test', caBundle: '' },
+  minor = TYPES_MINOR,
 ): Promise<ChainResult> {
   const { objects, configurations, policies, answers, request } = staged(scenario, site)
   return play([KITES, ...objects, ...configurations, ...policies], request, {
     answers,
     isComplete: true,
+    minor,
   })
 }
 

@@ -8,6 +8,7 @@ import {
 } from '../../../context.ts'
 import { NAMESPACES } from '../../../match.ts'
 import { fieldErrorText, invalid } from '../../../status.ts'
+import { findLaterMinor, STATE_VERSION } from '../../../versions.ts'
 import { TEMPLATE_BY_RESOURCE } from '../../strategy/pod-spec.ts'
 import { getContainers, getTarget } from '../requests.ts'
 import { plural, USER_NAMESPACES_SINCE } from './check.ts'
@@ -81,6 +82,15 @@ function describeViolations(
   if (mayBeRelaxed && violations.some(([reason]) => USER_NAMESPACE_REASONS.includes(reason)))
     context.assume(
       'hostUsers: false relaxes no Pod Security check, as up to 1.34 without the feature gate UserNamespacesPodSecurityStandards',
+    )
+  const since = findLaterMinor(
+    context.cluster,
+    (minor) =>
+      violations.length > 0 && findViolations(pod, standard, minor).length < violations.length,
+  )
+  if (since !== undefined)
+    context.assume(
+      `the cluster has Kubernetes 1.${context.cluster.minor}, and not 1.${since}, whose Pod Security Standards allow more of this Pod; ${STATE_VERSION}`,
     )
   const texts = violations.map(([reason, detail]) => `${reason} (${detail})`)
   return texts.length > 0

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
+import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { MAX_FIELD_ERRORS } from '#shared/tools/apiserver/kinds/validation/field.ts'
 import { play } from '../../play.ts'
 import { ADMIN, type Edits, edited, OVENS, sample } from './samples.ts'
@@ -7,7 +8,7 @@ import { type ObjectRow, TABLES } from './tables.ts'
 
 const SCALE = { apiVersion: 'autoscaling/v1', kind: 'Scale', metadata: { name: 'shop' } }
 
-async function outcomeOf(row: Omit<ObjectRow, 'name'>, minor?: number) {
+async function outcomeOf(row: Omit<ObjectRow, 'name'>, minor = TYPES_MINOR) {
   const base = sample(row.of, 'shop')
   const send = (request: object) =>
     play(row.of === 'oven' ? [OVENS] : [], { user: ADMIN, ...request }, { minor })
