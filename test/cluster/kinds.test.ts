@@ -7,6 +7,8 @@ import type { ServedResource } from '#shared/tools/apiserver/catalog.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
 import { builtInResources } from '#shared/tools/apiserver/kinds/built-in.ts'
 import { loadCatalog, TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import { findMinorWithField, NEWER_KINDS } from '#shared/tools/apiserver/kinds/newer.ts'
+import { NEWEST_MINOR } from '#shared/tools/apiserver/versions.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { gadgets, withSpec } from '#test/shared/tools/apiserver/kinds/definition.ts'
 import type { Api } from './parts/api.ts'
@@ -19,6 +21,7 @@ import {
 } from './parts/api-documents.ts'
 import { MISSING } from './parts/programs.ts'
 import { samplesOf } from './parts/samples.ts'
+import { SERVER_MINOR } from './parts/version.ts'
 import { startWitness, type Witness } from './parts/witness.ts'
 import { Workspace } from './parts/workspace.ts'
 
@@ -48,14 +51,14 @@ const GADGET_SPEC = {
 }
 const GADGETS = gadgets(withSpec(GADGET_SPEC), {}, { served: false })
 
-const catalog = await loadCatalog({ minor: TYPES_MINOR, definitions: [GADGETS] })
+const catalog = await loadCatalog({ minor: SERVER_MINOR, definitions: [GADGETS] })
 
 const titleOf = ({ gvr, subresource }: ServedResource) =>
   `${formatApiVersion(gvr)} ${gvr.resource}${subresource && `/${subresource}`}`
 const titled = (list: ServedResource[]) => list.map((each) => [titleOf(each), each] as const)
 
-const BUILT_IN = builtInResources(TYPES_MINOR).filter(
-  (each) => !titleOf(each).includes('/v1 mutatingadmissionpolic'),
+const BUILT_IN = builtInResources(SERVER_MINOR).filter(
+  (each) => SERVER_MINOR >= 36 || !titleOf(each).includes('/v1 mutatingadmissionpolic'),
 )
 /** No webhook is shown the configuration of admission. */
 const WITNESSED = [...BUILT_IN, catalog.resourceOf('example.com/v1', 'Gadget')!].filter(
@@ -80,21 +83,28 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
   })
   afterAll(() => workspace.close())
 
+  /** Without the fields that the model knows this version to have added. */
   function publishedSchema({ gvr, kind }: ServedResource): OpenApiSchema {
     const own = documents.find(({ discovery }) => discovery.groupVersion === formatApiVersion(gvr))
-    return schemaOfKind(own!, kind.gvk.kind)
+    const isNewer = (path: string) =>
+      findMinorWithField(path, kind, { minor: SERVER_MINOR }) !== undefined
+    return withoutFields(schemaOfKind(own!, kind.gvk.kind), isNewer)
   }
 
-  test('are those of this minor version', async () => {
-    expect(JSON.parse(await api('GET', '/version')).minor).toBe(`${TYPES_MINOR}`)
+  test('are modelled for this minor version', () => {
+    expect(SERVER_MINOR).toBeGreaterThanOrEqual(TYPES_MINOR)
+    expect(SERVER_MINOR).toBeLessThanOrEqual(NEWEST_MINOR)
   })
 
   test('are those that discovery lists', () => {
+    const isNewer = (title: string) => (NEWER_KINDS.get(title) ?? Infinity) <= SERVER_MINOR
     const listed = documents.flatMap(({ discovery: { groupVersion, resources } }) =>
-      resources.map(
-        ({ name, kind, namespaced, verbs }) =>
-          `${groupVersion} ${name} ${kind} ${namespaced} ${kind.endsWith('Options') ? 'connect' : verbs.sort()}`,
-      ),
+      resources
+        .filter(({ kind }) => !isNewer(`${groupVersion} ${kind}`))
+        .map(
+          ({ name, kind, namespaced, verbs }) =>
+            `${groupVersion} ${name} ${kind} ${namespaced} ${kind.endsWith('Options') ? 'connect' : verbs.sort()}`,
+        ),
     )
     const custom = ['v1', 'v2'].map(
       (version) => catalog.resourceOf(`example.com/${version}`, 'Gadget')!,
@@ -141,6 +151,29 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
     },
   )
 })
+
+/** A copy of a schema. Below a type that contains itself, nothing is left out. */
+function withoutFields(
+  schema: OpenApiSchema,
+  isLeftOut: (path: string) => boolean,
+  path = '',
+  above: readonly (string | undefined)[] = [],
+): OpenApiSchema {
+  const { $ref, properties, items, additionalProperties: values } = schema
+  if ($ref !== undefined && above.includes($ref)) return schema
+  const copy = (inner: OpenApiSchema, at: string) =>
+    withoutFields(inner, isLeftOut, at, [...above, $ref])
+  const members = Object.entries(properties ?? {}).flatMap(([name, member]) => {
+    const at = path ? `${path}.${name}` : name
+    return isLeftOut(at) ? [] : [[name, copy(member, at)]]
+  })
+  return {
+    ...schema,
+    ...(properties && { properties: Object.fromEntries(members) }),
+    ...(items && { items: copy(items, path) }),
+    ...(typeof values === 'object' && { additionalProperties: copy(values, `${path}.key`) }),
+  }
+}
 
 function pathOf({ gvr, subresource, isNamespaced }: ServedResource): string {
   const root = `/${gvr.group ? 'apis' : 'api'}/${formatApiVersion(gvr)}`

@@ -12,7 +12,7 @@ import { type Manifest, POD_KINDS, wrapPod } from '#test/cli/commands/library/ob
 import { countersign } from '#test/cli/harness.ts'
 import { SEED, scale } from '#test/runner/random.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { type ControlPlane, startApiServer } from './parts/control-plane.ts'
+import { type ControlPlane, IMAGE_VOLUME_FLAGS, startApiServer } from './parts/control-plane.ts'
 import { createContainer, generatePods, listDebugContainers } from './parts/generated-pods.ts'
 import { MISSING } from './parts/programs.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
@@ -20,6 +20,8 @@ import { succeeded, Workspace } from './parts/workspace.ts'
 type Answer = Awaited<ReturnType<ControlPlane['send']>>
 
 const LEVELS = ['baseline', 'restricted'] as const
+/** The version of the Pod Security Standards that the libraries are. Later ones allow more. */
+const STANDARDS = 'v1.34'
 const PODS = {
   baseline: generatePods(SEED, scale(500)),
   restricted: generatePods(SEED + 1, scale(500)),
@@ -61,7 +63,7 @@ const COVERED = ['host-paths', 'added-capabilities']
 /** The policies that stand for the reasons of PodSecurity's denial or warning. */
 function readReasons({ code, text, warnings }: Answer, level: string): string[] {
   const said = code === 403 ? JSON.parse(text).message : warnings.join('\n')
-  const reasons = /PodSecurity "\w+:latest": (.*)/.exec(said)?.[1]?.split('), ') ?? []
+  const reasons = /PodSecurity "\w+:v[\d.]+": (.*)/.exec(said)?.[1]?.split('), ') ?? []
   const names = findLibrary(level).controls.map(({ name }) => name)
   const known = reasons.map((reason) => names.filter((name) => REASONS[name]?.test(reason)))
   return known.flatMap((each, at) => (each.length > 0 ? each : reasons.slice(at, at + 1))).sort()
@@ -157,7 +159,7 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
   beforeAll(async () => {
     workspace = new Workspace()
     const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
-    const flags = ['--allow-privileged', '--feature-gates=ImageVolume=true']
+    const flags = ['--allow-privileged', ...IMAGE_VOLUME_FLAGS]
     plane = await startApiServer(workspace, tls, flags)
     // This controller runs the type checker.
     workspace.start('kube-controller-manager', [
@@ -170,7 +172,10 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
       ...[...LEVELS, 'good-practices'].map((name) => ({ name })),
       ...LEVELS.map((level) => ({
         name: `enforce-${level}`,
-        labels: { 'pod-security.kubernetes.io/enforce': level },
+        labels: {
+          'pod-security.kubernetes.io/enforce': level,
+          'pod-security.kubernetes.io/enforce-version': STANDARDS,
+        },
       })),
       { name: 'break-glass', labels: { 'countersign.dev/break-glass': '' } },
     ]
@@ -236,10 +241,7 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
     )
     const { stdout } = await plane.kubectl('get -n kube-system cm countersign-library -o json')
     const params = `--policies=${workspace.write('params.json', stdout)}`
-    // A scan keeps image volumes from 1.35 on, and this server through its feature gate.
-    expect(await scan(manifests, 'good-practices', params, '--kubernetes=1.35')).toEqual(
-      answers.map(readWarnings),
-    )
+    expect(await scan(manifests, 'good-practices', params)).toEqual(answers.map(readWarnings))
   })
 
   test('the type checker has no warning', async () => {

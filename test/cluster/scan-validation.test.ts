@@ -4,7 +4,7 @@
 import { appendFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { getName, stringAt } from '#shared/json/fields.ts'
+import { getName, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { Random } from '#test/generator/random.ts'
 import { SEED, scale } from '#test/runner/random.ts'
@@ -15,6 +15,7 @@ import { MUTATING_POLICY_FLAGS, startApiServer } from './parts/control-plane.ts'
 import { applyChange, describeChange, listChanges } from './parts/field-changes.ts'
 import { MISSING } from './parts/programs.ts'
 import { askScan, STORED_OBJECTS, VALID_OBJECTS } from './parts/valid-objects.ts'
+import { SERVER_MINOR } from './parts/version.ts'
 import { Workspace } from './parts/workspace.ts'
 
 /** The part of all changes that is tried. */
@@ -98,6 +99,16 @@ describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
       .filter(({ verbs }) => verbs.includes('get'))
     expect(stored.map(({ kind }) => kind).filter((kind) => !tried.has(kind))).toEqual([])
   })
+
+  test.each(ROWS.filter(({ title }) => title.startsWith('admission.yaml')))(
+    'agree on the name of a static manifest for $title',
+    async ({ object }) => {
+      const renamed = withMetadata(object, { name: 'a.static.k8s.io' })
+      const verdict = SERVER_MINOR >= 37 ? 'refused' : 'admitted'
+      const answers = [await askServer(renamed), await askScan(renamed)]
+      expect(answers).toMatchObject([{ verdict }, { verdict }])
+    },
+  )
 
   testVariants(
     ROWS.map(({ title, object }) => [title, object] as const),

@@ -11,6 +11,7 @@ import { about, binding, policy, scanned, yamlOf } from '#test/shared/tools/scan
 import type { Send } from './parts/api.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { MISSING } from './parts/programs.ts'
+import { SERVER_MINOR } from './parts/version.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
 
 const LABEL = 'pod-security.kubernetes.io/enforce'
@@ -66,7 +67,8 @@ describe.skipIf(MISSING.length > 0)('a scan and the API server', () => {
         ),
       { timeout: 60_000 },
     )
-    const scan = (text: string) => scanned(text, rules, { namespace, hasControllers: false })
+    const scan = (text: string) =>
+      scanned(text, rules, { namespace, hasControllers: false, minor: SERVER_MINOR })
     return { create, scan }
   }
 
@@ -74,6 +76,24 @@ describe.skipIf(MISSING.length > 0)('a scan and the API server', () => {
     const { create, scan } = await enforce([policy('p', check, about(['pods', 'secrets']))], 'Deny')
     const [{ code }, { exitCode }] = [await create(manifest), await scan(yamlOf(manifest))]
     expect([code < 300, exitCode]).toEqual([isAdmitted, isAdmitted ? 0 : 1])
+  })
+
+  test.each([
+    ['orValue on a plain value', 'object.spec.restartPolicy.orValue("") != ""', 37],
+    ['== of a list and a string', '!(object.spec.containers == "")', 37],
+    ['!= of a list and a string', 'object.spec.containers != ""', Infinity],
+    ['== of a list and null', '!(object.spec.containers == null)', Infinity],
+  ])('agree on %s, which no assumed version passes if one denies it', async (_, check, since) => {
+    const rule = policy('p', check, about(['pods']))
+    const { create, scan } = await enforce([rule], 'Deny')
+    const manifest = object('Pod', 'a', { spec: { containers: [{ name: 'a', image: 'a' }] } })
+    const [{ code }, stated] = [await create(manifest), await scan(yamlOf(manifest))]
+    const assumed = await scanned(yamlOf(manifest), [rule])
+    expect([code < 300, stated.exitCode === 0, assumed.exitCode === 0]).toEqual([
+      SERVER_MINOR < since,
+      SERVER_MINOR < since,
+      since === Infinity,
+    ])
   })
 
   test('find the same errors in 300 workloads, word for word', async () => {
@@ -112,7 +132,10 @@ describe.skipIf(MISSING.length > 0)('a scan and the API server', () => {
     const kinds = `namespace/${namespace} quota/share deployment/a --ignore-not-found`
     const dump = succeeded(await kubectl(`get -n ${namespace} -o yaml ${kinds}`)).stdout
     const text = yamlOf(...objects)
-    const report = await scanned(text, `${yamlOf(policy('p', 'true'))}---\n${dump}`, { namespace })
+    const report = await scanned(text, `${yamlOf(policy('p', 'true'))}---\n${dump}`, {
+      namespace,
+      minor: SERVER_MINOR,
+    })
     const findings = report.objects.flatMap((each) => each.findings)
     return {
       faults: report.faults,

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import {
   type Edits,
@@ -13,6 +14,7 @@ import { TABLES } from '#test/shared/tools/apiserver/kinds/objects/tables.ts'
 import { startApiServer } from './parts/control-plane.ts'
 import { MISSING } from './parts/programs.ts'
 import { twins } from './parts/twins.ts'
+import { SERVER_MINOR } from './parts/version.ts'
 import { Workspace } from './parts/workspace.ts'
 
 /** The paths where the API server has a rule or a warning that the chain does not model, by sample. */
@@ -30,6 +32,25 @@ const UNMODELLED: Record<string, Record<string, RegExp>> = {
   },
   signingRequest: { 'the spec is not validated': /^spec/ },
 }
+
+/** The rows that the API server answers the other way from this version on. */
+const REVERSED_SINCE: Record<string, number> = {
+  'fields of disabled features are dropped': 35,
+  'the name of a Service starts with a letter': 36,
+}
+
+/** The rows that the chain leaves undecided from this version on. */
+const UNDECIDED_SINCE: Record<string, number> = {
+  'a resize leaves init containers alone': 36,
+  'a suspended Job can be placed': 36,
+  'resize takes only resources': 37,
+  'a resize keeps the class': 37,
+  'a resize keeps limits': 37,
+  'a resize is for CPU and memory': 37,
+  'a Pod requests at least what its containers do': 37,
+}
+
+const isReached = (since = Infinity) => SERVER_MINOR >= since
 
 const withNodePort = (name: string) =>
   edited(sample('service', name), { 'spec.type': 'NodePort', 'spec.ports.0.nodePort': 30_080 })
@@ -55,11 +76,15 @@ describe.skipIf(MISSING.length > 0)('objects in the chain and the API server', (
       const base = sample(row.of, `row-${count++}`)
       const object = edited(base, row.with)
       if (row.update) await both.store(object)
-      const { real, simulated } = await (row.update
+      const { real, simulated, isUndecided } = await (row.update
         ? both.update({ ...object, apiVersion: base.apiVersion! }, row.update, row.via)
         : both.create(object))
+      expect(isUndecided).toBe(isReached(UNDECIDED_SINCE[row.name]))
+      if (isUndecided) return
       expect(simulated).toEqual(real)
-      expect(real.code >= 300).toBe(row.refused !== undefined)
+      expect(real.code >= 300).toBe(
+        (row.refused !== undefined) !== isReached(REVERSED_SINCE[row.name]),
+      )
     })
   })
 
@@ -82,7 +107,9 @@ describe.skipIf(MISSING.length > 0)('objects in the chain and the API server', (
         for (const edits of [{} as Edits, ...spoilings(object)]) {
           // The API server drops the connection over a success policy without completions.
           if (key === 'ruledJob' && edits['spec.completions'] === null) continue
-          const { real, simulated } = await send(edits)
+          const { real, simulated, isUndecided } = await send(edits)
+          // The chain has every rule of the version that its types are from.
+          if (isUndecided && SERVER_MINOR > TYPES_MINOR) continue
           const label = JSON.stringify(edits)
           if (!gaps.some((gap) => gap.test(Object.keys(edits).join())))
             expect.soft(simulated, label).toEqual(real)

@@ -1,7 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { Random } from '#test/generator/random.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { listSeeds } from '#test/runner/random.ts'
@@ -24,6 +23,7 @@ import { PATCH_EXAMPLES } from '#test/shared/tools/apiserver/merge/patch-example
 import { startApiServer } from './parts/control-plane.ts'
 import { MISSING } from './parts/programs.ts'
 import { Situations } from './parts/situations.ts'
+import { SERVER_MINOR } from './parts/version.ts'
 import { Workspace } from './parts/workspace.ts'
 
 const EXAMPLES = [
@@ -115,7 +115,7 @@ describe.skipIf(MISSING.length > 0)('the simulated chain answers as the API serv
     'in every version of the %s level',
     FULL_ONLY,
     async (enforce) => {
-      for (let minor = 0; minor <= TYPES_MINOR + 1; minor++) {
+      for (let minor = 0; minor <= SERVER_MINOR + 1; minor++) {
         const labels = modes({ enforce, 'enforce-version': `v1.${minor}` })
         for (const object of OFFENDERS) await expectAgreement({ labels, object })
       }

@@ -24,6 +24,7 @@ import {
 } from '#test/shared/tools/apiserver/scenarios/scenario.ts'
 import { MISSING } from './parts/programs.ts'
 import { startScenarioServer } from './parts/scenarios.ts'
+import { SERVER_MINOR } from './parts/version.ts'
 import { Workspace } from './parts/workspace.ts'
 
 /** Without what is new in every run, and without managed fields, which are not simulated. */
@@ -92,7 +93,7 @@ describe.skipIf(MISSING.length > 0)('the chain calls webhooks as a real API serv
 
   async function expectAgreement(scenario: Scenario): Promise<void> {
     const { code, text, warnings, calls, site } = await submit(scenario)
-    const ours = await playScenario(scenario, site)
+    const ours = await playScenario(scenario, site, SERVER_MINOR)
     const body = JSON.parse(text)
     const { reason = '', message = '' } = code < 300 ? {} : body
     // A refusal, an eviction and a deletion that leaves nothing do not show a stored object.

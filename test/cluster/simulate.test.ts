@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest'
 import { imagesOf, workload } from './parts/objects.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { SERVER_VERSION } from './parts/version.ts'
 
 /** The last request of a simulation of what `kubectl get` prints, run in the project's folder. */
 async function simulated(manifest: object) {
   const kinds = 'mutatingwebhookconfigurations,validatingwebhookconfigurations,namespaces'
   stage.workspace.write('manifest.json', manifest)
   const { code, stdout, stderr } = await stage.project.shell(
-    `kubectl get ${kinds} -o yaml | countersign simulate -f manifest.json -n ${ns.name} - -o json`,
+    `kubectl get ${kinds} -o yaml | countersign simulate -f manifest.json -n ${ns.name} --kubernetes ${SERVER_VERSION} - -o json`,
   )
   expect(stderr).toBe('')
   return { code, ...JSON.parse(stdout).requests.at(-1) }

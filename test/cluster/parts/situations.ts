@@ -9,6 +9,7 @@ import {
   type Situation,
 } from '#test/shared/tools/apiserver/examples.ts'
 import type { ControlPlane } from './control-plane.ts'
+import { SERVER_MINOR } from './version.ts'
 
 const PATCH_TYPES = {
   json: 'application/json-patch+json',
@@ -75,7 +76,7 @@ export class Situations {
 
   /** What the chain makes of the request, in the form of `real`. */
   async simulated(situation: Situation): Promise<object> {
-    const { verdict, status, warnings, object } = await playSituation(situation)
+    const { verdict, status, warnings, object } = await playSituation(situation, SERVER_MINOR)
     const outcome = verdict === 'admitted' ? { object: comparable(object) } : refusal(status)
     return situation.manifest ? outcome : { code: status.code, warnings, ...outcome }
   }

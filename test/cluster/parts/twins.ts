@@ -5,6 +5,7 @@ import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.t
 import { loadChain } from '#shared/tools/apiserver/server/load.ts'
 import { ADMIN, type Edits, edited } from '#test/shared/tools/apiserver/kinds/objects/samples.ts'
 import type { Send } from './api.ts'
+import { SERVER_MINOR } from './version.ts'
 
 interface ObjectAnswer {
   code: number
@@ -49,7 +50,10 @@ function comparable({ code, message, warnings, object }: ObjectAnswer): ObjectAn
 
 /** An API server and a chain that know the same CRDs, and answer the same dry runs. */
 export async function twins(send: Send, definitions: readonly JsonObject[]) {
-  const loaded = await loadChain({ objects: definitions.map((object) => ({ object })) })
+  const loaded = await loadChain({
+    objects: definitions.map((object) => ({ object })),
+    minor: SERVER_MINOR,
+  })
   if (!loaded.ok) throw new Error(loaded.errors[0]?.message)
   const { chain } = loaded
   const resourceOf = ({ apiVersion, kind }: JsonObject) =>
@@ -85,6 +89,7 @@ export async function twins(send: Send, definitions: readonly JsonObject[]) {
     return {
       real: comparable({ code, message: code < 300 ? '' : body.message, warnings, object: body }),
       simulated: comparable({ ...result, ...result.status }),
+      isUndecided: result.verdict === 'undecided',
     }
   }
 

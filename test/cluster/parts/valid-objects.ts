@@ -6,6 +6,7 @@ import { parseGroupVersion } from '#shared/tools/apiserver/api-version.ts'
 import { scanFiles } from '#shared/tools/scan/judge/scan.ts'
 import { API_SERVER } from '#shared/tools/scan/report.ts'
 import { about, policy } from '#test/shared/tools/scan/scanned.ts'
+import { SERVER_MINOR } from './version.ts'
 
 function readFolder(name: string): { file: string; object: JsonObject }[] {
   const folder = new URL(name, import.meta.url)
@@ -49,6 +50,7 @@ export async function askScan(object: JsonObject): Promise<ScanAnswer> {
       files: fileOf('object.json', object, ...(isRule ? [ANY_OBJECT] : [])),
       policies: fileOf('cluster.json', ANY_POLICY, ...stored),
       user: { username: 'admin', groups: ['system:masters', 'system:authenticated'] },
+      minor: SERVER_MINOR,
       isComplete: true,
       hasControllers: false,
     },

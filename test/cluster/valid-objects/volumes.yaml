@@ -35,7 +35,7 @@ spec:
           metadata: { labels: { app: web } }
           spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
 ---
-# The feature gate ImageVolume is off in 1.34.
+# Before 1.35, the API server drops this volume.
 apiVersion: v1
 kind: Pod
 metadata: { name: image-volume }
