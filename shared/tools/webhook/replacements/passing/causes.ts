@@ -1,3 +1,4 @@
+import { DIFFERENCES, type Difference } from '../../differences/find.ts'
 import { adviseOnLookup, type Cause, MAKE_AUDITED } from '../obstacles.ts'
 
 // These are the reasons why the API server cannot evaluate a ValidatingPolicy by itself.
@@ -55,6 +56,12 @@ export function hasPlainOrValue(path: string): NotCopied {
     `calls orValue in ${path} on a value that may not be optional, which the API server refuses`,
     'select the field with .? before orValue, or remove orValue',
   )
+}
+
+/** `place` is the path of an expression, or names an exception. */
+export function dependsOnVersion({ kind }: Difference, place: string): NotCopied {
+  const { does, effect, fix } = DIFFERENCES[kind]
+  return new NotCopied(`${does} in ${place}, which ${effect}`, fix)
 }
 
 export function needsVersion(minor: number): NotCopied {

@@ -1,5 +1,6 @@
 import { type CompiledException, type CompiledPolicy, policyId } from '../../../../policy/types.ts'
-import { hasComplexException } from './causes.ts'
+import { describeOwnedRequests, findDifferences } from '../../differences/find.ts'
+import { dependsOnVersion, hasComplexException } from './causes.ts'
 import type { Place } from './fields.ts'
 import { guardCondition, type Outcomes, Unguarded } from './guarded.ts'
 import { and, FALSE, not, or, TRUE } from './text.ts'
@@ -32,8 +33,16 @@ function copyConditions(
   { autogen }: CompiledPolicy,
   mayDelete: boolean,
 ): Outcomes {
+  const requests = describeOwnedRequests()
+  const conditions = matchConditions.map(({ expression }) => {
+    const differences = findDifferences(expression.ast, requests)
+    // The guarded form leaves out an `orValue` on a value that is not optional.
+    const lasting = differences.find(({ kind }) => kind !== 'equality' && kind !== 'optional')
+    if (lasting) throw dependsOnVersion(lasting, `the exception ${name}`)
+    return { expression, failing: differences.map(({ node }) => node.id) }
+  })
   const copy = (view: Place['view']): Outcomes => {
-    const each = matchConditions.map((c) => guardCondition(c.expression, { view, mayDelete }))
+    const each = conditions.map((c) => guardCondition(c.expression, { view, mayDelete }, c.failing))
     return {
       isTrue: and(...each.map(({ isTrue }) => isTrue)),
       isFalse: or(...each.map(({ isFalse }) => isFalse)),

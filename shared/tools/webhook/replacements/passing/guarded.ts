@@ -21,11 +21,19 @@ export class Unguarded extends Error {}
 interface Scope extends Place {
   source: string
   loops: readonly string[]
+  failing: readonly number[]
 }
 
-/** Rewrites a condition so that it cannot end in an error. Throws `Unguarded` if that fails. */
-export function guardCondition({ ast, source }: CheckedExpression, place: Place): Outcomes {
-  return decide(ast, { ...place, source, loops: [] })
+/**
+ * Rewrites a condition so that it cannot end in an error. `failing` has the id of each `==` that may
+ * be an error in some version of Kubernetes. Throws `Unguarded` if there is no such form.
+ */
+export function guardCondition(
+  { ast, source }: CheckedExpression,
+  place: Place,
+  failing: readonly number[],
+): Outcomes {
+  return decide(ast, { ...place, source, loops: [], failing })
 }
 
 function decide(node: Node, scope: Scope): Outcomes {
@@ -142,7 +150,10 @@ function readCall(node: Extract<Node, { k: 'call' }>, scope: Scope): Value {
     case '_==_':
     case '_!=_': {
       const isNull = second?.k === 'const' && 'null' in second.value
-      return infix('bool', (isNull ? follow : read)(first, scope), read(second, scope))
+      const [left, right] = [(isNull ? follow : read)(first, scope), read(second, scope)]
+      return scope.failing.includes(node.id)
+        ? combine(`(!(${left.text} != ${right.text}))`, 'bool', [left, right])
+        : infix('bool', left, right)
     }
     case '_<_':
     case '_<=_':

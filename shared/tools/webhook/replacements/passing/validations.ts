@@ -4,6 +4,13 @@ import { getChildren, walk } from '../../../../cel/tree.ts'
 import type { CheckedExpression } from '../../../../cel/types.ts'
 import { CEL_MAX_EXPRESSION_CHARS } from '../../../../limits/cel.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
+import {
+  describeOwnedRequests,
+  findDifferences,
+  mayGivePart,
+  type Requests,
+} from '../../differences/find.ts'
+import { applyEdit, type Edit, orderEdits, rewriteEqualities } from '../../differences/rewrite.ts'
 import { findPlainOrValue } from '../../or-value.ts'
 import * as causes from './causes.ts'
 import { and, bind, compact, TRUE } from './text.ts'
@@ -16,10 +23,12 @@ const RESERVED = /^(object|oldObject|request|variables|variables_.*)$/
  * skips. It ends in an error only where the functions deny. Throws `NotCopied`.
  */
 export function copyValidations(policy: CompiledPolicy): string {
-  const variables = new Variables(policy)
+  const requests = describeOwnedRequests(policy.variables)
+  const variables = new Variables(policy, requests)
   const conditions = policy.matchConditions.map(({ expression }, at) => {
     const text = variables.copy(expression, `spec.matchConditions[${at}].expression`)
-    return expression.type === 'bool' ? text : `(${text} == true)`
+    if (expression.type === 'bool') return text
+    return mayGivePart(expression.ast, requests) ? `(true == ${text})` : `(${text} == true)`
   })
   const validations = policy.validations.map(({ expression }, at) => ({
     bindings: variables.bindNeeded(expression),
@@ -50,12 +59,14 @@ export function copyValidations(policy: CompiledPolicy): string {
  */
 class Variables {
   readonly #policy: CompiledPolicy
+  readonly #requests: Requests
   readonly #needs = new Map<string, string[]>()
   readonly #bound = new Set<string>()
   readonly #texts = new Map<string, string>()
 
-  constructor(policy: CompiledPolicy) {
+  constructor(policy: CompiledPolicy, requests: Requests) {
     this.#policy = policy
+    this.#requests = requests
     for (const { name, expression } of policy.variables)
       this.#needs.set(name, listNeeded(expression.ast, this.#needs))
   }
@@ -77,6 +88,9 @@ class Variables {
   copy(expression: CheckedExpression, path: string): string {
     const { source, ast } = expression
     checkExpression(expression, path, this.#policy)
+    const differences = findDifferences(ast, this.#requests)
+    const lasting = differences.find(({ kind }) => kind !== 'equality')
+    if (lasting) throw causes.dependsOnVersion(lasting, path)
     const ofVariables = findAllChains(ast, 'variables').map(({ steps: [first, second], test }) => {
       if (first?.key === undefined || first.optional || (test && second === undefined))
         throw causes.readsVariablesWhole(path)
@@ -89,12 +103,15 @@ class Variables {
         ? [{ pos: first.pos, text: String(first.key) }]
         : []
     })
-    const edits = [...ofVariables, ...ofRequest, ...rewriteFlatten(expression)].sort(
-      (a, b) => b.pos[0] - a.pos[0],
-    )
+    const edits = orderEdits([
+      ...ofVariables,
+      ...ofRequest,
+      ...rewriteFlatten(expression),
+      ...rewriteEqualities(source, differences),
+    ])
     let text = source
-    for (const { pos, text: replacement } of edits) {
-      text = text.slice(0, pos[0]) + replacement + text.slice(pos[1])
+    for (const edit of edits) {
+      text = applyEdit(text, edit)
       // Variables that read each other can double the text with each step.
       if (text.length > 2 * CEL_MAX_EXPRESSION_CHARS) throw causes.isTooLarge()
     }
@@ -112,11 +129,6 @@ class Variables {
     this.#texts.set(name, text)
     return text
   }
-}
-
-interface Edit {
-  pos: [number, number]
-  text: string
 }
 
 /**

@@ -142,7 +142,7 @@ describe('the condition', () => {
     ['a Pod that fails before a failing variable is read', [rule('', { ...named('variables', IS_WEB), validations: [{ expression: 'has(object.metadata.labels.tier)' }, { expression: 'variables.a' }] })], BROKEN, DENIED],
     ['the same in one validation', [rule('has(object.metadata.labels.tier) && variables.a', named('variables', IS_WEB))], BROKEN, DENIED],
     ['a Pod whose audit annotation ends in an error', [rule('true', { auditAnnotations: [{ key: 'k', valueExpression: 'string(object.metadata.labels.tier)' }] })], BROKEN, REFUSED],
-    ['a Pod under flatten', [rule("dyn([object.metadata.labels.tier].flatten()) == ['web'] && dyn([object.spec.containers].flatten()) == object.spec.containers")], GOOD, SKIPPED],
+    ['a Pod under flatten', [rule("dyn([object.metadata.labels.tier].flatten()) == ['web'] && dyn([object.spec.containers].flatten()).map(c, c.name) == object.spec.containers.map(c, c.name)")], GOOD, SKIPPED],
 
     ['an exempt Pod', [WEB, exception(IN_SHOP)], BROKEN, SKIPPED],
     ['a passing Pod whose exception ends in an error', [WEB, exception(IN_SHOP)], GOOD, DENIED],
@@ -237,9 +237,10 @@ describe("an exception's condition gives what the functions find", () => {
     'A + 9223372036854775807 > 0', 'A + 0.5 > 0.0', 'A in B', 'A.a == 1', 'has(A.a)',
     'A.?a.?b.hasValue()', 'A[0] == 1', 'A.exists(i, i.a == B)', '!A', 'A.startsWith(B)',
   ])('for each type in %s', async (written) => {
-    const condition = written.replaceAll('A', 'object.spec.a').replaceAll('B', 'object.spec.b')
+    // A comparison of two unknown fields is not copied, so known ones get the values of each type.
+    const condition = written.replaceAll('A', 'object.spec.hostname').replaceAll('B', 'object.spec.subdomain')
     const pods = OPERANDS.flatMap((a) =>
-      (written.includes('B') ? OPERANDS : [0]).map((b) => ownedPod({ containers: [], a, b })),
+      (written.includes('B') ? OPERANDS : [0]).map((b) => ownedPod({ containers: [], hostname: a, subdomain: b })),
     )
     const outcomes = new Set<string>()
     for (const policy of [FAILING, PASSING]) {
