@@ -1,6 +1,7 @@
 import type { MacroTable } from '../../cel/compile/parse/parse.ts'
 import { type AutogenTarget, autogenVariants } from '../../policy/compile/autogen.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
+import { formatCondition } from './differences/match-conditions.ts'
 import { neverFails } from './never-fails.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookCondition } from './types.ts'
@@ -12,18 +13,18 @@ const NO_MACROS: MacroTable = new Map()
  * The forms of a condition for Pods and each controller group, each guarded by the object's kind.
  */
 export function autogenForms({ base, variants }: PolicySource, index: number): WebhookCondition[] {
-  const condition = base.matchConditions[index]
-  if (condition === undefined) return []
-  const { name, expression } = condition
+  const name = base.matchConditions[index]?.name
+  const expression = formatCondition(base, index)
+  if (name === undefined || expression === undefined) return []
   const groups = autogenVariants({ matchConstraints: base.matchConstraints }, NO_MACROS)
-  if (groups.length === 0) return [{ name, expression: expression.source }]
+  if (groups.length === 0) return [{ name, expression }]
   const hasDelete = mayDelete(base)
   const pods = {
     name: `autogen-${name}`,
-    expression: guardedByKind([POD], expression.source, hasDelete),
+    expression: guardedByKind([POD], expression, hasDelete),
   }
   const controllers = variants.flatMap((variant): WebhookCondition[] => {
-    const source = variant.matchConditions[index]?.expression.source
+    const source = formatCondition(variant, index)
     const wanted = new Set(
       variant.matchConstraints.resourceRules.flatMap(({ resources }) => resources),
     )

@@ -9,6 +9,8 @@ import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
 import { isQualifiedName } from '../../policy/document/names.ts'
 import type { CompiledCondition, CompiledPolicy } from '../../policy/types.ts'
 import { autogenForms, mutatingForms } from './condition-forms.ts'
+import { DIFFERENCES, type Difference } from './differences/find.ts'
+import { findConditionDifferences } from './differences/match-conditions.ts'
 import { neverFails } from './never-fails.ts'
 import { findPlainOrValue } from './or-value.ts'
 import { checksImages, mutates, type PolicySource } from './sources.ts'
@@ -136,7 +138,8 @@ function selectOffloaded(
   const taken = new Set(context.reserved)
   const candidates = base.matchConditions.map((condition, index): Candidate => {
     const forms = all[index] ?? []
-    const stays = whyNotOffloaded(condition, forms, taken, context)
+    const stays =
+      whyNotOffloaded(condition, forms, taken, context) ?? describeDifference(index, context)
     if (stays === undefined) for (const form of forms) taken.add(form.name)
     return { ...condition, forms, stays }
   })
@@ -194,6 +197,21 @@ function whyNotOffloaded(
   return taken.size + forms.length > MAX_MATCH_CONDITIONS
     ? `a webhook has at most ${MAX_MATCH_CONDITIONS} conditions`
     : undefined
+}
+
+/** Says why the API server could skip or refuse a request that the function would not. */
+function describeDifference(index: number, { base, isLenient }: OffloadContext) {
+  // The copy of an `==` is rewritten. In the other two cases the function ends in an error, so no
+  // version refuses a request that it admits.
+  const harmless: Difference['kind'][] = [
+    'equality',
+    'nan',
+    ...(isLenient ? [] : ['optional' as const]),
+  ]
+  const found = findConditionDifferences(base, index).find(({ kind }) => !harmless.includes(kind))
+  if (found === undefined) return undefined
+  const { does, effect, fix } = DIFFERENCES[found.kind]
+  return `it ${does}, which ${effect}: ${fix}`
 }
 
 /**
