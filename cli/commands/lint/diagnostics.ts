@@ -89,8 +89,19 @@ export async function lintFiles(
           ...(await findAbsentKeys(named, config.read.config)),
         ]
       : []
-  const notes = [...configNotes, ...kyverno.notes.map(locatePolicyError).map(joinField)]
+  const notes = [
+    ...configNotes,
+    ...kyverno.notes.map(locatePolicyError).map(joinField),
+    ...(await lintConditions(loaded)),
+  ]
   return { files, policies, diagnostics: inOrder(diagnostics), notes }
+}
+
+/** The code that generates webhooks is loaded only for a project with a match condition. */
+async function lintConditions({ policies }: LoadedPolicies): Promise<Diagnostic[]> {
+  if (policies.every(({ matchConditions }) => matchConditions.length === 0)) return []
+  const { findVersionNotes } = await import('./kubernetes-versions.ts')
+  return findVersionNotes(policies)
 }
 
 /** The engine and the schemas are loaded only for a project with a MutatingPolicy. */
