@@ -6,7 +6,6 @@ import { describeVariants } from '#test/runner/variants.ts'
 import { describeExport } from './parts/exported.ts'
 import { describeMigrated } from './parts/migrated.ts'
 import { type KubeObject, type Metadata, pod, type Workload, workload } from './parts/objects.ts'
-import { describePassing } from './parts/passing/describe.ts'
 import { describeCluster, installed, ns, stage } from './parts/suite.ts'
 import { validatingPolicy } from './parts/validating.ts'
 import { succeeded } from './parts/workspace.ts'
@@ -58,8 +57,6 @@ describeCluster('objects under ValidatingPolicies', () => {
   })
 
   describeExport()
-
-  describePassing()
 
   describeVariants([
     ['the user', noIpc(`${NO_IPC} || request.userInfo.username == 'installer'`)],

@@ -13,14 +13,14 @@ import { createPassingTest } from '#shared/tools/webhook/replacements/passing/ex
 import { createFunctions } from '#test/shared/tools/webhook/replacements/passing/documents.ts'
 import { listingBinding, listingRole } from '#test/shared/tools/webhook/replacements/requests.ts'
 import { subjectOf } from '#test/shared/tools/webhook/replacements/setup.ts'
-import { stage } from '../suite.ts'
+import type { Api } from '../api.ts'
 import { ADMISSION } from '../sync.ts'
+import { SERVER_MINOR, SERVER_VERSION } from '../version.ts'
 import { NAMESPACE, type Sample } from './samples.ts'
+import type { Server } from './server.ts'
 
 const RBAC = '/apis/rbac.authorization.k8s.io/v1'
 export const BINDING = `${RBAC}/clusterrolebindings/${VERIFIED_BINDING}`
-
-const MINOR = 34
 
 /** What a condition did with a request, and what the functions say to the same request. */
 export interface Verdict {
@@ -34,11 +34,17 @@ export interface Verdict {
 
 /** Generates the webhooks of a project that have the condition, and names the policies without it. */
 export async function planSample(sample: Sample) {
-  const cluster = { kubernetes: `1.${MINOR}`, api: { server: 'https://127.0.0.1', tokenEnv: 'A' } }
+  const cluster = {
+    kubernetes: SERVER_VERSION,
+    api: { server: 'https://127.0.0.1', tokenEnv: 'A' },
+  }
   const subject = await subjectOf(sample, { cluster })
   const { deployment, hash } = subject
   const target = { kind: 'url', base: 'https://127.0.0.1' } as const
-  const options = toWebhookOptions(deployment, subject.cluster, hash, { target, minor: MINOR })
+  const options = toWebhookOptions(deployment, subject.cluster, hash, {
+    target,
+    minor: SERVER_MINOR,
+  })
   const policies = selectPolicies(deployment, subject.cluster, hash)
   const { webhooks } = (await generateWebhooks(policies, options)).validating
   const { passing, obstacles } = await findReplacementLists(subject)
@@ -61,8 +67,7 @@ export type Hook = Awaited<ReturnType<typeof planSample>>['hooks'][number]
  * Both fail open, so that one request shows for all of them whether the condition is true, false or
  * an error. Returns a function that sends a request.
  */
-export async function observe(hooks: readonly Hook[]) {
-  const { plane, tls, neighbours } = stage
+export async function observe({ plane, tls, neighbours }: Server, hooks: readonly Hook[]) {
   const called = new Set<string>()
   let seen: AdmissionRequest | undefined
   const server = createServer({ key: tls.key, cert: tls.cert }, async (incoming, outgoing) => {
@@ -118,7 +123,7 @@ export async function observe(hooks: readonly Hook[]) {
     created.push(`${collection}/${metadata.name}`)
   }
   await neighbours.inForce()
-  await vi.waitUntil(() => isListed(hashes[0]!), 60_000)
+  await vi.waitUntil(() => isListed(plane.api, hashes[0]!), 60_000)
 
   return async (method: string, path: string, body?: object) => {
     called.clear()
@@ -128,7 +133,7 @@ export async function observe(hooks: readonly Hook[]) {
   }
 }
 
-async function isListed(resource: string): Promise<boolean> {
+async function isListed(api: Api, resource: string): Promise<boolean> {
   const resourceAttributes = {
     group: 'verified.countersign.dev',
     resource,
@@ -140,7 +145,7 @@ async function isListed(resource: string): Promise<boolean> {
     resourceAttributes,
   }
   const reviews = '/apis/authorization.k8s.io/v1/subjectaccessreviews'
-  return JSON.parse(await stage.plane.api('POST', reviews, { spec })).status.allowed
+  return JSON.parse(await api('POST', reviews, { spec })).status.allowed
 }
 
 async function listVerdicts(

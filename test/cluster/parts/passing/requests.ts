@@ -3,7 +3,6 @@ import { generatePods } from '../generated-pods.ts'
 import type { KubeObject } from '../objects.ts'
 import { NAMESPACE } from './samples.ts'
 
-/** No such kind exists, so the garbage collector leaves what it owns alone. */
 export const MADE_UP = { apiVersion: 'example.com/v1', kind: 'Nothing', name: 'a', uid: 'a' }
 export const OWNERS = [{ ...MADE_UP, controller: true }]
 
