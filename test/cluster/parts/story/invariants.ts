@@ -2,10 +2,11 @@ import { expect } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { imagesOf, ownedBy, pod, workload } from '../objects.ts'
 import type { Key } from './builds.ts'
+import { NOT_SIGNED } from './project.ts'
 import { INTRUDER, MADE_UP_OWNER, renderViolators } from './rules.ts'
 import { renderDatabasePod } from './stand-ins/operators.ts'
 import { type Answer, DOWN, type Story } from './story.ts'
-import { OWN, type Workload } from './workloads.ts'
+import { OWN, TOOLS, type ToolName, type Workload } from './workloads.ts'
 
 /** The images that somebody tries to get in after every step. */
 const INTRUDERS: { repository: string; key?: Key }[] = [
@@ -23,13 +24,14 @@ export async function pushIntruders(story: Story): Promise<void> {
     await story.builds.push(nameIntruder(story, repository), key)
 }
 
-/** Checks what has to hold after every step. A broken invariant fails the step, and the story goes on. */
-export async function checkInvariants(story: Story): Promise<void> {
+/**
+ * Checks what has to hold after every step. A broken invariant fails the step, and the story goes on.
+ * With `tools`, only those apply again.
+ */
+export async function checkInvariants(story: Story, tools?: readonly ToolName[]): Promise<void> {
   await story.settle()
-  // New functions fetch their keys here, through a proxy in this process. Starting the tools blocks
-  // this process, and a call to KMS has a short timeout, so the tools wait.
   await checkIntruders(story)
-  const [, audit] = await Promise.all([checkToolsApplyAgain(story), checkForecasts(story)])
+  const [, audit] = await Promise.all([checkToolsApplyAgain(story, tools), checkForecasts(story)])
   if (story.intent?.hasList) await checkOutageForecast(story, audit!)
   // The tools may have restarted something just now.
   await story.settle()
@@ -78,7 +80,7 @@ async function checkIntruders(story: Story): Promise<void> {
 function getExpectedAnswer(story: Story, image: string): RegExp {
   if (!story.lacksSignature(image)) return /^admitted $/
   const verdict = story.intent?.denies ? 'refused' : 'admitted'
-  return new RegExp(`^${verdict} .*Policy signed-images failed: not signed by the key`)
+  return new RegExp(`^${verdict} .*Policy signed-images failed: ${NOT_SIGNED}`)
 }
 
 /** Invariant 2: no Pod has restarted, and no Job has run again, unless the step asked for that. */
@@ -89,10 +91,13 @@ function checkRestarts({ starts, asked }: Story): void {
 }
 
 /** Invariant 3: every tool can apply again, and after that finds nothing to change. */
-async function checkToolsApplyAgain({ tools }: Story): Promise<void> {
+export async function checkToolsApplyAgain(
+  { tools }: Story,
+  names: readonly ToolName[] = TOOLS,
+): Promise<void> {
   await Promise.all(
-    Object.entries(tools).map(async ([name, tool]) => {
-      const left = await tool.applyAgain().catch((error) => `it cannot apply: ${error}`)
+    names.map(async (name) => {
+      const left = await tools[name].applyAgain().catch((error) => `it cannot apply: ${error}`)
       expect.soft(left, `invariant 3: what ${name} finds to change`).toBe('')
     }),
   )

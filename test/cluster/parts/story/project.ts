@@ -18,6 +18,9 @@ import { locateKind, OWN } from './workloads.ts'
 
 export const POLICY = 'policies/signed-images.yaml'
 
+/** The message of the policy that `init` writes. A denial has no code that tells its cause. */
+export const NOT_SIGNED = 'not signed by the key of this project'
+
 /** With a pin by URL, `init` spends no time on packing. This checkout is linked in as the package. */
 const PIN = 'https://packages.example.com/countersign.tgz'
 

@@ -1,6 +1,8 @@
 import { type KubeObject, type Metadata, type Spec, workload } from '../objects.ts'
 
-export type ToolName = 'helm3' | 'helm4' | 'terraform' | 'gitops' | 'kubectl'
+export const TOOLS = ['helm3', 'helm4', 'terraform', 'gitops', 'kubectl'] as const
+
+export type ToolName = (typeof TOOLS)[number]
 
 /** The API group of the two custom kinds. */
 export const GROUP = 'example.com'

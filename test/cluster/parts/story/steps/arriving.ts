@@ -6,7 +6,7 @@ import { pod, workload } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
 import { deployOrUpload } from '../deploying.ts'
 import { listFailing, nameIntruder, pushIntruders, sortNames } from '../invariants.ts'
-import { POLICY } from '../project.ts'
+import { NOT_SIGNED, POLICY } from '../project.ts'
 import { DOWN, type Story } from '../story.ts'
 import { OWN, VENDORS, type Workload } from '../workloads.ts'
 import { trustBothKeys } from './keys.ts'
@@ -18,6 +18,11 @@ export const runsVendorImage = ({ namespace, injected }: Workload) =>
   namespace === VENDORS || injected !== undefined
 
 export async function startWorkloads(story: Story): Promise<void> {
+  await pushFirstBuilds(story)
+  await applyWorkloads(story)
+}
+
+export async function pushFirstBuilds(story: Story): Promise<void> {
   const { builds, workloads } = story
   for (const { image, namespace, isOldest } of workloads)
     await builds.push(
@@ -26,7 +31,11 @@ export async function startWorkloads(story: Story): Promise<void> {
     )
   for (const image of Object.values(story.injected)) await builds.push(image)
   await pushIntruders(story)
+}
 
+/** Has each tool create its workloads, and runs each CronJob once. */
+export async function applyWorkloads(story: Story): Promise<void> {
+  const { workloads } = story
   story.ask(...workloads.filter(({ kind }) => kind !== 'CronJob'))
   for (const each of story.pick('web', 'admin')) story.askForMigration(each)
   await Promise.all(Object.values(story.tools).map(async (tool) => succeeded(await tool.apply())))
@@ -39,13 +48,21 @@ export function keepTerraformUnpinned({ workloads }: Story): void {
     each.annotations = { 'countersign.dev/pin': 'pods' }
 }
 
+/** `init` writes `pin: pods`, which the other variant changes. */
+export function choosePinning(story: Story): void {
+  if (story.pin === 'pods') return
+  story.project.edit('countersign.yaml', (config) => config.set('pin', 'workloads'))
+  keepTerraformUnpinned(story)
+}
+
+export async function addCluster({ project }: Story): Promise<void> {
+  succeeded(await project.run('clusters add prod-eu --context test --yes'))
+}
+
 export async function startTrial(story: Story): Promise<void> {
   const { project, workloads } = story
-  if (story.pin === 'workloads') {
-    project.edit('countersign.yaml', (config) => config.set('pin', 'workloads'))
-    keepTerraformUnpinned(story)
-  }
-  succeeded(await project.run('clusters add prod-eu --context test --yes'))
+  choosePinning(story)
+  await addCluster(story)
   await deployOrUpload(story, { denies: false, covered: '', keys: ['image-signing'] })
   expect(listFailing(await project.audit())).toEqual(
     sortNames(workloads.filter((each) => runsVendorImage(each) || each.isOldest)),
@@ -110,31 +127,37 @@ async function deployDenyPiecemeal(story: Story): Promise<void> {
 /** Between the deployment and the sync, the policy denies, and status says that its webhooks still fail open. */
 async function expectFailingOpen(story: Story): Promise<void> {
   const { refusal } = await story.tryCreating(pod(nameIntruder(story)))
-  expect(refusal).toContain('not signed by the key')
-  const { code, stdout } = await story.project.run('status')
-  expect(stdout.replace(/\s+/g, ' ')).toContain(
-    readBlocks('deny.md', 'Deploy the policy', 'text')[0].trim(),
+  expect(refusal).toContain(NOT_SIGNED)
+  const { code, stdout } = await story.project.run('status -o json')
+  const message = readBlocks('deny.md', 'Deploy the policy', 'text')[0].trim()
+  expect(JSON.parse(stdout).clusters[0].problems).toContainEqual(
+    expect.objectContaining({ level: 'fail', type: 'failing-open', message }),
   )
   expect(code).toBe(1)
 }
 
 export async function denyAllButVendors(story: Story): Promise<void> {
   const { project, workloads } = story
-  const exempt = `${story.stage.registry.host}/${VENDORS}/`
   project.edit(POLICY, (policy) => policy.setIn(['spec', 'matchImageReferences', 0, 'glob'], '*'))
   expect(listFailing(await story.whatIf())).toEqual(sortNames(workloads.filter(runsVendorImage)))
 
+  const exempt = exemptVendors(story)
+  await giveDigestsToOperators(story, await story.whatIf())
+  await expectCleanWhatIf(story)
+  await deployOrUpload(story, { covered: '', exempt })
+  await story.replacePods(workloads)
+}
+
+/** Writes the vendors' exception. Returns the start of the names of its images. */
+export function exemptVendors({ project, stage }: Story): string {
+  const exempt = `${stage.registry.host}/${VENDORS}/`
   const exception = parse(readBlocks('exceptions.md', 'Write the exception', 'yaml')[0])
   exception.metadata.name = 'vendors'
   exception.spec.matchConditions[0].expression = `request.namespace in ["${OWN}", "${VENDORS}"]`
   exception.spec.images = [`${exempt}*`]
   delete exception.spec.expiresAt
   project.write(VENDOR_EXCEPTION, exception)
-
-  await giveDigestsToOperators(story, await story.whatIf())
-  await expectCleanWhatIf(story)
-  await deployOrUpload(story, { covered: '', exempt })
-  await story.replacePods(workloads)
+  return exempt
 }
 
 /** Follows the warnings of a what-if: each custom resource gets the digest that its warning names. */

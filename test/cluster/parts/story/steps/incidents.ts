@@ -7,7 +7,7 @@ import { succeeded } from '../../workspace.ts'
 import { deploy, deployOrUpload, expectStop } from '../deploying.ts'
 import { listFailing, sortNames, tryNextPod } from '../invariants.ts'
 import { listRefused } from '../outages.ts'
-import { POLICY } from '../project.ts'
+import { NOT_SIGNED, POLICY } from '../project.ts'
 import { DOWN, type Story } from '../story.ts'
 import { locateKind, VENDORS } from '../workloads.ts'
 import { runsVendorImage, VENDOR_EXCEPTION } from './arriving.ts'
@@ -118,7 +118,7 @@ export async function goBackToAudit(story: Story): Promise<void> {
   await plane.send('DELETE', `${locateKind('Pod', VENDORS)}?labelSelector=app=ingress`)
   await expect
     .poll(() => plane.api('GET', `/api/v1/namespaces/${VENDORS}/events?fieldSelector=type=Warning`))
-    .toContain('not signed by the key')
+    .toContain(NOT_SIGNED)
 
   story.project.edit(POLICY, (policy) => policy.setIn(['spec', 'validationActions'], ['Audit']))
   story.ask(story.find('ingress'))

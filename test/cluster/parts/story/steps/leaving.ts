@@ -2,6 +2,7 @@ import { expect } from 'vitest'
 import { readBlocks } from '../../guide.ts'
 import { imagesOf } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
+import { checkToolsApplyAgain } from '../invariants.ts'
 import type { Story } from '../story.ts'
 
 /** Follows the guide to leaving. From then on the functions are not needed. */
@@ -17,7 +18,7 @@ export async function leave(story: Story): Promise<void> {
   story.intent = undefined
   succeeded(await project.shell(readBlocks('leaving.md', 'Remove a cluster', 'sh')[0]))
   await neighbours.inForce()
-  await Promise.all(Object.values(story.tools).map((tool) => tool.applyAgain()))
+  await checkToolsApplyAgain(story)
   await story.settle()
 
   const calls = functions.calls.length

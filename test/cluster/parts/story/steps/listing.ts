@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { expect } from 'vitest'
 import { readBlocks } from '../../guide.ts'
 import { imagesOf } from '../../objects.ts'
@@ -7,39 +6,23 @@ import { deployOrUpload } from '../deploying.ts'
 import { listBlocked, listLasting, sortNames } from '../invariants.ts'
 import { listTagged, surviveOutage } from '../outages.ts'
 import { POLICY } from '../project.ts'
-import { nameLatestImage, renderGoodPod } from '../rules.ts'
 import type { Story } from '../story.ts'
 import type { Tool } from '../tools/tool.ts'
 import { OWN } from '../workloads.ts'
 import { expectCleanWhatIf, keepTerraformUnpinned, VENDOR_EXCEPTION } from './arriving.ts'
 import { restart } from './releasing.ts'
 
-/** Terraform's two, those of the custom controller, and two whose templates nobody changes. */
-const KEEP_THEIR_TAGS = ['billing', 'checkout', 'export', 'ledger', 'node-cache', 'payments']
-
-/** Follows the guide to migrating Kyverno's validate rules. */
-export async function migrateRules(story: Story): Promise<void> {
-  const { stage } = story
-  const rules = readFileSync(new URL('../cluster-policies.yaml', import.meta.url), 'utf8')
-  stage.workspace.write('old/policies.yaml', rules)
-  const [translate] = readBlocks('migrating-validate-rules.md', 'Translate them', 'sh')
-  const { stdout } = succeeded(await stage.project.shell(translate))
-  expect(stdout).toContain('9 Kyverno rules: 9 translated, 0 left behind')
-  succeeded(await stage.project.shell('cp migrated/policies/* policies/'))
-  await expectCleanWhatIf(story)
-  await story.builds.push(nameLatestImage(story))
-  await deployOrUpload(story, { hasRules: true })
-  await expectSharedWebhook(story)
-}
-
-/** The API server calls validate once for all nine rules. */
-async function expectSharedWebhook(story: Story): Promise<void> {
-  const name = 'counted'
-  await story.tryCreating(renderGoodPod(story, {}, { name }))
-  const calls = story.stage.functions.calls.filter(
-    ({ path, request }) => path.includes('/vpol/') && request?.object?.metadata.name === name,
-  )
-  expect(calls).toHaveLength(1)
+/**
+ * Terraform's two, those of the custom controller, and two whose templates nobody changes. Each has
+ * the audit's reason why it would not come back in an outage.
+ */
+const KEEP_THEIR_TAGS = {
+  billing: 'pin-pods',
+  checkout: 'tag',
+  export: 'tag',
+  ledger: 'pin-pods',
+  'node-cache': 'tag',
+  payments: 'tag',
 }
 
 /** Follows "Turn it on" in the guide to outages, and takes the proposal to pin workloads. */
@@ -75,7 +58,7 @@ export async function pinByRestarting(story: Story): Promise<void> {
   succeeded(await tools.kubectl.restart([mailer!, auth!]))
   await story.settle()
   await project.refresh()
-  expect(sortNames(await listTagged(story))).toEqual(KEEP_THEIR_TAGS)
+  expect(sortNames(await listTagged(story))).toEqual(Object.keys(KEEP_THEIR_TAGS))
 }
 
 /** The injectors add other tags from now on, and no refresh has seen those. */
@@ -102,16 +85,15 @@ export async function denyOwnRegistryAgain(story: Story): Promise<void> {
 export async function followAdvice(story: Story): Promise<void> {
   const { project, builds, tools } = story
   const { blocked } = (await project.audit()).clusters[0]!.replacements!
-  const advised = blocked.flatMap(({ fix, workloads }) =>
-    workloads.map(({ name }) => ({ each: story.find(name), fix })),
+  const advised = blocked.flatMap(({ reason, fix, workloads }) =>
+    workloads.map(({ name }) => ({ each: story.find(name), reason, fix })),
   )
-  expect(sortNames(advised.map(({ each }) => each))).toEqual(KEEP_THEIR_TAGS)
+  expect(advised.map(({ each, reason }) => [each.name, reason]).sort()).toEqual(
+    Object.entries(KEEP_THEIR_TAGS),
+  )
   const edited = new Set<Tool>()
   for (const { each, fix } of advised) {
     story.ask(each)
-    expect(fix, `the advice for ${each.name}`).toMatch(
-      /^write the digest into the (template|resource)/,
-    )
     if (fix.includes('kubectl rollout restart') && each.tool !== 'terraform') {
       const line = `rollout restart -n ${each.namespace} ${each.kind}/${each.name}`
       succeeded(await story.stage.plane.kubectl(line))

@@ -2,6 +2,7 @@ import { expect } from 'vitest'
 import { imagesOf, OUTCOMES, SEAL } from '../../objects.ts'
 import { type Result, succeeded } from '../../workspace.ts'
 import type { Build } from '../builds.ts'
+import { NOT_SIGNED } from '../project.ts'
 import type { Story } from '../story.ts'
 import { nameMigration } from '../tools/helm.ts'
 import { markFiles } from '../tools/tool.ts'
@@ -95,9 +96,7 @@ export async function releaseUnsigned(story: Story): Promise<void> {
     revert()
     expect(code, `${tool}: ${stderr}`).toBe(1)
     for (const each of workloads)
-      expect(stderr.replace(/\s+/g, ' '), tool).toContain(
-        `not signed by the key of this project: ${builds.get(each)!.tag}`,
-      )
+      expect(stderr.replace(/\s+/g, ' '), tool).toContain(`${NOT_SIGNED}: ${builds.get(each)!.tag}`)
     if (tool === 'gitops') succeeded(await story.tools.gitops.apply())
   })
 }

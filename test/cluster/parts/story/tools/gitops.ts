@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
+import { IS_FULL } from '#test/runner/full.ts'
 import type { KubeObject } from '../../objects.ts'
 import type { Stage } from '../../stage.ts'
 import type { Result } from '../../workspace.ts'
 import { locate, renderManifest, type Workload } from '../workloads.ts'
 import { byEditingFiles, type Tool } from './tool.ts'
 
-/** Each step takes several seconds, so the tool syncs in the middle of nearly all of them. */
-const SYNC_MS = 3000
+/** A sync costs 25 requests with their reviews. Most steps take longer than either pause, so the tool syncs in the middle of them. */
+const SYNC_MS = IS_FULL ? 3000 : 10_000
 
 /** Applies the last commit on the server, again and again, and takes fields from other managers as Flux and Argo CD do. */
 export function startGitOps({ plane, workspace }: Stage, workloads: readonly Workload[]): Tool {

@@ -1,0 +1,71 @@
+import { beforeAll, describe, test } from 'vitest'
+import { FULL_ONLY, IS_FULL } from '#test/runner/full.ts'
+import { describeVariants } from '#test/runner/variants.ts'
+import { type Cloud, startCloud } from '../aws/cloud.ts'
+import type { Outside } from '../outside.ts'
+import { isMissing } from '../programs.ts'
+import { describeCluster, stage } from '../suite.ts'
+import { LACKS_TERRAFORM } from '../terraform.ts'
+import { checkInvariants } from './invariants.ts'
+import { type Pin, Story, type Variant } from './story.ts'
+import type { ToolName } from './workloads.ts'
+
+interface StepOptions {
+  /** The step is only for the variant that starts with this way of pinning, or only for a full run. */
+  only?: Pin | 'full'
+  /**
+   * A step that changes neither policies nor pinning names the tools whose workloads it changes. Only
+   * those apply again afterwards, except in a full run.
+   */
+  tools?: readonly ToolName[]
+}
+
+export type Step = [name: string, take: (story: Story) => Promise<void>, options?: StepOptions]
+
+const VARIANTS: Variant[] = [
+  { pin: 'pods', uploads: true },
+  { pin: 'workloads', uploads: false },
+]
+
+const LACKS_PROGRAMS = LACKS_TERRAFORM || ['helm', 'helm3'].some(isMissing)
+
+/** Defines a test for each step. Each variant takes the steps in order, in a cluster of its own. */
+export function tellStory(title: string, steps: readonly Step[]): void {
+  describe.skipIf(LACKS_PROGRAMS)(title, () => {
+    describeVariants(VARIANTS)('with pin: $pin', (variant) => tellVariant(variant, steps))
+  })
+}
+
+function tellVariant(variant: Variant, steps: readonly Step[]): void {
+  const { pin } = variant
+  let cloud: Cloud
+  let story: Story
+  let unfinished: string | undefined
+
+  /** The API server and the user's commands reach the Function URLs, and the commands reach moto. */
+  async function openAccount({ workspace, registry }: Outside): Promise<string[]> {
+    cloud = await startCloud(workspace, registry.host)
+    Object.assign(workspace.env, cloud.network, { AWS_ENDPOINT_URL: cloud.tofu.moto })
+    // Otherwise the API server would refuse a privileged Pod before any policy does.
+    return ['--allow-privileged=true']
+  }
+
+  function takeSteps(): void {
+    beforeAll(async () => {
+      story = await Story.open(stage, cloud, variant)
+    })
+
+    for (const [name, take, { only = pin, tools } = {}] of steps) {
+      if (only !== pin && only !== 'full') continue
+      test(name, only === 'full' ? FULL_ONLY : {}, async () => {
+        if (unfinished !== undefined) throw new Error(`the story has ended at "${unfinished}"`)
+        unfinished = name
+        await take(story)
+        await checkInvariants(story, IS_FULL ? undefined : tools)
+        unfinished = undefined
+      })
+    }
+  }
+
+  describeCluster('step by step', takeSteps, openAccount)
+}
