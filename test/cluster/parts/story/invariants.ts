@@ -116,8 +116,10 @@ async function checkForecasts(story: Story): Promise<AuditReport | undefined> {
 
   const { refused, warned } = await tryNextPods(story)
   const { denies } = story.intent
-  const forecasts = [...story.forecasts, { source: 'the audit', failing: listFailing(audit) }]
-  for (const { source, failing } of forecasts) {
+  // The findings tell a wrong forecast from a service that did not answer.
+  const findings = JSON.stringify(audited.flatMap((each) => each.findings).slice(0, 3))
+  const ofAudit = { source: `the audit, which has found ${findings}`, failing: listFailing(audit) }
+  for (const { source, failing } of [...story.forecasts, ofAudit]) {
     expect
       .soft({ refused, warned }, `invariant 4: the next Pods, against ${source}`)
       .toEqual(denies ? { refused: failing, warned: [] } : { refused: [], warned: failing })

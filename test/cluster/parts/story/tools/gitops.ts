@@ -68,8 +68,10 @@ export function startGitOps({ plane, workspace }: Stage, workloads: readonly Wor
     async applyAgain() {
       const { code, stderr } = await sync()
       if (code !== 0) throw new Error(stderr)
-      const drift = await Promise.all(commit.map((each) => findDrift(each.where, each.manifest)))
-      return drift.join('')
+      // The emulator has one instance of each function, so a burst would make other tools' reviews time out.
+      let drift = ''
+      for (const { where, manifest } of commit) drift += await findDrift(where, manifest)
+      return drift
     },
     ...byEditingFiles(apply),
   }
