@@ -1,4 +1,4 @@
-// Reads vitest's JSON reports for .ci/run: node .ci/reports.mjs count|slowest|left-out REPORT…
+// Reads vitest's JSON reports for .ci/run: node .ci/reports.mjs count|failed|slowest|left-out REPORT…
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 
@@ -13,8 +13,9 @@ function getOutcome({ status, tags }) {
 const [question, ...reports] = process.argv.slice(2)
 const files = reports
   .flatMap((report) => JSON.parse(readFileSync(report, 'utf8')).testResults)
-  .map(({ name, startTime, endTime, assertionResults }) => ({
+  .map(({ name, status, startTime, endTime, assertionResults }) => ({
     name: path.relative('.', name),
+    status,
     seconds: (endTime - startTime) / 1000,
     outcomes: assertionResults.map(getOutcome),
   }))
@@ -37,6 +38,12 @@ function printFilesWith(outcome, title) {
 const ANSWERS = {
   count() {
     console.log(['passed', 'failed', 'skipped'].map((each) => count(files, each)).join(' '))
+  },
+  // A file also fails without a failed test, if it does not load or one of its hooks throws.
+  failed() {
+    const bad = process.env.MAY_SKIP ? ['failed'] : ['failed', 'skipped']
+    for (const { name, status, outcomes } of files)
+      if (status === 'failed' || outcomes.some((each) => bad.includes(each))) console.log(name)
   },
   slowest() {
     const slowest = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES)

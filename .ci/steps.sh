@@ -16,11 +16,24 @@ reports=()
 all_jobs=(check bundles cluster package)
 # The process of each step that was started in the background, by the step's name.
 declare -A started=()
+# With --only: the steps to run, each with its test files. Without files, the whole step runs.
+declare -A only=()
+# The jobs that had a failure, and the arguments that repeat what failed in them.
+failed_jobs=()
+repeat=()
 
 fail() {
   failed=$((failed + 1))
   failures+=("$1")
 }
+
+# note_for_repeat STEP [FILE…]
+note_for_repeat() {
+  if [[ " ${failed_jobs[*]} " != *" $job "* ]]; then failed_jobs+=("$job"); fi
+  repeat+=(--only "$@")
+}
+
+is_wanted() { [ ${#only[@]} -eq 0 ] || [ -n "${only[$1]+given}" ]; }
 
 # background SECONDS NAME COMMAND…: starts a step ahead of its turn, on the CPU time that the tests leave.
 background() {
@@ -45,36 +58,50 @@ stop_background() {
   for process in "${started[@]}"; do kill "$process" 2>/dev/null; done
 }
 
-# step SECONDS NAME COMMAND…
-step() {
-  local seconds=$1 name=$2 start=$SECONDS
+# always SECONDS NAME COMMAND…: a step that others need, such as an install, and that --only does not leave out.
+always() {
+  local seconds=$1 name=$2 start=$SECONDS code=0
   shift 2
   printf '\n== %s\n' "$name"
-  if finish_background "$name" || timeout "$seconds" "$@"; then passed=$((passed + 1)); else fail "$name"; fi
+  finish_background "$name" || timeout "$seconds" "$@" || code=1
+  if [ "$code" -eq 0 ]; then passed=$((passed + 1)); else fail "$name"; fi
   printf '== %s took %s s\n' "$name" $((SECONDS - start))
   times+=("$name" $((SECONDS - start)))
+  return "$code"
 }
 
-# suite SECONDS NPM_SCRIPT [may-skip]: a step that counts its tests too. A skipped test is a failure, unless it is a variant for --full.
+# step SECONDS NAME COMMAND…
+step() {
+  if is_wanted "$2"; then always "$@" || note_for_repeat "$2"; fi
+}
+
+# suite SECONDS NAME [FILE…]: a step that counts its tests too. NAME is an npm script, or one followed by "@" and what it runs on.
+# A skipped test is a failure, unless it is a variant for --full, or may_skip is set.
 suite() {
-  local seconds=$1 script=$2 report=$scratch/${2/:/-}.json good bad skipped
+  local seconds=$1 name=$2 files=("${@:3}") report=$scratch/${2/:/-}.json before=$failed good bad skipped again=()
+  if ! is_wanted "$name"; then return; fi
+  if [ -n "${only[$name]-}" ]; then read -ra files <<<"${only[$name]}"; fi
   if [ -n "$TEST_FULL" ]; then seconds=$((seconds * 3)); fi
-  TEST_REPORT=$report step "$seconds" "$script" npm run --silent "$script"
-  if ! read -r good bad skipped < <(node .ci/reports.mjs count "$report"); then
-    fail "$script left no report"
-    return
+  TEST_REPORT=$report always "$seconds" "$name" npm run --silent "${name%@*}" -- "${files[@]}"
+  if read -r good bad skipped < <(node .ci/reports.mjs count "$report"); then
+    reports+=("$report")
+    passed=$((passed + good))
+    failed=$((failed + bad))
+    if [ -z "${may_skip-}" ] && [ "$skipped" -ne 0 ]; then fail "$name skipped $skipped tests"; fi
+    mapfile -t again < <(MAY_SKIP=${may_skip-} node .ci/reports.mjs failed "$report")
+  else
+    fail "$name left no report"
   fi
-  reports+=("$report")
-  passed=$((passed + good))
-  failed=$((failed + bad))
-  if [ "${3-}" != may-skip ] && [ "$skipped" -ne 0 ]; then fail "$script skipped $skipped tests"; fi
+  # Where no file is to blame, as after a timeout, all files of this step have to run again.
+  if [ ${#again[@]} -eq 0 ]; then read -ra again <<<"${only[$name]-}"; fi
+  if [ "$failed" -ne "$before" ]; then note_for_repeat "$name" "${again[@]}"; fi
 }
 
 print_times() {
   printf '\nSlowest test files, in seconds:\n'
   node .ci/reports.mjs slowest "${reports[@]}"
   printf '\nSteps, in seconds. An install in the background counts only while the run waits for it.\n'
-  printf '%-20s %5s\n' "${times[@]}" total "$SECONDS"
+  printf '%-24s %5s\n' "${times[@]}" total "$SECONDS"
 }
 
 # runs JOB…: whether one of these jobs is part of this run.
@@ -88,39 +115,79 @@ print_left_out() {
   local job others=()
   for job in "${all_jobs[@]}"; do runs "$job" || others+=("$job"); done
   printf '\n== Left out\nJobs: %s\n' "${others[*]:-none}"
+  if [ ${#only[@]} -ne 0 ]; then echo 'Steps and test files: all that --only does not name'; fi
   node .ci/reports.mjs left-out "${reports[@]}"
   if [ -z "$TEST_FULL" ]; then echo 'Random cases: .ci/run --full tries more, with a fresh seed'; fi
 }
 
-# read_arguments [--full] [JOB…]
+refuse() {
+  echo "$1" >&2
+  exit 2
+}
+
+# read_arguments [--full] [JOB…] [--only STEP [FILE…]]…
 read_arguments() {
-  local word
+  local name=
   chosen=()
   # The suites advise TEST_FULL=1, so that counts as --full.
   if [ "${TEST_FULL-}" != 1 ]; then export TEST_FULL=; fi
-  for word in "$@"; do
-    if [ "$word" = --full ]; then
+  while [ $# -gt 0 ]; do
+    if [ "$1" = --full ]; then
       TEST_FULL=1
-    elif declare -F "job_$word" >/dev/null; then
-      chosen+=("$word")
+    elif [ "$1" = --only ]; then
+      name=${2-}
+      if [ -z "$name" ]; then refuse '--only needs the name of a step, such as test:slow'; fi
+      only[$name]=${only[$name]-}
+      shift
+    elif declare -F "job_$1" >/dev/null; then
+      chosen+=("$1")
+    elif [ -n "$name" ] && [[ $1 == *.test.ts ]]; then
+      if [ ! -f "$1" ]; then refuse "$1 does not exist: give the path of a test file from the root of the checkout"; fi
+      only[$name]+=" $1"
     else
-      echo "unknown argument $word: give --full, or some of the jobs ${all_jobs[*]}" >&2
-      exit 2
+      refuse "unknown argument $1: give --full, some of the jobs ${all_jobs[*]}, or --only with a step and its test files"
     fi
+    shift
   done
   if [ ${#chosen[@]} -eq 0 ]; then chosen=("${all_jobs[@]}"); fi
+  # All suites of a full run share one fresh seed, so that one command can repeat their failures.
+  if [ -n "$TEST_FULL" ]; then export TEST_SEED=${TEST_SEED:-$((RANDOM * 30000 + RANDOM + 10))}; fi
 }
 
-# run_jobs [--full] [JOB…]: the caller defines set_up, describe_cases and each job_NAME.
+# A name that no job has reached must not pass for a green step.
+check_only() {
+  local name
+  for name in "${!only[@]}"; do
+    if ! printf '%s\n' "${times[@]}" | grep -qxF -- "$name"; then fail "--only $name: these jobs have no such step"; fi
+  done
+}
+
+print_repeat() {
+  local name words=()
+  if [ ${#repeat[@]} -eq 0 ]; then return; fi
+  for name in TEST_SEED TEST_SCALE COUNTERSIGN_CASES; do
+    if [ -n "${!name-}" ]; then words+=("$name=$(printf %q "${!name}")"); fi
+  done
+  echo 'To repeat only what failed, run:'
+  echo " ${words[*]:+ ${words[*]}} .ci/run${TEST_FULL:+ --full} ${failed_jobs[*]}$(printf ' %q' "${repeat[@]}")"
+}
+
+# run_jobs ARGUMENT…: the caller defines set_up, describe_cases and each job_NAME.
 run_jobs() {
   read_arguments "$@"
   # Without the dependencies no job can run.
-  if set_up; then for job in "${chosen[@]}"; do "job_$job"; done; else chosen=(); fi
+  if set_up; then
+    for job in "${chosen[@]}"; do "job_$job"; done
+    check_only
+  else
+    chosen=()
+  fi
   print_left_out
   describe_cases
   print_times
   printf '\n'
   for name in ${failures[@]+"${failures[@]}"}; do printf 'failed: %s\n' "$name"; done
+  print_repeat
   echo "$passed passed, $failed failed"
   [ "$failed" -eq 0 ]
 }

@@ -18,24 +18,33 @@ import { testVariants } from '../test/runner/variants.ts'
 const RUN = `source .ci/steps.sh
 set_up() { true; }
 describe_cases() { true; }
-job_check() { suite 100 test; }
+job_check() { step 100 'the linter' test ! -e broken; suite 100 test; }
 run_jobs "$@"`
 
-function runCi(tests: string, args: string[], env = {}) {
+function createProject(files: Record<string, string>): Scratch {
   const project = new Scratch(home.folder, 'project-').write({
     'package.json': JSON.stringify({ type: 'module', scripts: { test: 'vitest run' } }),
     'vitest.config.ts': CONFIG,
-    'cases/a.test.ts': IMPORTS + tests,
+    ...files,
   })
   for (const name of ['.ci', 'node_modules', 'test'])
     symlinkSync(`${ROOT}/${name}`, project.path(name))
-  const { code, stdout, stderr } = project.run('bash', ['-uc', RUN, 'run', 'check', ...args], {
+  return project
+}
+
+function runIn(project: Scratch, args: string[], env = {}) {
+  const { code, stdout, stderr } = project.run('bash', ['-uc', RUN, 'run', ...args], {
     TEST_FULL: '',
     TEST_SEED: '',
     TEST_SCALE: '',
+    COUNTERSIGN_CASES: '',
     ...env,
   })
   return { code, output: stderr + stdout }
+}
+
+function runCi(tests: string, args: string[], env = {}) {
+  return runIn(createProject({ 'cases/a.test.ts': IMPORTS + tests }), ['check', ...args], env)
 }
 
 const VARIANTS = `testVariants(['main', 'other', 'third'])('%s', () => undefined)`
@@ -43,21 +52,21 @@ const FALSE_PROPERTY = `test('is false', () => fc.assert(fc.property(fc.nat(), (
 // Node's own message is played, so that nothing really listens there.
 const LISTENING = `test('listens', () => channel('tracing:net.server.listen:asyncEnd').publish({ server: { address: () => ({ address: '::' }) } }))`
 
-// The suite's step counts as one more that passed or failed.
+// Each of the two steps counts as one more that passed or failed.
 test.each<[string, string, string[], number, RegExp]>([
   [
     'names the jobs and variants that it left out',
     VARIANTS,
     [],
     0,
-    /Jobs: bundles cluster package\n.*--full runs: 2\ncases\/a.test.ts +2 of 3\n.*\n2 passed, 0 failed\n$/s,
+    /Jobs: bundles cluster package\n.*--full runs: 2\ncases\/a.test.ts +2 of 3\n.*\n3 passed, 0 failed\n$/s,
   ],
   [
     'runs every variant with --full',
     VARIANTS,
     ['--full'],
     0,
-    /runs: none\n.*\n4 passed, 0 failed\n$/s,
+    /runs: none\n.*\n5 passed, 0 failed\n$/s,
   ],
   ['fails for a skipped test', `test.skip('a', () => undefined)`, [], 1, /test skipped 1 tests/],
   [
@@ -77,12 +86,27 @@ test.each<[string, string, string[], number, RegExp]>([
   ],
   ['fails for a server beyond loopback', LISTENING, [], 1, /a test listens on ::,/],
   ['refuses an unknown argument', VARIANTS, ['--ful'], 2, /unknown argument --ful/],
+  ['refuses --only without a step', VARIANTS, ['--only'], 2, /--only needs the name of a step/],
+  [
+    'refuses a test file that does not exist',
+    VARIANTS,
+    ['--only', 'test', 'cases/b.test.ts'],
+    2,
+    /cases\/b.test.ts does not exist/,
+  ],
+  [
+    'fails for a step that its jobs do not have',
+    VARIANTS,
+    ['--only', 'tset'],
+    1,
+    /failed: --only tset: these jobs have no such step\n0 passed, 1 failed\n$/,
+  ],
 ])('a run %s', (_, tests, args, code, output) => {
   expect(runCi(tests, args)).toEqual({ code, output: expect.stringMatching(output) })
 })
 
 test('TEST_FULL=1, as a run advises it, runs every variant', () => {
-  expect(runCi(VARIANTS, [], { TEST_FULL: '1' }).output).toMatch(/\n4 passed, 0 failed\n$/)
+  expect(runCi(VARIANTS, [], { TEST_FULL: '1' }).output).toMatch(/\n5 passed, 0 failed\n$/)
 })
 
 test.each([
@@ -93,4 +117,42 @@ test.each([
     code: 1,
     output: expect.stringMatching(output),
   })
+})
+
+const GOOD = `${IMPORTS}test('passes', () => undefined)`
+const REPEAT = /\nTo repeat only what failed, run:\n {2}(.*)\n\d+ passed, \d+ failed\n$/
+
+test('a red run ends with the command that repeats only its failed steps and files', () => {
+  const project = createProject({
+    broken: '',
+    'cases/good.test.ts': GOOD,
+    'cases/false.test.ts': IMPORTS + FALSE_PROPERTY,
+    'cases/skipping.test.ts': `${IMPORTS}test.skip('a', () => undefined)`,
+    'cases/unloadable.test.ts': `throw new Error('does not load')`,
+  })
+  const files = ['false', 'skipping', 'unloadable'].map((name) => `cases/${name}.test.ts`)
+  const first = runIn(project, ['check', '--full'])
+  const seed = /seed: (\d+),/.exec(first.output)![1]
+  const command = `TEST_SEED=${seed} .ci/run --full check --only the\\ linter --only test ${files.join(' ')}`
+  expect(REPEAT.exec(first.output)?.[1]).toBe(command)
+
+  // The good file now fails if it runs.
+  project.write({ broken: null, 'cases/good.test.ts': IMPORTS + FALSE_PROPERTY })
+  for (const file of files) project.write({ [file]: GOOD })
+  const args = ['--full', 'check', '--only', 'the linter', '--only', 'test', ...files]
+  expect(runIn(project, args)).toEqual({
+    code: 0,
+    output: expect.stringMatching(/all that --only does not name\n.*\n\n5 passed, 0 failed\n$/s),
+  })
+})
+
+test('a suite that fails outside its files is repeated as a whole, and without the other steps', () => {
+  const project = createProject({ 'cases/good.test.ts': GOOD, 'vitest.config.ts': 'broken(' })
+  expect(REPEAT.exec(runIn(project, ['check']).output)?.[1]).toBe('.ci/run check --only test')
+  const again = runIn(project.write({ broken: '', 'vitest.config.ts': CONFIG }), [
+    'check',
+    '--only',
+    'test',
+  ])
+  expect(again).toEqual({ code: 0, output: expect.stringMatching(/\n2 passed, 0 failed\n$/) })
 })
