@@ -5,6 +5,7 @@ import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { MIB } from '../limits/units.ts'
 import type { FetchInit, FetchResponse } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
+import { getListItems } from './list.ts'
 import { collectionPath, objectPath } from './path.ts'
 import type { Collection } from './types.ts'
 
@@ -177,11 +178,10 @@ export class KubeClient {
     do {
       const query = { limit: `${PAGE_SIZE}`, labelSelector, fieldSelector, continue: next }
       const { body } = await this.send({ path, query, headers })
-      const items = getOwn(body, 'items')
-      // Go writes an empty list of metadata as null.
-      if (items !== null && !Array.isArray(items))
+      const items = getListItems(body)
+      if (items === undefined)
         throw new AdmissionError('CLUSTER_RESPONSE_INVALID', `GET ${path}: the response is no list`)
-      for (const item of items ?? []) if (isJsonObject(item)) kept.push(keep(item))
+      for (const item of items) if (isJsonObject(item)) kept.push(keep(item))
       const token = fieldAt(body, 'metadata', 'continue')
       next = typeof token === 'string' && token !== '' ? token : undefined
     } while (next !== undefined)

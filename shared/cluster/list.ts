@@ -1,7 +1,7 @@
 import { AdmissionError } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
-import { fieldAt } from '../json/fields.ts'
-import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import { fieldAt, stringAt } from '../json/fields.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_CLUSTER_ANSWER_BYTES } from '../limits/cluster.ts'
 import { isTooLarge, unknownResource, unusable } from './errors.ts'
 import { collectionPath, toLabelSelector } from './path.ts'
@@ -26,6 +26,17 @@ export function toListItem(item: JsonRecord, type: JsonRecord = {}): JsonRecord 
   if (!isJsonObject(stored)) return { ...type, ...item }
   const { managedFields: _, ...metadata } = stored
   return { ...type, ...item, metadata }
+}
+
+/**
+ * The items of an API server's list, or undefined if the response is no list. An empty list can
+ * have null there, and Kubernetes 1.30 leaves the field out for admission policies.
+ */
+export function getListItems(list: JsonObject): readonly JsonValue[] | undefined {
+  const items = getOwn(list, 'items')
+  if (Array.isArray(items)) return items
+  const isEmpty = items === null || (items === undefined && stringAt(list, 'kind').endsWith('List'))
+  return isEmpty ? [] : undefined
 }
 
 /** Reads a list in pages, and gives all of it or an error. It counts as one call of the review. */
@@ -91,9 +102,9 @@ async function readPage(
 ): Promise<Page> {
   const { body: list, bytes } = await reader.read(path, { query, context, select: withListItems })
   if (list === undefined) throw unknownResource(path)
-  const items = getOwn(list, 'items')
+  const items = getListItems(list)
   const next = fieldAt(list, 'metadata', 'continue') ?? ''
-  if (!Array.isArray(items) || typeof next !== 'string') throw unusable(path, 'it is not a list')
+  if (items === undefined || typeof next !== 'string') throw unusable(path, 'it is not a list')
   return { list, items, next, bytes }
 }
 
