@@ -12,6 +12,7 @@ import { excludeNamespaces } from './entry.ts'
 import { ifForbidden } from './inspect.ts'
 import { getContext, type Selected } from './select.ts'
 import type { AddFlags } from './types.ts'
+import { warnOfOldVersion } from './version.ts'
 
 // Turns what a cluster shows into keys of its entry, and says each in the plan.
 
@@ -24,6 +25,7 @@ export function describeCluster(
 ): Partial<Entry> {
   const { context, server, ca, platform, kubernetes, eks } = found
   plan.facts.push(...(platform ? [PLATFORMS[platform].title] : []), `Kubernetes ${kubernetes}`)
+  if (kubernetes !== entry?.kubernetes) plan.warnings.push(...warnOfOldVersion(kubernetes))
   if (others.length > 0) plan.facts.push(`the same cluster as ${others.join(', ')}`)
   const hasAddress = entry?.server === undefined && getRejection(API_SERVER, server) === undefined
   const keys = {
