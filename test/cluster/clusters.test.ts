@@ -1,3 +1,4 @@
+import { SERVER_VERSION } from './parts/version.ts'
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
@@ -174,7 +175,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     expect(out).toContain('warning: the webhooks cover namespace cilium')
     const hashOf = async (name: string) => [await hashToken(read(`tokens/${name}.token`).trim())]
     const common = {
-      kubernetes: '1.34',
+      kubernetes: SERVER_VERSION,
       mode: 'audit',
       timeouts: { mutateSeconds: 10, validateSeconds: 5 },
     }

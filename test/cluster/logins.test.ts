@@ -1,3 +1,4 @@
+import { SERVER_VERSION } from './parts/version.ts'
 import { sign } from 'node:crypto'
 import { readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
@@ -76,7 +77,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     const cluster = {
       name: 'prod-eu',
       tokens: [hashOf(token)],
-      kubernetes: '1.34',
+      kubernetes: SERVER_VERSION,
       cidrs: ['127.0.0.1/32'],
       server,
       caFile: 'ca.pem',

@@ -291,11 +291,12 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
       ...PLAYED['aks-automatic'],
       rejects: (kind) => kind.startsWith('Mutating'),
     })
-    write({ platform: 'aks-automatic' })
+    const older = { platform: 'aks-automatic', kubernetes: '1.35' }
+    write(older)
     expect((await sync()).error).toContain('set validationConfigurations.mutateDigest: false')
     expect(cluster.writes).toEqual([])
     const validationConfigurations = { mutateDigest: false }
-    write({ platform: 'aks-automatic' }, [outside.policy('signed', { validationConfigurations })])
+    write(older, [outside.policy('signed', { validationConfigurations })])
     expect(await sync()).toMatchObject({ status: 'synced', tested: true })
   })
 

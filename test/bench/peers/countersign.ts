@@ -1,3 +1,4 @@
+import { SERVER_VERSION } from '#test/cluster/parts/version.ts'
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { parseAllDocuments, stringify } from 'yaml'
@@ -58,7 +59,7 @@ async function writeProject(
       {
         name: 'bench',
         tokens: [await hashToken(token)],
-        kubernetes: '1.34',
+        kubernetes: SERVER_VERSION,
         webhooks: { namespaceSelector: onlyNamespace(namespace) },
       },
     ],

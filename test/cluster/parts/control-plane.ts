@@ -4,7 +4,7 @@ import path from 'node:path'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { type Api, apiClient, apiSender, type Send } from './api.ts'
 import { freePort } from './ports.ts'
-import { SERVER_MINOR } from './version.ts'
+import { HAS_IMAGE_VOLUMES, SERVER_MINOR } from './version.ts'
 import type { Result, Workspace } from './workspace.ts'
 
 /** A write as the API server's audit log has it. */
@@ -178,6 +178,6 @@ export const MUTATING_POLICY_FLAGS = [
   '--runtime-config=admissionregistration.k8s.io/v1beta1,admissionregistration.k8s.io/v1alpha1',
 ]
 
-/** Image volumes came with 1.31, and before 1.35 the API server drops them unless their gate is on. */
+/** Before 1.35, the API server drops image volumes unless their gate is on. */
 export const IMAGE_VOLUME_FLAGS =
-  SERVER_MINOR >= 31 && SERVER_MINOR < 35 ? ['--feature-gates=ImageVolume=true'] : []
+  HAS_IMAGE_VOLUMES && SERVER_MINOR < 35 ? ['--feature-gates=ImageVolume=true'] : []

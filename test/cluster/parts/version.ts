@@ -19,3 +19,5 @@ export const SERVER_MINOR = readServerMinor()
 
 /** The same as the config has it, such as `1.37`. */
 export const SERVER_VERSION = `1.${SERVER_MINOR}`
+
+export const HAS_IMAGE_VOLUMES = SERVER_MINOR >= 31

@@ -1,5 +1,6 @@
 // Everything in which the measured project differs from the one that `init` writes is in this file,
 // except that `buildProject` lets the policy deny.
+import { SERVER_VERSION } from '#test/cluster/parts/version.ts'
 import type { Changes } from '../../aws-project/project.ts'
 import { onlyNamespace } from '../contender.ts'
 
@@ -37,7 +38,7 @@ export function listChanges(
     name: LISTED,
     context: 'test',
     tokens: [listedTokenHash],
-    kubernetes: '1.34',
+    kubernetes: SERVER_VERSION,
     // Only Pods that name digests can be listed.
     pin: 'workloads',
     replacements: { validHours: 24 },

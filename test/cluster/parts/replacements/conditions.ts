@@ -7,6 +7,7 @@ import {
 import { FULL_ONLY } from '#test/runner/full.ts'
 import type { KubeObject, Metadata } from '../objects.ts'
 import { stage } from '../suite.ts'
+import { HAS_IMAGE_VOLUMES } from '../version.ts'
 import { bare, container, INJECT, NAMESPACE, owned } from './objects.ts'
 import { RBAC, type Rule, shop } from './shop.ts'
 import { pushed } from './workloads.ts'
@@ -39,11 +40,16 @@ export function testConditions(): void {
     ['a Pod without an owner', BOTH, () => bare(pushed.web.pinned)],
     ['a Pod whose owner is no controller', BOTH, () => owned(pushed.web.pinned, { ownerReferences: [{ apiVersion: 'v1', kind: 'Secret', name: 'a', uid: 'a' }] })],
     ['a tag, which is listed once it is pinned', ['mutate'], () => owned(pushed.web.tag)],
-    ['an image volume', BOTH, () => owned(pushed.web.pinned, {}, mounting(pushed.queue.pinned))],
     ['the images of two entries', BOTH, () => owned(pushed.web.pinned, {}, { initContainers: [container('init', pushed.queue.pinned)] })],
   ])('for %s, the API server calls %j', async (_, needed, pod) => {
     expect(await shop.findNeeded(pod())).toEqual(needed)
   })
+
+  if (HAS_IMAGE_VOLUMES)
+    test('a listed Pod needs both functions with an image volume', async () => {
+      const pod = owned(pushed.web.pinned, {}, mounting(pushed.queue.pinned))
+      expect(await shop.findNeeded(pod)).toEqual(BOTH)
+    })
 
   test('a listed Pod needs both functions in another namespace', async () => {
     const { name: namespace } = await stage.namespace()
