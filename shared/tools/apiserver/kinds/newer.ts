@@ -25,6 +25,7 @@ const inPodSpec = (path: string) => new RegExp(`${POD_SPEC}(${path})$`)
 /** The fields that the built-in kinds have gained since the version of their types. */
 const NEWER_FIELDS: readonly NewerField[] = [
   [/^CSIDriver spec\.serviceAccountTokenInSecrets$/, 35],
+  [/^CustomResourceDefinition status\.(conditions\.)?observedGeneration$/, 35],
   [/^Node status\.declaredFeatures$/, 35],
   [/^Pod status\.(allocatedResources|resources)$/, 35],
   [inPodSpec('volumes.projected.sources.podCertificate.userAnnotations'), 35],
@@ -43,6 +44,7 @@ const NEWER_FIELDS: readonly NewerField[] = [
   [/^ResourceClaim(Template)? .*\.(derivedAttributes|results\.skipNodeOperations)$/, 37],
   [/^ResourceSlice spec\.(partitionTypeAttribute|skipNodeOperations)$/, 37],
   [/^ResourceSlice spec\.devices\.(nodeAllocatableResources|.*\.compatibilityGroups)$/, 37],
+  [/^StatefulSet spec\.volumeClaimTemplates\.status\.healthStatus$/, 37],
   [/^TokenRequest spec\.attestations$/, 37],
   [
     inPodSpec('evictionResponders|.*(volumeMounts.bindMountOptions|httpGet.protocol|grpc.mode)'),

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { OVENS } from '#test/shared/tools/apiserver/kinds/objects/samples.ts'
 import { play } from '#test/shared/tools/apiserver/play.ts'
 import { object, pod } from './objects.ts'
 import { about, binding, policy, scanned, yamlOf } from './scanned.ts'
@@ -32,6 +33,12 @@ describe('a scan without a stated version', () => {
       { ...pod({ hostPID: true }), status: { resources: {}, volumeHealth: [] } },
       onPods('!has(object.spec.hostPID)'),
       [/^fail p: /],
+    ],
+    [
+      'reads the CRD of a dump',
+      { ...OVENS, status: { observedGeneration: 1, conditions: [{ observedGeneration: 1 }] } },
+      ANY,
+      [],
     ],
     [
       'names the version that allows what fails',

@@ -6,6 +6,7 @@ import { CORE_DEFAULTS } from './core.ts'
 import { DERIVED_DEFAULTS } from './derived.ts'
 import { GROUP_DEFAULTS } from './groups.ts'
 import { getNewerDefaults } from './newer.ts'
+import { LATE_RESOURCES_SINCE, withContainerDefaults } from './pod.ts'
 import type { DefaultsTable, RewriteTable } from './rule.ts'
 
 type Change = RewriteTable[string]
@@ -13,16 +14,16 @@ type Change = RewriteTable[string]
 /** Gives a value the defaults of its type, and then the type's entry in `afterwards`. */
 export function defaulter(minor: number, afterwards: RewriteTable): ValueRewrite {
   const defaults = { ...CORE_DEFAULTS, ...GROUP_DEFAULTS, ...getNewerDefaults(minor) }
+  const derived: RewriteTable = {
+    ...DERIVED_DEFAULTS,
+    ...(minor >= LATE_RESOURCES_SINCE && { 'core/v1.Pod': withContainerDefaults }),
+  }
   const plans = new Map<GoType, Change[]>()
   const reached = new Map<GoType, boolean>()
   const planOf = (type: GoType) => {
     const known = plans.get(type)
     if (known !== undefined) return known
-    const changes = [
-      ...getFillers(type, defaults),
-      DERIVED_DEFAULTS[type.name],
-      afterwards[type.name],
-    ]
+    const changes = [...getFillers(type, defaults), derived[type.name], afterwards[type.name]]
     const plan = changes.filter((change) => change !== undefined)
     plans.set(type, plan)
     return plan

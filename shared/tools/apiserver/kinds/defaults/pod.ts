@@ -19,13 +19,24 @@ export function getPullPolicy(image: string): string {
 
 /** What a Pod gets and a pod template does not. */
 export function withPodDefaults(pod: JsonObject): JsonObject {
+  return withPodResources(withContainerDefaults(pod))
+}
+
+/** From this version on, `spec.resources` gets its defaults after mutation, on creation only. */
+export const LATE_RESOURCES_SINCE = 37
+
+export function withContainerDefaults(pod: JsonObject): JsonObject {
   const spec: JsonObject = { enableServiceLinks: true, ...objectAt(pod, 'spec') }
   for (const list of ['containers', 'initContainers'].filter((name) => spec[name])) {
     const containers = objectsAt(spec, list).map(withRequests)
     spec[list] = spec.hostNetwork ? containers.map(withHostPorts) : containers
   }
-  if (spec.resources) spec.resources = podResources({ spec })
   return { ...pod, spec }
+}
+
+export function withPodResources(pod: JsonObject): JsonObject {
+  const spec = objectAt(pod, 'spec')
+  return spec.resources ? { ...pod, spec: { ...spec, resources: podResources(pod) } } : pod
 }
 
 /** A Pod with limits of its own requests what its containers do, or else those limits. */

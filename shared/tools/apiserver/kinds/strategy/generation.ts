@@ -21,6 +21,7 @@ const COUNTED: Readonly<Record<string, readonly string[]>> = {
   'deviceclasses.resource.k8s.io': SPEC,
   'endpointslices.discovery.k8s.io': ['addressType', 'endpoints', 'ports', 'metadata.labels'],
   'flowcontrol.apiserver.k8s.io': SPEC,
+  'horizontalpodautoscalers.autoscaling': SPEC,
   'ingressclasses.networking.k8s.io': SPEC,
   'ingresses.networking.k8s.io': SPEC,
   'networkpolicies.networking.k8s.io': SPEC,
@@ -31,7 +32,11 @@ const COUNTED: Readonly<Record<string, readonly string[]>> = {
   'statefulsets.apps': SPEC,
 }
 
-const POD_GENERATION_SINCE = 33
+/** Those that got their generation later, with the first minor version that counts it. */
+const COUNTED_SINCE: Readonly<Record<string, number>> = {
+  pods: 33,
+  'horizontalpodautoscalers.autoscaling': 37,
+}
 
 /**
  * Sets or increments `metadata.generation`. For a custom resource, any change outside the metadata
@@ -40,8 +45,7 @@ const POD_GENERATION_SINCE = 33
 export const withGeneration: Preparation = (object, { resource, oldObject }, { cluster }) => {
   const key = resourceText(resource.gvr)
   const paths = COUNTED[key] ?? COUNTED[resource.gvr.group]
-  if (!(paths || resource.kind.custom) || (key === 'pods' && cluster.minor < POD_GENERATION_SINCE))
-    return object
+  if (!(paths || resource.kind.custom) || cluster.minor < (COUNTED_SINCE[key] ?? 0)) return object
   if (oldObject === null) {
     return key === 'csidrivers.storage.k8s.io' ? object : withMetadata(object, { generation: 1 })
   }

@@ -9,6 +9,7 @@ import {
 } from '../../../../json/fields.ts'
 import { getOwn, isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { toTimestamp } from '../../generated.ts'
+import { LATE_RESOURCES_SINCE, withPodResources } from '../defaults/pod.ts'
 import { copyFields, editAt, type Preparation, withValue } from './edit.ts'
 import { getQosClass } from './pod-spec.ts'
 
@@ -26,7 +27,8 @@ const KEYED_TERMS = [
   { since: 34, path: ['spec', 'topologySpreadConstraints'] },
 ]
 
-export const createPod: Preparation = (pod, _, context) => {
+export const createPod: Preparation = (written, _, context) => {
+  const pod = context.cluster.minor >= LATE_RESOURCES_SINCE ? withPodResources(written) : written
   const spec = objectAt(pod, 'spec')
   const status: JsonObject = { phase: 'Pending', qosClass: getQosClass(spec) }
   if (spec.schedulingGates) status.conditions = [gatedCondition(context.now())]
