@@ -7,7 +7,6 @@ import type { ServedResource } from '#shared/tools/apiserver/catalog.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
 import { builtInResources } from '#shared/tools/apiserver/kinds/built-in.ts'
 import { loadCatalog, TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
-import { findMinorWithField, NEWER_KINDS } from '#shared/tools/apiserver/kinds/newer.ts'
 import { NEWEST_MINOR } from '#shared/tools/apiserver/versions.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { gadgets, withSpec } from '#test/shared/tools/apiserver/kinds/definition.ts'
@@ -19,6 +18,7 @@ import {
   schemaOfKind,
   startReferenceServer,
 } from './parts/api-documents.ts'
+import { isNewerKind, withoutNewerDefaults, withoutNewerFields } from './parts/newer.ts'
 import { MISSING } from './parts/programs.ts'
 import { samplesOf } from './parts/samples.ts'
 import { SERVER_MINOR } from './parts/version.ts'
@@ -64,6 +64,8 @@ const BUILT_IN = builtInResources(SERVER_MINOR).filter(
 const WITNESSED = [...BUILT_IN, catalog.resourceOf('example.com/v1', 'Gadget')!].filter(
   ({ gvr, verbs }) => verbs.includes('create') && gvr.group !== 'admissionregistration.k8s.io',
 )
+/** The model answers these with 404. Only a kubelet writes them. */
+const NEWER_SUBRESOURCES = SERVER_MINOR >= 37 ? ['csinodes/status'] : []
 const MUTATING_PLUGINS =
   'ServiceAccount,Priority,DefaultTolerationSeconds,RuntimeClass,StorageObjectInUseProtection'
 
@@ -83,12 +85,9 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
   })
   afterAll(() => workspace.close())
 
-  /** Without the fields that the model knows this version to have added. */
   function publishedSchema({ gvr, kind }: ServedResource): OpenApiSchema {
     const own = documents.find(({ discovery }) => discovery.groupVersion === formatApiVersion(gvr))
-    const isNewer = (path: string) =>
-      findMinorWithField(path, kind, { minor: SERVER_MINOR }) !== undefined
-    return withoutFields(schemaOfKind(own!, kind.gvk.kind), isNewer)
+    return withoutNewerFields(schemaOfKind(own!, kind.gvk.kind), kind)
   }
 
   test('are modelled for this minor version', () => {
@@ -97,10 +96,12 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
   })
 
   test('are those that discovery lists', () => {
-    const isNewer = (title: string) => (NEWER_KINDS.get(title) ?? Infinity) <= SERVER_MINOR
     const listed = documents.flatMap(({ discovery: { groupVersion, resources } }) =>
       resources
-        .filter(({ kind }) => !isNewer(`${groupVersion} ${kind}`))
+        .filter(
+          ({ name, kind }) =>
+            !isNewerKind(groupVersion, kind) && !NEWER_SUBRESOURCES.includes(name),
+        )
         .map(
           ({ name, kind, namespaced, verbs }) =>
             `${groupVersion} ${name} ${kind} ${namespaced} ${kind.endsWith('Options') ? 'connect' : verbs.sort()}`,
@@ -152,29 +153,6 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
   )
 })
 
-/** A copy of a schema. Below a type that contains itself, nothing is left out. */
-function withoutFields(
-  schema: OpenApiSchema,
-  isLeftOut: (path: string) => boolean,
-  path = '',
-  above: readonly (string | undefined)[] = [],
-): OpenApiSchema {
-  const { $ref, properties, items, additionalProperties: values } = schema
-  if ($ref !== undefined && above.includes($ref)) return schema
-  const copy = (inner: OpenApiSchema, at: string) =>
-    withoutFields(inner, isLeftOut, at, [...above, $ref])
-  const members = Object.entries(properties ?? {}).flatMap(([name, member]) => {
-    const at = path ? `${path}.${name}` : name
-    return isLeftOut(at) ? [] : [[name, copy(member, at)]]
-  })
-  return {
-    ...schema,
-    ...(properties && { properties: Object.fromEntries(members) }),
-    ...(items && { items: copy(items, path) }),
-    ...(typeof values === 'object' && { additionalProperties: copy(values, `${path}.key`) }),
-  }
-}
-
 function pathOf({ gvr, subresource, isNamespaced }: ServedResource): string {
   const root = `/${gvr.group ? 'apis' : 'api'}/${formatApiVersion(gvr)}`
   return `${root}${isNamespaced ? '/namespaces/default' : ''}/${gvr.resource}${subresource && `/a/${subresource}`}`
@@ -193,7 +171,7 @@ function differencesFrom(
       const theirs = seen.find((each) => formatApiVersion(each.resource) === formatApiVersion(gvr))
       if (theirs === undefined) return `not shown in ${gvr.version}: ${message}`
       return findChanges(
-        comparable(theirs.object),
+        comparable(withoutNewerDefaults(theirs.object)),
         comparable(catalog.convert(ours, kind, to)),
       ).map((change) => stringifyJson({ ...change }))
     })
@@ -239,10 +217,11 @@ function expectSchema(
   for (const [name, member] of Object.entries(properties)) {
     const field = fields.get(name)
     if (field.type === 'scalar') expect(field.default, `${path}.${name}`).toBe(member.default)
-    expect([field.isRequired ?? false, (field.items ?? field).values], `${path}.${name}`).toEqual([
-      theirs.required?.includes(name) ?? false,
-      (member.items ?? member).enum,
-    ])
+    // Later versions correct these marks, also where their validation stays the same.
+    if (SERVER_MINOR === TYPES_MINOR)
+      expect([field.isRequired ?? false, (field.items ?? field).values], `${path}.${name}`).toEqual(
+        [theirs.required?.includes(name) ?? false, (member.items ?? member).enum],
+      )
     expectSchema(field, member, `${path}.${name}`, visited)
   }
 }

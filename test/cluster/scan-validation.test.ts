@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { getName, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { loadCatalog } from '#shared/tools/apiserver/kinds/load.ts'
 import { Random } from '#test/generator/random.ts'
 import { SEED, scale } from '#test/runner/random.ts'
 import { testVariants } from '#test/runner/variants.ts'
@@ -13,6 +14,7 @@ import type { Api, Send } from './parts/api.ts'
 import { type ApiDocuments, readApiDocuments, schemaOfKind } from './parts/api-documents.ts'
 import { MUTATING_POLICY_FLAGS, startApiServer } from './parts/control-plane.ts'
 import { applyChange, describeChange, listChanges } from './parts/field-changes.ts'
+import { isNewerKind, withoutNewerFields } from './parts/newer.ts'
 import { MISSING } from './parts/programs.ts'
 import { askScan, STORED_OBJECTS, VALID_OBJECTS } from './parts/valid-objects.ts'
 import { SERVER_MINOR } from './parts/version.ts'
@@ -38,6 +40,8 @@ const ROWS = VALID_OBJECTS.map(({ file, object }) => ({
   title: `${file}: ${object.kind} ${getName(object)}`,
   object,
 }))
+
+const catalog = await loadCatalog({ minor: SERVER_MINOR, definitions: [] })
 
 function unlessReset(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ECONNRESET') throw error
@@ -93,7 +97,9 @@ describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
   test('have a valid object of every kind that the server stores', () => {
     const tried = new Set(ROWS.map(({ object }) => object.kind))
     const stored = documents
-      .flatMap(({ discovery }) => discovery.resources)
+      .flatMap(({ discovery: { groupVersion, resources } }) =>
+        resources.filter(({ kind }) => !isNewerKind(groupVersion, kind)),
+      )
       .filter(({ name, verbs }) => !name.includes('/') && verbs.includes('create'))
       // Reviews and bindings are requests, which no repository holds.
       .filter(({ verbs }) => verbs.includes('get'))
@@ -124,7 +130,9 @@ describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
     const random = new Random(
       [...title].reduce((sum, each) => sum + each.charCodeAt(0), SEED * 1e5),
     )
-    const schema = schemaOfKind(documentsOf(valid), stringAt(valid, 'kind'))
+    const published = schemaOfKind(documentsOf(valid), stringAt(valid, 'kind'))
+    const served = catalog.resourceOf(stringAt(valid, 'apiVersion'), stringAt(valid, 'kind'))
+    const schema = served ? withoutNewerFields(published, served.kind) : published
     const changes = listChanges(valid, schema).filter(() => random.chance(SHARE))
     const wrong: string[] = []
     const hidden: string[] = []

@@ -2,9 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { getName, withMetadata } from '#shared/json/fields.ts'
 import { isJsonEqual, type JsonObject } from '#shared/json.ts'
 import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
+import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { loadChain } from '#shared/tools/apiserver/server/load.ts'
 import { ADMIN, type Edits, edited } from '#test/shared/tools/apiserver/kinds/objects/samples.ts'
 import type { Send } from './api.ts'
+import { withoutNewerDefaults } from './newer.ts'
 import { SERVER_MINOR } from './version.ts'
 
 interface ObjectAnswer {
@@ -33,6 +35,12 @@ const OWN_WORDS = [
   /(?<=<secret contents redacted>": ).*/g,
 ]
 
+/**
+ * The chain has the words of the version that its types are from. Later versions reword, reorder
+ * and merge the errors of validation, so there only the refusal itself is compared.
+ */
+const isReworded = (code: number) => code === 422 && SERVER_MINOR > TYPES_MINOR
+
 function comparable({ code, message, warnings, object }: ObjectAnswer): ObjectAnswer {
   const blanked = (text: string, patterns: RegExp[]) =>
     patterns.reduce((rest, each) => rest.replace(each, '0'), text)
@@ -42,7 +50,12 @@ function comparable({ code, message, warnings, object }: ObjectAnswer): ObjectAn
       : null
   return JSON.parse(
     blanked(
-      JSON.stringify({ code, message: blanked(message, OWN_WORDS), warnings, object: kept }),
+      JSON.stringify({
+        code,
+        message: isReworded(code) ? '' : blanked(message, OWN_WORDS),
+        warnings,
+        object: kept,
+      }),
       DRAWN,
     ),
   )
@@ -71,7 +84,7 @@ export async function twins(send: Send, definitions: readonly JsonObject[]) {
   const fetched = async (...request: Parameters<Send>): Promise<JsonObject> => {
     const { code, text } = await send(...request)
     if (code >= 300) throw new Error(text)
-    return JSON.parse(text)
+    return withoutNewerDefaults(JSON.parse(text))
   }
 
   async function both(url: string, object: JsonObject, stored?: JsonObject, subresource = '') {
@@ -87,7 +100,12 @@ export async function twins(send: Send, definitions: readonly JsonObject[]) {
       { answer: createScriptedClient({}), startedAt: Date.now(), random: Math.random },
     )
     return {
-      real: comparable({ code, message: code < 300 ? '' : body.message, warnings, object: body }),
+      real: comparable({
+        code,
+        message: code < 300 ? '' : body.message,
+        warnings,
+        object: withoutNewerDefaults(body),
+      }),
       simulated: comparable({ ...result, ...result.status }),
       isUndecided: result.verdict === 'undecided',
     }
