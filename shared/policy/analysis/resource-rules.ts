@@ -3,8 +3,8 @@ import { didYouMean } from '../../edit-distance.ts'
 import { BUILT_IN_RESOURCES, type BuiltInResource, isBuiltInGroup } from '../../schema/built-in.ts'
 import type { ResourceRule } from '../types.ts'
 
-/** The API server calls no webhook for these, so that a broken one can always be removed. */
-export const NEVER_SENT = [
+/** The API server calls only static webhooks for these, so that a broken stored one can always be removed. */
+export const ADMISSION_RESOURCES = [
   'mutatingadmissionpolicies',
   'mutatingadmissionpolicybindings',
   'mutatingwebhookconfigurations',
@@ -143,6 +143,8 @@ function explainVersions({ apiVersions }: ResourceRule, named: readonly BuiltInR
 
 function explainRequests({ operations, scope }: ResourceRule, named: readonly BuiltInResource[]) {
   const sent = distinct(named.filter(isAdmitted).flatMap(listOperations))
+  if (sent.length === 0 && named.some(({ resource }) => ADMISSION_RESOURCES.includes(resource)))
+    return 'the API server sends no request for it to a webhook, unless the webhook is static: in any other cluster, limit it with RBAC'
   if (sent.length === 0)
     return 'the API server sends no request for it to a webhook: remove it, and limit it with RBAC'
   if (!operations.some((each) => each === '*' || sent.includes(each)))
@@ -154,7 +156,7 @@ function explainRequests({ operations, scope }: ResourceRule, named: readonly Bu
 }
 
 function isAdmitted(resource: BuiltInResource): boolean {
-  return listOperations(resource).length > 0 && !NEVER_SENT.includes(resource.resource)
+  return listOperations(resource).length > 0 && !ADMISSION_RESOURCES.includes(resource.resource)
 }
 
 function listOperations({ verbs }: BuiltInResource): string[] {

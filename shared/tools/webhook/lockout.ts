@@ -1,4 +1,5 @@
-import { NEVER_SENT } from '../../policy/analysis/resource-rules.ts'
+import { ADMISSION_RESOURCES } from '../../policy/analysis/resource-rules.ts'
+import { UNSENT_REVIEWS_MINOR } from '../../policy/unlabelled.ts'
 import type { Prepared } from './entries.ts'
 import { IP_ADDRESSES, namesIpAddresses } from './own-requests.ts'
 import { matchesResource, type Resource, toWebhookRules } from './rules.ts'
@@ -14,6 +15,8 @@ interface Vital {
   effect: string
   /** True if `excludeBootstrap` takes them out of webhooks that fail closed. */
   isBootstrap?: true
+  /** False if the API server keeps them from such webhooks. */
+  isSent?: (options: WebhookOptions) => boolean
 }
 
 const VITAL: readonly Vital[] = [
@@ -49,6 +52,16 @@ const VITAL: readonly Vital[] = [
     ],
     name: 'TokenReviews or SubjectAccessReviews',
     effect: 'kubelets and aggregated APIs refuse their callers',
+    isSent: ({ minor = 0 }) => minor < UNSENT_REVIEWS_MINOR,
+  },
+  {
+    resources: ADMISSION_RESOURCES.map((resource) => ({
+      group: 'admissionregistration.k8s.io',
+      resource,
+    })),
+    name: 'webhook configurations or admission policies',
+    effect: 'a broken one cannot be repaired or removed',
+    isSent: ({ isStatic }) => isStatic === true,
   },
 ]
 
@@ -66,15 +79,15 @@ const NAMED_ADDRESSES: Vital = {
 export function findLockoutRisks(policy: Prepared, options: WebhookOptions): WebhookNote[] {
   const { source } = policy
   const rules = toWebhookRules([source.base])
-  return [describeOutage(policy, rules, options), describeUnsent(rules)].flatMap((message) =>
-    message === undefined ? [] : [{ path: describePolicy(source), message }],
+  return [describeOutage(policy, rules, options), describeUnsent(rules, options)].flatMap(
+    (message) => (message === undefined ? [] : [{ path: describePolicy(source), message }]),
   )
 }
 
 function describeOutage(
   { source: { base }, failure }: Prepared,
   rules: readonly WebhookRule[],
-  { excludeBootstrap }: WebhookOptions,
+  options: WebhookOptions,
 ): string | undefined {
   // A namespaced policy stops no more than its namespace.
   if (base.namespace !== undefined && !UNVERIFIED_NAMESPACES.includes(base.namespace))
@@ -86,8 +99,9 @@ function describeOutage(
   ]
   const vital = namesIpAddresses(rules) ? [...VITAL, NAMED_ADDRESSES] : VITAL
   const reached = vital.filter(
-    ({ resources, isBootstrap }) =>
-      !(isBootstrap && excludeBootstrap && failsClosed) &&
+    ({ resources, isBootstrap, isSent }) =>
+      (isSent?.(options) ?? true) &&
+      !(isBootstrap && options.excludeBootstrap && failsClosed) &&
       resources.some((resource) => matchesResource(rules, resource)),
   )
   if (when.length === 0 || reached.length === 0) return undefined
@@ -102,8 +116,14 @@ function describeOutage(
   return `can lock the cluster out when ${when.join(' or ')}, because its webhook gets ${listed}: ${fixes.join(', or ')}`
 }
 
-function describeUnsent(rules: readonly WebhookRule[]): string | undefined {
-  const named = NEVER_SENT.filter((name) => rules.some(({ resources }) => resources.includes(name)))
+function describeUnsent(
+  rules: readonly WebhookRule[],
+  { isStatic }: WebhookOptions,
+): string | undefined {
+  if (isStatic) return undefined
+  const named = ADMISSION_RESOURCES.filter((name) =>
+    rules.some(({ resources }) => resources.includes(name)),
+  )
   if (named.length === 0) return undefined
-  return `is not enforced for ${named.join(', ')}, which the API server sends to no webhook: protect them with RBAC`
+  return `is not enforced for ${named.join(', ')}, which the API server sends only to static webhooks: protect them with RBAC`
 }

@@ -133,7 +133,7 @@ export interface GeneratedWebhooks {
   /** The configurations to apply. A cluster with only ValidatingPolicies gets no mutating one. */
   configurations: readonly WebhookConfiguration[]
   notes: readonly WebhookNote[]
-  /** Policies that can stop the cluster, or that name what no webhook is sent. */
+  /** Policies that can stop the cluster, or that name what their webhooks are not sent. */
   risks: readonly WebhookNote[]
   errors: readonly WebhookNote[]
 }

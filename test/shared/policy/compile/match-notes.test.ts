@@ -145,9 +145,9 @@ describe.each([
     ['the wrong scope', rule('', 'nodes', { scope: 'Namespaced' }), 'its scope is Cluster'],
     ['what is only read', rule('', 'pods/log'), 'sends no request'],
     [
-      'what no webhook gets',
+      'what only static webhooks get',
       rule('admissionregistration.k8s.io', 'validatingwebhookconfigurations'),
-      'sends no request',
+      'unless the webhook is static',
     ],
     ['a wildcard in a name', { resourceNames: ['web-*'] }, 'compared exactly'],
   ])('gets a warning for %s', async (_, each, says) => {

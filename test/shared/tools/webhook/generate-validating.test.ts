@@ -107,7 +107,27 @@ test.each<[string, PolicyText, Partial<WebhookOptions>, RegExp]>([
     {},
     /^$/,
   ],
-  ['webhooks', about('validatingwebhookconfigurations'), {}, /^is not enforced for validating/],
+  [
+    'webhooks',
+    about('validatingwebhookconfigurations'),
+    {},
+    /^is not enforced for validating.* only to static webhooks/,
+  ],
+  [
+    'webhooks, behind static ones',
+    about('validatingwebhookconfigurations'),
+    { isStatic: true },
+    /^can lock [^\n]* gets webhook configurations or admission policies[^\n]*$/,
+  ],
+  ['all of their group', about('*', 'admissionregistration.k8s.io'), {}, /^$/],
+  [
+    'all of their group, behind static webhooks',
+    about('*', 'admissionregistration.k8s.io'),
+    { isStatic: true },
+    /gets webhook configurations/,
+  ],
+  ['token reviews in 1.36', about('tokenreviews'), { minor: 36 }, /gets TokenReviews/],
+  ['token reviews in 1.37, which sends none', about('tokenreviews'), { minor: 37 }, /^$/],
 ])('the risks of a policy on %s are named', async (_, policy, options, said) => {
   const { risks, errors } = await generate([policy], options)
   expect(errors).toEqual([])
