@@ -1,7 +1,7 @@
 import { type KubeClient, KubeStatusError } from '../../cluster/kube-client.ts'
 import { AdmissionError } from '../../errors.ts'
 import { getName, objectsAt, stringAt, stringsAt } from '../../json/fields.ts'
-import type { JsonObject } from '../../json.ts'
+import type { JsonObject, JsonValue } from '../../json.ts'
 import { labelsIn } from '../../policy/selector.ts'
 import { PLATFORMS, type PlatformName, type Signs } from '../webhook/platforms.ts'
 
@@ -38,7 +38,10 @@ export async function listShownPlatforms(
   return { platforms: names.filter((name) => PLATFORMS[name].isShownBy(signs)), kubernetes }
 }
 
-/** The API server's whole version, and its minor version, such as `1.34`. */
+/**
+ * The whole version of the API server's program, and the minor version whose APIs and features it
+ * has, such as `1.34`. The two differ if the server runs with `--emulated-version`.
+ */
 export async function readVersion(
   client: KubeClient,
 ): Promise<{ version: string; kubernetes: string }> {
@@ -50,7 +53,20 @@ export async function readVersion(
       'CLUSTER_RESPONSE_INVALID',
       'GET /version: the response has no version',
     )
-  return { version, kubernetes }
+  const emulated = parseMinorMember(body, 'emulationMinor')
+  return { version, kubernetes: emulated === undefined ? kubernetes : `1.${emulated}` }
+}
+
+/** The minor version whose features the API server has, such as 34. Undefined if it names none. */
+export async function readMinor(client: KubeClient): Promise<number | undefined> {
+  const { body } = await client.send({ path: '/version' })
+  return parseMinorMember(body, 'emulationMinor') ?? parseMinorMember(body, 'minor')
+}
+
+function parseMinorMember(version: JsonValue | undefined, member: string): number | undefined {
+  // Managed clusters write `31+`.
+  const digits = /^\d+/.exec(stringAt(version, member))?.[0]
+  return digits === undefined ? undefined : Number(digits)
 }
 
 async function readSigns(client: KubeClient): Promise<Omit<Signs, 'version' | 'host' | 'path'>> {
