@@ -2,6 +2,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { type Deployment, getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { selectsByLabels } from '#shared/policy/url-hashes.ts'
+import { listStaticSteps } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
 
@@ -16,7 +17,10 @@ With \`staleWebhooks: evaluate\` in the config, the order does not matter.
 /** Printed by `build` and `bundle`, which cannot know the policies a cluster's webhooks name. */
 export function describeRolloutOrder(deployment: Deployment): string {
   const { staleWebhooks, outcomes, clusters } = deployment.config
-  if (staleWebhooks !== 'evaluate') return STRICT_ORDER
+  const ofStatic = listStaticSteps(clusters)
+    .map((step) => `${step}\n`)
+    .join('')
+  if (staleWebhooks !== 'evaluate') return STRICT_ORDER + ofStatic
   const undecidable = clusters.filter((cluster) => {
     const { granted } = getClusterPolicies(deployment, cluster, nodeHash)
     const own = deployment.policies.filter((policy) => granted.has(policyKey(policy)))
@@ -29,5 +33,5 @@ export function describeRolloutOrder(deployment: Deployment): string {
     undecidable.length > 0 &&
       `If you have added a policy that selects namespaces by labels, or changed what such a policy matches, requests can be denied until you have both deployed and synced. This affects the clusters without \`api\` in the config: ${undecidable.map(({ name }) => name).join(', ')}.`,
   ]
-  return `${lines.filter((line) => line !== false).join('\n')}\n`
+  return `${lines.filter((line) => line !== false).join('\n')}\n${ofStatic}`
 }

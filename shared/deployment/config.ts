@@ -97,6 +97,8 @@ export interface ClusterConfig {
   timeouts: { mutateSeconds?: number; validateSeconds?: number }
   /** How the webhook configurations are generated. Admission does not use it. */
   webhooks?: {
+    /** With `static`, the API server loads them from files, and no sync writes them. */
+    flavour?: 'url' | 'static'
     namespaceSelector?: LabelSelector
     objectSelector?: LabelSelector
     excludeBootstrap?: boolean

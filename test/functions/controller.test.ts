@@ -122,3 +122,35 @@ test('a stored webhook token is read for every sync, and none is used if it is m
     expect(JSON.stringify(logged)).not.toContain(token)
   }
 })
+
+test('in a cluster with static webhooks, a sync that has the token restores no webhooks', async () => {
+  const token = 'a'.repeat(40)
+  const server = 'https://api.shop.test'
+  const controller = { server, tokenEnv: 'KUBE', sync: true, webhookTokenEnv: 'HOOK' }
+  const deployment = await deploymentOf([policyDocument()], {
+    clusters: [
+      { name: 'prod', tokens: [hashOf(token)], webhooks: { flavour: 'static' }, controller },
+    ],
+  })
+  const writes: string[] = []
+  const run = createController(deployment, {
+    env: { KUBE: 'secret', HOOK: token },
+    async fetch(address, init) {
+      if ((init?.method ?? 'GET') !== 'GET') writes.push(address)
+      const isNamespaces = new URL(address).pathname === '/api/v1/namespaces'
+      return Response.json({ items: isNamespaces ? [{ metadata: { name: 'default' } }] : [] })
+    },
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: 1000,
+  })
+  expect(await run('prod', new AbortController().signal)).toMatchObject({
+    sync: { outcome: 'drift', hadDrift: true },
+    warnings: [
+      expect.stringContaining('install the files of `countersign webhooks --cluster prod'),
+      expect.stringContaining('no static webhooks answered'),
+    ],
+    errors: [],
+  })
+  expect(writes).toEqual([expect.stringMatching(/\/default\/pods\?.*dryRun=All/)])
+})

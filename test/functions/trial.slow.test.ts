@@ -5,7 +5,8 @@ import { AdmissionError } from '#shared/errors.ts'
 import { objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { ChainResult } from '#shared/tools/apiserver/types.ts'
-import { examineStaticWebhooks, examineWebhooks } from '#shared/tools/fleet/status/webhooks.ts'
+import { describeEndedTrial } from '#shared/tools/fleet/inspect/static-problems.ts'
+import { examineWebhooks } from '#shared/tools/fleet/status/webhooks.ts'
 import { getRoute } from '#shared/tools/webhook/url.ts'
 import { imagesOf, type Workload, workload } from '#test/cluster/parts/objects.ts'
 import { applying } from '#test/fakes/pod-mutations.ts'
@@ -340,7 +341,12 @@ describe('going to Deny, or back', () => {
 })
 
 describe('status', () => {
-  const commands = { sync: 'countersign sync', doctor: 'countersign doctor', kubectl: 'kubectl' }
+  const commands = {
+    sync: 'countersign sync',
+    update: 'run `countersign sync`',
+    doctor: 'countersign doctor',
+    kubectl: 'kubectl',
+  }
   const listOpened = (stored: Release, files: Release) => {
     const applied = {
       own: [stored.validating],
@@ -353,7 +359,7 @@ describe('status', () => {
       applied,
       [files.validating],
       { changes: [], unstated: [] },
-      commands,
+      { cluster: files.config.clusters[0]!, commands },
     )
     return problems
       .filter(({ type }) => type === 'failing-open')
@@ -394,7 +400,7 @@ describe('status', () => {
       )
       const reports = listFunctionReports(warnings.join('\n'), () => true)
       expect(reports).toHaveLength(2)
-      const problems = examineStaticWebhooks(reports, releases[deployed].config.clusters[0]!)
+      const problems = describeEndedTrial(reports, releases[deployed].config.clusters[0]!)
       expect(problems.map(({ level, type }) => `${level} ${type}`)).toEqual(expected)
     },
   )

@@ -20,7 +20,7 @@ import {
 import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
 import type { AuditOptions } from '#shared/tools/fleet/audit/fleet.ts'
 import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
-import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import type { AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
 import { countReplacements } from '#shared/tools/fleet/replacements/forecast/count.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
@@ -120,7 +120,9 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     for (const { name, error } of report.clusters)
       if (error)
         io.err(escapePlain(`countersign audit: cluster ${name} was not audited: ${error}\n`))
-    for (const cluster of report.clusters.filter(({ webhooks }) => webhooks === 'missing'))
+    const isUnproven = ({ webhooks, flavour }: ClusterAudit) =>
+      webhooks === 'missing' || (webhooks === 'unknown' && flavour === 'static')
+    for (const cluster of report.clusters.filter(isUnproven))
       io.err(
         escapePlain(`countersign audit: cluster ${cluster.name}: ${describeWebhooks(cluster)}\n`),
       )

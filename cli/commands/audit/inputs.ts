@@ -28,6 +28,7 @@ import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
 import type { AuditTarget } from '#shared/tools/fleet/audit/fleet.ts'
 import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
+import { checkStaticWebhooks } from '#shared/tools/fleet/audit/static-webhooks.ts'
 import {
   type AppliedWebhooks,
   checkWebhooks,
@@ -65,7 +66,11 @@ export async function loadInputs(io: Io, options: InputOptions) {
   const connect = async (cluster: ClusterConfig) => {
     const client = await connectCluster(cluster, io, options)
     const subject = { deployment, cluster, hash: nodeHash }
-    webhooks.set(cluster.name, await checkWebhooks(client, subject, 'context'))
+    const stored = await checkWebhooks(client, subject, 'context')
+    webhooks.set(
+      cluster.name,
+      options.signers ? stored : await checkStaticWebhooks(client, subject, stored),
+    )
     return client
   }
   const targets: AuditTarget[] = clusters.map((cluster) =>

@@ -9,6 +9,7 @@ import { fieldAt, objectAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { CLUSTERS_READ_AT_ONCE, tryCluster } from './check/clusters.ts'
 import { createFaultPrinter } from './check/faults.ts'
@@ -70,6 +71,13 @@ function readClientConfig(webhook: JsonObject): Omit<CalledAddress, 'cluster'> {
     ca: Buffer.from(stringAt(client, 'caBundle'), 'base64').toString() || undefined,
     source: 'webhooks',
   }
+}
+
+/** Says when a cluster no longer needs an old address. */
+export function describeMove(cluster: ClusterConfig): string {
+  return isStaticCluster(cluster)
+    ? 'every API server has static webhooks with another endpoint'
+    : '`countersign sync` has given them another endpoint'
 }
 
 /** Prints the lockouts. Throws `CheckFailed` if there is one, unless `--force` accepts them. */

@@ -1,4 +1,5 @@
 import { CommandError } from '#cli/common/errors.ts'
+import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { listCalledAddresses } from './called.ts'
 import { deployChecked } from './check.ts'
 import { withFolderLock } from './folder-lock.ts'
@@ -22,7 +23,10 @@ export async function deployCloudflare(job: Job): Promise<Deployed> {
   // A repeat deployment only adds the recorded endpoint. It is checked again only if a cluster
   // already has webhooks that call the functions.
   const isCalled =
-    job.isRepeat && (await listCalledAddresses(job)).some(({ source }) => source === 'webhooks')
+    job.isRepeat &&
+    (await listCalledAddresses(job)).some(
+      ({ source, cluster }) => source === 'webhooks' || isStaticCluster(cluster),
+    )
   return withFolderLock(job.folder, () =>
     deployWorkers(isCalled ? { ...job, isRepeat: false } : job),
   )

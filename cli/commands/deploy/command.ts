@@ -8,6 +8,7 @@ import { saveConfig } from '#cli/config/edit.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { Config } from '#shared/deployment/config.ts'
+import { isStaticCluster, listStaticSteps } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { deployAws } from './aws.ts'
 import { CheckFailed } from './check.ts'
 import { deployCloudflare } from './cloudflare.ts'
@@ -116,7 +117,9 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
     )
     return 0
   }
-  io.out('Deployed. Next: countersign sync, then countersign status.\n')
+  const next = config.clusters.every(isStaticCluster) ? '' : 'countersign sync, then '
+  io.out(`Deployed. Next: ${next}countersign status.\n`)
+  for (const step of listStaticSteps(config.clusters)) io.out(`${step}\n`)
   return 0
 }
 

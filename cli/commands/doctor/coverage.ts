@@ -2,6 +2,7 @@ import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.t
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isImageScope, isMutatingScope } from '#shared/policy/types.ts'
+import { adviseUpdate, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/gaps.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import { isPlatformTerm } from '#shared/tools/webhook/platforms.ts'
@@ -61,7 +62,7 @@ export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks):
       ]),
     }
   })
-  const fix = `deploy, then run \`countersign sync --cluster ${cluster.name}\``
+  const fix = `deploy, then ${adviseUpdate(cluster, `run \`countersign sync --cluster ${cluster.name}\``)}`
   const unsent = describeDifferences(found.flatMap((each) => each.unsent))
   const others = describeDifferences(found.flatMap((each) => each.others))
   const diagnoses = [
@@ -69,7 +70,7 @@ export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks):
       fail(
         CHECK,
         `the webhooks miss requests that the policies match: ${unsent}`,
-        `${fix}; ${WITH_KUBECTL}`,
+        isStaticCluster(cluster) ? fix : `${fix}; ${WITH_KUBECTL}`,
       ),
     others !== '' &&
       warn(

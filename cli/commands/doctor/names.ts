@@ -10,6 +10,7 @@ import {
   POLICIES_UNKNOWN,
   tryRoutes,
 } from '#shared/tools/fleet/inspect/functions/routes.ts'
+import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { review, withLocalHashes } from './reviews.ts'
@@ -62,7 +63,7 @@ export async function checkNames(probe: Probe): Promise<Diagnosis> {
   return fail(
     check,
     `not deployed: ${formatNames(lacking)}; webhooks generated from the local files would deny everything`,
-    'deploy before you run `countersign sync`; for a rename, deploy both names first',
+    `deploy before you ${adviseUpdate(probe.target.cluster)}; for a rename, deploy both names first`,
   )
 }
 
@@ -72,13 +73,14 @@ export async function checkApplied(
   applied: readonly AppliedWebhook[],
 ): Promise<Diagnosis> {
   const check = 'applied'
+  const update = adviseUpdate(probe.target.cluster)
   const deciding = applied.filter(({ phase, scope }) => phase === getDecidingPhase(scope))
   const lacking = await askForUndeployed(probe, deciding)
   if (lacking !== undefined && lacking.length > 0) {
     return fail(
       check,
       `the webhooks name ${formatNames(lacking)}, which the functions do not have, so they deny everything`,
-      'deploy the missing policies, or run `countersign sync` without them',
+      `deploy the missing policies, or ${update} without them`,
     )
   }
   const { hasUrlHashes, policySet } = probe.target
@@ -87,7 +89,7 @@ export async function checkApplied(
     return warn(
       check,
       'the webhooks were not generated from the local files; once those are deployed, the functions evaluate all policies for each webhook, with a warning',
-      'run `countersign sync`, before or after you deploy',
+      `${update}, before or after you deploy`,
     )
   }
   const removed = applied.flatMap(({ scope, names }) =>
@@ -97,7 +99,7 @@ export async function checkApplied(
     return fail(
       check,
       `the webhooks name ${formatNames(removed)}, which the local files do not have`,
-      'run `countersign sync` before you deploy; for a rename, deploy both names first',
+      `${update} before you deploy; for a rename, deploy both names first`,
     )
   }
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
@@ -107,11 +109,7 @@ export async function checkApplied(
   if (uncovered.length === 0) return ok(check, 'the webhooks name all local policies')
   const { mpol, nmpol } = probe.target.names
   const kind = uncovered.some((name) => mpol.has(name) || nmpol.has(name)) ? '' : 'validating '
-  return warn(
-    check,
-    `no ${kind}webhook covers ${formatNames(uncovered)}`,
-    'deploy, then run `countersign sync`',
-  )
+  return warn(check, `no ${kind}webhook covers ${formatNames(uncovered)}`, `deploy, then ${update}`)
 }
 
 /** The names that no webhook covers. A URL without names covers all policies of its scope. */

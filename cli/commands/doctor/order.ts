@@ -2,6 +2,7 @@ import { type Diagnosis, fail, ok } from '#cli/common/webhooks/diagnosis.ts'
 import { matchesLabels, NAMESPACE_NAME_LABEL, onlyName } from '#shared/policy/selector.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { isMutatingScope, POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
+import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { formatNames } from './names.ts'
 import type { AppliedWebhook, AppliedWebhooks, ProbeTarget } from './types.ts'
 
@@ -42,7 +43,7 @@ export function checkOrder(
     fail(
       CHECK,
       `the webhooks run ${found.join('; ')}`,
-      `run \`countersign sync --cluster ${cluster.name}\``,
+      adviseUpdate(cluster, `run \`countersign sync --cluster ${cluster.name}\``),
     ),
   ]
 }

@@ -15,6 +15,7 @@ import type { Deployed } from '#shared/tools/fleet/inspect/functions/compare.ts'
 import { type NamedPolicies, withHashes } from '#shared/tools/fleet/inspect/functions/routes.ts'
 import { listPolicyProblems } from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
 import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
+import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
 import type { TimedResponse } from './caller.ts'
 import { buildRouteUrl } from './endpoints.ts'
@@ -156,7 +157,7 @@ export function diagnosePolicySet(
   if (!other) return ok(check, `policy set ${target.policySet}, matching the local files`)
   const order = target.hasUrlHashes
     ? ''
-    : '. If a policy was removed, run `countersign sync` before you deploy (docs/guides/upgrading.md#stalewebhooks)'
+    : `. If a policy was removed, ${adviseUpdate(target.cluster)} before you deploy (docs/guides/upgrading.md#stalewebhooks)`
   return fail(check, other.message, `${other.fix}${order}`)
 }
 

@@ -10,6 +10,7 @@ import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { adviseRemoval, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { chooseToken, rankToken, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import { describeOutdatedFile } from '#shared/tools/fleet/sync/token.ts'
 import type { ProbeTarget } from './types.ts'
@@ -72,10 +73,13 @@ async function readAppliedToken(
   })
   if (found instanceof AdmissionError)
     return { why: `its webhooks could not be read: ${found.message}`, isUnread: true }
-  if (listUrls(found.own).length === 0) return { why: 'it has no webhooks' }
+  const isStatic = isStaticCluster(cluster)
+  if (listUrls(found.own).length === 0)
+    return { why: isStatic ? 'its webhooks are static, and cannot be read' : 'it has no webhooks' }
   if (found.listed !== undefined) return { token: found.listed.token, stored: found }
+  const { sync, update } = listCommands(cluster, options)
   // A saved token would pass every check, while the cluster is locked out.
   throw new CommandError(
-    `the token of the webhooks of ${cluster.name} is revoked: its hash is not in the config, so functions with this config refuse the cluster. Update these files if they are outdated, or else run \`${listCommands(cluster, options).sync}\``,
+    `the token of the webhooks of ${cluster.name} is revoked: its hash is not in the config, so functions with this config refuse the cluster. Update these files if they are outdated, or else ${isStatic ? adviseRemoval(sync) : update}`,
   )
 }

@@ -13,6 +13,7 @@ import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { createResult } from '#shared/tools/fleet/sync/run.ts'
 import { refreshCluster, removeWebhooks, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
@@ -102,7 +103,9 @@ function getExitCode(results: readonly SyncResult[], flags: Flags): ExitCode {
 /** A script is not asked. Throws `CommandError` if the answer is no. */
 async function confirmRemoval(io: Io, clusters: readonly ClusterConfig[]): Promise<void> {
   const names = clusters.map(({ name }) => name).join(', ')
-  const question = `Delete the webhooks of ${names}? No policy is enforced there afterwards.`
+  const question = clusters.some(isStaticCluster)
+    ? `Delete the stored webhooks of ${names}? Afterwards, policies are enforced only by API servers that have loaded static webhooks.`
+    : `Delete the webhooks of ${names}? No policy is enforced there afterwards.`
   if ((await confirm(io, question)) === false) throw new CommandError('nothing was deleted')
 }
 
@@ -165,11 +168,14 @@ With clusters[].replacements, sync also verifies the cluster's images with your 
 and keys, and refreshes its verified list. --refresh-only does nothing else, and needs no
 right on webhooks. With --dry-run, it shows what a refresh would change.
 
+With clusters[].webhooks.flavour: static, sync writes nothing, and only creates the Pod. It is drift
+if no static webhooks answer, or if the cluster still stores webhooks.
+
 On a terminal, --remove asks first.
 
-Exit codes: 0 done, 1 drift (--check, or the webhooks have the older token of a rotation) or
-workloads missing from the verified list (--refresh-only), 2 a cluster or a refresh failed,
-or bad input.
+Exit codes: 0 done, 1 drift (--check, the older token of a rotation, or in a cluster with static
+webhooks) or workloads missing from the verified list (--refresh-only), 2 a cluster or a refresh
+failed, or bad input.
 
 Examples:
   $ countersign sync

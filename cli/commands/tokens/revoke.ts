@@ -13,6 +13,7 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import {
   formatCommand,
   invalid,
@@ -112,11 +113,18 @@ async function dropApplied(job: Job): Promise<Outcome> {
   const found = `the webhooks of ${cluster.name} have the token that the config lists first, so revoking it locks the cluster out at the next deployment`
   if (!options.yes && !(await confirm(io, `Warning: ${found}. Revoke it?`))) {
     throw new CommandError(
-      `nothing was revoked: ${found}. To finish the rotation, deploy, run ${formatCommand(options, 'sync')}, and revoke again. If the other token is lost, or is the older one, run ${formatCommand(options, 'tokens revoke', '--unused')}. If the token has leaked, pass --yes to revoke it anyway`,
+      `nothing was revoked: ${found}. To finish the rotation, deploy, ${adviseHandOver(job)}, and revoke again. If the other token is lost, or is the older one, run ${formatCommand(options, 'tokens revoke', '--unused')}. If the token has leaked, pass --yes to revoke it anyway`,
     )
   }
   const intro = 'The webhooks still have the revoked token, so deploying now locks the cluster out.'
   return { kept: hashes.slice(-1), next: `${intro} ${await formatLateSteps(job)}` }
+}
+
+/** Says how to get the older token out of the stored webhooks. Beside static ones, no sync updates them. */
+function adviseHandOver({ options, cluster }: Job): string {
+  if (!isStaticCluster(cluster)) return `run ${formatCommand(options, 'sync')}`
+  const files = formatCommand(options, 'webhooks', '--out', `out/${cluster.name}`)
+  return `install the files of ${files} on every API server, then delete the stored webhooks with ${formatCommand(options, 'sync', '--remove')}`
 }
 
 /** The steps for a cluster that may still need the newer token when the older one is revoked. */
@@ -144,9 +152,7 @@ async function dropUnused(job: Job): Promise<Outcome> {
   }
   const inUse = hashes.filter((hash) => used.includes(hash))
   if (inUse.length === hashes.length)
-    throw refusal(
-      `the webhooks of ${cluster.name} have both tokens: run ${formatCommand(options, 'sync')} first`,
-    )
+    throw refusal(`the webhooks of ${cluster.name} have both tokens: ${adviseHandOver(job)} first`)
   if (inUse.length === 0)
     return {
       kept: hashes.slice(-1),
@@ -167,6 +173,8 @@ async function readUsedHashes(job: Job): Promise<{ used: string[]; unknown?: str
     const used = await Promise.all(own.map(({ token }) => hashToken(token)))
     if (cluster.imageReview)
       return { used, unknown: 'the token of its image reviews is in a file of the API server' }
+    if (isStaticCluster(cluster))
+      return { used, unknown: 'the token of its static webhooks is in a file of the API server' }
     return used.length > 0
       ? { used }
       : { used, unknown: 'it has no Countersign webhook configurations' }

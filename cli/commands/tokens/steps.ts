@@ -1,4 +1,5 @@
 import type { ClusterConfig } from '#shared/deployment/config.ts'
+import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { formatCommand, type TokenOptions } from './entry.ts'
 
 // The steps that follow a change of tokens, in an order that never locks the cluster out.
@@ -18,13 +19,16 @@ export function listRotationSteps(options: TokenOptions, cluster: ClusterConfig)
 /** The steps that bring the newest token to every place that holds one. */
 export function listHandOverSteps(
   options: TokenOptions,
-  { name, imageReview, controller }: ClusterConfig,
-  syncFlags: readonly string[] = [],
+  cluster: ClusterConfig,
+  tokenFlags: readonly string[] = [],
 ): string[] {
-  const sync = formatCommand(options, 'sync', ...syncFlags)
+  const { name, imageReview, controller } = cluster
+  const sync = formatCommand(options, 'sync', ...tokenFlags)
   const files = ['--flavour', 'image-policy', '--out', `out/${name}`]
   return [
-    `${imageReview ? 'If the cluster has webhooks too, run' : 'Run'} ${sync}. With Flux or Argo CD, put the token into their Secret instead; with static webhooks, install what \`countersign webhooks\` writes.`,
+    isStaticCluster(cluster)
+      ? `Run ${formatCommand(options, 'webhooks', ...tokenFlags, '--out', `out/${name}`)} with your usual options, and install the files on every API server.`
+      : `${imageReview ? 'If the cluster has webhooks too, run' : 'Run'} ${sync}. With Flux or Argo CD, put the token into their Secret instead; with static webhooks, install what \`countersign webhooks\` writes.`,
     imageReview &&
       `Run ${formatCommand(options, 'webhooks', ...files)}, or your usual command with --image-policy. Install the files on every API server, and restart it.`,
     controller?.webhookTokenEnv &&

@@ -3,7 +3,7 @@ import { configOption } from '#cli/common/config-option.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output/print.ts'
-import type { SetupOptions } from '#cli/common/webhooks/options.ts'
+import type { SetupFlags } from '#cli/common/webhooks/options.ts'
 import { type ClusterSetup, FLAVOURS, setUpCluster } from '#cli/common/webhooks/setup.ts'
 import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
 import { unreachable } from '#shared/errors.ts'
@@ -18,7 +18,7 @@ import {
 } from './files.ts'
 import { formatSetup } from './text.ts'
 
-interface WebhooksOptions extends SetupOptions {
+interface WebhooksOptions extends SetupFlags {
   output?: Format
   out?: string
   check?: true
@@ -40,10 +40,8 @@ export function webhooksCommand(cli: Cli): Command {
     .addOption(
       new Option(
         '--flavour <flavour>',
-        'url: objects for kubectl. static: files of manifest-based admission. kustomize: a base. image-policy: files of ImagePolicyWebhook',
-      )
-        .choices(FLAVOURS)
-        .default('url'),
+        'url: objects for kubectl. static: files of manifest-based admission. kustomize: a base. image-policy: files of ImagePolicyWebhook (default: that of the config, or url)',
+      ).choices(FLAVOURS),
     )
     .option(
       '--base-name <name>',
@@ -176,8 +174,8 @@ server would refuse the result, every error is listed and nothing is generated.
 
 Excluded by default: kube-system, kube-node-lease, and namespaces with the label
 countersign.dev/break-glass, so that a cluster can start and be repaired while the functions are
-down. Add selectors of your own under clusters[].webhooks in the config. --base-name, --service,
---companion, --force-ignore and --no-safe-selectors have keys there too.
+down. Add selectors of your own under clusters[].webhooks in the config. --flavour static,
+--base-name, --service, --companion, --force-ignore and --no-safe-selectors have keys there too.
 
 A cluster with mtls or bearer also gets an AdmissionConfiguration and a kubeconfig; to use them you
 must control the API server's flags. The same goes for ImagePolicyWebhook, in clusters with

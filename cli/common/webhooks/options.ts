@@ -17,4 +17,7 @@ export interface SetupOptions extends TokenSource {
   serverFolder: string
 }
 
+/** The options as they are given. Without `flavour`, the config decides. */
+export type SetupFlags = Omit<SetupOptions, 'flavour'> & { flavour?: Flavour }
+
 export type Flavour = 'url' | 'static' | 'kustomize' | 'image-policy'

@@ -8,6 +8,7 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { type Endpoints, expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
 import {
   type Companion,
@@ -34,7 +35,7 @@ import {
   type ImagePolicyWebhookSetup,
   setUpImagePolicyWebhook,
 } from './image-review.ts'
-import type { Flavour, SetupOptions } from './options.ts'
+import type { Flavour, SetupFlags, SetupOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
 import { getSafetyNotes, imagePolicyWebhookNotes } from './safety.ts'
 import { resolveUrlToken, type UrlToken } from './token.ts'
@@ -64,11 +65,7 @@ export interface ClusterSetup {
  * Generates and validates a cluster's setup. Throws `CONFIG_INVALID` or `POLICY_INVALID` with every
  * error in the config, the policies and the generated objects. `now` is epoch milliseconds.
  */
-export async function setUpCluster(
-  io: Io,
-  flags: SetupOptions,
-  now: number,
-): Promise<ClusterSetup> {
+export async function setUpCluster(io: Io, flags: SetupFlags, now: number): Promise<ClusterSetup> {
   const { deployment } = await loadDeployment(flags.config, onStderr(io, 'webhooks'))
   const { clusters } = deployment.config
   const configured = findCluster(deployment.config, flags.cluster, flags.config)
@@ -113,7 +110,7 @@ export async function setUpCluster(
 
 /** Gives the options and the cluster the same choices: those of the flags, or else of the config. */
 function mergeChoices(
-  flags: SetupOptions,
+  flags: SetupFlags,
   cluster: ClusterConfig,
 ): { options: SetupOptions; cluster: ClusterConfig } {
   // ImagePolicyWebhook alone has no use for what the config says of webhooks.
@@ -128,7 +125,7 @@ function mergeChoices(
     safeSelectors: flags.safeSelectors && own.safeSelectors !== false,
   }
   return {
-    options: { ...flags, ...choices },
+    options: { ...flags, ...choices, flavour: flags.flavour ?? own.flavour ?? 'url' },
     cluster: { ...cluster, webhooks: { ...cluster.webhooks, ...choices } },
   }
 }
@@ -228,6 +225,15 @@ const NO_MUTATING =
 const NO_STATIC_LIST =
   "static webhooks ignore the cluster's verified list, because they are called before any sidecar injector, and no object in the API may switch them off. Use --flavour url or kustomize, or remove replacements from the cluster's config"
 
+/** Notes a flag that contradicts the config, which the other commands go by. */
+function noteOtherFlavour({ flavour }: SetupOptions, cluster: ClusterConfig): string[] {
+  return isStaticCluster(cluster) && (flavour === 'url' || flavour === 'kustomize')
+    ? [
+        'the config says that the cluster has static webhooks, so these would be a second set that no sync updates: leave out --flavour, or remove webhooks.flavour from the config',
+      ]
+    : []
+}
+
 /** The `path` of the notes that are about the cluster as a whole. */
 export function getClusterNotePath({ name }: { name: string }): string {
   return `cluster ${name}`
@@ -247,6 +253,7 @@ function collectNotes(
     ...(webhooks?.risks ?? []),
     ...(webhooks?.configurations.length === 1 ? about([NO_MUTATING]) : []),
     ...(options.flavour === 'static' && cluster.replacements ? about([NO_STATIC_LIST]) : []),
+    ...about(noteOtherFlavour(options, cluster)),
     ...(companion?.notes ?? []),
     ...(webhooks ? about(getSafetyNotes(options, cluster, policies)) : []),
     ...(imagePolicyWebhook

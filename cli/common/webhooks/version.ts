@@ -1,8 +1,8 @@
 import { CommandError } from '#cli/common/errors.ts'
 import type { AdmissionError } from '#shared/errors.ts'
+import { FIRST_STATIC_MINOR } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 
-/** First version with manifest-based admission, and the first that has it without a feature gate. */
-const STATIC_MINOR = 36
+/** The first version that has manifest-based admission without a feature gate. */
 const STATIC_DEFAULT_MINOR = 37
 
 /**
@@ -18,12 +18,12 @@ export function getStaticNotes(
   }
   if (minor === undefined) {
     return [
-      `manifest-based admission requires Kubernetes 1.${STATIC_MINOR} or newer; set the version of the cluster (clusters[].kubernetes or --kubernetes)`,
+      `manifest-based admission requires Kubernetes 1.${FIRST_STATIC_MINOR} or newer; set the version of the cluster (clusters[].kubernetes or --kubernetes)`,
     ]
   }
-  if (minor < STATIC_MINOR) {
+  if (minor < FIRST_STATIC_MINOR) {
     throw refusal(
-      `manifest-based admission requires Kubernetes 1.${STATIC_MINOR} or newer, and the cluster has 1.${minor}: its API server would not start with these files; use --flavour url`,
+      `manifest-based admission requires Kubernetes 1.${FIRST_STATIC_MINOR} or newer, and the cluster has 1.${minor}: its API server would not start with these files; use --flavour url`,
     )
   }
   return minor < STATIC_DEFAULT_MINOR

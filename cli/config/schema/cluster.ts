@@ -12,6 +12,7 @@ import { CONTROLLER } from './controller.ts'
 import { ENDPOINT } from './endpoint.ts'
 import { checkAddresses, EKS_CLUSTER, login } from './login.ts'
 import { REPLACEMENTS } from './replacements.ts'
+import { checkStaticWebhooks } from './static-webhooks.ts'
 import {
   API_SERVER,
   checkFields,
@@ -48,6 +49,12 @@ const SELECTOR = z.strictObject({
 const SERVICE_FORM = 'expected namespace/name, namespace/name:port or false'
 
 const WEBHOOKS = z.strictObject({
+  flavour: z
+    .enum(['url', 'static'])
+    .exactOptional()
+    .describe(
+      'With static, the API server loads the webhooks from files: `countersign webhooks` writes those, and `countersign sync` applies nothing. Defaults to url, for webhooks that the cluster stores.',
+    ),
   namespaceSelector: SELECTOR.exactOptional().describe(
     'Limits the webhooks to these namespaces. kube-system, kube-node-lease and namespaces labelled countersign.dev/break-glass are already excluded.',
   ),
@@ -324,4 +331,7 @@ const CLUSTER_FIELDS = z.strictObject({
   ),
 })
 
-export const CLUSTER = CLUSTER_FIELDS.check(checkFields(checkAddresses))
+export const CLUSTER = CLUSTER_FIELDS.check(
+  checkFields(checkAddresses),
+  checkFields(checkStaticWebhooks),
+)

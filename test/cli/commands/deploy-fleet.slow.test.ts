@@ -109,6 +109,15 @@ describe('a token', () => {
       /warning: east: .* cannot read static webhooks/,
     ],
     [
+      'of a cluster whose config names static webhooks must not be replaced, even if none answer',
+      {
+        after: east({ tokens: ['next'], webhooks: { flavour: 'static' } }),
+        prepare: change({ webhooks: [] }),
+      },
+      1,
+      /error: east: the config removes all of this cluster's current tokens/,
+    ],
+    [
       'of a cluster without webhooks may be replaced',
       { after: NEXT, prepare: change({ webhooks: [] }) },
       0,

@@ -112,7 +112,8 @@ describe('a new certificate', () => {
       refusal: 'could not be read',
     },
   ])('$name', ({ before = [old], after, ca = [root], source = 'webhooks', refusal }) => {
-    const address = { url: new URL(`https://${HOST}`), ca: toText(ca), source } as CalledAddress
+    const url = new URL(`https://${HOST}`)
+    const address = { cluster: { name: 'prod' }, url, ca: toText(ca), source } as CalledAddress
     expect(
       explainRefusedCertificate(address, { before: toText(before), after: toText(after) }),
     ).toEqual(refusal && expect.stringContaining(refusal))

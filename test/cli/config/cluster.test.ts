@@ -390,3 +390,17 @@ describe('pin', () => {
     expect(parseErrors(configOf({ pin: 'pod' })).join()).toMatch(/^pin: .*workloads.*pods/)
   })
 })
+
+test.each<[string, object, object, string?]>([
+  ['is accepted without a version', {}, {}],
+  ['is accepted from 1.36 on', { kubernetes: '1.36' }, {}],
+  ['is refused before 1.36', { kubernetes: '1.35' }, {}, 'need Kubernetes 1.36 or newer'],
+  ['is refused with a verified list', { replacements: {} }, {}, 'cannot use the verified list'],
+  ['is refused with a Service', {}, { service: 'a/b' }, 'can call only URLs'],
+  ['is accepted with service: false', {}, { service: false }],
+])('webhooks.flavour: static %s', (_, cluster, more, reason) => {
+  const errors = parseErrors(configOf({}, { ...cluster, webhooks: { flavour: 'static', ...more } }))
+  expect(errors).toEqual(
+    reason ? [expect.stringMatching(`flavour.*static webhooks ${reason}`)] : [],
+  )
+})

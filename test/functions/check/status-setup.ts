@@ -72,7 +72,7 @@ export async function examineScene(scene: Scene) {
       reports: [{ ...report, phase: group.phase }],
     }),
   )
-  const commands = { sync: 'sync', doctor: 'doctor', kubectl: 'kubectl' }
+  const commands = { sync: 'sync', update: 'run `sync`', doctor: 'doctor', kubectl: 'kubectl' }
   const reader = { ...files.subject, client, commands, now: world.clock.now, signal }
   const stored = [...applied, ...(scene.others ?? [])]
   const found = await examineRunningPods(reader, { namespaces, stored, applied, wanted, outcomes })

@@ -66,7 +66,7 @@ export function describeCluster(
         `the config names context ${getContext(entry)}, which the other commands will use: rename your context, or name it with --context`,
       )
   }
-  if (!found.mayWriteWebhooks)
+  if (!found.mayWriteWebhooks && entry?.webhooks?.flavour !== 'static')
     plan.warnings.push(
       `context ${context} may not create webhook configurations, so sync cannot use it`,
     )

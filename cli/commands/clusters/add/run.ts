@@ -14,6 +14,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { hashSettings } from '#shared/deployment/settings-hash.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { findPlatformRisks } from '#shared/tools/webhook/platforms.ts'
 import { carryOut, noteFailure, type Plan } from '../carry-out.ts'
 import { chooseStore } from '../credentials.ts'
@@ -67,11 +68,15 @@ export async function addClusters(
     done: 'saved',
     ask: (count) =>
       `After the next sync, these clusters call the functions. Their Pods can then be stopped by a policy that denies, or by an outage of the functions.\nMake these changes for ${count}?`,
-    next: (changed) =>
-      changed.some((name) => run.toDeploy.has(name))
-        ? 'Next: deploy, then run `countersign sync`.'
-        : 'Next: run `countersign sync`.',
+    next: (changed) => describeNextSteps(run, changed),
   })
+}
+
+function describeNextSteps({ planned, toDeploy }: Run, changed: readonly string[]): string {
+  const clusters = checkConfig(planned).clusters.filter(({ name }) => changed.includes(name))
+  const first = changed.some((name) => toDeploy.has(name)) ? 'deploy, then ' : ''
+  const updates = new Set(clusters.map((cluster) => adviseUpdate(cluster)))
+  return `Next: ${first}${[...updates].join(', and ')}.`
 }
 
 function checkFlags(flags: AddFlags): void {

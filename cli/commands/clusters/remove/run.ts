@@ -13,6 +13,7 @@ import { counted } from '#shared/numbers.ts'
 import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { describeObject } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { findGitOpsOwner, findLeftovers, removeLeftovers } from '#shared/tools/fleet/leftovers.ts'
 import { describeManifest } from '#shared/tools/fleet/rbac/apply.ts'
 import { removeWebhooks } from '#shared/tools/fleet/sync/sync.ts'
@@ -92,6 +93,10 @@ async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> 
       `${managed}, and would put it back: remove the webhooks from Git, wait until they are gone, and run this again`,
     )
   if (applied.own.length === 0) await refuseStatic(job)
+  else if (isStaticCluster(cluster))
+    throw badInput(
+      'its config says that it has static webhooks, and its stored ones hide whether it does: delete the static files, the validating webhooks first, remove webhooks.flavour from the config, and run this again',
+    )
   const others = listUrls(applied.all.filter((each) => !applied.own.includes(each))).map(
     (url) => url.cluster,
   )
@@ -132,5 +137,9 @@ async function refuseStatic({ io, flags, deployment, cluster }: Job): Promise<vo
   if (clusters[0]?.webhooks === 'static')
     throw badInput(
       'its API server has static webhooks, which would block Pods once the cluster is no longer in the deployed config: delete their files, the validating webhooks first, and run this again',
+    )
+  if (isStaticCluster(cluster) && clusters[0]?.webhooks !== 'missing')
+    throw badInput(
+      'its config says that it has static webhooks, and a dry-run Pod did not show whether they are gone: delete their files, the validating webhooks first, remove webhooks.flavour from the config, and run this again',
     )
 }

@@ -9,6 +9,7 @@ import { type Description, describeDeployment } from '#shared/deployment/descrip
 import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
 import { counted } from '#shared/numbers.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import type { Job } from '../job.ts'
 import type { Rollout } from '../rollout.ts'
 import { compareCallers } from './callers.ts'
@@ -16,6 +17,7 @@ import { type ReadCluster, readClusters } from './clusters.ts'
 import type { Fault } from './faults.ts'
 import { askServing, getAdmission, type Serving } from './serving.ts'
 import { checkAppliedWebhooks } from './stale-webhooks.ts'
+import { hasStaticWebhooks } from './static-callers.ts'
 import { Workloads } from './workloads.ts'
 
 /** What is known before anything is changed. */
@@ -49,18 +51,24 @@ export async function readBaseline(job: Job, rollout: Rollout): Promise<Baseline
 
 /**
  * Marks a cluster as unread if it has none of our webhooks, and its kubeconfig context has changed
- * or points to another server than the config names. It may be the wrong cluster.
+ * or points to another server than the config names. It may be the wrong cluster, unless static
+ * webhooks call the functions under its name.
  */
 async function distrustWrongContext(
   job: Job,
   read: ReadCluster,
   serving: Serving | undefined,
 ): Promise<ReadCluster> {
-  const { subject, sample, applied } = read
+  const { subject, sample, applied, client } = read
   const { name, context = name, server } = subject.cluster
   if (applied?.flatMap(getWebhooks).length !== 0 || getAdmission(serving, read) === 'none')
     return read
-  const toUnread = (what: string) => {
+  const toUnread = async (what: string) => {
+    const isConfirmed =
+      isStaticCluster(subject.cluster) &&
+      client !== undefined &&
+      (await hasStaticWebhooks(subject, client).catch(() => false))
+    if (isConfirmed) return read
     const reason = `${what}, which may be the wrong cluster, because it has no Countersign webhooks`
     return { subject, sample, unreadWebhooks: reason, unreadPods: reason }
   }

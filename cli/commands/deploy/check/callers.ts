@@ -9,6 +9,7 @@ import type { DescribedCluster } from '#shared/deployment/description.ts'
 import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { adviseRemoval, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { toTokenHash } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from '../job.ts'
 import { CLUSTERS_READ_AT_ONCE, isPlaceholder, type ReadCluster, tryCluster } from './clusters.ts'
@@ -81,7 +82,8 @@ async function checkKeptCluster(job: Job, read: ReadCluster, serving: Serving): 
     const message = `the config ${what}, and the cluster's webhooks could not be read: ${read.unreadWebhooks}`
     return [...found, { kind: byConfig.length > 0 ? 'caller' : 'unknown', message }]
   }
-  const isStatic = hasWebhooks ? false : await mayHaveStaticWebhooks(job, read)
+  const isStatic =
+    isStaticCluster(cluster) || (!hasWebhooks && (await mayHaveStaticWebhooks(job, read)))
   if (!isStatic && !isReviewed)
     return [...found, ...(hasWebhooks ? conditions.map(describeCondition) : [])]
   const files = isStatic ? 'static webhooks' : 'the kubeconfig of ImagePolicyWebhook'
@@ -111,7 +113,9 @@ function findRefusedToken(read: ReadCluster, serving: Serving): Found[] {
   const refused = listAppliedTokens(read).filter((token) => !tokens.includes(token))
   if (refused.length === 0) return []
   if (refused.every((token) => acceptsToken(serving, name, token) === false)) {
-    const message = `its webhooks have a token that neither version accepts: run \`countersign sync --cluster ${name}\``
+    const sync = `countersign sync --cluster ${name}`
+    const fix = isStaticCluster(read.subject.cluster) ? adviseRemoval(sync) : `run \`${sync}\``
+    const message = `its webhooks have a token that neither version accepts: ${fix}`
     return [{ kind: 'earlier', message }]
   }
   const message = `its webhooks call with a token that the config no longer lists, so the new version would lock the cluster out. Put the hash ${refused.join(' and ')} back into clusters[].tokens, or rotate the token (${ROTATE})`

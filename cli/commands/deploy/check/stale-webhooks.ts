@@ -20,6 +20,11 @@ import { listPodPolicies } from '#shared/tools/fleet/inspect/check/sampled-pod.t
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { selectForPods } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
+import {
+  adviseRemoval,
+  adviseUpdate,
+  isStaticCluster,
+} from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
@@ -50,8 +55,9 @@ export function checkAppliedWebhooks(
   const listLabels = (policies: readonly DescribedPolicy[]) =>
     [...new Set(policies.flatMap(({ labelWebhook }) => labelWebhook ?? []))].sort().join()
   const hasSameLabels = was && own && listLabels(was) === listLabels(listPolicies(after, own))
-  if (applied === undefined) {
-    const unread = `its webhooks could not be read: ${read.unreadWebhooks}`
+  const isStatic = isStaticCluster(cluster)
+  const findUnread = (why: string | undefined): Fault[] => {
+    const unread = `its webhooks could not be read: ${why}`
     const isAtRisk =
       deployment.config.staleWebhooks === 'evaluate' && !cluster.api && was && !hasSameLabels
     const byLabels =
@@ -61,30 +67,44 @@ export function checkAppliedWebhooks(
         'unknown',
         listRemoved(subject, was ?? []),
         (list) =>
-          `its webhooks may still name ${list}, which the new version does not have, and the webhooks could not be read: ${read.unreadWebhooks}`,
+          `its webhooks may still name ${list}, which the new version does not have, and the webhooks could not be read: ${why}`,
       ),
       ...toFault(
         'unknown',
         byLabels.map(({ key }) => key),
         (list) =>
-          `until the next sync, policy ${list} may deny Pods in every namespace, and ${unread}`,
+          isStatic
+            ? `until its static webhooks are replaced, policy ${list} may deny Pods in every namespace. Set clusters[].api, or deploy with --force and at once ${adviseUpdate(cluster)}`
+            : `until the next sync, policy ${list} may deny Pods in every namespace, and ${unread}`,
       ),
     ]
   }
+  const ofStatic = isStatic
+    ? findUnread(
+        `they are static. First ${adviseUpdate(cluster)}, and then deploy with --force. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
+      )
+    : []
+  if (applied === undefined) return isStatic ? ofStatic : findUnread(read.unreadWebhooks)
+  // No sync updates the stored webhooks of a cluster whose config says that it has static ones.
+  const syncFirst = isStatic
+    ? `First, ${adviseRemoval(`countersign sync --cluster ${cluster.name}`)}`
+    : 'Run `countersign sync` first'
   // If the serving version also has a policy that selects namespaces by label, syncing first would
   // make that version deny Pods in the same way.
-  const firstStep = enforced.some(({ labelWebhook }) => labelWebhook)
+  const isDeniedEitherWay = !isStatic && enforced.some(({ labelWebhook }) => labelWebhook)
+  const firstStep = isDeniedEitherWay
     ? 'Set clusters[].api. Without it, some Pods are denied whether you deploy or sync first, so deploy with --force and sync at once'
-    : 'Run `countersign sync` first, or set clusters[].api'
+    : `${syncFirst}, or set clusters[].api`
   const webhooks = listDenyingWebhooks(applied)
   const stale = selectForStale(subject, webhooks)
   const undecidable = stale.flatMap((url) => listUndecidable(subject, url))
   return [
+    ...ofStatic,
     ...toFault(
       'broken',
       listMissingPolicies(subject, webhooks),
       (list) =>
-        `the webhooks name ${list}, which the new version does not have, so it would deny every request from those webhooks. Run \`countersign sync\` first. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
+        `the webhooks name ${list}, which the new version does not have, so it would deny every request from those webhooks. ${syncFirst}. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
     ),
     ...toFault(
       hasSameLabels && undecidable.every((each) => enforced.some(({ id }) => id === policyId(each)))
@@ -98,13 +118,13 @@ export function checkAppliedWebhooks(
       'denial',
       policyKeys(stale.flatMap((url) => listUnordered(subject, url))),
       (list) =>
-        `until the next sync, policy ${list} would deny Pods, because the applied webhooks might not run it exactly once. Run \`countersign sync\` first (${GUIDE})`,
+        `until the next sync, policy ${list} would deny Pods, because the applied webhooks might not run it exactly once. ${syncFirst} (${GUIDE})`,
     ),
     ...toFault(
       'denial',
       policyKeys(listUnpinned(subject, applied, stale)),
       (list) =>
-        `until the next sync, policy ${list} would deny every Pod with a tag, because no applied webhook pins images. Deploy it with \`validationActions: [Audit]\` first, and sync (${GUIDE})`,
+        `until the next sync, policy ${list} would deny every Pod with a tag, because no applied webhook pins images. Deploy it with \`validationActions: [Audit]\` first, and ${adviseUpdate(cluster, 'sync')} (${GUIDE})`,
     ),
   ]
 }

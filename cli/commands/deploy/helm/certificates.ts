@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { rootCertificates } from 'node:tls'
+import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import type { CalledAddress } from '../called.ts'
 
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
@@ -11,7 +12,7 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
  * proxy must be terminating TLS, and nothing is reported.
  */
 export function explainRefusedCertificate(
-  { url, ca, source }: CalledAddress,
+  { url, ca, source, cluster }: CalledAddress,
   texts: { before: string; after: string },
 ): string | undefined {
   const [before, after] = [parseCertificates(texts.before), parseCertificates(texts.after)]
@@ -23,8 +24,7 @@ export function explainRefusedCertificate(
     return `the webhooks call ${host}, and the new certificate is not for that name. Issue a certificate that includes the name`
   const roots = parseCertificates(ca ?? rootCertificates.join('\n'))
   const [trustsOld, trustsNew] = [isTrusted(before, roots), isTrusted(after, roots)]
-  const fix =
-    'put both CAs into the file of webhooks.caFile, run `countersign sync`, and then deploy'
+  const fix = `put both CAs into the file of webhooks.caFile, ${adviseUpdate(cluster)}, and then deploy`
   if (trustsOld && !trustsNew)
     return `the webhooks would not trust the new certificate: it is from another CA, or an intermediate certificate is missing or not valid now. To change the CA, ${fix}`
   // If the CA file was replaced together with the certificate, the API server still has the old CA.

@@ -1,6 +1,6 @@
 import { fieldAt, getName, objectAt, objectsAt, stringAt, stringsAt } from '#shared/json/fields.ts'
 import { isJsonEqual, type JsonObject } from '#shared/json.ts'
-import { type CalledAddress, type Lockout, listCalledAddresses } from '../called.ts'
+import { type CalledAddress, describeMove, type Lockout, listCalledAddresses } from '../called.ts'
 import type { Job } from '../job.ts'
 import { explainRefusedCertificate } from './certificates.ts'
 import { type Place, RELEASE, readObjects } from './place.ts'
@@ -82,14 +82,14 @@ async function compareCertificates(
 function compareCertificateNames({ before, after }: Change): Explain | undefined {
   const [old, next] = [findSpec(before, 'Certificate'), findSpec(after, 'Certificate')]
   if (old === undefined || next === undefined || isJsonEqual(old, next)) return undefined
-  return ({ url }) => {
+  return ({ url, cluster }) => {
     const host = url.hostname.replace(/^\[|\]$/g, '')
     const hasHost = (spec: JsonObject) =>
       [...stringsAt(spec, 'dnsNames'), ...stringsAt(spec, 'ipAddresses')].some(
         (name) => name === host || name === host.replace(/^[^.]+/, '*'),
       )
     if (!hasHost(old) || hasHost(next)) return undefined
-    return `the webhooks call ${host}, and tls.certManager no longer asks for that name; keep it until \`countersign sync\` has given them another endpoint`
+    return `the webhooks call ${host}, and tls.certManager no longer asks for that name; keep it until ${describeMove(cluster)}`
   }
 }
 

@@ -1,5 +1,6 @@
 import type { Config } from '#shared/deployment/config.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
+import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { isCalled, type LambdaFunction, parseArn } from './functions.ts'
 
 /**
@@ -18,8 +19,8 @@ export function describeReplaced(
   const lostUrls = before
     .flatMap(({ url }) => url ?? [])
     .filter((url) => called.includes(url) && !after.some((each) => each.url === url))
-  const advice =
-    "put the new URLs into the config's `endpoint`, deploy again, and run `countersign sync` at once"
+  const updates = new Set(config.clusters.map((cluster) => adviseUpdate(cluster)))
+  const advice = `put the new URLs into the config's \`endpoint\`, deploy again, and ${[...updates].join(' and ')} at once`
   if (lostUrls.length > 0)
     return `this deployment has deleted ${lostUrls.join(' and ')}, which the clusters call, so their webhooks fail now: ${advice}`
   const isIn = (functions: readonly LambdaFunction[], { arn }: LambdaFunction) =>

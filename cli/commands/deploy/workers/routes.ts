@@ -1,5 +1,6 @@
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
-import { type Lockout, listCalledAddresses } from '../called.ts'
+import { describeMove, type Lockout, listCalledAddresses } from '../called.ts'
 import type { Job } from '../job.ts'
 import { identifyResponder, type WorkerVersion } from './edge.ts'
 import type { Settings } from './settings.ts'
@@ -22,7 +23,8 @@ export function findDroppedAddresses(
     const fix = isOnWorkersDev(hostname)
       ? 'set `"workers_dev": true`'
       : 'keep that host in `routes`'
-    return `the webhooks call ${origin}, where the Worker would no longer answer; ${fix} in wrangler.jsonc until \`countersign sync\` has given them another endpoint`
+    return (cluster) =>
+      `the webhooks call ${origin}, where the Worker would no longer answer; ${fix} in wrangler.jsonc until ${describeMove(cluster)}`
   })
 }
 
@@ -37,20 +39,21 @@ export function findTakenAddresses(job: Job, settings: Settings): Promise<Lockou
     if (isOnWorkersDev(hostname) || !settings.serves(hostname)) return
     if ((await identifyResponder(job.io, { endpoint: origin, worker, id: 'new' })) === 'nobody')
       return
-    return `the webhooks call ${origin}, which the new Worker ${worker} would take over before it is checked; if you have changed \`name\` in wrangler.jsonc, or the account, change that back`
+    return () =>
+      `the webhooks call ${origin}, which the new Worker ${worker} would take over before it is checked; if you have changed \`name\` in wrangler.jsonc, or the account, change that back`
   })
 }
 
 async function findLockouts(
   job: Job,
-  explain: (url: URL) => Promise<string | undefined>,
+  explain: (url: URL) => Promise<((cluster: ClusterConfig) => string) | undefined>,
 ): Promise<Lockout[]> {
   const addresses = groupsOf(await listCalledAddresses(job), ({ url }) => url.origin)
   const found = addresses.map(async (same) => {
-    const message = await explain(same[0].url)
-    return message === undefined
+    const describe = await explain(same[0].url)
+    return describe === undefined
       ? []
-      : same.map(({ cluster }) => ({ cluster: cluster.name, message }))
+      : same.map(({ cluster }) => ({ cluster: cluster.name, message: describe(cluster) }))
   })
   return (await Promise.all(found)).flat()
 }

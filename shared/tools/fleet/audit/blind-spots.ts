@@ -13,8 +13,12 @@ export function describeUnlisted({ clusters }: AuditReport): string[] {
 }
 
 /** Warns that a cluster's new Pods may go unchecked. Undefined if it has webhooks, or is a dump. */
-export function describeWebhooks({ name, webhooks }: ClusterAudit): string | undefined {
+export function describeWebhooks({ name, webhooks, flavour }: ClusterAudit): string | undefined {
   const status = `run \`countersign status --cluster ${name}\``
+  if (flavour === 'static' && webhooks === 'unknown')
+    return `the audit could not test the static webhooks, so it cannot tell whether any policy is enforced. The test needs the rights to list webhooks and to create a dry-run Pod: ${status}`
+  if (flavour === 'static' && webhooks === 'missing')
+    return `no static webhooks answered a dry-run Pod, so new Pods are not checked: ${status}`
   if (webhooks === 'unknown')
     return `this login may not list the webhooks, so the audit cannot tell whether there are any: ${status}`
   return webhooks === 'missing'

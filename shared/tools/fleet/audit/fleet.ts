@@ -8,6 +8,7 @@ import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 import { termText } from '../../webhook/gaps.ts'
 import type { Term } from '../../webhook/platforms.ts'
 import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
+import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { AttestorTally } from './attestors.ts'
 import { auditCluster, type ClusterOptions } from './cluster.ts'
 import { listExceptions } from './exceptions.ts'
@@ -167,7 +168,12 @@ async function auditTarget(
     const listing = await list()
     const replacements = await options.countReplacements?.(cluster, listing, options)
     const audited = await auditCluster(listing, options)
-    return { ...audited, webhooks: listing.webhooks, ...(replacements && { replacements }) }
+    return {
+      ...audited,
+      webhooks: listing.webhooks,
+      ...(isStaticCluster(cluster) && { flavour: 'static' }),
+      ...(replacements && { replacements }),
+    }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
     return { name: cluster.name, error: message, pods: 0, workloads: [] }

@@ -21,8 +21,10 @@ export interface ClusterAudit {
   name: string
   /** Why the cluster could not be audited. Such a cluster is never clean. */
   error?: string | undefined
-  /** Whether the cluster stores Countersign's validating webhooks. It is absent for a dump. */
+  /** Whether the cluster has Countersign's validating webhooks. It is absent for a dump. */
   webhooks?: AppliedWebhooks['state']
+  /** Present if the config says that the cluster has static webhooks. */
+  flavour?: 'static'
   pods: number
   /** Every top owner, those without findings too. */
   workloads: readonly AuditedWorkload[]

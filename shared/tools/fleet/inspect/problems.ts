@@ -3,6 +3,7 @@ export type ProblemType =
   | 'other-cluster'
   | 'webhooks-missing'
   | 'webhooks-drifted'
+  | 'webhooks-flavour'
   | 'failing-open'
   | 'paused'
   | 'token'
@@ -89,6 +90,8 @@ export function formatProblem({ message, fix }: Problem): string {
 export interface Commands {
   /** `countersign sync --cluster NAME`. */
   sync: string
+  /** How the cluster gets the webhooks of the files, as an imperative: by a sync, unless they are static. */
+  update: string
   /** `countersign doctor --cluster NAME`. */
   doctor: string
   /** `kubectl --context NAME`. */

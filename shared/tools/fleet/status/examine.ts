@@ -1,6 +1,5 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { toAdmissionError } from '../../../errors.ts'
-import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
@@ -14,8 +13,7 @@ import {
 import { noteLaterWebhooks } from '../inspect/dry-run/later-webhooks.ts'
 import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
 import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
-import { groupStaticWebhooks } from '../inspect/dry-run/static-groups.ts'
-import { groupWebhooks, type WebhookGroup } from '../inspect/dry-run/webhook-groups.ts'
+import { groupWebhooks } from '../inspect/dry-run/webhook-groups.ts'
 import { askDirectly, type Caller, type Credentials } from '../inspect/functions/direct.ts'
 import { explainRefusal } from '../inspect/functions/gateway-errors.ts'
 import { examineFunctionLogins, listFunctionLogins } from '../inspect/functions/logins.ts'
@@ -25,22 +23,21 @@ import {
   describeTooOld,
   type FunctionsComparison,
 } from '../inspect/functions/through-cluster.ts'
+import { findStaticWebhooks } from '../inspect/functions/through-static.ts'
 import type { CodeVersion } from '../inspect/functions/version.ts'
 import type { TokenMask } from '../inspect/mask.ts'
-import { type Commands, fail, type Problem, unknown } from '../inspect/problems.ts'
+import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
+import { describeEndedTrial, noteUnstatedFlavour } from '../inspect/static-problems.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import { listSettingsProblems } from './differences.ts'
 import { examineVerifiedList, STATIC_WEBHOOKS_IGNORE_LIST } from './replacements.ts'
 import type { ClusterStatus, ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
-import { examineStaticWebhooks, examineWebhooks } from './webhooks.ts'
+import { examineWebhooks } from './webhooks.ts'
 
 /** The time for a direct call that only explains a failure, in milliseconds. */
 const EXPLAIN_MS = 5000
-
-/** The first version of Kubernetes with manifest-based admission. */
-const FIRST_STATIC_MINOR = 36
 
 /** The version and the build are those of this command. */
 export interface StatusOptions extends Caller, CodeVersion {
@@ -98,7 +95,7 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
     )
   }
   const differences = compareObjects(applied, wanted, cluster)
-  const { state, problems } = examineWebhooks(applied, wanted, differences, commands)
+  const { state, problems } = examineWebhooks(applied, wanted, differences, run)
   const ofPlatform = notePlatformExclusions(namespaces, applied.own, { platform, wanted })
   record({ webhooks: state, problems: [...problems, ...ofBreakGlass, ...ofPlatform] })
   const comparison = await testStoredWebhooks(run, applied, namespaces, caBundle)
@@ -133,7 +130,7 @@ async function getCaBundle(
   } catch (thrown) {
     const { message, errors } = toAdmissionError(thrown, 'reading webhooks.caFile')
     const why = [message, ...errors.map((each) => each.message)].join(': ')
-    const fix = `put a valid CA into webhooks.caFile, and run \`${commands.sync}\``
+    const fix = `put a valid CA into webhooks.caFile, and ${commands.update}`
     return { caBundle: applied.caBundle, problems: [unknown('ca-file', why, fix)] }
   }
 }
@@ -167,7 +164,9 @@ async function testStoredWebhooks(
   namespaces: readonly Namespace[],
   caBundle: string | undefined,
 ): Promise<DryRunComparison> {
-  const comparison = await sendDryRun(run, groupWebhooks(own, run.hash), namespaces)
+  const comparison = await askThroughCluster(run, groupWebhooks(own, run.hash), namespaces, {
+    triesLogins: hasLogins(run),
+  })
   const token = listed?.token
   const direct =
     token && comparison.outcomes.some(isUnmarked)
@@ -179,9 +178,8 @@ async function testStoredWebhooks(
   return refusal ? { ...comparison, problems: [refusal, ...comparison.problems] } : comparison
 }
 
-function sendDryRun(run: Run, groups: readonly WebhookGroup[], namespaces: readonly Namespace[]) {
-  const triesLogins = listFunctionLogins(run.deployment.config, run.cluster).length > 0
-  return askThroughCluster(run, groups, namespaces, { triesLogins })
+function hasLogins({ deployment, cluster }: Run): boolean {
+  return listFunctionLogins(deployment.config, cluster).length > 0
 }
 
 /**
@@ -194,41 +192,29 @@ async function testStaticWebhooks(
   wanted: readonly JsonObject[],
   namespaces: readonly Namespace[],
 ): Promise<Findings & { comparison?: DryRunComparison }> {
-  const { cluster, client, commands } = run
-  const groups = groupStaticWebhooks(wanted, applied.all, run)
-  const comparison = await sendDryRun(run, groups, namespaces)
-  const has = (...results: DryRunOutcome['result'][]) =>
-    comparison.outcomes.some((each) => results.includes(each.result))
-  if (has('answered', 'call-failed', 'not-evaluated')) {
-    const { problems, ...ofFunctions } = describeComparison(run, comparison)
-    const ofStatic = examineStaticWebhooks(comparison.reports, cluster)
-    const ofList = cluster.replacements ? [STATIC_WEBHOOKS_IGNORE_LIST] : []
-    return {
-      ...ofFunctions,
-      webhooks: 'static',
-      problems: [...ofStatic, ...ofList, ...problems],
-      comparison,
-    }
+  const { cluster } = run
+  const known = { wanted, stored: applied.all, namespaces }
+  const found = await findStaticWebhooks(run, known, { triesLogins: hasLogins(run) })
+  if (found.state !== 'static') {
+    const problems = [found.problem]
+    return found.state === 'missing'
+      ? { webhooks: 'missing', dryRun: 'failed', problems }
+      : { problems }
   }
-  const found = 'the cluster has no webhooks of this config'
-  const fix = `run \`${commands.sync}\``
-  if (cluster.imageReview === undefined && (has('unmarked') || !(await mayHaveStatic(client)))) {
-    const message = has('unmarked')
-      ? `${found}, and no static webhooks answered a dry-run Pod`
-      : found
-    const problems = [fail('webhooks-missing', message, fix)]
-    return { webhooks: 'missing', dryRun: 'failed', problems }
+  const { comparison } = found
+  const { problems, ...ofFunctions } = describeComparison(run, comparison)
+  const isOtherCluster = problems.some(({ type }) => type === 'other-cluster')
+  return {
+    ...ofFunctions,
+    webhooks: 'static',
+    problems: [
+      ...describeEndedTrial(comparison.reports, cluster),
+      ...(cluster.replacements ? [STATIC_WEBHOOKS_IGNORE_LIST] : []),
+      ...problems,
+      ...(isOtherCluster ? [] : noteUnstatedFlavour(cluster)),
+    ],
+    comparison,
   }
-  const why =
-    comparison.outcomes.find((each) => !isUnmarked(each))?.text ?? 'image reviews cannot be tested'
-  const message = `${found}, and it may be protected in another way, but ${why}`
-  return { problems: [unknown('not-tested', message, `if it is not, ${fix}`)] }
-}
-
-async function mayHaveStatic(client: KubeClient): Promise<boolean> {
-  const { body } = await client.send({ path: '/version' })
-  // Managed clusters write `31+`.
-  return !(Number.parseInt(stringAt(body, 'minor'), 10) < FIRST_STATIC_MINOR)
 }
 
 function isUnmarked({ result }: DryRunOutcome): boolean {

@@ -10,6 +10,7 @@ import {
 import { groupsOf } from '../../grouped.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { note, type Problem } from '../inspect/problems.ts'
+import { adviseUpdate } from '../inspect/static-webhooks.ts'
 import type { Subject } from '../inspect/wanted.ts'
 
 // Finds the mistakes in the files that leave a cluster open although everything is deployed and synced.
@@ -61,7 +62,9 @@ export function listUnlistedPolicies({ deployment, cluster }: Subject): Compiled
   )
 }
 
-export const LIST_POLICY = "add it to the cluster's policies in the config, then deploy and sync"
+export function adviseListing({ cluster }: Subject): string {
+  return `add it to the cluster's policies in the config, then deploy and ${adviseUpdate(cluster, 'sync')}`
+}
 
 /**
  * Notes that no image policy of the cluster applies to new Pods. A project without any image policy
@@ -74,7 +77,7 @@ function noteNoImagePolicy(subject: Subject, own: readonly CompiledPolicy[]): Pr
       note(
         'missing-policy',
         `no image policy of the cluster matches the creation of Pods, so a Pod may run any image: ${policyKeys(own).join(', ')}`,
-        'add pods with the operation CREATE to its resourceRules, then deploy and sync',
+        `add pods with the operation CREATE to its resourceRules, then deploy and ${adviseUpdate(subject.cluster, 'sync')}`,
       ),
     ]
   const unlisted = policyKeys(listUnlistedPolicies(subject))
@@ -83,7 +86,7 @@ function noteNoImagePolicy(subject: Subject, own: readonly CompiledPolicy[]): Pr
     note(
       'missing-policy',
       `the cluster has no image policy, so no image is verified: clusters[].policies does not list ${unlisted.join(' or ')}`,
-      LIST_POLICY,
+      adviseListing(subject),
     ),
   ]
 }

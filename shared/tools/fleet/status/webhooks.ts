@@ -1,4 +1,3 @@
-import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
@@ -13,7 +12,16 @@ import {
   listDenyingWebhooks,
   PAUSED_ANNOTATION,
 } from '../inspect/cluster/objects.ts'
-import { type Commands, fail, note, type Problem, type ProblemType } from '../inspect/problems.ts'
+import {
+  type Commands,
+  fail,
+  note,
+  type Problem,
+  type ProblemType,
+  unknown,
+} from '../inspect/problems.ts'
+import { describeSecondSet } from '../inspect/static-problems.ts'
+import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import type { WebhooksState } from './report.ts'
 
 /**
@@ -24,8 +32,18 @@ export function examineWebhooks(
   { own: stored, listed }: Applied,
   wanted: readonly JsonObject[],
   { changes, unstated }: Differences,
-  { sync, kubectl }: Commands,
+  { cluster, commands: { sync, kubectl } }: { cluster: ClusterConfig; commands: Commands },
 ): { state: WebhooksState; problems: Problem[] } {
+  if (isStaticCluster(cluster)) {
+    // The stored webhooks may be all that protects the cluster, so it counts whether they do.
+    const secondSet = describeSecondSet(stored, sync)
+    const isOpen = findOpened(stored, wanted).length > 0
+    if (!isOpen && changes.every(({ action }) => action !== 'create'))
+      return { state: 'drifted', problems: [secondSet] }
+    const message =
+      'the stored webhooks are incomplete or fail open, and static ones cannot be tested beside them'
+    return { state: 'drifted', problems: [secondSet, unknown('not-tested', message)] }
+  }
   const fix = [...unstated, `run \`${sync}\``].join('; then ')
   const missing = changes.filter(({ action }) => action === 'create')
   const drifted = changes.filter(({ action }) => action !== 'create')
@@ -59,24 +77,6 @@ export function examineWebhooks(
   ].filter((problem) => problem !== false)
   const worst = problems.find(({ level }) => level === 'fail')
   return { state: (worst && STATES[worst.type]) ?? 'current', problems }
-}
-
-/**
- * Reports static webhooks that still fail open after a trial has ended. They cannot be read, but
- * the functions recognize a trial's webhooks by their URLs.
- */
-export function examineStaticWebhooks(
-  reports: readonly FunctionReport[],
-  { name, webhooks }: ClusterConfig,
-): Problem[] {
-  if (webhooks?.forceIgnore || !reports.some(({ trial }) => trial === 'ended')) return []
-  return [
-    fail(
-      'failing-open',
-      'a policy now denies, but its static webhooks still fail open as they did during its trial',
-      `replace their files with those of \`countersign webhooks --cluster ${name} --flavour static\``,
-    ),
-  ]
 }
 
 const STATES: Partial<Record<ProblemType, WebhooksState>> = {

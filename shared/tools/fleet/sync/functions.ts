@@ -91,7 +91,7 @@ async function askThroughStoredWebhooks(
 }
 
 /** A login for `--check` alone need not have the right to list namespaces. */
-function assumeDefaultNamespace(thrown: unknown): Namespace[] {
+export function assumeDefaultNamespace(thrown: unknown): Namespace[] {
   if (!isForbidden(thrown)) throw thrown
   return [{ name: 'default', labels: { [NAMESPACE_NAME_LABEL]: 'default' } }]
 }

@@ -7,6 +7,7 @@ import { notePlatform } from '../inspect/cluster/platform.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
 import type { Deployed } from '../inspect/functions/compare.ts'
 import { formatProblem } from '../inspect/problems.ts'
+import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
 import {
@@ -19,6 +20,7 @@ import {
 } from './list.ts'
 import { describeWeakening, warnOfUncovered } from './losses.ts'
 import { describeApplied, record, runSteps, write } from './run.ts'
+import { describeKeptStatic, testStaticCluster } from './static.ts'
 import { chooseSyncToken } from './token.ts'
 import type { Findings, Plan, RemovalOptions, SyncOptions, SyncResult, SyncRun } from './types.ts'
 
@@ -79,6 +81,7 @@ export function removeWebhooks(
     const run = { ...options, mask, deployment, cluster, client }
     const applied = await readApplied(run, client, mask)
     record(result, describeApplied(applied))
+    if (isStaticCluster(cluster)) record(result, { warnings: [describeKeptStatic(cluster)] })
     const ofList = await planListRemoval(run, applied)
     const { changes } = compareObjects(applied, [], cluster)
     if ((options.mode ?? 'apply') !== 'apply') {
@@ -102,6 +105,7 @@ async function syncWebhooks(
   const { mode = 'apply', client, cluster, isController } = run
   const isUnattended = isController && mode === 'apply'
   if (isUnattended && result.paused) return 'paused'
+  if (isStaticCluster(cluster)) return testStaticCluster(run, applied, result)
   // The controller skips these notes, because nobody reads them and they cost calls in every run.
   if (!isUnattended)
     record(result, { warnings: (await notePlatform(client, cluster)).map(formatProblem) })

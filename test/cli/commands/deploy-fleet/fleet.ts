@@ -138,6 +138,12 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
     return (await Promise.all(lists)).flat()
   }
 
+  /** Runs another command in the project. */
+  function run(line: string) {
+    const env = { PATH: bin, HOME: folder }
+    return countersign([...line.split(' '), `--config=${configFile}`], { env })
+  }
+
   /** Only with `hasPassword` can the deploying machine read the locked registry. */
   async function deploy({ isForced = false, hasPassword = false } = {}) {
     const line = ['deploy', `--config=${configFile}`, '--target=terraform', '--', '-auto-approve']
@@ -153,7 +159,7 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
   account.tools.apply(folder)
   for (const [name, { tokens = ['first'] }] of Object.entries(first.clusters ?? { east: {} }))
     if (name in clusters) await sync(name, tokens[0])
-  return { account, folder, clusters, edit, sync, replay, deploy, getServing }
+  return { account, folder, clusters, edit, sync, replay, run, deploy, getServing }
 }
 
 export type Fleet = Awaited<ReturnType<typeof openFleet>>

@@ -19,7 +19,8 @@ const WEBHOOKS = {
 const MUTATING_RESOURCE = 'mutatingwebhookconfigurations'
 
 export interface AppliedWebhooks {
-  state?: 'present' | 'missing' | 'unknown' | undefined
+  /** `static` means that none are stored, and that static ones got a dry-run Pod. */
+  state?: 'present' | 'static' | 'missing' | 'unknown' | undefined
   /** For each validating webhook, the terms that a platform has added to its namespace selector. */
   addedTerms?: readonly (readonly Term[])[] | undefined
   /**

@@ -4,6 +4,7 @@ import { AdmissionError } from '../../../../errors.ts'
 import { findPlatformRisks, PLATFORMS } from '../../../webhook/platforms.ts'
 import { listShownPlatforms, readVersion } from '../../recognize.ts'
 import { note, type Problem } from '../problems.ts'
+import { adviseUpdate } from '../static-webhooks.ts'
 
 /**
  * Returns a note if the cluster runs on another platform than its config names, and one for each
@@ -44,6 +45,6 @@ export async function noteVersion(client: KubeClient, cluster: ClusterConfig): P
   })
   if (kubernetes === cluster.kubernetes) return []
   const message = `the cluster runs Kubernetes ${kubernetes}, but its webhooks, scans and simulations are made for ${cluster.kubernetes}`
-  const fix = `set \`kubernetes: "${kubernetes}"\` for the cluster in the config, then deploy and sync`
+  const fix = `set \`kubernetes: "${kubernetes}"\` for the cluster in the config, then deploy and ${adviseUpdate(cluster, 'sync')}`
   return [note('kubernetes-version', message, fix)]
 }

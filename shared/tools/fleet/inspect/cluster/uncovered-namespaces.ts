@@ -36,13 +36,13 @@ export function listBreakGlass(
  */
 export const SERVER_NAMESPACE = 'countersign'
 
-export function describeBreakGlass(namespace: string, { kubectl, sync }: Commands): Problem {
+export function describeBreakGlass(namespace: string, { kubectl, update }: Commands): Problem {
   const remove = `run \`${kubectl} label namespace ${namespace} ${BREAK_GLASS_LABEL}-\``
   return fail(
     'break-glass',
     `namespace ${namespace} is under break-glass, so nothing in it is checked`,
     namespace === SERVER_NAMESPACE
-      ? `if Countersign runs there, keep the label, leave the namespace out with clusters[].webhooks.namespaceSelector, and run \`${sync}\`; otherwise ${remove}`
+      ? `if Countersign runs there, keep the label, leave the namespace out with clusters[].webhooks.namespaceSelector, and ${update}; otherwise ${remove}`
       : remove,
   )
 }

@@ -28,11 +28,11 @@ export type DryRunResult =
   /** The Pod was admitted, or denied by one of our webhooks, without the functions' warning. */
   | 'unmarked'
 
-const UNTRUSTED =
-  " (the webhooks lack the CA of the endpoint's certificate: name it in webhooks.caFile, and run `countersign sync`)"
-
-function explainFailedCall(refusal = ''): string {
-  if (refusal.includes('signed by unknown authority')) return UNTRUSTED
+function explainFailedCall({ isStatic }: WebhookGroup, refusal = ''): string {
+  if (refusal.includes('signed by unknown authority')) {
+    const update = isStatic ? 'replace the files of the static webhooks' : 'run `countersign sync`'
+    return ` (the webhooks lack the CA of the endpoint's certificate: name it in webhooks.caFile, and ${update})`
+  }
   const problem = explainRefusal(readRefusedStatus(refusal))
   return problem === undefined ? '' : `; ${formatProblem(problem)}`
 }
@@ -45,7 +45,7 @@ export function readDryRun(
   // The API server names the webhook only in its message.
   const unreached = /failed calling webhook "([^"]+)"/.exec(refusal ?? '')?.[1] ?? ''
   if (group.isOurWebhook(unreached)) {
-    return ['call-failed', `was denied: ${refusal}${explainFailedCall(refusal)}`]
+    return ['call-failed', `was denied: ${refusal}${explainFailedCall(group, refusal)}`]
   }
   const answers = [...warnings.matchAll(/countersign answered ([0-9a-f]+)(?:: ([^"]*))?/g)].filter(
     ([, hash = '']) => group.isOwnAnswer(hash),

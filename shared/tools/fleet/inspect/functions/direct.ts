@@ -23,6 +23,7 @@ import {
 import type { SendPod } from '../check/ask.ts'
 import { createDryRunReview } from '../dry-run/request.ts'
 import { fail, formatProblem, note, type Problem, unknown } from '../problems.ts'
+import { adviseUpdate } from '../static-webhooks.ts'
 import type { Subject } from '../wanted.ts'
 import { type Deployed, describeDeployed, describeFiles, differsIn } from './compare.ts'
 import { explainRefusal } from './gateway-errors.ts'
@@ -280,7 +281,8 @@ async function review(
 const UNKNOWN_ISSUER = /^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|SELF_SIGNED|^CERT_SIGNATURE_FAILURE$/
 const BAD_CERTIFICATE = /CERT/
 
-function describeFailure(cause: unknown, { name, webhooks }: ClusterConfig): string {
+function describeFailure(cause: unknown, cluster: ClusterConfig): string {
+  const { name, webhooks } = cluster
   const reason = cause instanceof Error ? cause.message : String(cause)
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
   const doctor = `run \`countersign doctor --cluster ${name}\``
@@ -288,7 +290,7 @@ function describeFailure(cause: unknown, { name, webhooks }: ClusterConfig): str
     const fix = webhooks?.caFile
       ? 'put the CA that issued it into the file of webhooks.caFile'
       : `if a private CA issued it, name that CA's file in webhooks.caFile of cluster ${name}`
-    return `has a certificate that is not trusted: ${reason}; ${fix}, and run \`countersign sync\``
+    return `has a certificate that is not trusted: ${reason}; ${fix}, and ${adviseUpdate(cluster)}`
   }
   if (BAD_CERTIFICATE.test(code))
     return `has a certificate that is not valid: ${reason}; replace it, or ${doctor}`

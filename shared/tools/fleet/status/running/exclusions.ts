@@ -15,7 +15,7 @@ export function listSome(all: readonly string[]): string {
  * Notes webhook selectors that match no Pod, and images that a policy matches but that run
  * unverified because a selector excludes their Pods.
  */
-export function noteExclusions(survey: Survey, { sync }: Commands): Problem[] {
+export function noteExclusions(survey: Survey, { update }: Commands): Problem[] {
   const pods = survey.pods.filter(({ isSystem }) => !isSystem)
   const where = survey.seen === 'all' ? 'running Pods' : 'Pods that were read'
   const noteUnused = (field: Exclusion, some: readonly SurveyedPod[]) =>
@@ -23,7 +23,7 @@ export function noteExclusions(survey: Survey, { sync }: Commands): Problem[] {
       ? note(
           'unused-selector',
           `webhooks.${field} matches none of the ${where}, so none of them is checked`,
-          `correct it in the config or add the labels, and run \`${sync}\``,
+          `correct it in the config or add the labels, and ${update}`,
         )
       : undefined
   const inCovered = pods.filter(({ exclusion }) => !exclusion || exclusion === 'objectSelector')
@@ -43,7 +43,7 @@ export function noteExclusions(survey: Survey, { sync }: Commands): Problem[] {
       `${fix}; if that is intended, add a PolicyException for those Pods, and deploy`,
     )
   }
-  const widen = `let the selector match them, and run \`${sync}\``
+  const widen = `let the selector match them, and ${update}`
   // Namespaces under break-glass are reported separately.
   return [
     noteUnused('namespaceSelector', outsideSafe),

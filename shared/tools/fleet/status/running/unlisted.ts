@@ -4,7 +4,7 @@ import { groupsOf } from '../../../grouped.ts'
 import { createCoverage } from '../../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../../inspect/problems.ts'
 import type { Subject } from '../../inspect/wanted.ts'
-import { LIST_POLICY, listUnlistedPolicies } from '../gaps.ts'
+import { adviseListing, listUnlistedPolicies } from '../gaps.ts'
 import { type Survey, withUnknownImages } from './survey.ts'
 
 /**
@@ -38,7 +38,7 @@ export async function noteUnlistedPolicies(
     return note(
       'missing-policy',
       `clusters[].policies does not list ${policy}, which matches ${images} that no policy of the cluster covers, such as ${image} of Pod ${pod.name}`,
-      LIST_POLICY,
+      adviseListing(subject),
     )
   })
 }

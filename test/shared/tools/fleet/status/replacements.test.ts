@@ -19,7 +19,7 @@ const config = {
   ...parseConfig(having('clusters.0', { ...minimal.clusters[0], replacements })),
   validatingPolicies: true,
 }
-const commands = { kubectl: 'kubectl', sync: 'sync', doctor: 'doctor' }
+const commands = { kubectl: 'kubectl', sync: 'sync', update: 'run `sync`', doctor: 'doctor' }
 
 async function subjectOf(...documents: object[]) {
   const deployment = await deploymentOf(documents, config)

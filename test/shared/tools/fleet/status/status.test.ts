@@ -64,7 +64,7 @@ test.each([
   ['shop', /^run `kubectl label namespace shop/],
   ['countersign', /^if Countersign runs there, keep the label/],
 ])('the advice for break-glass in %s locks nobody out', (namespace, fix) => {
-  const commands = { kubectl: 'kubectl', sync: 'sync', doctor: 'doctor' }
+  const commands = { kubectl: 'kubectl', sync: 'sync', update: 'run `sync`', doctor: 'doctor' }
   expect(describeBreakGlass(namespace, commands).fix).toMatch(fix)
 })
 
