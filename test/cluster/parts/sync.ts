@@ -65,8 +65,9 @@ export async function startFleet(workspace: Workspace) {
       subjects: [{ kind: 'User', name: 'sync' }],
     })
     const { clusters, users } = JSON.parse(readFileSync(`${own.folder}/.kube/config`, 'utf8'))
+    // Kubernetes 1.30 leaves `items` out of an empty list of admission policies.
     const list = async (resource: string): Promise<Stored[]> =>
-      JSON.parse(await plane.api('GET', `${ADMISSION}/${resource}`)).items
+      JSON.parse(await plane.api('GET', `${ADMISSION}/${resource}`)).items ?? []
     const tryPod = (image: string) =>
       plane.send('POST', '/api/v1/namespaces/default/pods?dryRun=All', pod(image))
     return {
