@@ -30,8 +30,10 @@ export async function pushIntruders(story: Story): Promise<void> {
  */
 export async function checkInvariants(story: Story, tools?: readonly ToolName[]): Promise<void> {
   await story.settle()
+  // New functions and the audit call KMS with a short timeout, so the tools do not run beside them.
   await checkIntruders(story)
-  const [, audit] = await Promise.all([checkToolsApplyAgain(story, tools), checkForecasts(story)])
+  await checkToolsApplyAgain(story, tools)
+  const audit = await checkForecasts(story)
   if (story.intent?.hasList) await checkOutageForecast(story, audit!)
   // The tools may have restarted something just now.
   await story.settle()
