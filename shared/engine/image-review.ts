@@ -11,6 +11,7 @@ import { CallCache } from './host-calls/call-cache.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { InstanceState } from './instance.ts'
 import { withFailingImages } from './messages/failing-images.ts'
+import { withoutDigests } from './messages/reporting.ts'
 import { requireEvidence } from './required.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
 import { toDecision, unvalidated } from './verdict.ts'
@@ -29,6 +30,9 @@ export type DecideImageReview = (
 ) => Promise<EngineDecision>
 
 const SCOPES = ['ivpol', 'nivpol'] as const
+
+/** Failed verifications that one denial warns of: enough to act on, few enough to read. */
+const MAX_REASON_WARNINGS = 5
 
 /**
  * Decides ImageReviews by evaluating cluster-wide and namespaced policies, separately as the
@@ -70,7 +74,26 @@ async function decideReview(
     .map((finding) =>
       failClosedOnImages(finding, needs.of(finding.prepared.policy, call.exceptions)),
     )
-  return toDecision(all, resolver, { status: 'unused' })
+  const decision = toDecision(all, resolver, { status: 'unused' })
+  if (decision.allowed) return decision
+  return { ...decision, warnings: [...decision.warnings, ...listReasonWarnings(all)] }
+}
+
+/**
+ * One warning for each failed verification that the policy's message does not include. The denial
+ * names them too, but queries of the audit log read them from `image-policy-warnings`, in this
+ * form. Audit-only policies give none.
+ */
+function listReasonWarnings(findings: readonly Finding[]): string[] {
+  const texts = findings
+    .filter(({ status }) => status === 'fail' || status === 'error')
+    .filter(({ prepared }) => prepared.policy.validationActions.some((name) => name !== 'Audit'))
+    .flatMap(({ message, reasons }) => reasons.filter(({ reason }) => !message.includes(reason)))
+    .map(({ image, attestor, attestation, reason }) => {
+      const of = attestation === undefined ? '' : `attestation ${attestation}, `
+      return `${withoutDigests(reason)} (${of}attestor ${attestor}, image ${image})`
+    })
+  return [...new Set(texts)].slice(0, MAX_REASON_WARNINGS)
 }
 
 /**

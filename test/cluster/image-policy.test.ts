@@ -30,6 +30,9 @@ async function prepare({ project, policy, workspace }: Outside): Promise<string[
 function scenarios(): void {
   test('a Pod is admitted with a signed image only', async () => {
     expect(await ns.refusal('create -f -', pod(images.unsigned.pinned))).toContain(DENIED)
+    await expect.poll(() => ns.audited()).toMatch(/\/image-policy-warnings=/)
+    const [warnings] = /(?<=image-policy-warnings=).*/.exec(ns.audited()) ?? []
+    expect(warnings).toContain(`(attestor team, image ${images.unsigned.pinned})`)
     await ns.create(pod(images.signed.pinned))
   })
 

@@ -255,6 +255,41 @@ describe('what lets something in', () => {
 })
 
 describe('what is reported', () => {
+  const WARNINGS = 'image-policy-warnings'
+
+  test('a denial has the reason, the attestor and the image in an audit annotation', async () => {
+    const { ask, lines } = await backend()
+    const { allowed, annotations } = await ask([signed.pinned, unsigned.pinned])
+    const [reason, whose] = annotations[WARNINGS]?.split(' (attestor ') ?? []
+    expect([allowed, whose]).toEqual([false, `release, image ${unsigned.pinned})`])
+    expect(reason).toMatch(
+      /^no signature found for \S+\/shop\/unsigned: neither tag sha256-\w{7}…\.sig/,
+    )
+    expect(lastRequestIn(lines)).toMatchObject({ warnings: 1 })
+  })
+
+  test.each([
+    ['once for two policies', 1, 'Deny', 'release', ['release']],
+    ['for each attestor', 1, 'Deny', 'audit', ['audit', 'release']],
+    ['of a policy that warns', 1, 'Warn', 'audit', ['audit', 'release']],
+    ['of no policy that only audits', 1, 'Audit', 'audit', ['release']],
+    ['for at most five images', 6, 'Deny', 'release', Array(5).fill('release')],
+  ] as const)('that annotation has the failure %s', async (_, count, action, attestor, named) => {
+    const spec = `  validationActions: [${action}]`
+    const other = policy({ name: 'other', attestors: [attestor], spec })
+    const { ask } = await backend({ policies: [policy(), other] })
+    const images = Array.from({ length: count }, (_, at) =>
+      unsigned.pinned.replace(/(:[\w.]+)?@/, `:${at}@`),
+    )
+    const { annotations } = await ask(images)
+    expect(annotations[WARNINGS]?.match(/(?<=\(attestor )\w+/g)?.sort()).toEqual(named)
+  })
+
+  test('an admission without a failure has no such annotation', async () => {
+    const { ask } = await backend()
+    expect((await ask([signed.pinned])).annotations).not.toHaveProperty(WARNINGS)
+  })
+
   test('one line of the log and an event for each policy, without name, user and operation', async () => {
     const { ask, lines } = await backend({ platform: { metrics: true } })
     const { annotations } = await ask([signed.pinned, unsigned.pinned])
