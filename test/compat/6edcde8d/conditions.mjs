@@ -1,15 +1,16 @@
 // Once a sync has migrated the release's list, today's match conditions have to skip the same Pods.
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { check, compareRecorded } from '../harness/checks.mjs'
+import { check, compareRecorded, expectCode } from '../harness/checks.mjs'
 import { findChanged } from '../harness/shape.mjs'
 import { countersign, words, work } from '../harness/workspace.mjs'
-import { afterHours, CONFIG, createPod, listWorkloads } from './setup.mjs'
+import { createCoveredWorkload } from './covered.mjs'
+import { afterHours, CONFIG, cluster, createPod, listWorkloads, readSynced } from './setup.mjs'
 
-const workloads = listWorkloads()
+const workloads = [...listWorkloads(), createCoveredWorkload()]
 const getSpec = (name) =>
   workloads.find(({ metadata }) => metadata.name === name).spec.template.spec
-const [web, idle, legacy] = ['web', 'idle', 'legacy'].map(getSpec)
+const [web, idle, legacy, covered] = ['web', 'idle', 'legacy', 'covered'].map(getSpec)
 const { ownerReferences } = workloads.find(
   ({ kind, metadata }) => kind === 'Pod' && metadata.labels.app === 'web',
 ).metadata
@@ -24,8 +25,10 @@ const PODS = [
   createOwnedPod('listed-with-init-container-and-volume', idle),
   createOwnedPod('listed-only-for-the-trial', legacy),
   createOwnedPod('in-another-namespace', web, 'default'),
-  createOwnedPod('without-its-volume', { ...idle, volumes: [] }),
-  createOwnedPod('in-another-order', { ...idle, containers: idle.containers.toReversed() }),
+  // The two Pods after this one differ from it in one respect each, and have to reach the functions.
+  createOwnedPod('listed-with-covered-images', covered),
+  createOwnedPod('without-its-volume', { ...covered, volumes: [] }),
+  createOwnedPod('in-another-order', { ...covered, containers: covered.containers.toReversed() }),
   createPod('without-an-owner', web),
 ]
 
@@ -40,11 +43,18 @@ function readSkips(steps) {
   )
 }
 
+function writeList(name, items) {
+  writeFileSync(path.join(work, name), JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))
+}
+
 export async function checkConditions() {
-  writeFileSync(
-    path.join(work, 'pods.json'),
-    JSON.stringify({ apiVersion: 'v1', kind: 'List', items: PODS }),
-  )
+  cluster.objects = [...workloads, ...readSynced('webhooks', 'covered-list')]
+  await check('conditions: sync takes over the stored list', async () => [
+    expectCode(await countersign(words(`sync ${CONFIG} --kubeconfig prod.kubeconfig`)), 0),
+  ])
+  const roles = cluster.objects.filter(({ kind }) => kind.startsWith('ClusterRole'))
+  writeList('migrated.json', roles)
+  writeList('pods.json', PODS)
   // Kubernetes accepts image volumes by default from 1.35 on.
   const line = `simulate ${CONFIG} --kubernetes 1.35 -f pods.json --existing migrated.json --offline -o json`
   for (const [name, hours] of Object.entries(TIMES)) {

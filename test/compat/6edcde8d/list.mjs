@@ -1,6 +1,4 @@
 // Today's commands and controller in a cluster that has the release's webhooks and list of verified Pods.
-import { writeFileSync } from 'node:fs'
-import path from 'node:path'
 import { check, compareRecorded, expectCode, shorten } from '../harness/checks.mjs'
 import { scrapeMetrics, takePort } from '../harness/http.mjs'
 import { findChanged, findGone } from '../harness/shape.mjs'
@@ -11,7 +9,6 @@ import {
   start,
   waitForEvent,
   words,
-  work,
 } from '../harness/workspace.mjs'
 import {
   afterHours,
@@ -150,11 +147,6 @@ export async function checkList() {
     const left = isRecording ? [] : listOfRelease()
     return [expectCode(synced, 0), ...gaps, ...left.map((each) => `${each} is left`)]
   })
-  const items = cluster.objects.filter(({ kind }) => kind.startsWith('ClusterRole'))
-  writeFileSync(
-    path.join(work, 'migrated.json'),
-    JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
-  )
   await checkRuns(READINGS, cluster.objects)
   cluster.objects = structuredClone(stored)
   await checkController()

@@ -19,7 +19,10 @@ export const findMissing = createComparison({
   remarks: /^notices$/,
 })
 
-/** The objects that the release's sync wrote: `list` has the role and its binding. */
+/**
+ * The objects that the release's sync wrote: `list` has the role and its binding, and `covered-list`
+ * has them for a cluster that also runs the workload of covered.mjs.
+ */
 export const readSynced = (...names) =>
   names.flatMap((name) => JSON.parse(read(work, `listed/${name}.json`)).items)
 

@@ -58,7 +58,7 @@ addPrograms({
   kustomize: `cat "${work}/rendered/$(basename "$2").yaml"`,
 })
 
-const registry = new Registry({ '/policies.json': read(work, 'bundle/policies.json') })
+export const registry = new Registry({ '/policies.json': read(work, 'bundle/policies.json') })
 for (const entry of JSON.parse(read(work, 'images.json'))) registry.store(...entry)
 routePorts({ [PORTS.registry]: await registry.start() })
 
