@@ -8,7 +8,7 @@ const RELEASES = ['1ca2590', '8e7b51a8', 'a9155503', '445d737d', '6edcde8d', 'dd
 
 // Each script has its own folder and ports, and mostly runs one command at a time.
 test.concurrent.for(RELEASES)(
-  'what %s promised holds, but for the listed corrections',
+  'what %s promised holds, but for the listed corrections and announced changes',
   async (release, { expect }) => {
     const folder = path.join(ROOT, 'test/compat', release)
     const child = spawn(process.execPath, [`${folder}/compat.mjs`, ROOT], {

@@ -1,8 +1,17 @@
 // Runs checks, compares their results with the recorded ones, and prints what releases.test.ts reads.
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { Excuses } from './excuses.mjs'
-import { countersign, data, isRecording, read, runMany, words, work } from './workspace.mjs'
+import { Excuses, listAnnounced } from './excuses.mjs'
+import {
+  countersign,
+  data,
+  isRecording,
+  read,
+  release,
+  runMany,
+  words,
+  work,
+} from './workspace.mjs'
 
 /** A difference can quote a whole output, so only `--only` prints more characters of it than these. */
 const MAX_SHOWN_LENGTH = 500
@@ -11,7 +20,9 @@ const MAX_SHOWN_LENGTH = 500
 const only = process.argv.find((arg) => arg.startsWith('--only='))?.slice('--only='.length) ?? ''
 const counts = { passed: 0, failed: 0 }
 // A release does not differ from itself.
-const excuses = new Excuses(isRecording ? [] : JSON.parse(read(data, '../excuses.json')))
+const excuses = isRecording
+  ? new Excuses([])
+  : new Excuses(JSON.parse(read(data, '../excuses.json')), listAnnounced(release))
 
 export const shorten = (text) => String(text).trim().replaceAll(/\s+/g, ' ').slice(0, 300)
 

@@ -20,6 +20,7 @@ const MAX_RUN_MS = 300_000
 const harness = path.dirname(fileURLToPath(import.meta.url))
 const [, script, ...args] = process.argv
 
+export const release = path.basename(path.dirname(script))
 export const data = path.join(path.dirname(script), 'data')
 export const isRecording = args.includes('--record')
 export const checkout = path.resolve(args.find((arg) => !arg.startsWith('--')) ?? '.')
@@ -27,7 +28,6 @@ export const program = path.join(checkout, 'dist/cli/countersign.mjs')
 
 if (!existsSync(program)) refuse(`${program} does not exist: give a checkout with dist built`)
 if (isRecording) {
-  const release = path.basename(path.dirname(script))
   const head = execFileSync('git', ['-C', checkout, 'rev-parse', 'HEAD'], { encoding: 'utf8' })
   if (!head.startsWith(release))
     refuse(`${checkout} is at another commit: record from a checkout of ${release}`)
