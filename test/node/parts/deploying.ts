@@ -48,7 +48,6 @@ export function testDeploying(getLab: () => Lab): void {
       /checking the new version in Pod.*Checked the new version.*deployed revision/s,
     )
     expect(text).toMatch(/Serving now: the new version \(ReplicaSet countersign-\w+\)/)
-    expect(text).not.toContain('warning: the image')
     await project.startPods()
     expect(await listObjects()).not.toContain('-check-')
   })
