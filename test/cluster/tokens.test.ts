@@ -2,6 +2,7 @@ import { readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
@@ -12,6 +13,13 @@ import { Workspace } from './parts/workspace.ts'
 
 const { one: OLD, rotated: NEW } = TOKENS
 const RIGHT = { signed: 'admitted', unsigned: 'denied' }
+const WAYS_OUT = ['sync', 'tokens revoke', '--yes']
+const NOT_DEPLOYED = /one\.token.* another config/
+
+const warningOf = (words: RegExp) => expect.arrayContaining([expect.stringMatching(words)])
+
+/** The commands that an output tells the user to run, and `--yes` if it offers that. */
+const listAdvice = (said: string) => said.match(/(?<=`countersign )(sync|tokens \w+)|--yes/g) ?? []
 
 describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
   const workspace = new Workspace()
@@ -30,7 +38,12 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
       ...(answer && { ask }),
     })
     expect(out + err + questions.join()).not.toMatch(new RegExp(`${OLD}|${NEW}`))
-    return { code, said: out + err, questions }
+    return { code, out, err, said: out + err, questions }
+  }
+  async function sync(line = 'sync') {
+    const { code, out } = await run(`${line} -o json`)
+    const [result]: SyncResult[] = JSON.parse(out).clusters
+    return { code, ...result }
   }
   const list = (tokens: string[], more: object = {}) =>
     fleet.write({ one: { tokens: tokens.map(hashOf), ...more } })
@@ -66,24 +79,48 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
       list(tokens)
       save(before)
       workspace.write('given', given)
-      const said = expect.stringMatching(/synced.*the given token counts as the older one/s)
-      expect(await run('sync --token-file @given')).toMatchObject({ code: 0, said })
+      expect(await sync('sync --token-file @given')).toMatchObject({
+        code: 0,
+        status: 'synced',
+        warnings: warningOf(/given token.* older/),
+      })
       await run('sync')
       expect([await applied(), await fleet.one.verdicts()]).toEqual([[given], RIGHT])
     },
   )
 
   test.each([
-    ['is newer', OLD, [OLD, NEW], NEW, NEW, 0, /synced/],
-    ['is older', NEW, [OLD, NEW], OLD, NEW, 0, /is outdated.*the cluster has a newer token/],
-    ['is revoked', NEW, [NEW], OLD, NEW, 0, /is outdated.*its token is not in the config/],
-    ['belongs to outdated files', NEW, [OLD], OLD, NEW, 2, /update these files if they are/],
-    ['is not deployed', OLD, [OLD, 'later'], 'later', OLD, 1, /not written.*deploy them first/],
-  ])('sync with a saved token that %s', async (_, before, tokens, saved, after, code, says) => {
+    ['is newer', OLD, [OLD, NEW], NEW, NEW, { code: 0, status: 'synced' }],
+    ['is older', NEW, [OLD, NEW], OLD, NEW, { code: 0, warnings: warningOf(/one\.token.* newer/) }],
+    [
+      'is revoked',
+      NEW,
+      [NEW],
+      OLD,
+      NEW,
+      { code: 0, warnings: warningOf(/one\.token.* not in the config/) },
+    ],
+    [
+      'belongs to outdated files',
+      NEW,
+      [OLD],
+      OLD,
+      NEW,
+      { code: 2, status: 'failed', error: expect.stringMatching(NOT_DEPLOYED) },
+    ],
+    [
+      'is not deployed',
+      OLD,
+      [OLD, 'later'],
+      'later',
+      OLD,
+      { code: 1, status: 'drift', warnings: warningOf(NOT_DEPLOYED) },
+    ],
+  ])('sync with a saved token that %s', async (_, before, tokens, saved, after, result) => {
     await apply(before)
     list(tokens)
     save(saved)
-    expect(await run('sync')).toMatchObject({ code, said: expect.stringMatching(says) })
+    expect(await sync()).toMatchObject(result)
     expect(await applied()).toEqual([after])
   })
 
@@ -91,10 +128,8 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
     await apply(OLD)
     list([OLD, 'later'], { bearer: [hashOf('bearer')] })
     save('later')
-    const said = expect.stringMatching(
-      /not written to the webhooks, because the functions run another config/,
-    )
-    expect(await run('sync')).toMatchObject({ code: 1, said })
+    const warnings = warningOf(NOT_DEPLOYED)
+    expect(await sync()).toMatchObject({ code: 1, status: 'drift', warnings })
     expect(await applied()).toEqual([OLD])
   })
 
@@ -127,19 +162,21 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
   })
 
   test.each([
-    ['refuses without a terminal', OLD, '', undefined, 0, [OLD, NEW], /nothing was revoked.*--yes/],
-    ['stops at a no', OLD, '', 'n', 1, [OLD, NEW], /nothing was revoked/],
-    ['goes on after a yes', OLD, '', 'y', 1, [NEW], /deploying now locks the cluster out/],
-    ['goes on with --yes', OLD, ' --yes', 'n', 0, [NEW], /deploying now locks the cluster out/],
-    ['does not ask about a token that is not applied', NEW, '', 'n', 0, [NEW], /only the newer/],
-    ['--unused keeps the older token in use', OLD, ' --unused', 'n', 0, [OLD], /still accepted/],
-    ['--unused keeps the newer token in use', NEW, ' --unused', 'n', 0, [NEW], /only the newer/],
-    ['--all asks on a terminal', NEW, ' --all', 'n', 1, [OLD, NEW], /nothing was revoked/],
-  ])('revoke %s', async (_, before, flags, answer, asked, kept, says) => {
+    ['refuses without a terminal', OLD, '', undefined, 0, [OLD, NEW], WAYS_OUT],
+    ['stops at a no', OLD, '', 'n', 1, [OLD, NEW], WAYS_OUT],
+    ['goes on after a yes', OLD, '', 'y', 1, [NEW], ['sync']],
+    ['goes on with --yes', OLD, ' --yes', 'n', 0, [NEW], ['sync']],
+    ['does not ask about a token that is not applied', NEW, '', 'n', 0, [NEW], []],
+    ['--unused keeps the older token in use', OLD, ' --unused', 'n', 0, [OLD], ['tokens rotate']],
+    ['--unused keeps the newer token in use', NEW, ' --unused', 'n', 0, [NEW], []],
+    ['--all asks on a terminal', NEW, ' --all', 'n', 1, [OLD, NEW], []],
+  ])('revoke %s', async (_, before, flags, answer, asked, kept, advice) => {
     await apply(before)
     list([OLD, NEW])
-    const { code, said, questions } = await run(`tokens revoke${flags}`, answer)
-    expect(said).toMatch(says)
+    const { code, err, said, questions } = await run(`tokens revoke${flags}`, answer)
+    expect(listAdvice(said)).toEqual(advice)
+    // It warns if it could not tell which token the cluster uses.
+    if (code === 0) expect(err).toBe('')
     expect([code, questions.length]).toEqual([kept.length === 2 ? 2 : 0, asked])
     expect(listed()).toEqual(kept.map(hashOf))
   })

@@ -1,0 +1,109 @@
+import { mkdir, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import path from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { countersign } from '../harness.ts'
+import {
+  config,
+  documents,
+  folder,
+  hashOf,
+  NEWER,
+  TOKEN as OLDER,
+  useWebhooksProject,
+  webhooks,
+} from './webhooks-setup.ts'
+
+// What the commands say about a cluster's tokens. test/cluster/tokens.test.ts checks what they do.
+
+useWebhooksProject()
+
+interface Given {
+  /** The token of the cluster's webhooks. */
+  applied: string
+  listed?: string[]
+  saved?: string
+  answer?: string
+}
+
+/** Runs a command about a cluster whose functions do not answer. */
+async function run(line: string, { applied, listed = [OLDER, NEWER], saved, answer }: Given) {
+  let objects: { kind: string }[] = []
+  const server = createServer(({ url = '' }, response) => {
+    const items = objects.filter(({ kind }) => url.includes(`/${kind.toLowerCase()}s`))
+    response.writeHead(200, { 'content-type': 'application/json' })
+    response.end(JSON.stringify({ metadata: {}, items }))
+  })
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const view = JSON.stringify({ clusters: [{ cluster: { server: `http://${host}` } }] })
+  await writeFile(path.join(folder, 'kubectl'), `#!/bin/sh\necho '${view}'\n`, { mode: 0o700 })
+  const list = (tokens: string[]) =>
+    writeFile(
+      config,
+      `policies: policies
+endpoint: https://${host}
+outcomes: { key: { secrets: [{ id: a, env: SEAL }] } }
+clusters: [{ name: prod, tokens: ${JSON.stringify(tokens.map(hashOf))} }]
+`,
+    )
+  await list([applied])
+  const printed = await webhooks(['--cluster', 'prod'], { env: { COUNTERSIGN_TOKEN: applied } })
+  objects = documents(printed.out)
+  await list(listed)
+  await mkdir(path.join(folder, 'tokens'), { recursive: true })
+  if (saved) await writeFile(path.join(folder, 'tokens/prod.token'), saved)
+  const args = [...line.replace('@', folder).split(' '), '--cluster', 'prod', '--config', config]
+  const { out, err } = await countersign(args, {
+    env: { PATH: folder },
+    ...(answer && { ask: async () => answer }),
+  })
+  return out + err
+}
+
+const LOCKS_OUT = /still have the revoked token, so deploying now locks the cluster out/
+const ONLY_NEWER = /from then on only the newer token is accepted/
+
+test.each<[string, string, Given, RegExp]>([
+  ['the applied token without a terminal', '', { applied: OLDER }, /nothing was revoked.*--yes/],
+  ['the applied token after a no', '', { applied: OLDER, answer: 'n' }, /nothing was revoked/],
+  ['the applied token after a yes', '', { applied: OLDER, answer: 'y' }, LOCKS_OUT],
+  ['the applied token with --yes', ' --yes', { applied: OLDER }, LOCKS_OUT],
+  ['a token that is not applied', '', { applied: NEWER }, ONLY_NEWER],
+  ['an unused newer token', ' --unused', { applied: OLDER }, /that one is still accepted/],
+  ['an unused older token', ' --unused', { applied: NEWER }, ONLY_NEWER],
+  ['all tokens after a no', ' --all', { applied: NEWER, answer: 'n' }, /nothing was revoked/],
+])('revoke says what comes of %s', async (_, flags, given, says) => {
+  expect(await run(`tokens revoke${flags}`, given)).toMatch(says)
+})
+
+test.each<[string, string, Given, RegExp]>([
+  [
+    'the given token is the older one',
+    ' --token-file @/tokens/prod.token',
+    { applied: NEWER, saved: OLDER },
+    /the given token counts as the older one/,
+  ],
+  [
+    'the saved token is the older one',
+    '',
+    { applied: NEWER, saved: OLDER },
+    /prod\.token is outdated and not used, because the cluster has a newer token/,
+  ],
+  [
+    'the saved token is revoked',
+    '',
+    { applied: NEWER, listed: [NEWER], saved: OLDER },
+    /prod\.token is outdated and not used, because the hash of its token is not in the config/,
+  ],
+  [
+    'the saved token may not be deployed',
+    '',
+    { applied: OLDER, saved: NEWER },
+    /is not written to the webhooks, .*: update these files if they are outdated, or else deploy them first/,
+  ],
+])('sync says that %s', async (_, flags, given, says) => {
+  expect(await run(`sync --dry-run${flags}`, given)).toMatch(says)
+})
