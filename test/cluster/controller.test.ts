@@ -78,10 +78,8 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
         unusedPolicies: ['mistyped'],
       },
       warnings: expect.arrayContaining([
-        expect.stringContaining('policy mistyped covers nothing'),
-        expect.stringMatching(
-          /over expired 2020-01-01T00:00:00Z, and is still needed by 1 workload/,
-        ),
+        expect.stringMatching(/^audit: .*\bmistyped\b/),
+        expect.stringMatching(/^audit: .*default\/over\b.*2020-01-01T00:00:00Z.* 1 workload/),
       ]),
     })
     await configure({ audit: true, reports: true })
@@ -163,12 +161,20 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     async () => {
       const { project } = stage
       const on = { context: 'test', replacements: {} }
-      const readStatus = async () => (await project.shell('countersign status')).stdout
+      const readStatus = async (flags = '') =>
+        (await project.shell(`countersign status ${flags}`)).stdout
       await ns.create(workload('Deployment', images.signed.pinned))
       await configure({ sync: true, webhookTokenEnv: 'WEBHOOK_TOKEN' }, on)
       await project.deploy()
       expect(await runOnce()).toMatchObject({ code: 0, errors: [] })
-      expect(await readStatus()).toMatch(/ missing\n.*ClusterRole countersign-verified is missing/s)
+      const { clusters } = JSON.parse(await readStatus('-o json'))
+      expect(clusters).toMatchObject([{ replacements: { state: 'missing' } }])
+      expect(clusters[0].problems).toContainEqual(
+        expect.objectContaining({
+          type: 'replacements-missing',
+          message: expect.stringContaining('countersign-verified'),
+        }),
+      )
 
       await configure({ replacements: true }, on)
       expect(await runOnce()).toMatchObject({ code: 0, replacements: { entries: 1 }, errors: [] })
@@ -278,7 +284,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     expect(stderr.match(/countersign answered/g)).toHaveLength(3)
     expect(stderr.match(/phase=\w+(?=.* sequence=2)/g)).toEqual(['phase=mutate', 'phase=validate'])
     await publish(1)
-    const refused = { code: 2, errors: [expect.stringContaining('the functions run bundle 2')] }
+    const refused = { code: 2, errors: [expect.stringContaining('run bundle 2')] }
     expect(await runOnce()).toMatchObject(refused)
     // With this, the controller can ask the functions only through the API server.
     await configure(tasks, { bearer: [hashOf('secret')] }, { policyBundle })

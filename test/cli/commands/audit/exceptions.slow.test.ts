@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { describeEnded } from '#shared/tools/fleet/audit/exceptions.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { policyText } from '#test/fakes/world.ts'
@@ -77,6 +78,13 @@ describe('an exception that has ended', () => {
   ])('is not listed if %s', async (_, pods, spec) => {
     const { report } = await audit(pods, { policies: [SIGNED, exception({ ...ENDED, ...spec })] })
     expect(report.exceptions).toEqual([])
+  })
+
+  test("has a sentence for the controller's log", async () => {
+    const { report } = await audit(PODS, { policies: [SIGNED, exception(ENDED)] })
+    expect(describeEnded(report)).toEqual([
+      'exception shop/waiver expired 2020-01-01T00:00:00Z, and is still needed by 1 workload',
+    ])
   })
 
   test('is named in the text', async () => {

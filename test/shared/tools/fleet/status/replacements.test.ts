@@ -73,6 +73,14 @@ function judge({
   return examineVerifiedList({ ...subject, client, commands, now }, replacements, webhooks)
 }
 
+test('a missing role is named, with what that means', async () => {
+  expect((await judge({ role: 404 })).problems).toMatchObject([
+    {
+      message: 'ClusterRole countersign-verified is missing, so no Pod comes back during an outage',
+    },
+  ])
+})
+
 test.each<[string, Cluster, object, string[]]>([
   [
     'holds until its first entry expires',
