@@ -105,7 +105,7 @@ describeCluster('reports and Events', () => {
   test('the audit names the CRDs that are missing', async () => {
     expect(await audit()).toEqual({
       code: 2,
-      output: expect.stringContaining('the cluster has no CRD for reports: install reports.open'),
+      output: expect.stringMatching(/CRD.* reports\.openreports\.io/),
     })
   })
 
@@ -172,7 +172,7 @@ describeCluster('reports and Events', () => {
     test('the audit says which rights it lacks', async () => {
       expect(await audit('reader')).toEqual({
         code: 2,
-        output: expect.stringContaining('needs list, create, patch, delete on reports.open'),
+        output: expect.stringMatching(/list, create, patch, delete.* reports\.openreports\.io/),
       })
     })
 
@@ -203,7 +203,7 @@ describeCluster('reports and Events', () => {
       // No namespace controller runs here, so the Pod stays.
       await stage.plane.send('DELETE', `/api/v1/namespaces/${ns.name}`)
       const { code, output } = await audit()
-      expect(output).toContain(`namespace ${ns.name} is being deleted and gets no reports`)
+      expect(output).toMatch(new RegExp(`warning: .*${ns.name}.* deleted`))
       expect(code).not.toBe(2)
     })
 
@@ -268,10 +268,12 @@ describeCluster('reports and Events', () => {
       expect(await audit('any-auditor')).toMatchObject({ code: 1 })
       expect(await all()).toMatchObject(both('background scan'))
       // A login that may not list them cannot tell, and leaves their reports.
-      expect(await audit('auditor')).toEqual({
-        code: 2,
-        output: expect.stringContaining('unknown  configmaps'),
-      })
+      const line = 'countersign audit --kubeconfig auditor --write-reports -o json'
+      const { code, stdout } = await project.shell(line)
+      expect(code).toBe(2)
+      expect(JSON.parse(stdout).clusters[0].unlisted).toContainEqual(
+        expect.objectContaining({ type: 'unknown', resource: 'configmaps', policies: ['team'] }),
+      )
       expect(await all()).toHaveLength(2)
       await ns.kubectl('label clusterrole/ownerless team=a')
       expect((await audit('any-auditor')).output).toContain('0 created, 1 updated')

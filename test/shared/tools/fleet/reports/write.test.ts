@@ -148,7 +148,7 @@ describe('writing reports', () => {
 
   test('names the CRD that is missing', async () => {
     await expect(write([], { api: 'policyreport' })).rejects.toThrow(
-      'install policyreports.wgpolicyk8s.io (v1alpha2)',
+      'the cluster has no CRD for reports: install policyreports.wgpolicyk8s.io (v1alpha2)',
     )
   })
 
@@ -158,6 +158,15 @@ describe('writing reports', () => {
     expect(await write(all)).toMatchObject({
       created: 1,
       errors: [expect.stringContaining('needs list, create, patch, delete on reports.open')],
+    })
+  })
+
+  test('only warns of a namespace that is being deleted', async () => {
+    const refusal = 'unable to create new content in namespace shop because it is being terminated'
+    api.intercept = (request) => (request === `POST ${REPORTS}` ? status(403, refusal) : undefined)
+    expect(await write([workload('a'), workload('b')])).toMatchObject({
+      warnings: ['namespace shop is being deleted and gets no reports'],
+      errors: [],
     })
   })
 
