@@ -17,6 +17,7 @@ import {
   type Writer,
 } from './parts/evidence.ts'
 import { ATTESTED, type Expected, type Judge, SIGNED, startJudges } from './parts/judges.ts'
+import { UNSIGNED, WRONG_KEY } from './parts/reasons.ts'
 import { ORAS_COPY, REGISTRIES } from './parts/registries.ts'
 import { ONE_BIT, ONE_MORE_MEMBER, transplant, UNCHANGED } from './parts/tamper.ts'
 
@@ -96,7 +97,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           await attach(good, 'unsigned')
           await Promise.all([sign(ours), sign(theirs, 'stranger')])
           await judge(good.reference, byCosign(ours), { good: true })
-          await judge(bad.reference, byCosign(theirs), { good: false, says: /does not match this/ })
+          await judge(bad.reference, byCosign(theirs), { good: false, says: WRONG_KEY })
         })
 
         test.each([
@@ -130,11 +131,11 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
       test('one counts', () => agree(writer, good, { good: true }))
 
       test.each([
-        { name: 'with one bit changed', change: ONE_BIT, says: /signature does not match this/ },
+        { name: 'with one bit changed', change: ONE_BIT, says: WRONG_KEY },
         {
           name: 'with a changed statement',
           change: ONE_MORE_MEMBER,
-          says: /signature does not match this/,
+          says: WRONG_KEY,
         },
         {
           name: 'of another image',
@@ -152,7 +153,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
         {
           name: 'by another key',
           flags: '--key=stranger.key --type=vuln',
-          says: /signature does not match this/,
+          says: WRONG_KEY,
         },
         {
           name: 'of another type',
@@ -173,7 +174,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           signers.read(writer, 'verify --key=ours.pub', image.reference),
           {
             good: false,
-            says: /no signature found/,
+            says: UNSIGNED,
             cosignDiffers: writer.layout === 'bundle' ? ANY_BUNDLE_SIGNS : undefined,
           },
         )

@@ -10,6 +10,7 @@ import { TOKEN } from '#test/functions/policy-bundle/setup.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { LOCKED_REGISTRIES, LOGIN } from './parts/locked-registries.ts'
 import { type RegistryProxy, serveProxy } from './parts/proxy.ts'
+import { UNSIGNED } from './parts/reasons.ts'
 import { serveRegistry } from './parts/registries.ts'
 import { cosign, countersign, describeSigning, passes, workspace } from './parts/signing.ts'
 
@@ -120,7 +121,7 @@ describeSigning('Distribution as a pull-through cache, with a login of its own',
   test('leaves a rejection to the origin', async () => {
     await configure(true)
     const { admit } = await serve()
-    expect(await admit('unsigned')).toMatch(/ failed: .*no signature found/)
+    expect(await admit('unsigned')).toMatch(new RegExp(` failed: .*${UNSIGNED.source}`))
   })
 
   test('gives way to the origin if it refuses its login, which no log line shows', async () => {

@@ -80,8 +80,7 @@ test.skipIf(isMissing('kyverno'))(
     write('kyverno-test.yaml', [
       { policies: ['policies.yaml'], resources: ['resources.yaml'], results },
     ])
-    expect((await run('test @ --strict --offline')).out).toContain(
-      `${names.length} passed, 0 failed`,
-    )
+    const { out } = await run('test @ --strict --offline -o json')
+    expect(JSON.parse(out)).toMatchObject({ passed: names.length, failed: 0, errors: 0 })
   },
 )

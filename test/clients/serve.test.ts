@@ -360,7 +360,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     expect(await workspace.run('env', [`SEAL=${SEAL}`, ...args])).toEqual({
       code: 2,
       stdout: '',
-      stderr: `countersign serve: port ${port} is in use; choose another with --port\n`,
+      stderr: expect.stringMatching(`^countersign serve: .*${port}.* in use.*--port.*\n$`),
     })
   })
 

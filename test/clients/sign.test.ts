@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
+import type { IndexReport } from '#cli/commands/verify/report.ts'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
@@ -95,8 +96,10 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
 
       const env = { COSIGN_PASSWORD: '' }
       for (const key of ['P-256.key', 'theirs.key']) {
-        const again = await countersign(`sign ${image} --key ${key} --layout ${layout}`, { env })
-        expect(again).toMatchObject({ code: 0, stderr: `already signed by this key: ${image}\n` })
+        const line = `sign ${image} --key ${key} --layout ${layout} -o json`
+        const { code, stdout, stderr } = await countersign(line, { env })
+        expect([code, stderr.trimEnd().split('\n')]).toEqual([0, [expect.stringContaining(image)]])
+        expect(JSON.parse(stdout).images).toMatchObject([{ reference: image, status: 'unchanged' }])
       }
     })
 
@@ -197,10 +200,14 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
       const key = `index${version}.key`
       for (const { digest } of Object.values(platforms))
         await passes(cosign(version, `sign ${OFFLINE} --key ${key} ${target.name}@${digest}`))
-      const verify = () => countersign(`verify ${target.name}:1 --key index${version}.pub`)
+      const verify = () => countersign(`verify ${target.name}:1 --key index${version}.pub -o json`)
       const { code, stdout } = await verify()
-      expect([code, stdout]).toEqual([1, expect.stringContaining('has signed all images in it')])
-      const [, advice = ''] = /^ +cosign (sign .*)$/m.exec(stdout) ?? []
+      const { images, omitted, command }: IndexReport = JSON.parse(stdout).attestors[0].index
+      expect([code, omitted]).toEqual([1, undefined])
+      expect(images.map(({ status }) => status)).toEqual(
+        Object.keys(platforms).map(() => 'verified'),
+      )
+      const [, advice = ''] = /^cosign (sign .*)$/.exec(command) ?? []
       await passes(cosign(version, advice.replace('KEY', key).replaceAll("'", '')))
       await passes(verify())
     },

@@ -15,6 +15,7 @@ import {
   type Writer,
 } from './parts/evidence.ts'
 import { type Expected, type Judge, type Rule, startJudges } from './parts/judges.ts'
+import { UNSIGNED, WRONG_KEY } from './parts/reasons.ts'
 import { ORAS_COPY, REGISTRIES } from './parts/registries.ts'
 import { ONE_BIT, ONE_MORE_MEMBER, transplant, UNCHANGED } from './parts/tamper.ts'
 
@@ -23,8 +24,6 @@ const HASH_FLAGS: Record<string, string> = {
   p384: '--signature-digest-algorithm=sha384',
   p521: '--signature-digest-algorithm=sha512',
 }
-const NOT_OURS = /signature does not match this .* key/
-const UNSIGNED = /no signature found/
 const DROPS_ANNOTATIONS: Expected = {
   good: false,
   says: /annotation "stage" is nothing/,
@@ -83,8 +82,8 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
           test('counts', () => agree(writer, good, { good: true }, key))
 
           test.each([
-            { name: 'with one bit changed', change: ONE_BIT, says: NOT_OURS },
-            { name: 'over a changed payload', change: ONE_MORE_MEMBER, says: NOT_OURS },
+            { name: 'with one bit changed', change: ONE_BIT, says: WRONG_KEY },
+            { name: 'over a changed payload', change: ONE_MORE_MEMBER, says: WRONG_KEY },
             {
               name: 'moved to another image',
               change: UNCHANGED,
@@ -107,7 +106,7 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
 
       test('a signature by another key counts only beside ours', async () => {
         const image = await signed('p256', '--key=stranger.key')
-        await agree(writer, image, { good: false, says: NOT_OURS })
+        await agree(writer, image, { good: false, says: WRONG_KEY })
         const both = await signed('p256', '--key=stranger.key')
         await signers.write(writer, 'sign --key=p256.key', both.reference)
         // Of OCI 1.1 signatures cosign reads only the last listed, which may be either key's.

@@ -139,6 +139,11 @@ describe.each<[string, Sign, () => string[], string]>([
   })
 })
 
+test('the text says so if every image is signed', async () => {
+  await pushIndex({ sign: withKey }, { sign: withKey, architecture: 'arm64' })
+  expect((await run(...BY_KEY)).out).toContain('The attestor has signed all images in it')
+})
+
 test('the text names each image, and warns of those that are not signed', async () => {
   const { index, digests } = await pushIndex({ sign: withKey }, { architecture: 'arm64' })
   const { code, out } = await run(...BY_KEY)

@@ -35,7 +35,10 @@ test.each(['tag', 'bundle'])('a key with PSS signs once in layout %s', async (la
   const sign = () => runWith(algorithm, `sign ${image} --layout ${layout}`)
   expect(await sign()).toMatchObject({ code: 0 })
   expect(await runWith(algorithm, `verify ${image}`)).toMatchObject({ code: 0 })
-  expect(await sign()).toMatchObject({ code: 0, err: expect.stringContaining('already signed') })
+  expect(await sign()).toMatchObject({
+    code: 0,
+    err: expect.stringContaining(`already signed by this key: ${image}`),
+  })
 })
 
 test.each([

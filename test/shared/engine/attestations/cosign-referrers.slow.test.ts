@@ -129,7 +129,11 @@ describe('a referrer that cosign has signed', () => {
     ['is not there', async () => {}, /required artifact type \S+ not found; /],
     ['has another type', (one) => refer(one, { artifactType: 'a/b' }), /found \["a\/b"\]/],
     ['has no signature', (one) => refer(one, { by: [] }), /it has no cosign signature/],
-    ['is by another key', (one) => refer(one, { by: [world.signers.other] }), /does not match/],
+    [
+      'is by another key',
+      (one) => refer(one, { by: [world.signers.other] }),
+      /signature does not match this ECDSA P-256 key/,
+    ],
     [
       'is by another identity',
       (one) =>
