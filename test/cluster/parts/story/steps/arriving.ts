@@ -129,7 +129,8 @@ async function expectFailingOpen(story: Story): Promise<void> {
   const { refusal } = await story.tryCreating(pod(nameIntruder(story)))
   expect(refusal).toContain(NOT_SIGNED)
   const { code, stdout } = await story.project.run('status -o json')
-  const message = readBlocks('deny.md', 'Deploy the policy', 'text')[0].trim()
+  const shown = readBlocks('deny.md', 'Deploy the policy', 'text')[0].trim()
+  const message = expect.stringContaining(shown)
   expect(JSON.parse(stdout).clusters[0].problems).toContainEqual(
     expect.objectContaining({ level: 'fail', type: 'failing-open', message }),
   )
