@@ -117,13 +117,13 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     return ran
   }
 
-  /** The exit code, and a line for each problem with a login. */
+  /** The exit code, and a line for each problem with a login. Only its words tell the causes of one type apart. */
   async function status(): Promise<string> {
     const { code, out } = await command('status -o json')
     const problems: Record<string, string>[] = JSON.parse(out).clusters[0].problems
     const lines = problems
       .filter(({ type }) => type?.startsWith('login'))
-      .map(({ level, message, fix }) => `${level} ${message}: ${fix}`)
+      .map(({ level, type, message, fix }) => `${level} ${type} ${message}: ${fix}`)
     return [code, ...lines].join('\n')
   }
   async function doctor(): Promise<string> {
@@ -169,13 +169,13 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     [
       'a token with six days left is announced',
       async () => [{ api }, issue(6 * DAY)],
-      /^0\nnote .+ api expires at/,
+      /^0\nnote login-ends .*\bapi\b/,
       'warn api',
     ],
     [
       "kubectl's token of an hour is announced",
       async () => [{ api }, await kubectl('create token default')],
-      /^0\nnote .+ api expires at/,
+      /^0\nnote login-ends .*\bapi\b/,
       'warn api',
     ],
     [
@@ -187,31 +187,31 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     [
       'a file that nothing replaces is announced',
       async () => [inFile(issue(DAY, 2 * DAY))],
-      /^0\nnote .+ expires at .+ put a current token/,
+      /^0\nnote login-ends .*\bapi\b.*current token/,
       'warn api',
     ],
     [
       'an unknown token fails',
       async () => [{ api }, 'unknown'],
-      /^1\nfail .+ refuses the login api: /,
+      /^1\nfail login-fails .*refuses.*\bapi: /,
       'FAIL api',
     ],
     [
       'a missing file fails',
       async () => [{ api: { tokenFile: inside('none') } }],
-      /^1\nfail .+ no credential/,
+      /^1\nfail login-fails .*no credential/,
       'FAIL api',
     ],
     [
       'an account without its role fails',
       async () => [{ events: api }, issue(8 * DAY)],
-      /^1\nfail the login events .+ lacks the RBAC permissions/,
+      /^1\nfail login-fails .*\bevents\b.*RBAC/,
       'FAIL events',
     ],
     [
       'a server that the functions cannot reach is unknown',
       async () => [{ api: { ...api, server: `https://127.0.0.1:${await closedPort()}` } }, 'any'],
-      /^2\nunknown .+ no answer/,
+      /^2\nunknown login-not-tried .*https:\/\/127\.0\.0\.1.*\bapi\b/,
       'FAIL api',
     ],
     [
@@ -232,7 +232,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     write({})
     await deploy()
     write({ events: api })
-    expect(await status()).toMatch(/^1\nunknown the functions did not try the login events/)
+    expect(await status()).toMatch(/^1\nunknown login-not-tried .*\bevents: .*deploy/)
   })
 
   test(
@@ -242,7 +242,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
       write(inFile(issue(3600)), { tokenEnv: 'VAULT' })
       const ran = await deploy({ VAULT: await issueInVault({ ttl: '20s', renewable: false }) })
       inFile(issue(10 - LEEWAY, 600))
-      expect(await status()).toMatch(/^0\nnote .+ api expires at .+\nnote .+ vault expires at /)
+      expect(await status()).toMatch(/^0\nnote login-ends .*\bapi\b.*\nnote login-ends .*\bvault\b/)
       await expect
         .poll(status, SLOWLY)
         .toMatch(

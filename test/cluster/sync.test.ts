@@ -451,19 +451,25 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
 
   test('nothing is written while the deployment is down, or lacks a policy under deny', async () => {
     const down = await fleet.functions.while({ mutate: 'down' }, () => fleet.sync())
-    expect(down.error).toMatch(/^the mutate function at https:\S+ does not answer/)
+    expect(down).toMatchObject({
+      status: 'failed',
+      functions: 'down',
+      error: expect.stringMatching(/\bmutate\b.* https:/),
+    })
     const policies = [policy('signed'), policy('new')]
     // The deployed setting decides, although the local config says `evaluate`.
     await fleet.deploy({ staleWebhooks: 'deny' })
     fleet.write({ policies })
     const refused = await fleet.sync()
     await fleet.deploy()
-    expect(refused.error).toMatch(/^these policies are not deployed: new; /)
+    const namesNew = expect.stringMatching(/^[^:]*: new; /)
+    expect(refused).toMatchObject({ status: 'failed', functions: 'other-policies', error: namesNew })
     expect(await names()).toEqual([])
     fleet.write({ policies })
     expect(await fleet.sync()).toMatchObject({
       status: 'synced',
-      warnings: [expect.stringMatching(/^these policies are not deployed: new; /)],
+      functions: 'other-policies',
+      warnings: [namesNew],
     })
   })
 

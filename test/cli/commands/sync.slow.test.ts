@@ -156,7 +156,11 @@ describe('the check of the deployment', () => {
       { token: NEWER },
       /^the validate .* does not accept the token/,
     ],
-    ['fails without a connection', { fetch: refused }, /^the validate .* ECONNREFUSED/],
+    [
+      'fails without a connection',
+      { fetch: refused },
+      /^the validate function at \S+ does not answer.* ECONNREFUSED/,
+    ],
     [
       'names webhooks.caFile for a private CA',
       { fetch: failsWith('DEPTH_ZERO_SELF_SIGNED_CERT') },
