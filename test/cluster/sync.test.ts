@@ -2,7 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { packageVersion } from '#cli/common/package.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
-import { stringAt, withMetadata } from '#shared/json/fields.ts'
+import { objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SYNC_RULES } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
@@ -33,6 +33,7 @@ import {
   TOKENS,
 } from './parts/sync.ts'
 import { listCreations, VALIDATING_POLICIES, validatingPolicy } from './parts/validating.ts'
+import { HAS_IMAGE_VOLUMES } from './parts/version.ts'
 import { Workspace } from './parts/workspace.ts'
 
 const MUTATING = `${ADMISSION}/mutatingwebhookconfigurations/mutate.countersign.dev`
@@ -42,6 +43,10 @@ const ANY_TOKEN = new RegExp(Object.values(TOKENS).join('|'))
 /** The functions answer at their URL, but the API server is told to use a Service that is not there. */
 const BROKEN = { service: 'default/nowhere' }
 const SLOWER = { timeouts: { mutateSeconds: 29, validateSeconds: 29 } }
+/** An API server that does not know image volumes takes them for empty folders. */
+const KNOWN_CREATIONS = CREATIONS.filter(
+  ([, pod]) => HAS_IMAGE_VOLUMES || !objectsAt(pod, 'spec', 'volumes').some(({ image }) => image),
+)
 
 let fleet: Fleet
 
@@ -583,7 +588,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
         await compare(RBAC_WRITES, write)
         for (const each of list) await api('POST', toPath(each), each)
         await expect.poll(() => create(ownedPod())).toBe('skipped')
-        await compare(CREATIONS, create)
+        await compare(KNOWN_CREATIONS, create)
         await compare(UPDATES, update)
         expect(toFate(await send('DELETE', `${toPath(list[1]!)}/${VERIFIED_ROLE}`))).toBe('skipped')
         await expect.poll(() => create(ownedPod())).toBe('sent')
