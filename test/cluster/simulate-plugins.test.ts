@@ -7,6 +7,7 @@ import { listSeeds } from '#test/runner/random.ts'
 import {
   container,
   deployment,
+  playSituation,
   type Situation,
   strategic,
 } from '#test/shared/tools/apiserver/examples.ts'
@@ -34,6 +35,17 @@ const EXAMPLES = [
   PATCH_EXAMPLES,
   APPLY_EXAMPLES,
 ].flatMap((examples) => Object.entries(examples))
+
+/** From 1.37 on, these need a rule that the chain lacks, and it has to say so. */
+const UNDECIDED =
+  SERVER_MINOR < 37
+    ? []
+    : [
+        'a resize is checked',
+        'a resize is charged the difference',
+        'resources of the Pod speak for its containers',
+        'BestEffort ignores a Pod outside',
+      ]
 
 /** A Deployment drawn from few names and values, so that writers often meet. */
 function drawnDeployment(random: Random): JsonObject {
@@ -108,7 +120,11 @@ describe.skipIf(MISSING.length > 0)('the simulated chain answers as the API serv
   }
 
   describe.each(EXAMPLES)('%s', (_, examples) => {
-    test.each(examples)('$name', ({ name: _, ...situation }) => expectAgreement(situation))
+    test.each(examples)('$name', async ({ name, ...situation }) => {
+      if (!UNDECIDED.includes(name)) return expectAgreement(situation)
+      const { verdict } = await playSituation(await situations.arrange(situation), SERVER_MINOR)
+      expect(verdict).toBe('undecided')
+    })
   })
 
   test.each(['baseline', 'restricted'])(
