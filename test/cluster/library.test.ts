@@ -241,7 +241,10 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
     )
     const { stdout } = await plane.kubectl('get -n kube-system cm countersign-library -o json')
     const params = `--policies=${workspace.write('params.json', stdout)}`
-    expect(await scan(manifests, 'good-practices', params)).toEqual(answers.map(readWarnings))
+    // From 1.35 on a scan keeps image volumes, and up to 1.36 it can default a Pod's own resources.
+    expect(await scan(manifests, 'good-practices', params, '--kubernetes=1.35')).toEqual(
+      answers.map(readWarnings),
+    )
   })
 
   test('the type checker has no warning', async () => {

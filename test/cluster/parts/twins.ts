@@ -41,6 +41,9 @@ const OWN_WORDS = [
  */
 const isReworded = (code: number) => code === 422 && SERVER_MINOR > TYPES_MINOR
 
+/** A CRD's rule may fail with a warning, in which later versions print the value for its type. */
+const REWORDED_WARNINGS = SERVER_MINOR > TYPES_MINOR ? [/(?<=Invalid value: ).*?(?=: )/] : []
+
 function comparable({ code, message, warnings, object }: ObjectAnswer): ObjectAnswer {
   const blanked = (text: string, patterns: RegExp[]) =>
     patterns.reduce((rest, each) => rest.replace(each, '0'), text)
@@ -53,7 +56,7 @@ function comparable({ code, message, warnings, object }: ObjectAnswer): ObjectAn
       JSON.stringify({
         code,
         message: isReworded(code) ? '' : blanked(message, OWN_WORDS),
-        warnings,
+        warnings: warnings.map((text) => blanked(text, REWORDED_WARNINGS)),
         object: kept,
       }),
       DRAWN,
