@@ -16,6 +16,6 @@ const NEWER_DEFAULTS: readonly (readonly [since: number, defaults: DefaultsTable
 ]
 
 export function getNewerDefaults(minor: number): DefaultsTable {
-  const tables = NEWER_DEFAULTS.flatMap(([since, defaults]) => (since <= minor ? defaults : []))
+  const tables = NEWER_DEFAULTS.filter(([since]) => since <= minor).map(([, table]) => table)
   return Object.assign({}, ...tables)
 }
