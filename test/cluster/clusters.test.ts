@@ -1,4 +1,3 @@
-import { SERVER_VERSION } from './parts/version.ts'
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
@@ -14,6 +13,7 @@ import { signedPolicy, trusting } from './parts/policies.ts'
 import { closedPort } from './parts/ports.ts'
 import { isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { installReportCrd } from './parts/reports.ts'
+import { SERVER_VERSION } from './parts/version.ts'
 import { AWS_ENV, succeeded, Workspace } from './parts/workspace.ts'
 
 const ARN = 'arn:aws:eks:eu-west-1:123456789012:cluster/Shop_EU'

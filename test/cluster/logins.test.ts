@@ -1,4 +1,3 @@
-import { SERVER_VERSION } from './parts/version.ts'
 import { sign } from 'node:crypto'
 import { readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
@@ -17,6 +16,7 @@ import { FULL_ONLY } from '#test/runner/full.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { closedPort, freePort } from './parts/ports.ts'
 import { isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
+import { SERVER_VERSION } from './parts/version.ts'
 import { AWS_ENV, succeeded, Workspace } from './parts/workspace.ts'
 
 const POLICY = `apiVersion: policies.kyverno.io/v1

@@ -468,7 +468,11 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const refused = await fleet.sync()
     await fleet.deploy()
     const namesNew = expect.stringMatching(/^[^:]*: new; /)
-    expect(refused).toMatchObject({ status: 'failed', functions: 'other-policies', error: namesNew })
+    expect(refused).toMatchObject({
+      status: 'failed',
+      functions: 'other-policies',
+      error: namesNew,
+    })
     expect(await names()).toEqual([])
     fleet.write({ policies })
     expect(await fleet.sync()).toMatchObject({

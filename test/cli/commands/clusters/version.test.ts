@@ -3,7 +3,9 @@ import { warnOfOldVersion } from '#cli/commands/clusters/add/version.ts'
 
 test.each(['1.30', '1.34'])('a cluster with Kubernetes %s is told what it cannot do', (version) => {
   expect(warnOfOldVersion(version)).toEqual([
-    expect.stringContaining(`Kubernetes ${version} cannot load static webhooks, and lacks newer CEL`),
+    expect.stringContaining(
+      `Kubernetes ${version} cannot load static webhooks, and lacks newer CEL`,
+    ),
   ])
 })
 
