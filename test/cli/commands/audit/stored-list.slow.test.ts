@@ -24,6 +24,8 @@ interface Row {
   synced?: object[]
   /** The webhooks are of a cluster with these settings. */
   syncedFor?: object
+  /** The version of the cluster. */
+  kubernetes?: string
   /** The image of the workload, and the one in the list. */
   runs?: string
   image?: string
@@ -36,16 +38,16 @@ interface Row {
   reason?: string
 }
 
-async function toSubject(documents: object[], settings: object = cluster) {
+async function toSubject(documents: object[], { kubernetes }: Row, settings: object = cluster) {
   const members = { registries: { plainHttp: [host] } }
-  const deployment = await deploymentOf(documents, members, settings)
+  const deployment = await deploymentOf(documents, members, { ...settings, ...(kubernetes && { kubernetes }) })
   return { deployment, cluster: deployment.config.clusters[0]!, hash: nodeHash }
 }
 
 /** An API server with a workload, and with the webhooks and the list of `synced`. */
 async function serveCluster(row: Row): Promise<KubeTransport> {
   const { documents = [policy()], synced = documents, image = signed.pinned, hours = 0 } = row
-  const { lists, passing } = await findReplacementLists(await toSubject(synced))
+  const { lists, passing } = await findReplacementLists(await toSubject(synced, row))
   const validity = getValidity({ validHours: 24, now: Date.now() + hours * HOUR_MS })
   const entries = [
     { hash: row.hash ?? lists[0]!.hash, name: `shop 1=${image} 0= 0=` },
@@ -53,7 +55,7 @@ async function serveCluster(row: Row): Promise<KubeTransport> {
   ]
   const rules = formatRules(entries.map((entry) => ({ ...entry, ...validity })))
   const { role, binding } = JSON.parse(JSON.stringify(createList('prod')))
-  const owner = await toSubject(synced, row.syncedFor)
+  const owner = await toSubject(synced, row, row.syncedFor)
   const token = owner.cluster.webhooks?.baseName ? 'x'.repeat(32) : TOKEN
   const { wanted } = await generateObjects(owner, token, undefined)
   const objects = [web(row.runs ?? signed.pinned), { ...role, rules }, binding, ...wanted]
@@ -72,6 +74,12 @@ const EXEMPT = [policy(), exception({ images: [`${host}/unsigned*`] })]
 const RULE = [policy(), validatingDocument()]
 const VIOLATED = [policy(), validatingDocument({ validations: [{ expression: 'false' }] })]
 const WAIVED = [...VIOLATED, exception({}, 'ValidatingPolicy')]
+const SORTS = "object.spec.containers.map(c, c.name).sort()[0] != ''"
+const NEWER_RULE = [policy(), validatingDocument({ validations: [{ expression: SORTS }] })]
+const NEWER_CONDITION = [
+  policy(),
+  validatingDocument({ matchConditions: [{ name: 'sorted', expression: SORTS }] }),
+]
 const SECOND = {
   ...cluster,
   webhooks: { baseName: 'second.test', endpoint: 'https://second.test' },
@@ -116,6 +124,16 @@ test.each<[string, Row, string]>([
     '0 of 1, not-synced',
   ],
   ['has the entry of a ValidatingPolicy', { documents: RULE, synced: RULE }, '1 of 1'],
+  [
+    'has it for a validation that only a newer Kubernetes can evaluate',
+    { documents: NEWER_RULE, synced: NEWER_RULE, kubernetes: '1.37' },
+    '1 of 1',
+  ],
+  [
+    'has it for such a match condition',
+    { documents: NEWER_CONDITION, synced: NEWER_CONDITION, kubernetes: '1.37' },
+    '1 of 1',
+  ],
   ['lacks that entry', { documents: RULE, synced: RULE, lacksCurrent: true }, '0 of 1, not-listed'],
   [
     'lacks it, for all that an auditor can see',
@@ -129,7 +147,7 @@ test.each<[string, Row, string]>([
     '0 of 1, not-synced',
   ],
 ])("the cluster's list %s", async (_, row, expected) => {
-  const files = await toSubject(row.documents ?? [policy()])
+  const files = await toSubject(row.documents ?? [policy()], row)
   const { signal } = new AbortController()
   const client = new KubeClient(await serveCluster(row), signal)
   const applied = row.synced && (await checkWebhooks(client, files, 'context'))

@@ -1,4 +1,5 @@
 import type { UserInfo } from '../../../../admission/types.ts'
+import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
 import { objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import { type JsonObject, parseJson } from '../../../../json.ts'
 import { toTimestamp } from '../../../apiserver/generated.ts'
@@ -55,7 +56,8 @@ export async function readAppliedConditions(
     const hash = findAskedHash(expression)
     const matchConditions = [{ name: 'applied', expression }]
     const webhook = { rules: [EVERY_CREATION], failurePolicy: 'Fail', matchConditions }
-    const [hook] = readHooks([{ object: { webhooks: [webhook] } }], 'validate', TYPES_MINOR)
+    // The cluster has accepted the condition, so it may use the CEL functions of any version.
+    const [hook] = readHooks([{ object: { webhooks: [webhook] } }], 'validate', NEWEST_MINOR)
     if (hash === undefined || hook === undefined) return []
     const skips = (object: JsonObject, user: UserInfo) => {
       const created = withMetadata(object, { creationTimestamp: toTimestamp(now) })

@@ -47,11 +47,13 @@ export async function createCallFinder(
     webhook.failurePolicy === 'Fail' ||
     (isImagePolicy(base) && base.validationActions.includes('Deny') && !isAuditOnly)
   const needed = await listNeededWebhooks(policies, options)
-  const hooks = needed.filter(mayStop).flatMap(toHooks)
+  // The conditions may use every CEL function that the cluster's version accepts.
+  const minor = options.minor ?? TYPES_MINOR
+  const hooks = needed.filter(mayStop).flatMap((each) => toHooks(each, minor))
   const mutating = needed
     .filter((each) => isMutatingKind(each.source.base.kind) && !mayStop(each))
     .flatMap(({ webhook: { matchConditions: _, ...webhook }, ...each }) =>
-      toHooks({ ...each, webhook: { ...webhook, objectSelector: {} } }),
+      toHooks({ ...each, webhook: { ...webhook, objectSelector: {} } }, minor),
     )
   const catalog = await loadCatalog({ minor: TYPES_MINOR, definitions: [] })
   const cluster = createClusterState([], { minor: TYPES_MINOR, catalog, isComplete: false })
@@ -83,9 +85,9 @@ export async function createCallFinder(
   }
 }
 
-function toHooks({ webhook, phase, source }: NeededWebhook) {
+function toHooks({ webhook, phase, source }: NeededWebhook, minor: number) {
   const configuration = JSON.parse(JSON.stringify({ webhooks: [webhook] }))
-  const hooks = readHooks([{ object: configuration }], phase, TYPES_MINOR)
+  const hooks = readHooks([{ object: configuration }], phase, minor)
   return hooks.map((hook) => ({ hook, policy: source.base }))
 }
 
