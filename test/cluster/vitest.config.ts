@@ -14,6 +14,7 @@ export default suiteConfig('test/cluster', {
   // The first one sleeps for a minute, which costs nothing while the others work.
   ...startFirst('test/cluster', [
     'quiet',
+    'story-outages',
     'story',
     'saved-steps',
     'changes',
