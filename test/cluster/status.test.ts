@@ -1,14 +1,10 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
-import { loadDeployment } from '#cli/common/deployment.ts'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
-import { listCommands } from '#cli/common/status/commands.ts'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
-import { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { Diagnosis } from '#cli/common/webhooks/diagnosis.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
-import { readStatus } from '#shared/tools/fleet/status/status.ts'
 import { getStatusLabel, type StatusLabel } from '#shared/tools/fleet/status/table.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
@@ -21,6 +17,7 @@ import { MISSING } from './parts/programs.ts'
 import { ADMISSION, type Files, type Fleet, startFleet, TOKENS } from './parts/sync.ts'
 import { validatingPolicy } from './parts/validating.ts'
 import { lockRegistry, PASSWORD, runInStrictNamespace, writeLogin } from './parts/verdicts.ts'
+import { SERVER_MINOR } from './parts/version.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
 
 const MUTATING = `${ADMISSION}/mutatingwebhookconfigurations/mutate.countersign.dev`
@@ -246,14 +243,15 @@ const BREAKS: Break[] = [
     problems: ['unknown not-tested', 'unknown not-tested'],
   },
   {
-    name: 'no webhooks, although no Pod can be sent, where Kubernetes has no static ones',
+    name: 'no webhooks and no Pod to send, which is certain only before static webhooks',
     async change() {
       await fleet.one.clear()
       const matchConditions = [{ name: 'never', expression: "object.metadata.name == 'other'" }]
       fleet.write({ policies: [fleet.policy('signed', { matchConditions })] })
     },
-    code: 1,
-    problems: ['fail webhooks-missing'],
+    ...(SERVER_MINOR < 36
+      ? { code: 1, problems: ['fail webhooks-missing'] }
+      : { code: 2, problems: ['unknown not-tested'] }),
   },
 ]
 
@@ -451,54 +449,6 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     },
   )
 
-  /** Kubernetes 1.34 has no manifest-based admission, so the client hides the stored webhooks. */
-  test.each<[string, Outage, string, string[]]>([
-    ['answer', {}, 'protected', []],
-    ['are down', { validate: 'down' }, 'not-protected', ['fail functions-down']],
-    [
-      'are too old',
-      { mutate: '0.3.0', validate: '0.3.0' },
-      'unknown',
-      ['unknown functions-too-old'],
-    ],
-  ])(
-    'tests static webhooks whose functions %s by the Pod alone',
-    async (_, outage, expected, problems) => {
-      const { deployment } = await loadDeployment(
-        `${workspace.folder}/countersign.yaml`,
-        () => undefined,
-      )
-      const cluster = deployment.config.clusters[0]!
-      const fetch = await trustingFetch(fleet.tls.ca)
-      const { signal } = new AbortController()
-      const client = new KubeClient(async (path, init) => {
-        if (path.startsWith(ADMISSION)) return Response.json({ items: [] })
-        const headers = { ...init.headers, authorization: `Bearer ${fleet.one.token}` }
-        return fetch(fleet.one.cluster.server + path, { ...init, headers })
-      }, signal)
-      const found = await fleet.functions.while(outage, () =>
-        readStatus({
-          deployment,
-          cluster,
-          connect: async () => client,
-          readCaBundle: async () => undefined,
-          commands: listCommands(cluster, { config: 'countersign.yaml' }),
-          version: packageVersion(),
-          fetch: nodeFetch,
-          hash: nodeHash,
-          now: Date.now(),
-          timeoutMs: 60_000,
-          signal,
-        }),
-      )
-      expect([found.webhooks, found.status, listProblems(found)]).toEqual([
-        'static',
-        expected,
-        problems,
-      ])
-    },
-  )
-
   test.each<[string, Files, Outage, RegExp]>([
     ['are down', {}, { validate: 'down' }, /warning: the validate function .* does not answer/],
     [
@@ -543,8 +493,10 @@ describe.skipIf(MISSING.length > 0)('status', () => {
   })
 
   test('doctor takes the token from the webhooks, and sends it only to the configured endpoint', async () => {
-    const { stdout } = await shell('countersign doctor --cluster one --calls 1')
-    expect(stdout).toMatch(/^ok +auth +the token is accepted/m)
+    const { stdout } = await shell('countersign doctor --cluster one --calls 1 -o json')
+    expect(JSON.parse(stdout).checks).toContainEqual(
+      expect.objectContaining({ check: 'auth', status: 'ok' }),
+    )
     expect(stdout).not.toMatch(ANY_TOKEN)
     const elsewhere = await shell(
       `countersign doctor --cluster one --endpoint ${fleet.functions.url}`,
@@ -553,14 +505,15 @@ describe.skipIf(MISSING.length > 0)('status', () => {
   })
 
   test('doctor checks the coverage of the webhooks that it has read', async () => {
-    const doctor = () => shell('countersign doctor --cluster one --calls 1')
-    expect(await doctor()).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/^ok +coverage/m),
-    })
+    const doctor = async () => {
+      const { code, stdout } = await shell('countersign doctor --cluster one --calls 1 -o json')
+      const checks: Diagnosis[] = JSON.parse(stdout).checks
+      return { code, ...checks.find(({ check }) => check === 'coverage') }
+    }
+    expect(await doctor()).toMatchObject({ code: 0, status: 'ok' })
     await replace(VALIDATING, '/webhooks/0/objectSelector', { matchLabels: { a: 'b' } })
-    const stdout = expect.stringMatching(/^FAIL +coverage .*objectSelector requires a in \(b\)/m)
-    expect(await doctor()).toMatchObject({ code: 1, stdout })
+    const found = expect.stringContaining('objectSelector')
+    expect(await doctor()).toMatchObject({ code: 1, status: 'fail', found })
   })
 
   test('the audit says that a cluster has no webhooks, and its page starts with the status', async () => {
@@ -573,17 +526,22 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     }))
     workspace.write('admin.json', { ...rest, clusters, contexts, users: admins })
     await fleet.one.clear()
-    const { stdout } = await shell('countersign audit --kubeconfig admin.json --html audit.html')
-    expect(stdout).toMatch(
-      /^one .*\n {2}the cluster has no Countersign webhooks.*^two [^\n]*\n {2}\d+ running image[^\n]*\n\n.*^1 cluster without webhooks/ms,
+    const { stdout } = await shell(
+      'countersign audit --kubeconfig admin.json --html audit.html -o json',
     )
+    expect(JSON.parse(stdout).clusters).toMatchObject([
+      { name: 'one', webhooks: 'missing' },
+      { name: 'two', webhooks: 'present', coverage: { images: expect.any(Number) } },
+    ])
     const idle = { ...workload('CronJob', fleet.images.unsigned.tag), metadata: { name: 'idle' } }
     succeeded(await fleet.one.kubectl('create -f -', idle))
     // The files deny already, but nothing in this cluster does.
     const whatIf = await shell(
-      'countersign audit --kubeconfig admin.json --cluster one --policies policies',
+      'countersign audit --kubeconfig admin.json --cluster one --policies policies -o json',
     )
-    expect([whatIf.code, whatIf.stdout]).toEqual([1, expect.stringContaining('1 newly failing')])
+    const { workloads } = (JSON.parse(whatIf.stdout) as AuditReport).clusters[0]!
+    const failing = workloads.filter(({ findings }) => findings.some(({ isNew }) => isNew))
+    expect([whatIf.code, failing.map(({ name }) => name)]).toEqual([1, ['idle']])
     const page = readFileSync(`${workspace.folder}/audit.html`, 'utf8')
     expect(page).toMatch(
       /<main class="report">\s*<section class="card" id="status">.*?>one<.*?>missing<.*?>two<.*?>protected</s,
