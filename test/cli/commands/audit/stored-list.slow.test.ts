@@ -40,7 +40,10 @@ interface Row {
 
 async function toSubject(documents: object[], { kubernetes }: Row, settings: object = cluster) {
   const members = { registries: { plainHttp: [host] } }
-  const deployment = await deploymentOf(documents, members, { ...settings, ...(kubernetes && { kubernetes }) })
+  const deployment = await deploymentOf(documents, members, {
+    ...settings,
+    ...(kubernetes && { kubernetes }),
+  })
   return { deployment, cluster: deployment.config.clusters[0]!, hash: nodeHash }
 }
 
