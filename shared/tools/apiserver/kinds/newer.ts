@@ -1,3 +1,4 @@
+import { CONTAINER_LISTS } from '../../../admission/workloads.ts'
 import { objectAt, objectsAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import type { ServedKind } from '../catalog.ts'
@@ -125,7 +126,16 @@ export function findNewerRule(
   return key === 'pods' && hasResourcesToDefault(spec) ? 'defaulting spec.resources' : undefined
 }
 
+/**
+ * From 1.37 on, a Pod without limits of its own also gets the requests of its containers, and a
+ * request gets a limit if every container has one.
+ */
 function hasResourcesToDefault(spec: JsonObject): boolean {
-  const { requests, limits } = objectAt(spec, 'resources')
-  return Object.keys(objectAt(requests)).some((name) => !(name in objectAt(limits)))
+  const limits = objectAt(spec, 'resources', 'limits')
+  const containers = CONTAINER_LISTS.flatMap((list) => objectsAt(spec, list))
+  const getsDefault = (name: string) =>
+    Object.keys(limits).length === 0 ||
+    containers.every((each) => name in objectAt(each, 'resources', 'limits'))
+  const requested = Object.keys(objectAt(spec, 'resources', 'requests'))
+  return requested.some((name) => !(name in limits) && getsDefault(name))
 }

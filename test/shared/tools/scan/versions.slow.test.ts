@@ -261,6 +261,19 @@ test.each([
     pod({ resources: { requests: { cpu: '1' } } }),
   ],
   [
+    'a Pod that limits only its memory',
+    'pass pass pass pass',
+    pod({ resources: { requests: { cpu: '1' }, limits: { memory: '1Gi' } } }),
+  ],
+  [
+    'such a Pod whose containers all limit their CPU',
+    'pass pass pass unknown',
+    pod({
+      resources: { requests: { cpu: '1' }, limits: { memory: '1Gi' } },
+      containers: [{ name: 'a', image: 'a', resources: { limits: { cpu: '1' } } }],
+    }),
+  ],
+  [
     'a Pod with a limit of its own',
     'pass pass pass pass',
     pod({ resources: { limits: { cpu: '1' } } }),
