@@ -43,9 +43,10 @@ function holdsParts({ parts, inner }: Shape): boolean {
   return parts.length > 0 || (inner !== undefined && holdsParts(inner))
 }
 
-/** The contents of the parts that are compared item by item. A struct is that only beside a map. */
+/** The contents of the parts that are compared item by item. A struct is that only beside a map with entries. */
 function getCompared({ parts }: Shape, other: Shape): Shape {
-  const meetsMap = other.kinds.includes('map') || other.parts.some((p) => p.type?.form === 'map')
+  const meetsMap =
+    !isNothing(other.keys ?? NOTHING) || other.parts.some(({ type }) => type?.form === 'map')
   return unite(parts.filter(({ type }) => type?.form !== 'struct' || meetsMap).map(getContents))
 }
 

@@ -28,6 +28,8 @@ describe('a copied validation', () => {
     ['compares two lists of strings', `${FIRST}.?args.orValue([]) == ['a']`],
     ['compares two maps of amounts', `${FIRST}.resources.limits == ${FIRST}.resources.requests`],
     ['compares two structs of one type', `${FIRST}.livenessProbe == ${FIRST}.readinessProbe`],
+    ['compares two such structs that may be absent', `${FIRST}.?livenessProbe.orValue({}) != ${FIRST}.?readinessProbe.orValue({})`],
+    ['compares the old and the new affinity', 'object.spec.?affinity.orValue({}) == oldObject.spec.?affinity.orValue({})'],
     ['compares the old and the new containers', 'object.spec.containers == oldObject.spec.containers'],
     ['looks up the keys of a literal', "{'a': 1}.all(k, k in object.metadata.labels)"],
     ['chooses a field in a loop', "['containers', 'initContainers'].all(k, object.spec[k].all(c, c.name == 'a'))"],
