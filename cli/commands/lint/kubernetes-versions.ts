@@ -8,6 +8,9 @@ import { DIFFERENCES } from '#shared/tools/webhook/differences/find.ts'
 import { findConditionDifferences } from '#shared/tools/webhook/differences/match-conditions.ts'
 import { groupPolicySources } from '#shared/tools/webhook/sources.ts'
 
+const ALREADY_REWRITTEN =
+  'Countersign writes that form into the webhooks, so update those that an earlier release wrote'
+
 /** Returns a note for each match condition whose result depends on the version of Kubernetes. */
 export async function findVersionNotes(policies: readonly CompiledPolicy[]): Promise<Diagnostic[]> {
   const notes: Diagnostic[] = []
@@ -18,8 +21,10 @@ export async function findVersionNotes(policies: readonly CompiledPolicy[]): Pro
       // No API server evaluates a condition that has one of Kyverno's own functions.
       const environment = webhookEnvironment(NEWEST_MINOR, await loadRegex())
       if (!compile(expression.source, environment).ok) continue
-      for (const { does, effect, fix } of [...kinds].map((kind) => DIFFERENCES[kind])) {
-        const message = `spec.matchConditions[${index}].expression: it ${does}, which ${effect}: ${fix}. Then deploy and sync`
+      for (const kind of kinds) {
+        const { does, effect, fix } = DIFFERENCES[kind]
+        const next = kind === 'equality' ? ALREADY_REWRITTEN : 'Then deploy, and update the webhooks'
+        const message = `spec.matchConditions[${index}].expression: it ${does}, which ${effect}: ${fix}. ${next}`
         notes.push({ path: `${base.source}:1`, message })
       }
     }

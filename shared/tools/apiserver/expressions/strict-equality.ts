@@ -6,7 +6,7 @@ import { type PlanNode, toStep } from '../../../cel/run/plan/node.ts'
 import { Planner } from '../../../cel/run/plan/planner.ts'
 import { CelError, type CelResult, isList, isMap } from '../../../cel/values.ts'
 
-const MISMATCH = '== has a map or list on its left, and another type on its right'
+const MISMATCH = '== compares a map or list with another type, which only !(a != b) can do'
 
 /**
  * Plans `==` as Kubernetes 1.37 may evaluate it: a map or list of the request cannot be compared
