@@ -1,4 +1,4 @@
-// Reads vitest's JSON reports for .ci/run: node .ci/reports.mjs count|failed|slowest|left-out REPORT…
+// Reads vitest's JSON reports for .ci/run: node .ci/reports.mjs count|files|failed|slowest|left-out REPORT…
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 
@@ -38,6 +38,9 @@ function printFilesWith(outcome, title) {
 const ANSWERS = {
   count() {
     console.log(['passed', 'failed', 'skipped'].map((each) => count(files, each)).join(' '))
+  },
+  files() {
+    for (const { name } of files) console.log(name)
   },
   // A file also fails without a failed test, if it does not load or one of its hooks throws.
   failed() {

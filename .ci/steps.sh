@@ -72,13 +72,15 @@ always() {
 
 # step SECONDS NAME COMMAND…
 step() {
-  if is_wanted "$2"; then always "$@" || note_for_repeat "$2"; fi
+  if ! is_wanted "$2"; then return; fi
+  if [ -n "${only[$2]-}" ]; then fail "$2 runs no test files"; fi
+  always "$@" || note_for_repeat "$2"
 }
 
 # suite SECONDS NAME [FILE…]: a step that counts its tests too. NAME is an npm script, or one followed by "@" and what it runs on.
 # A skipped test is a failure, unless it is a variant for --full, or may_skip is set.
 suite() {
-  local seconds=$1 name=$2 files=("${@:3}") report=$scratch/${2/:/-}.json before=$failed good bad skipped again=()
+  local seconds=$1 name=$2 files=("${@:3}") report=$scratch/${2/:/-}.json before=$failed good bad skipped file again=()
   if ! is_wanted "$name"; then return; fi
   if [ -n "${only[$name]-}" ]; then read -ra files <<<"${only[$name]}"; fi
   if [ -n "$TEST_FULL" ]; then seconds=$((seconds * 3)); fi
@@ -88,6 +90,10 @@ suite() {
     passed=$((passed + good))
     failed=$((failed + bad))
     if [ -z "${may_skip-}" ] && [ "$skipped" -ne 0 ]; then fail "$name skipped $skipped tests"; fi
+    # vitest ignores a file that is not in the suite, as long as it finds another.
+    for file in "${files[@]}"; do
+      if ! grep -qxF -- "$file" <(node .ci/reports.mjs files "$report"); then fail "$name did not run $file"; fi
+    done
     mapfile -t again < <(MAY_SKIP=${may_skip-} node .ci/reports.mjs failed "$report")
   else
     fail "$name left no report"
@@ -143,7 +149,7 @@ read_arguments() {
       chosen+=("$1")
     elif [ -n "$name" ] && [[ $1 == *.test.ts ]]; then
       if [ ! -f "$1" ]; then refuse "$1 does not exist: give the path of a test file from the root of the checkout"; fi
-      only[$name]+=" $1"
+      only[$name]+=" ${1#./}"
     else
       refuse "unknown argument $1: give --full, some of the jobs ${all_jobs[*]}, or --only with a step and its test files"
     fi
@@ -158,7 +164,7 @@ read_arguments() {
 check_only() {
   local name
   for name in "${!only[@]}"; do
-    if ! printf '%s\n' "${times[@]}" | grep -qxF -- "$name"; then fail "--only $name: these jobs have no such step"; fi
+    if ! grep -qxF -- "$name" <(printf '%s\n' "${times[@]}"); then fail "--only $name: these jobs have no such step"; fi
   done
 }
 

@@ -95,6 +95,20 @@ test.each<[string, string, string[], number, RegExp]>([
     /cases\/b.test.ts does not exist/,
   ],
   [
+    'fails for a named file that is not in the suite',
+    VARIANTS,
+    ['--only', 'test', 'cases/a.test.ts', 'test/runner/suites.test.ts'],
+    1,
+    /failed: test did not run test\/runner\/suites.test.ts\n/,
+  ],
+  [
+    'fails for a test file of a step that has none',
+    VARIANTS,
+    ['--only', 'the linter', 'cases/a.test.ts'],
+    1,
+    /failed: the linter runs no test files\n/,
+  ],
+  [
     'fails for a step that its jobs do not have',
     VARIANTS,
     ['--only', 'tset'],
