@@ -9,6 +9,8 @@ let nextPort = Number(process.env.COMPAT_PORT ?? 0)
 export const takePort = () => nextPort && nextPort++
 
 export async function listen(server) {
+  // A request fails if its connection is closed just as it is sent, so only the client closes one.
+  server.keepAliveTimeout = 0
   await once(server.listen(takePort(), '127.0.0.1'), 'listening')
   return server.address().port
 }
