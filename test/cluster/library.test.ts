@@ -1,3 +1,4 @@
+// @module-tag full
 import pLimit from 'p-limit'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { findLibrary } from '#cli/common/library/libraries.ts'

@@ -1,3 +1,4 @@
+// @module-tag full
 import { describe, expect, test, vi } from 'vitest'
 import type { Namespace } from './parts/namespace.ts'
 import { imagesOf, pod, workload } from './parts/objects.ts'

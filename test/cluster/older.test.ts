@@ -1,3 +1,4 @@
+// @module-tag full
 import { describe, expect, test } from 'vitest'
 import { describeVariants } from '#test/runner/variants.ts'
 import { type KubeObject, pod, workload } from './parts/objects.ts'

@@ -1,3 +1,4 @@
+// @module-tag full
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { chartIn, chartYaml, dependsOn, packed, TEMPLATE } from '#test/cli/commands/scan/charts.ts'
 import { fluxKustomization, repositoryWith } from '#test/cli/commands/scan/kustomizations.ts'
