@@ -23,7 +23,8 @@ export async function findVersionNotes(policies: readonly CompiledPolicy[]): Pro
       if (!compile(expression.source, environment).ok) continue
       for (const kind of kinds) {
         const { does, effect, fix } = DIFFERENCES[kind]
-        const next = kind === 'equality' ? ALREADY_REWRITTEN : 'Then deploy, and update the webhooks'
+        const next =
+          kind === 'equality' ? ALREADY_REWRITTEN : 'Then deploy, and update the webhooks'
         const message = `spec.matchConditions[${index}].expression: it ${does}, which ${effect}: ${fix}. ${next}`
         notes.push({ path: `${base.source}:1`, message })
       }
