@@ -15,6 +15,7 @@ import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-r
 import { findLoginErrors, resolveLogin } from './logins.ts'
 import { toSource } from './registry-credentials.ts'
 import { checkControllerSecrets } from './schema/controller.ts'
+import { applyDefaults } from './schema/defaults.ts'
 import { checkPullSecrets } from './schema/pull-secrets.ts'
 import { checkReplacements } from './schema/replacements.ts'
 import { CONFIG, type ConfigDocument } from './schema/root.ts'
@@ -130,7 +131,7 @@ function checkKubernetesSink({ clusters: listed, events }: Record<string, unknow
 function toConfig(document: ConfigDocument): Config {
   const { key, ...outcomes } = document.outcomes
   const { credentials, ...registries } = document.registries
-  const { policyBundle, pin, trialUntilDeny, secrets, ...rest } = document
+  const { policyBundle, pin, trialUntilDeny, secrets, ...rest } = applyDefaults(document)
   return {
     ...rest,
     outcomes: {

@@ -5,9 +5,12 @@ import type { ExceptionOptions, LabelSelector } from '../policy/types.ts'
 import type { CloudPublicKey, KmsKey, KmsPublicKey } from '../ports.ts'
 import type { MirrorRule } from '../registry/mirrors/rules.ts'
 import type { RevocationMode } from '../signature/revocation/types.ts'
+import type { DefaultsVersion } from './defaults.ts'
 
 /** The validated `countersign.yaml`. It only names secrets, so function bundles can embed it. */
 export interface Config {
+  /** See `hasDefault`. The keys that it sets are already filled in. */
+  defaults?: DefaultsVersion
   policies: string
   /** This, the next two and `exceptions` are used only when policies are loaded. */
   ignoreOtherKinds?: boolean

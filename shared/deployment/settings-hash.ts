@@ -25,6 +25,8 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
     'clusters.replacements',
   ],
   ...['clusters.imageReview.allowTTLSeconds', 'clusters.imageReview.denyTTLSeconds'],
+  // The keys that this sets are compared instead, so writing them out changes no hash.
+  'defaults',
   // Only `deploy` reads this.
   'deployCheck',
   // The controller is another function, which answers no request.

@@ -1,4 +1,5 @@
 import { SIGNING_KEY, type Signer } from '#cli/common/sample-policies/init.ts'
+import { DEFAULTS_VERSIONS } from '#shared/deployment/defaults.ts'
 
 /** The values substituted into the templates of a new project. */
 export interface Project {
@@ -74,15 +75,11 @@ kms:
       - id: '1'
         env: ${SEAL_VARIABLE}`
   return `# Countersign configuration. It contains no secrets. Check it with \`countersign lint\`.
+# Selects the defaults of this version. An upgrade changes none of them until you raise it.
+defaults: "${DEFAULTS_VERSIONS.at(-1)}"
 policies: policies
 # Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
 pin: pods
-# Lets you deploy changed policies and update the clusters' webhooks in either order.
-staleWebhooks: evaluate
-# Until a policy has the action Deny, it only warns, and its webhooks fail open.
-trialUntilDeny: true
-# \`countersign deploy\` fails if the new version cannot verify images that the current one can.
-deployCheck: stop
 # The URL that clusters call.
 endpoint: ${endpoint}
 outcomes:

@@ -8,6 +8,7 @@ import type { TextFile } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateDiagnostic, readYaml } from '#cli/files/yaml.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
+import { hasDefault } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
@@ -66,7 +67,11 @@ export async function lintFiles(
     paths.length > 0 || named === undefined
       ? { errors: [] }
       : await lintDeployment(named, config?.read, loaded)
+  // A released config may run with `--strict`, so what later versions find must not fail it.
+  const newFindings = [...(await lintConditions(loaded))]
+  const warnsOfNew = hasDefault(config?.read?.config.defaults, 'newLintWarnings')
   const diagnostics = [
+    ...(warnsOfNew ? newFindings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')) : []),
     ...(config?.diagnostics ?? []),
     ...unread,
     ...loaded.errors.map((error): LintDiagnostic => ({ severity: 'error', ...error })),
@@ -92,7 +97,7 @@ export async function lintFiles(
   const notes = [
     ...configNotes,
     ...kyverno.notes.map(locatePolicyError).map(joinField),
-    ...(await lintConditions(loaded)),
+    ...(warnsOfNew ? [] : newFindings.map(joinField)),
   ]
   return { files, policies, diagnostics: inOrder(diagnostics), notes }
 }

@@ -25,8 +25,9 @@ export async function findVersionNotes(policies: readonly CompiledPolicy[]): Pro
         const { does, effect, fix } = DIFFERENCES[kind]
         const next =
           kind === 'equality' ? ALREADY_REWRITTEN : 'Then deploy, and update the webhooks'
-        const message = `spec.matchConditions[${index}].expression: it ${does}, which ${effect}: ${fix}. ${next}`
-        notes.push({ path: `${base.source}:1`, message })
+        const field = `spec.matchConditions[${index}].expression`
+        const message = `it ${does}, which ${effect}: ${fix}. ${next}`
+        notes.push({ path: `${base.source}:1`, field, message })
       }
     }
   }

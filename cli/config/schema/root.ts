@@ -1,5 +1,6 @@
 import * as z from 'zod'
 import { CLUSTER, PIN } from './cluster.ts'
+import { DEFAULTS } from './defaults.ts'
 import { ENDPOINT } from './endpoint.ts'
 import { EVENTS } from './events.ts'
 import { KMS } from './kms.ts'
@@ -51,6 +52,9 @@ const HTTP = z.strictObject({
 
 export const CONFIG = z
   .strictObject({
+    defaults: DEFAULTS.exactOptional().describe(
+      'Selects the defaults that `countersign init` of this version chooses, such as "0.7". Keys in this file win. Without it, the defaults are those of 0.6. docs/guides/upgrading.md lists what each value changes.',
+    ),
     policies: text(/\S/, 'expected a folder, such as policies').describe(
       'Folder with the policy documents, relative to this file.',
     ),
@@ -80,19 +84,19 @@ export const CONFIG = z
       .enum(['evaluate', 'deny'])
       .exactOptional()
       .describe(
-        "What the functions do when a webhook was generated from other policies than theirs. With evaluate, URLs carry a hash of the policies, and such a webhook gets all of the cluster's policies evaluated, so you can deploy and sync in either order. With deny, a URL that names an unknown policy is denied. Defaults to deny.",
+        "What the functions do when a webhook was generated from other policies than theirs. With evaluate, URLs carry a hash of the policies, and such a webhook gets all of the cluster's policies evaluated, so you can deploy and sync in either order. With deny, a URL that names an unknown policy is denied. Defaults to evaluate with `defaults`, and to deny without.",
       ),
     trialUntilDeny: z
       .boolean()
       .exactOptional()
       .describe(
-        'An image policy or ValidatingPolicy without the action Deny is on trial: it pins only Pods that no operator controls, its webhooks fail open, and its failures are also warnings. Defaults to false.',
+        'An image policy or ValidatingPolicy without the action Deny is on trial: it pins only Pods that no operator controls, its webhooks fail open, and its failures are also warnings. Defaults to true with `defaults`, and to false without.',
       ),
     deployCheck: z
       .enum(['stop', 'warn'])
       .exactOptional()
       .describe(
-        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, denies a workload that the current version admits, or does not accept the calls of a cluster. With stop, the command fails, and the current version keeps the traffic if the platform allows that. Defaults to warn.',
+        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, denies a workload that the current version admits, or does not accept the calls of a cluster. With stop, the command fails, and the current version keeps the traffic if the platform allows that. Defaults to stop with `defaults`, and to warn without.',
       ),
     endpoint: ENDPOINT.describe(
       'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',

@@ -1,0 +1,28 @@
+/** The values of the config's `defaults`, oldest first. A value freezes with its release. */
+export const DEFAULTS_VERSIONS = ['0.7'] as const
+
+export type DefaultsVersion = (typeof DEFAULTS_VERSIONS)[number]
+
+/** Each setting with a better default, and the value of `defaults` that first selects it. */
+const SINCE = {
+  /** `staleWebhooks: evaluate` */
+  staleWebhooks: '0.7',
+  /** `trialUntilDeny: true` */
+  trialUntilDeny: '0.7',
+  /** `deployCheck: stop` */
+  deployCheck: '0.7',
+  /** Policies with equal match conditions share a webhook. */
+  sharedWebhooks: '0.7',
+  /** A policy folder is refused if its kustomization would apply something else. */
+  checkKustomization: '0.7',
+  /** What `lint` has learned to find since 0.6 is a warning, and otherwise a note. */
+  newLintWarnings: '0.7',
+} as const satisfies Record<string, DefaultsVersion>
+
+export type Default = keyof typeof SINCE
+
+/** Whether this value of `defaults` selects the setting. A config without the key selects none. */
+export function hasDefault(defaults: DefaultsVersion | undefined, setting: Default): boolean {
+  if (defaults === undefined) return false
+  return DEFAULTS_VERSIONS.indexOf(defaults) >= DEFAULTS_VERSIONS.indexOf(SINCE[setting])
+}
