@@ -200,6 +200,12 @@ const ROWS: Row[] = [
     [],
   ],
   [
+    'an exception that has expired',
+    () => ({ policies: [policy(), exception({ expiresAt: '2020-01-01T00:00:00Z' })] }),
+    'denies 1+0/1',
+    ['note exception-ended'],
+  ],
+  [
     'an exception for all images',
     () => ({ policies: [policy(), exception({ images: ['*'] })] }),
     'covers-nothing 0+0/1',

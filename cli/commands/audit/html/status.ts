@@ -1,5 +1,6 @@
 import { printable } from '#shared/text.ts'
-import { formatProblem, type ProblemType } from '#shared/tools/fleet/inspect/problems.ts'
+import { PROBLEM_TYPES } from '#shared/tools/fleet/inspect/problem-types.ts'
+import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
 import {
   getStatusLabel,
@@ -22,14 +23,6 @@ const TONES: Readonly<Record<StatusLabel, string>> = {
   differs: 'undecided',
   protected: 'passed',
 }
-
-/** These notes say why images go unverified, so the page shows them beside the failures. */
-const GAPS: readonly ProblemType[] = [
-  'exception-too-wide',
-  'excluded-images',
-  'missing-policy',
-  'unused-selector',
-]
 
 /** The problems that are listed. A page of thirty clusters that are all down stays readable. */
 const MAX_PROBLEMS = 10
@@ -54,7 +47,7 @@ export function renderStatus({ clusters }: StatusReport): Markup {
   const advice = 'Run countersign status to list them all.'
   const problems = rows.flatMap(({ name, problems: own }) =>
     own
-      .filter(({ level, type }) => level !== 'note' || GAPS.includes(type))
+      .filter(({ level, type }) => level !== 'note' || PROBLEM_TYPES[type].role === 'gap')
       .map((each) => `${name}: ${formatProblem(each)}`),
   )
   const left = problems.length - MAX_PROBLEMS

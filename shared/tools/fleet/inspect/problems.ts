@@ -1,64 +1,7 @@
-export type ProblemType =
-  | 'cluster-unread'
-  | 'other-cluster'
-  | 'webhooks-missing'
-  | 'webhooks-drifted'
-  | 'webhooks-flavour'
-  | 'failing-open'
-  | 'paused'
-  | 'token'
-  | 'functions-down'
-  | 'functions-too-old'
-  | 'not-tested'
-  | 'other-policies'
-  | 'other-mode'
-  | 'other-config'
-  | 'other-build'
-  | 'bundle-not-loaded'
-  | 'bundle-ends'
-  | 'later-webhook'
-  | 'rewrite-not-verified'
-  | 'rewrite-fails'
-  | 'platform'
-  | 'platform-excludes'
-  | 'kubernetes-version'
-  | 'ca-file'
-  | 'break-glass'
-  | 'audit-only'
-  | 'exception-ends'
-  | 'exception-ended'
-  | 'exception-too-wide'
-  | 'unused-policy'
-  | 'missing-policy'
-  | 'unused-selector'
-  | 'excluded-images'
-  | 'access-ends'
-  | 'certificate'
-  | 'trusted-root'
-  | 'login-fails'
-  | 'login-ends'
-  | 'login-not-tried'
-  | 'key-fails'
-  | 'secret-fails'
-  | 'registry-fails'
-  | 'policy-fails'
-  | 'policy-rejects'
-  | 'policy-not-tried'
-  | 'replacements-missing'
-  | 'replacements-edited'
-  | 'replacements-end'
-  | 'replacements-empty'
-  | 'replacements-outdated'
-  | 'replacements-blocked'
-  | 'replacements-not-granted'
-  | 'replacements-unread'
+import type { ProblemLevel, ProblemType } from './problem-types.ts'
 
 export interface Problem {
-  /**
-   * `fail` means that the cluster is unprotected or out of date, and `unknown` that this could not
-   * be determined.
-   */
-  level: 'fail' | 'unknown' | 'note'
+  level: ProblemLevel
   type: ProblemType
   message: string
   /** What the operator should do, with the command if there is one. */
@@ -66,7 +9,7 @@ export interface Problem {
 }
 
 /** Returns a function that makes the problems of one level. */
-function atLevel(level: Problem['level']) {
+function atLevel(level: ProblemLevel) {
   return (type: ProblemType, message: string, fix?: string): Problem => ({
     level,
     type,

@@ -1,7 +1,7 @@
 import { counted, numberText } from '../../../numbers.ts'
 import { differsIn } from '../inspect/functions/compare.ts'
 import { formatVersion } from '../inspect/functions/version.ts'
-import type { ProblemType } from '../inspect/problems.ts'
+import { PROBLEM_TYPES } from '../inspect/problem-types.ts'
 import type { ClusterStatus } from './report.ts'
 
 const COLUMNS = [
@@ -20,21 +20,12 @@ const COLUMNS = [
 /** The word in the column `Status`. It tells apart clusters that have the same `status` in JSON. */
 export type StatusLabel = ClusterStatus['status'] | 'audit-only' | 'covers-nothing' | 'differs'
 
-/** These failures mean only that the cluster or its functions differ from the files. */
-const DIFFERENCES: readonly ProblemType[] = [
-  'webhooks-drifted',
-  'other-policies',
-  'other-mode',
-  'other-config',
-  'token',
-  'paused',
-]
-
 export function getStatusLabel({ status, enforcement, problems }: ClusterStatus): StatusLabel {
   if (status === 'protected' && enforcement === 'audits') return 'audit-only'
   if (status === 'protected' && enforcement === 'covers-nothing') return 'covers-nothing'
   const onlyDiffers = problems.every(
-    ({ level, type }) => level === 'note' || (level === 'fail' && DIFFERENCES.includes(type)),
+    ({ level, type }) =>
+      level === 'note' || (level === 'fail' && PROBLEM_TYPES[type].role === 'difference'),
   )
   return status === 'not-protected' && enforcement === 'denies' && onlyDiffers ? 'differs' : status
 }

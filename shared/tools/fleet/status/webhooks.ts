@@ -12,14 +12,8 @@ import {
   listDenyingWebhooks,
   PAUSED_ANNOTATION,
 } from '../inspect/cluster/objects.ts'
-import {
-  type Commands,
-  fail,
-  note,
-  type Problem,
-  type ProblemType,
-  unknown,
-} from '../inspect/problems.ts'
+import { PROBLEM_TYPES } from '../inspect/problem-types.ts'
+import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
 import { describeSecondSet } from '../inspect/static-problems.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import type { WebhooksState } from './report.ts'
@@ -76,15 +70,7 @@ export function examineWebhooks(
       ),
   ].filter((problem) => problem !== false)
   const worst = problems.find(({ level }) => level === 'fail')
-  return { state: (worst && STATES[worst.type]) ?? 'current', problems }
-}
-
-const STATES: Partial<Record<ProblemType, WebhooksState>> = {
-  'webhooks-missing': 'missing',
-  'failing-open': 'failing-open',
-  token: 'drifted',
-  'webhooks-drifted': 'drifted',
-  paused: 'paused',
+  return { state: (worst && PROBLEM_TYPES[worst.type].webhooks) ?? 'current', problems }
 }
 
 function listObjects(changes: readonly Change[]): string {

@@ -5,7 +5,8 @@ import {
   policyKey,
 } from '../../../../policy/types.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
-import { fail, note, type Problem, type ProblemType, unknown } from '../problems.ts'
+import type { ProblemType } from '../problem-types.ts'
+import { fail, note, type Problem, unknown } from '../problems.ts'
 import type { Subject } from '../wanted.ts'
 import { adviseOnError, adviseOnSeal, adviseOnSecret } from './advice.ts'
 import type { CheckFinding, Evidence } from './findings.ts'

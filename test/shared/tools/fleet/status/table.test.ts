@@ -1,35 +1,13 @@
 import { expect, test } from 'vitest'
 import { renderStatus } from '#cli/commands/audit/html/status.ts'
-import { fail, note, type Problem, unknown } from '#shared/tools/fleet/inspect/problems.ts'
-import {
-  type ClusterStatus,
-  type Enforcement,
-  getStatus,
-} from '#shared/tools/fleet/status/report.ts'
+import { fail, note, unknown } from '#shared/tools/fleet/inspect/problems.ts'
 import {
   getStatusLabel,
   listStatusCells,
   listStatusColumns,
   summarizeStatus,
 } from '#shared/tools/fleet/status/table.ts'
-
-function cluster(enforcement: Enforcement, ...problems: Problem[]): ClusterStatus {
-  return {
-    name: 'prod',
-    status: getStatus(problems),
-    enforcement,
-    webhooks: 'current',
-    dryRun: 'answered',
-    functions: [],
-    files: { policySet: 'a', mode: 'enforce', deny: [], audit: [] },
-    breakGlass: [],
-    exceptions: [],
-    certificates: [],
-    logins: [],
-    checks: [],
-    problems,
-  }
-}
+import { cluster } from './table-setup.ts'
 
 const OTHER = fail('other-policies', '')
 

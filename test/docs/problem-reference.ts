@@ -1,0 +1,39 @@
+import { PROBLEM_TYPES, type ProblemGroup } from '#shared/tools/fleet/inspect/problem-types.ts'
+import { markdownTable } from './pages.ts'
+
+const GROUPS: Record<ProblemGroup, [heading: string, introduction?: string]> = {
+  webhooks: ['Webhooks'],
+  functions: ['Functions'],
+  checks: [
+    'Keys, logins and policies',
+    "The types from `key-fails` to `rewrite-fails` are only notes if the policy does not deny, or if too few workloads show the failure. They have the level `unknown` if status reached the functions' rate limit before it could tell.",
+  ],
+  coverage: ['Images that are not verified'],
+  expiry: ['Things that expire'],
+  list: [
+    'The verified list',
+    'These apply only to a cluster with a [verified list](../guides/outage.md). To refresh the list, run `countersign sync --refresh-only`.',
+  ],
+}
+
+/** A section for each group of problem types. */
+export function problemReference(): string {
+  return Object.entries(GROUPS)
+    .flatMap(([group, [heading, introduction]]) => {
+      const types = Object.entries(PROBLEM_TYPES).filter(([, each]) => each.group === group)
+      const hasLevels = types.some(([, { levels }]) => levels.join() !== 'note')
+      const rows = types.map(([type, { levels, meaning, advice }]) => [
+        `\`${type}\``,
+        ...(hasLevels ? [levels.join(', ')] : []),
+        meaning,
+        advice,
+      ])
+      return [
+        `### ${heading}`,
+        ...(introduction === undefined ? [] : [introduction]),
+        ...(hasLevels ? [] : ['All of these are notes.']),
+        markdownTable(['Type', ...(hasLevels ? ['Level'] : []), 'Meaning', 'What to do'], rows),
+      ]
+    })
+    .join('\n\n')
+}
