@@ -555,8 +555,8 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       const { one, registry, images } = fleet
       succeeded(await shell('countersign init fresh --local-key'))
       const read = (file: string) => readFileSync(`${workspace.folder}/${file}`, 'utf8')
-      const { pin, staleWebhooks, trialUntilDeny } = parse(read('fresh/countersign.yaml'))
-      const config = { pin, staleWebhooks, trialUntilDeny }
+      const { defaults, pin } = parse(read('fresh/countersign.yaml'))
+      const config = { defaults, pin }
       const starter = (action: string) => {
         const policy = parse(read('fresh/policies/signed-images.yaml'))
         policy.spec.validationActions = [action]

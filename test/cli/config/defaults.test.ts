@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest'
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import {
+  hashAccess,
+  hashAdmissionSettings,
+  hashSettings,
+  hashVerdictSettings,
+} from '#shared/deployment/settings-hash.ts'
+import { minimal } from './parse-setup.ts'
+
+const NEW = { staleWebhooks: 'evaluate', trialUntilDeny: true, deployCheck: 'stop' }
+const OLD = { staleWebhooks: 'deny', trialUntilDeny: false, deployCheck: 'warn' }
+
+// biome-ignore format: one row per line
+test.each([
+  ['a config without the line has none of the keys', {}, {}],
+  ['"0.7" sets three keys, and not pin', { defaults: '0.7' }, NEW],
+  ['a key that the config names wins', { defaults: '0.7', ...OLD }, { ...OLD, trialUntilDeny: undefined }],
+  ['the other keys are still set', { defaults: '0.7', deployCheck: 'warn' }, { ...NEW, deployCheck: 'warn' }],
+])('%s', (_, keys, expected) => {
+  const { staleWebhooks, deployCheck, clusters } = parseConfig({ ...minimal, ...keys })
+  const { trialUntilDeny, pin } = clusters[0]!
+  expect({ staleWebhooks, trialUntilDeny, deployCheck, pin }).toEqual(expected)
+})
+
+test.each([
+  ['0.8', '"0.8" is newer than this program, which knows the defaults up to "0.7": upgrade'],
+  ['0.10', '"0.10" is newer than this program'],
+  ['1.0', '"1.0" is newer than this program'],
+  [0.7, 'expected a version in quotes, such as "0.7"'],
+  ['0.6', 'expected "0.7"'],
+  ['0.7.0', 'expected "0.7"'],
+  ['latest', 'expected "0.7"'],
+  [null, 'expected "0.7"'],
+])('the value %j is refused', (defaults, message) => {
+  expect(() => parseConfig({ ...minimal, defaults })).toThrow(`defaults: ${message}`)
+})
+
+test.each([hashAccess, hashSettings, hashAdmissionSettings, hashVerdictSettings])(
+  'replacing the three keys by the line does not change %o',
+  (hash) => {
+    const [withKeys, withLine] = [NEW, { defaults: '0.7' }].map((keys) => {
+      const config = parseConfig({ ...minimal, ...keys })
+      return hash(config, config.clusters[0]!, nodeHash)
+    })
+    expect(withLine).toBe(withKeys)
+  },
+)
