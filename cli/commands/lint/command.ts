@@ -165,8 +165,8 @@ unless --config is used with paths other than its policy folder.
 Warnings are about valid but suspicious things: globs and resources that match nothing, fields that
 do not exist or have no effect, gaps in what a policy covers, and mutations that break a pinned
 image. Notes never fail the command. A field gets a note if Countersign enforces it and Kyverno
-ignores it. So does a match condition whose result differs between versions of Kubernetes. A config
-gets a note for each safer key of \`countersign init\` that it lacks.
+ignores it. A config gets one if it lacks \`defaults\` or \`pin\`. Without \`defaults: "0.7"\`, the
+warnings that are new in that version are notes too, so that an upgrade does not fail --strict.
 
 A folder with a config in it is checked as a project: the config, its policies, and its test files.
 Deployment templates and other files outside the policy folder are skipped.

@@ -89,10 +89,7 @@ export async function lintFiles(
   const policies = new Set(loaded.policies.map(policyId))
   const configNotes =
     named !== undefined && config?.read && paths.length === 0
-      ? [
-          ...findPlaceholders(config.read.config),
-          ...(await findAbsentKeys(named, config.read.config)),
-        ]
+      ? [...findPlaceholders(config.read.config), ...findAbsentKeys(named, config.read.config)]
       : []
   const notes = [
     ...configNotes,

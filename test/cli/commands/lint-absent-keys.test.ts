@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { CONFIG, PROJECT, saved } from './saved-project.ts'
 
-const ALL = ['pin', 'stalewebhooks', 'trialuntildeny', 'deploycheck']
+const DEFAULTS = 'defaults: "0.7"'
+const PIN = 'pin: pods'
 const OTHER_CLUSTER = `  - { name: other, tokens: ["${'b'.repeat(64)}"] }\n`
 
 async function lint(added: string, flags = '--config @/countersign.yaml') {
@@ -11,28 +12,29 @@ async function lint(added: string, flags = '--config @/countersign.yaml') {
 }
 
 test.each([
-  ['a config without the keys gets a note for each', '', ALL],
+  ['a config without the lines gets one note for both', '', [[DEFAULTS, PIN]]],
+  ['defaults does not choose pin', `${DEFAULTS}\n`, [[PIN]]],
   [
-    'a key that is set gets none',
-    'staleWebhooks: evaluate\n',
-    ['pin', 'trialuntildeny', 'deploycheck'],
+    'the keys that defaults sets do not replace it',
+    `${PIN}\nstaleWebhooks: evaluate\ntrialUntilDeny: true\ndeployCheck: stop\n`,
+    [[DEFAULTS]],
   ],
+  ['the older values are a choice', `${DEFAULTS}\npin: workloads\nstaleWebhooks: deny\n`, []],
+  ['pin may be set for every cluster instead', '    pin: workloads\n', [[DEFAULTS]]],
   [
-    'the older values are a choice',
-    'pin: workloads\nstaleWebhooks: deny\ntrialUntilDeny: false\ndeployCheck: warn\n',
-    [],
+    'pin is absent while one cluster lacks it',
+    `    pin: pods\n${OTHER_CLUSTER}`,
+    [[DEFAULTS, PIN]],
   ],
-  ['pin may be set for every cluster instead', '    pin: workloads\n', ALL.slice(1)],
-  ['pin is absent while one cluster lacks it', `    pin: pods\n${OTHER_CLUSTER}`, ALL],
-])('%s', async (_, added, anchors) => {
+])('%s', async (_, added, lines) => {
   const { code, err } = await lint(added)
-  const noted = err.match(/(?<=^note: .*docs\/guides\/upgrading\.md#)\w+$/gm) ?? []
-  expect([code, noted]).toEqual([0, anchors])
+  const notes = (err.match(/^note: .*/gm) ?? []).map((note) => note.match(/(?<=without `)[^`]+/g))
+  expect([code, notes]).toEqual([0, lines])
 })
 
-test('a note names the config, the key and what happens without it', async () => {
-  expect((await lint('', '@')).err).toContain(
-    'note: @/countersign.yaml: without `trialUntilDeny: true`, a policy that only audits can still block Pods while the functions are down. See ',
+test('the note names the config, and the page to read first', async () => {
+  expect((await lint('', '@')).err).toMatch(
+    /^note: @\/countersign.yaml: without .* Before you add a line, read docs\/guides\/upgrading.md#settings-that-an-older-project-lacks$/m,
   )
 })
 
@@ -43,7 +45,7 @@ test('the notes say where their pages are', async () => {
 
 test('notes are no findings, even with --strict', async () => {
   const { code, out, err } = await lint('', '--config @/countersign.yaml --strict -o json')
-  expect([code, err.match(/^note: /gm)?.length]).toEqual([0, ALL.length])
+  expect([code, err.match(/^note: /gm)?.length]).toEqual([0, 1])
   expect(JSON.parse(out)).toEqual({ files: 1, policies: 1, errors: 0, warnings: 0, findings: [] })
 })
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { policyDocument } from '#test/shared/tools/webhook/policies.ts'
-import { saved } from './saved-project.ts'
+import { CONFIG, saved } from './saved-project.ts'
 
 async function lint(expression: string) {
   const spec = { matchConditions: [{ name: 'a', expression }] }
@@ -25,4 +25,22 @@ test.each([
 
 test('a condition that only the functions can evaluate gets none', async () => {
   expect((await lint('1 in object.metadata.labels || time.now().getHours() < 9')).notes).toEqual([])
+})
+
+test.each([
+  ['', 0, 0],
+  ['defaults: "0.7"\n', 1, 1],
+])('with %j in the config, --strict exits with %i', async (line, exitCode, findings) => {
+  const spec = { matchConditions: [{ name: 'a', expression: '1 in object.metadata.labels' }] }
+  const { run } = await saved({
+    'countersign.yaml': line + CONFIG,
+    'policies/a.yaml': JSON.stringify(policyDocument({ spec, isValidating: true })),
+  })
+  const { code, out, err } = await run('lint --config @/countersign.yaml --strict -o json')
+  const found = JSON.parse(out).findings.map(({ path }: { path: string }) => path)
+  expect([code, found]).toEqual([
+    exitCode,
+    Array(findings).fill('spec.matchConditions[0].expression'),
+  ])
+  expect(err.includes('convert the key with string()')).toBe(findings === 0)
 })

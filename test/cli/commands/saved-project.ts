@@ -40,9 +40,9 @@ clusters:
       - "${'a'.repeat(64)}"
 `
 
-/** Matches what `lint` writes to standard error if it only has notes on the keys that `CONFIG` lacks. */
+/** Matches what `lint` writes to standard error if it only has the note on the keys that `CONFIG` lacks. */
 export const ONLY_ABSENT_KEYS = expect.stringMatching(
-  /^(note: .*upgrading\.md#\w+\n|The pages named docs\/… are in .*\n)*$/,
+  /^(note: .*upgrading\.md#[\w-]+\n|The pages named docs\/… are in .*\n)*$/,
 )
 
 export const POD = `apiVersion: v1
