@@ -6,6 +6,8 @@ import type {
   AuditFinding,
   AuditReport,
 } from '#shared/tools/fleet/audit/report.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { MARKUP, savedPage, tabTo, visit } from './browser.ts'
 import { findingsOf, groupsOf, tableOf, textsOf, tilesOf } from './findings.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
@@ -140,7 +142,7 @@ test('other policies that break nothing more do not hide what fails already', as
   expect(await groupsOf(page)).toEqual(['lab 1 fail'])
 })
 
-test('the arrow keys group the findings, with the most severe group first', async () => {
+test('the arrow keys group the findings, with the most severe group first', FULL_ONLY, async () => {
   const page = await open(FLEET)
   await tabTo(page.getByLabel('By cluster', { exact: true }))
   for (const groups of [
@@ -216,7 +218,7 @@ const HOSTILE: AuditReport = JSON.parse(JSON.stringify(FLEET), (key, value) =>
     : value,
 )
 
-test.each(SCREENS)(
+testVariants(SCREENS)(
   'markup is legible text in $colorScheme at $viewport.width px',
   async (screen) => {
     const page = await open(HOSTILE, screen)
@@ -249,23 +251,27 @@ test('markup is text without a script too', async () => {
   expect(await page.content()).not.toContain('\u202e')
 })
 
-test('of 50,000 findings in 30 clusters a few are drawn at a time, and all are searched', async () => {
-  const clusters = Array.from({ length: 30 }, (_, at) =>
-    cluster(
-      `cluster-${at}`,
-      ...Array.from({ length: 1667 }, (_, index) =>
-        workload(`team-${index % 200}`, `web-${at}-${index}`, {}),
+test(
+  'of 50,000 findings in 30 clusters a few are drawn at a time, and all are searched',
+  FULL_ONLY,
+  async () => {
+    const clusters = Array.from({ length: 30 }, (_, at) =>
+      cluster(
+        `cluster-${at}`,
+        ...Array.from({ length: 1667 }, (_, index) =>
+          workload(`team-${index % 200}`, `web-${at}-${index}`, {}),
+        ),
       ),
-    ),
-  )
-  const page = await open({ ...FLEET, clusters })
-  expect(await tilesOf(page)).toEqual(['50,010', '0', '0', '0'])
-  expect([(await groupsOf(page)).length, await findingsOf(page)]).toEqual([30, []])
-  await page.locator('#groups summary').first().press('Enter')
-  await page.getByRole('button', { name: 'Show more (1,617 left)' }).press('Enter')
-  expect(await page.locator(':focus b').innerText()).toBe('Deployment team-50/web-0-50')
-  await page.getByLabel('By workload').check()
-  expect(await groupsOf(page)).toHaveLength(50)
-  await page.getByRole('searchbox').fill('web-29-1666')
-  expect(await workloads(page)).toEqual(['Deployment team-66/web-29-1666'])
-})
+    )
+    const page = await open({ ...FLEET, clusters })
+    expect(await tilesOf(page)).toEqual(['50,010', '0', '0', '0'])
+    expect([(await groupsOf(page)).length, await findingsOf(page)]).toEqual([30, []])
+    await page.locator('#groups summary').first().press('Enter')
+    await page.getByRole('button', { name: 'Show more (1,617 left)' }).press('Enter')
+    expect(await page.locator(':focus b').innerText()).toBe('Deployment team-50/web-0-50')
+    await page.getByLabel('By workload').check()
+    expect(await groupsOf(page)).toHaveLength(50)
+    await page.getByRole('searchbox').fill('web-29-1666')
+    expect(await workloads(page)).toEqual(['Deployment team-66/web-29-1666'])
+  },
+)

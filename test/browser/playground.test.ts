@@ -13,6 +13,7 @@ import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 import { PLAYGROUND_RUN_MS } from '#cli/pages/playground/ui/runner.ts'
 import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { blankPage, countersign, MARKUP, tabTo, visit } from './browser.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 
@@ -59,7 +60,7 @@ test('value and cost follow the input, and an opened step stays open', async () 
   )
 })
 
-test.each([
+testVariants([
   ['a plain scalar', 'true && objekt != null', 6],
   ['a quoted one, behind escapes and an emoji', '"\\"😀\\" != \'\' && objekt != null"', 6],
   ['a folded block', '>-\n        true &&\n        objekt != null', 8],
@@ -76,27 +77,31 @@ test.each([
   expect(await underlined.count()).toBe(0)
 })
 
-test('a misspelt field is underlined at its name', async () => {
+test('a misspelt field is underlined at its name', FULL_ONLY, async () => {
   const page = await visit(await linkTo({ object: `${POD}  hostPid: true` }))
   expect(await verdictOn(page)).toBe('Denied')
   expect(await page.locator('.cm-lintRange-error').allInnerTexts()).toEqual(['hostPid'])
 })
 
-test('the keyboard reaches the options, passes the editors and follows an error back', async () => {
-  const page = await visit(url)
-  await tabTo(page.getByRole('tab', { name: 'Object', exact: true }))
-  await page.keyboard.press('ArrowLeft')
-  await tabTo(page.getByLabel('Timeout'))
-  await page.keyboard.type('50')
-  expect(await verdictOn(page)).toBe('1 error in the input')
-  await tabTo(button(page, 'Timeout'))
-  await page.keyboard.press('Enter')
-  await page.keyboard.press('End')
-  await page.keyboard.type('ms')
-  expect(await verdictOn(page)).toBe('Denied')
-})
+test(
+  'the keyboard reaches the options, passes the editors and follows an error back',
+  FULL_ONLY,
+  async () => {
+    const page = await visit(url)
+    await tabTo(page.getByRole('tab', { name: 'Object', exact: true }))
+    await page.keyboard.press('ArrowLeft')
+    await tabTo(page.getByLabel('Timeout'))
+    await page.keyboard.type('50')
+    expect(await verdictOn(page)).toBe('1 error in the input')
+    await tabTo(button(page, 'Timeout'))
+    await page.keyboard.press('Enter')
+    await page.keyboard.press('End')
+    await page.keyboard.type('ms')
+    expect(await verdictOn(page)).toBe('Denied')
+  },
+)
 
-test.each(SCREENS)('it is legible in $colorScheme at $viewport.width pixels', async (screen) => {
+testVariants(SCREENS)('it is legible in $colorScheme at $viewport.width pixels', async (screen) => {
   const page = await visit(url, screen)
   const legible = { scheme: screen.colorScheme, faint: [], cutOff: [] }
   await verdictOn(page)
@@ -165,17 +170,21 @@ describe('a link', FULL_ONLY, () => {
   })
 })
 
-test('edits stay out of the URL, and survive a reload and a look at an example', async () => {
-  const page = await visit(url)
-  await replacePolicies(page, policy('1 > 2'))
-  expect([await verdictOn(page), page.url()]).toEqual(['Denied', url])
-  await page.reload()
-  expect(await verdictOn(page)).toBe('Denied')
-  await page.getByLabel('Example').selectOption('Start empty')
-  expect(await verdictOn(page)).toBe('Nothing to admit yet')
-  await page.goBack()
-  await page.getByRole('heading', { name: 'Denied', exact: true }).waitFor()
-})
+test(
+  'edits stay out of the URL, and survive a reload and a look at an example',
+  FULL_ONLY,
+  async () => {
+    const page = await visit(url)
+    await replacePolicies(page, policy('1 > 2'))
+    expect([await verdictOn(page), page.url()]).toEqual(['Denied', url])
+    await page.reload()
+    expect(await verdictOn(page)).toBe('Denied')
+    await page.getByLabel('Example').selectOption('Start empty')
+    expect(await verdictOn(page)).toBe('Nothing to admit yet')
+    await page.goBack()
+    await page.getByRole('heading', { name: 'Denied', exact: true }).waitFor()
+  },
+)
 
 describe('expensive input', FULL_ONLY, () => {
   const loop = 'lists.range(300).all(a, lists.range(300).all(b, a + b >= 0))'
@@ -234,7 +243,7 @@ describe('countersign playground', () => {
     expect(await page.locator('marquee').count()).toBe(0)
   })
 
-  test('a page that was written anew shows its files, not earlier edits', async () => {
+  test('a page that was written anew shows its files, not earlier edits', FULL_ONLY, async () => {
     const own = countersign('playground -f pod --out page.html', { pod: POD }).urlOf('page.html')
     const page = await visit(own)
     await replacePolicies(page, policy('1 > 2'))
@@ -244,7 +253,7 @@ describe('countersign playground', () => {
     expect(await verdictOn(page)).toBe('Admitted')
   })
 
-  test('includes the licence of each library', async () => {
+  test('includes the licence of each library', FULL_ONLY, async () => {
     const texts = await (await visit(url)).locator('.licences pre').allTextContents()
     expect(texts.map((text) => text.split('\n')[0])).toEqual(
       expect.arrayContaining(['@codemirror/view', 'yaml']),

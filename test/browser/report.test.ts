@@ -2,6 +2,8 @@ import type { BrowserContextOptions } from 'playwright-core'
 import { expect, test } from 'vitest'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { countersign, MARKUP, tabTo, visit } from './browser.ts'
 import { findingsOf, groupsOf, tableOf as rows, textsOf, tilesOf as totals } from './findings.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
@@ -142,7 +144,7 @@ test('a cut log without reviews is not shown as a quiet day', async () => {
   )
 })
 
-test.each(SCREENS)(
+testVariants(SCREENS)(
   'markup is legible text in $colorScheme at $viewport.width px',
   async (screen) => {
     const tainted: Partial<PolicyEvent> = {
@@ -165,24 +167,30 @@ test.each(SCREENS)(
   },
 )
 
-test('of 20,000 workloads over years a few are drawn, and all are searched', async () => {
-  const many = Array.from({ length: 20_000 }, (_, index) =>
-    eventWith({
-      ...audited,
-      uid: `${index}`,
-      time: at(index * 100),
-      images: images(`a.example/api:${index}`),
-      resource: { ...eventWith().resource, name: `web-${index}` },
-    }),
-  )
-  const page = await open(many)
-  expect(await totals(page)).toEqual(['0', '0', '20,000', '0'])
-  expect(await findingsOf(page)).toHaveLength(50)
-  await page.keyboard.type('/api:12345')
-  expect(await textsOf(page.locator('[data-cell=workload]'))).toEqual(['Deployment shop/web-12345'])
-})
+test(
+  'of 20,000 workloads over years a few are drawn, and all are searched',
+  FULL_ONLY,
+  async () => {
+    const many = Array.from({ length: 20_000 }, (_, index) =>
+      eventWith({
+        ...audited,
+        uid: `${index}`,
+        time: at(index * 100),
+        images: images(`a.example/api:${index}`),
+        resource: { ...eventWith().resource, name: `web-${index}` },
+      }),
+    )
+    const page = await open(many)
+    expect(await totals(page)).toEqual(['0', '0', '20,000', '0'])
+    expect(await findingsOf(page)).toHaveLength(50)
+    await page.keyboard.type('/api:12345')
+    expect(await textsOf(page.locator('[data-cell=workload]'))).toEqual([
+      'Deployment shop/web-12345',
+    ])
+  },
+)
 
-test('of 150 clusters a few are listed, and the keyboard shows more', async () => {
+test('of 150 clusters a few are listed, and the keyboard shows more', FULL_ONLY, async () => {
   const many = Array.from({ length: 150 }, (_, index) => eventWith({ cluster: `c${index}` }))
   const page = await open(many)
   expect(await rows(page, 'cluster')).toHaveLength(8)

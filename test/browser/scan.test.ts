@@ -1,5 +1,7 @@
 import type { BrowserContextOptions, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   mixed,
   multiplied,
@@ -43,7 +45,7 @@ test('the keyboard groups, filters and searches', async () => {
   expect(await page.getByRole('status').innerText()).toBe('0 of 12 results')
 })
 
-test.each(SCREENS)(
+testVariants(SCREENS)(
   'markup is legible text in $colorScheme at $viewport.width px',
   async (screen) => {
     const page = await open(tainted(everything, MARKUP), screen)
@@ -55,7 +57,7 @@ test.each(SCREENS)(
   },
 )
 
-test('of 32,000 findings a few are drawn at a time, and all are searched', async () => {
+test('of 32,000 findings a few are drawn at a time, and all are searched', FULL_ONLY, async () => {
   const page = await open(multiplied(everything, 4000))
   expect(await rows(page)).toBe(0)
   await page.locator('#groups summary').first().press('Enter')

@@ -3,6 +3,8 @@ import { beforeAll, expect, test } from 'vitest'
 import { POD, validatingPolicy, webhook } from '#cli/pages/playground/examples/parts.ts'
 import { TOUR } from '#cli/pages/playground/examples/webhooks.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { countersign, MARKUP, tabTo, visit } from './browser.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 
@@ -91,7 +93,7 @@ test('the keyboard opens a step, shows its changes, and closes it', async () => 
   expect(await added.isVisible()).toBe(false)
 })
 
-test.each(SCREENS)('it is legible in $colorScheme at $viewport.width pixels', async (screen) => {
+testVariants(SCREENS)('it is legible in $colorScheme at $viewport.width pixels', async (screen) => {
   for (const url of [admitted, refused]) {
     expect(await legibilityOf(await visit(url, screen))).toEqual({
       scheme: screen.colorScheme,
@@ -126,7 +128,7 @@ test('of several requests the refused one leads, whatever its name', async () =>
   ])
 })
 
-test('hundreds of skips are one line that opens', async () => {
+test('hundreds of skips are one line that opens', FULL_ONLY, async () => {
   const selector = 'objectSelector: {matchLabels: {app: other}}'
   const hooks = Array.from({ length: 400 }, (_, index) =>
     webhook('Validating', `w${index}`, selector),
@@ -137,17 +139,25 @@ test('hundreds of skips are one line that opens', async () => {
   expect(await step(page, 'w399.example.com').isVisible()).toBe(true)
 })
 
-test('when there are too many traces for a page, the refusal keeps its own', async () => {
-  const selector = 'objectSelector: {matchLabels: {app: other}}'
-  const numbers = Array.from({ length: 80 }, (_, index) => index)
-  const cluster = numbers.map((each) => webhook('Validating', `w${each}`, selector)).join('\n---\n')
-  const object = [...numbers, 'Bad'].map((each) => POD.replace('web', `web-${each}`)).join('---\n')
-  const page = await visit(traceOf({ object, cluster }))
-  expect(await page.locator('.request[open] .timeline').count()).toBe(1)
-  expect(await page.locator('.request').nth(79).textContent()).toMatch(/Admitted.*page is full/s)
-})
+test(
+  'when there are too many traces for a page, the refusal keeps its own',
+  FULL_ONLY,
+  async () => {
+    const selector = 'objectSelector: {matchLabels: {app: other}}'
+    const numbers = Array.from({ length: 80 }, (_, index) => index)
+    const cluster = numbers
+      .map((each) => webhook('Validating', `w${each}`, selector))
+      .join('\n---\n')
+    const object = [...numbers, 'Bad']
+      .map((each) => POD.replace('web', `web-${each}`))
+      .join('---\n')
+    const page = await visit(traceOf({ object, cluster }))
+    expect(await page.locator('.request[open] .timeline').count()).toBe(1)
+    expect(await page.locator('.request').nth(79).textContent()).toMatch(/Admitted.*page is full/s)
+  },
+)
 
-test('a huge patch makes a small page that says what it leaves out', async () => {
+test('a huge patch makes a small page that says what it leaves out', FULL_ONLY, async () => {
   const value = ['x'.repeat(500_000), ...Array.from({ length: 20_000 }, (_, index) => `a${index}`)]
   const answers = JSON.stringify({
     '*': { patch: [{ op: 'add', path: '/spec/containers/0/args', value }] },

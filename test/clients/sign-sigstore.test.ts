@@ -199,7 +199,7 @@ describeSigning(
       ])
     }
 
-    test.each<[string, string, SigningRun]>([
+    testVariants<[string, string, SigningRun]>([
       ['a workflow', 'cosign', {}],
       ['a workflow', 'countersign', {}],
       [

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findController } from '#shared/admission/owner.ts'
 import { findMaxItems } from '#shared/tools/webhook/replacements/passing/condition.ts'
 import { Random } from '#test/generator/random.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { SEED, scale } from '#test/runner/random.ts'
 import {
   exception,
@@ -176,7 +177,7 @@ describe.skipIf(MISSING.length > 0)('the API server and the functions agree', ()
 
   // CI counts a skipped test as a failure, and says by itself that it has no public cases.
   if (CASES !== '')
-    test("on seeded requests under Kyverno's library", async () => {
+    test("on seeded requests under Kyverno's library", FULL_ONLY, async () => {
       const { validating, migrated, pods } = await readKyvernoLibrary(CASES)
       const written = await planAll("Kyverno's ValidatingPolicies", validating)
       const translated = await planAll("Kyverno's migrated rules", migrated)

@@ -1,3 +1,4 @@
+// @module-tag full
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { good, POLICY, policyOf } from '#test/cli/commands/scan/samples.ts'

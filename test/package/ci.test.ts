@@ -1,3 +1,4 @@
+// @module-tag full
 // Runs the steps of .ci/run and the suites' shared config on a project of a few tests.
 import { symlinkSync } from 'node:fs'
 import { expect, test } from 'vitest'

@@ -1,7 +1,8 @@
 import { symlinkSync } from 'node:fs'
-import { beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { scratch } from './scratch.ts'
 
 const home = scratch()
@@ -58,7 +59,7 @@ beforeAll(() => {
   })
 })
 
-describe.each([
+describeVariants([
   ['bash', 'bash --noprofile -i'],
   ['zsh', 'zsh -d -i'],
   ['zsh with the script in fpath', 'ZDOTDIR=~/.other zsh -d -i'],

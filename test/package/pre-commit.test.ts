@@ -1,7 +1,7 @@
+// @module-tag full
 import { readdirSync, readFileSync } from 'node:fs'
 import { beforeAll, expect, test } from 'vitest'
 import { type Result, succeeded } from '#test/cluster/parts/workspace.ts'
-import { FULL_ONLY } from '#test/runner/full.ts'
 import { installsIn } from './installs.ts'
 import { BREACH, PASSING, policy, settings, TO_RENDER, WILDCARD_ROLE } from './manifests.ts'
 import { copySources, recipe, Scratch, scratch } from './scratch.ts'
@@ -49,7 +49,7 @@ beforeAll(() => {
 })
 
 // pre-commit runs `npm install --global --install-links git+URL`, which is the manual's command too.
-test('a global install from git gives a command that builds a project', FULL_ONLY, () => {
+test('a global install from git gives a command that builds a project', () => {
   const clone = readdirSync(env.PRE_COMMIT_HOME).find((name) => name.startsWith('repo'))
   const folder = `${env.PRE_COMMIT_HOME}/${clone}`
   const prefix = readdirSync(folder).find((name) => name.startsWith('node_env-'))
@@ -104,33 +104,29 @@ test('it scans with a built-in library', () => {
 test.each([
   ['the paths in args', 'deploy, --policies, policies', ''],
   ['changed files', '-p, policies, -p, deploy/namespace.yaml', 'pass_filenames: true'],
-])(
-  'with --render and %s, a changed part leads to what it is rendered in',
-  FULL_ONLY,
-  (_, args, more) => {
-    const config = documented.replace(
-      /( +)args:.*/,
-      `$1args: [--render, ${args}]\n$1require_serial: true\n$1files: ^deploy/\n$1${more}`,
-    )
-    const [values, template] = ['deploy/web/values.yaml', 'deploy/web/templates/map.yaml'] as const
-    const [base, patch] = ['deploy/base/map.yaml', 'deploy/prod/patch.yaml'] as const
-    const repository = hooked(config)
-    succeeded(commit(repository, { ...TO_RENDER, [values]: 'frozen: true\n' }))
-    const breaches: [Changes, string][] = [
-      [{ [values]: TO_RENDER[values] }, `${template}:4`],
-      [{ [template]: TO_RENDER[template].replace('.Values', 'not .Values') }, `${template}:4`],
-      [{ [patch]: TO_RENDER[base] }, 'settings must be frozen'],
-      [{ [base]: `${TO_RENDER[base]}data: {"no key": ""}\n` }, 'no key'],
-    ]
-    for (const [changes, said] of breaches) {
-      expect(commit(repository, changes)).toMatchObject({
-        code: 1,
-        stderr: expect.stringContaining(said),
-      })
-      repository.output('git', 'reset', '--hard')
-    }
-  },
-)
+])('with --render and %s, a changed part leads to what it is rendered in', (_, args, more) => {
+  const config = documented.replace(
+    /( +)args:.*/,
+    `$1args: [--render, ${args}]\n$1require_serial: true\n$1files: ^deploy/\n$1${more}`,
+  )
+  const [values, template] = ['deploy/web/values.yaml', 'deploy/web/templates/map.yaml'] as const
+  const [base, patch] = ['deploy/base/map.yaml', 'deploy/prod/patch.yaml'] as const
+  const repository = hooked(config)
+  succeeded(commit(repository, { ...TO_RENDER, [values]: 'frozen: true\n' }))
+  const breaches: [Changes, string][] = [
+    [{ [values]: TO_RENDER[values] }, `${template}:4`],
+    [{ [template]: TO_RENDER[template].replace('.Values', 'not .Values') }, `${template}:4`],
+    [{ [patch]: TO_RENDER[base] }, 'settings must be frozen'],
+    [{ [base]: `${TO_RENDER[base]}data: {"no key": ""}\n` }, 'no key'],
+  ]
+  for (const [changes, said] of breaches) {
+    expect(commit(repository, changes)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(said),
+    })
+    repository.output('git', 'reset', '--hard')
+  }
+})
 
 test('a fix that is not staged does not count', () => {
   const repository = hooked(documented).write(BREACH)

@@ -7,6 +7,7 @@ import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
 import type { Admission } from '#cli/emulators/apiserver/server.ts'
 import { countersign, recorder } from '#test/cli/harness.ts'
 import { readPage } from '#test/docs/pages.ts'
+import { testVariants } from '#test/runner/variants.ts'
 
 let env: Environment
 
@@ -191,7 +192,7 @@ describe('scenarios', () => {
     expect(SCENARIOS.map(({ name }) => name).sort()).toEqual(Object.keys(OUTCOMES).sort())
   })
 
-  test.each(
+  testVariants(
     SCENARIOS.map((scenario) => [`${scenario.name}: ${scenario.title}`, scenario] as const),
   )('%s', async (_, scenario) => {
     const result = await runScenario(scenario, env)
