@@ -1,8 +1,10 @@
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
+import { fieldAt } from '#shared/json/fields.ts'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
+import { PARSING_CASES, PARSING_POLICIES } from '#test/fakes/parsed-values.ts'
 import {
   mutatingPolicy,
   PREPEND_CACHE,
@@ -37,12 +39,49 @@ const MUTATIONS: Record<string, string | string[]> = {
   'changes-a-template': PREPEND_CACHE,
 }
 
-test.skipIf(isMissing('kyverno'))(
-  "MutatingPolicies give the objects that Kyverno's CLI gives",
-  async () => {
-    const workspace = new Workspace()
-    onTestFinished(() => workspace.close())
-    const names = Object.keys(MUTATIONS)
+interface Case {
+  policy: string
+  object: { metadata: { name: string } }
+}
+
+/** Returns the objects as Kyverno's CLI mutates them, and checks that `test` gives the same. */
+async function compareWithKyverno(policies: object[], cases: Case[]) {
+  const workspace = new Workspace()
+  onTestFinished(() => workspace.close())
+  const { at, read, write, run } = scratch({
+    'policies.yaml': yamlOf(...policies),
+    'resources.yaml': yamlOf(...cases.map(({ object }) => object)),
+  })
+  const { stdout, stderr } = await workspace.run('kyverno', [
+    'apply',
+    at('policies.yaml'),
+    `--resource=${at('resources.yaml')}`,
+    `--output=${at('out')}`,
+  ])
+  expect(stderr, stdout).not.toContain('Error')
+  // The CLI writes an object once for each policy, and the last one has all changes.
+  const patched = cases.map(({ object }) =>
+    parseAllDocuments(read(`out/${object.metadata.name}-mutated.yaml`))
+      .flatMap((each) => each.toJS() ?? [])
+      .at(-1),
+  )
+  write('patched.yaml', patched)
+  const results = cases.map(({ policy, object }) => ({
+    policy,
+    resources: [object.metadata.name],
+    patchedResources: 'patched.yaml',
+    result: 'pass',
+  }))
+  write('kyverno-test.yaml', [
+    { policies: ['policies.yaml'], resources: ['resources.yaml'], results },
+  ])
+  const { out } = await run('test @ --strict --offline -o json')
+  expect(JSON.parse(out), out).toMatchObject({ passed: cases.length, failed: 0, errors: 0 })
+  return patched
+}
+
+describe.skipIf(isMissing('kyverno'))("MutatingPolicies give what Kyverno's CLI gives", () => {
+  test('for each way of changing an object', async () => {
     const policies = Object.entries(MUTATIONS).map(([name, expressions]) =>
       mutatingPolicy(name, expressions, {
         matchConditions: [{ name: 'own', expression: `object.metadata.name == "${name}"` }],
@@ -53,34 +92,18 @@ test.skipIf(isMissing('kyverno'))(
         variables: [{ name: 'team', expression: '"shop"' }],
       }),
     )
-    const resources = names.map((name) =>
-      name.endsWith('template') ? webDeployment(name) : webPod({ name }),
-    )
-    const files = { 'policies.yaml': yamlOf(...policies), 'resources.yaml': yamlOf(...resources) }
-    const { at, read, write, run } = scratch(files)
-    const { stdout, stderr } = await workspace.run('kyverno', [
-      'apply',
-      at('policies.yaml'),
-      `--resource=${at('resources.yaml')}`,
-      `--output=${at('out')}`,
-    ])
-    expect(stderr, stdout).not.toContain('Error')
-    // The CLI writes an object once for each policy, and the last one has all changes.
-    const readLast = (name: string) =>
-      parseAllDocuments(read(`out/${name}-mutated.yaml`))
-        .flatMap((each) => each.toJS() ?? [])
-        .at(-1)
-    write('patched.yaml', names.map(readLast))
-    const results = names.map((policy) => ({
-      policy,
-      resources: [policy],
-      patchedResources: 'patched.yaml',
-      result: 'pass',
+    const cases = Object.keys(MUTATIONS).map((name) => ({
+      policy: name,
+      object: name.endsWith('template') ? webDeployment(name) : webPod({ name }),
     }))
-    write('kyverno-test.yaml', [
-      { policies: ['policies.yaml'], resources: ['resources.yaml'], results },
-    ])
-    const { out } = await run('test @ --strict --offline -o json')
-    expect(JSON.parse(out)).toMatchObject({ passed: names.length, failed: 0, errors: 0 })
-  },
-)
+    await compareWithKyverno(policies, cases)
+  })
+
+  test('for parsed values of every JSON type', async () => {
+    const cases = PARSING_CASES.map(({ object }) => ({ policy: object.metadata.labels.by, object }))
+    const patched = await compareWithKyverno(PARSING_POLICIES, cases)
+    expect(PARSING_CASES.map(({ path }, at) => fieldAt(patched[at], ...path))).toEqual(
+      PARSING_CASES.map(({ value }) => value),
+    )
+  })
+})

@@ -1,5 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import { fieldAt } from '#shared/json/fields.ts'
+import { parseJson } from '#shared/json.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
+import { PARSING_CASES, PARSING_POLICIES } from '#test/fakes/parsed-values.ts'
 import { applying, rewriting, tracing } from '#test/fakes/pod-mutations.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { imagesOf, outcomesOf, ownedBy, pod, workload } from './parts/objects.ts'
@@ -197,6 +200,22 @@ describeCluster('objects under MutatingPolicies', () => {
       await ns.kubectl('scale deployment/web --replicas=2')
       const each = [images.signed.pinned, first.pinned]
       await expect.poll(() => ns.images('Pod')).toEqual([...each, ...each])
+    })
+  })
+
+  describe('that write what they have parsed', () => {
+    installed(() => ({ policies: PARSING_POLICIES }))
+
+    test('the API server stores values of every JSON type', async () => {
+      for (const { name, object, path, value } of PARSING_CASES) {
+        const url =
+          object.kind === 'Pod'
+            ? ns.pathOf('Pod')
+            : `/apis/apps/v1/namespaces/${ns.name}/controllerrevisions`
+        const stored = fieldAt(parseJson(await stage.plane.api('POST', url, object)), ...path)
+        // Unlike JSON.parse, this reader tells 1.0 from 1.
+        expect({ stored }, name).toMatchObject({ stored: parseJson(JSON.stringify(value)) })
+      }
     })
   })
 

@@ -1,5 +1,6 @@
 import { fromBase64, toBase64 } from '../../bytes.ts'
 import { isJsonObject, type JsonValue } from '../../json.ts'
+import { withIntegers } from '../integers.ts'
 import type { Frame } from '../run/frame.ts'
 import { callHost } from '../run/host.ts'
 import {
@@ -85,7 +86,9 @@ function hostOverload(
     for (const value of arrange(values.slice(0, -1) as CelValue[])) {
       const json = toJson(value ?? null)
       if (json instanceof CelError) return json
-      plain.push(json)
+      const sent = withIntegers(json)
+      if (sent instanceof CelError) return sent
+      plain.push(sent)
     }
     return read(callHost(frame, call, plain))
   }

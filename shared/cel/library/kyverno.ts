@@ -2,8 +2,9 @@ import { md5, sha1 } from '@noble/hashes/legacy.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { toHex, utf8 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { goJson, isJsonObject, JsonDouble, type JsonValue, parseJson } from '../../json.ts'
+import { goJson, type JsonDouble, parseJson } from '../../json.ts'
 import { withDoubles } from '../doubles.ts'
+import { withIntegers } from '../integers.ts'
 import { TIMESTAMP_MIN } from '../run/arithmetic.ts'
 import {
   any,
@@ -78,29 +79,8 @@ function unmarshal(text: string): CelResult {
 function marshal(value: CelValue): CelResult {
   const plain = toJson(value)
   if (plain instanceof CelError) return plain
-  const numbers = withNumbers(plain)
+  const numbers = withIntegers(plain)
   return numbers instanceof CelError ? numbers : goJson(numbers)
-}
-
-function withNumbers(value: JsonValue): JsonValue | CelError {
-  if (value instanceof JsonDouble) return withNumbers(value.value)
-  if (typeof value === 'number' && !Number.isFinite(value)) {
-    return new CelError(`json: unsupported value: ${value}`)
-  }
-  if (Array.isArray(value)) return allOf(value.map(withNumbers))
-  if (!isJsonObject(value)) return value
-  const items = allOf(Object.values(value).map(withNumbers))
-  if (items instanceof CelError) return items
-  return Object.fromEntries(Object.keys(value).map((key, i) => [key, items[i] ?? null]))
-}
-
-function allOf(values: readonly (JsonValue | CelError)[]): JsonValue[] | CelError {
-  const plain: JsonValue[] = []
-  for (const value of values) {
-    if (value instanceof CelError) return value
-    plain.push(value)
-  }
-  return plain
 }
 
 const SERVICE_ACCOUNT = 'system:serviceaccount:'

@@ -1,7 +1,8 @@
 import { applyPatch, PatchFailure } from '../../admission/patch.ts'
 import { readTargets } from '../../admission/patch-reads.ts'
 import { patchInvalid } from '../../admission/pointer.ts'
-import { type CelValue, getElements } from '../../cel/values.ts'
+import { withIntegers } from '../../cel/integers.ts'
+import { CelError, type CelValue, getElements } from '../../cel/values.ts'
 import { AdmissionError } from '../../errors.ts'
 import { objectAt, objectsAt } from '../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
@@ -27,7 +28,7 @@ export class UnknownListError extends AdmissionError {}
 
 /** `shown` is the object as expressions see it, which a scan watches. */
 export function withJsonPatch(object: JsonObject, value: CelValue, shown = object): JsonObject {
-  const operations = objectsAt(getJson(value))
+  const operations = objectsAt(getWritten(value))
   for (const item of getElements(value) ?? [value]) checkedOperation(item)
   if (shown !== object) for (const each of operations) readTargets(each, shown)
   try {
@@ -46,7 +47,7 @@ export function withConfiguration(
   { schema, whyPartial }: KindSchema,
   replacesAtomic = false,
 ): JsonObject {
-  const { apiVersion: _, kind: __, ...applied } = objectAt(withoutNulls(getJson(value)))
+  const { apiVersion: _, kind: __, ...applied } = objectAt(withoutNulls(getWritten(value)))
   checkConfiguration(value)
   const [list] = whyPartial === undefined ? [] : listPaths({ ...applied, metadata: null })
   if (list !== undefined)
@@ -60,6 +61,13 @@ export function withConfiguration(
     )
   }
   return mergeMembers(object, applied, schema)
+}
+
+/** The API server cannot read `8080.0` into a port, and it tells list items apart by such keys. */
+function getWritten(value: CelValue): JsonValue {
+  const json = withIntegers(getJson(value))
+  if (json instanceof CelError) throw patchInvalid(json.message)
+  return json
 }
 
 /** An apply configuration removes nothing, so null and `optional.none()` leave a field as it is. */

@@ -70,6 +70,7 @@ describe('functions that need nothing', () => {
     ],
     ['json.marshal(b"foo")', { string: '"Zm9v"' }],
     ['json.marshal(null)', { string: 'null' }],
+    ['json.marshal(1e18)', { string: '1000000000000000000' }],
     ['json.marshal(object)', { string: '{"name":"a"}' }],
     ['json.marshal([1.0 / 0.0])', 'json: unsupported value: Infinity'],
     ['json.marshal(json.unmarshal("{\\"a\\":[1]}"))', { string: '{"a":[1]}' }],
@@ -184,6 +185,11 @@ describe('functions the host answers', () => {
       'http.Post("u", {"a": 1}) == null',
       'http',
       { name: 'http.Post', args: ['u', { a: 1 }, {}, ''] },
+    ],
+    [
+      'http.Post("u", json.unmarshal("[1, 2.5]")) == null',
+      'http',
+      { name: 'http.Post', args: ['u', [1, 2.5], {}, ''] },
     ],
     [
       'http.put("u", [1u], {"a": "b"}) == null',
