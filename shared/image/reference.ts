@@ -2,6 +2,7 @@ import { isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { MAX_REFERENCE_CHARS } from '../limits/review.ts'
 import { quote } from '../truncate.ts'
+import { withPlainPort } from './spelling.ts'
 import type { ImageReference } from './types.ts'
 
 /** Docker Hub's canonical name in go-containerregistry, and its usual alias. */
@@ -13,7 +14,7 @@ const DOCKER_HUB_API = 'registry-1.docker.io'
 /** Runtimes accept a host name, an IPv4 or a bracketed IPv6 address, and a port. */
 const HOST =
   /^(?:[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?(?:\.[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?)*|\[[0-9A-Fa-f:.]{2,45}\])(?::[0-9]{1,5})?$/
-const REPOSITORY = /^[a-z0-9_./-]{2,255}$/
+const REPOSITORY = /^[a-z0-9_./-]{1,255}$/
 const EMPTY_OR_RELATIVE = /(?:^|\/)\.{0,2}(?:\/|$)/
 const TAG = /^[A-Za-z0-9_.-]{1,128}$/
 
@@ -21,10 +22,10 @@ const TAG = /^[A-Za-z0-9_.-]{1,128}$/
  * The parts of an image reference by go-containerregistry's rules with weak validation, as Kyverno
  * uses it: the first component is a registry when it has a `.` or `:` or is `localhost`; otherwise,
  * the registry is Docker Hub, where a single component stands for `library/…`; the tag is `latest`
- * when neither tag nor digest is written. Unlike there, a tag beside a digest is kept, and what no
- * container runtime accepts is refused: a host outside the host grammar, and the repository
- * components ``, `.` and `..`, which would change the path of a registry request. Throws
- * `IMAGE_REFERENCE_INVALID`.
+ * when neither tag nor digest is written. Unlike there, a tag beside a digest is kept, a port loses
+ * its leading zeros, and what no container runtime accepts is refused: a host outside the host
+ * grammar, and the repository components ``, `.` and `..`, which would change the path of a
+ * registry request. Throws `IMAGE_REFERENCE_INVALID`.
  */
 export function parseReference(text: string): ImageReference {
   if (text.length > MAX_REFERENCE_CHARS) {
@@ -89,12 +90,12 @@ function splitTag(text: string, name: string): { base: string; tag: string | und
 
 function splitRegistry(text: string, base: string): { registry: string; repository: string } {
   const slash = base.indexOf('/')
-  const first = slash < 0 ? '' : base.slice(0, slash)
+  const first = slash < 0 ? '' : withPlainPort(base.slice(0, slash))
   const hasRegistry = first.includes('.') || first.includes(':') || first === 'localhost'
   const repository = hasRegistry ? base.slice(slash + 1) : base
   if (hasRegistry && !HOST.test(first)) throw invalid(text, 'the registry is not a host name')
   if (!REPOSITORY.test(repository)) {
-    throw invalid(text, 'the repository must have 2 to 255 characters of a-z 0-9 _ - . /')
+    throw invalid(text, 'the repository must have 1 to 255 characters of a-z 0-9 _ - . /')
   }
   if (EMPTY_OR_RELATIVE.test(repository)) {
     throw invalid(text, 'the repository has an empty or relative component')

@@ -21,8 +21,8 @@ interface Pieces {
 
 /**
  * Every reference that a container runtime resolves to the same image, the given one first. They
- * vary the registry's case and default port, Docker Hub's names, `library/` and `:latest`, and omit
- * the digest, which pinning may have appended.
+ * vary the registry's case and port, Docker Hub's names, `library/` and `:latest`, and omit the
+ * digest, which pinning may have appended.
  *
  * A rule that matched one spelling only could be bypassed with another. Never throws; the result
  * for an invalid reference is unspecified.
@@ -44,13 +44,14 @@ export function spellings(text: string): string[] {
 }
 
 /**
- * The given reference, then its trivial variants: the registry in lower case and without the
- * default port, with and without the digest.
+ * The given reference, then its trivial variants: with the registry as `plainHost` writes it, with
+ * and without the digest.
  */
 export function plainSpellings(text: string): string[] {
   const { host, path, tag, digest } = splitReference(text)
   const name = host === '' ? path : `${plainHost(host)}/${path}`
-  return [...new Set([text, `${name}${tag}${digest}`, `${name}${tag}`])]
+  const numbered = host === '' ? text : withPlainPort(text)
+  return [...new Set([text, numbered, `${name}${tag}${digest}`, `${name}${tag}`])]
 }
 
 /** Splits as container runtimes do: a first component with a capital is also a registry. */
@@ -73,7 +74,12 @@ function splitReference(text: string): Pieces {
 function listNames({ host, path }: Pieces): string[] {
   const plain = plainHost(host)
   if (host !== '' && !DOCKER_HUB.includes(plain)) {
-    const hosts = new Set([host, plain, `${plain}${plain.includes(':') ? '' : DEFAULT_PORT}`])
+    const hosts = new Set([
+      host,
+      withPlainPort(host),
+      plain,
+      `${plain}${plain.includes(':') ? '' : DEFAULT_PORT}`,
+    ])
     return [...hosts].map((spelled) => `${spelled}/${path}`)
   }
   const short = path.startsWith(LIBRARY) ? path.slice(LIBRARY.length) : path
@@ -88,7 +94,21 @@ function listVersions({ tag, digest }: Pieces): string[] {
   return digest === '' ? tags : [`${tag}${digest}`, digest, ...tags]
 }
 
-function plainHost(host: string): string {
-  const lower = host.toLowerCase()
+/**
+ * Drops the leading zeros of a registry's port, which a container runtime reads as a number. The
+ * text is `host:port`, with or without a path behind it.
+ */
+export function withPlainPort(text: string): string {
+  return text.replace(/^([^/]*:)0+(?=(?:[1-9]\d*|0)(?:\/|$))/, '$1')
+}
+
+/** The same for a glob of images. Without a slash, the digits behind its colon are a tag. */
+export function toPlainGlob(glob: string): string {
+  return glob.includes('/') ? withPlainPort(glob) : glob
+}
+
+/** One spelling of `host[:port]`: in lower case, and without leading zeros or the default port. */
+export function plainHost(host: string): string {
+  const lower = withPlainPort(host.toLowerCase())
   return lower.endsWith(DEFAULT_PORT) ? lower.slice(0, -DEFAULT_PORT.length) : lower
 }

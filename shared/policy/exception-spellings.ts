@@ -1,5 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import { parseReference } from '../image/reference.ts'
+import { plainHost } from '../image/spelling.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { Glob } from './glob.ts'
 
@@ -68,8 +69,7 @@ const LIBRARY = 'library/'
 const DEFAULT_PORT = ':443'
 
 function namesOf({ registry, repository }: ImageReference): string[] {
-  const lower = registry.toLowerCase()
-  const host = lower.endsWith(DEFAULT_PORT) ? lower.slice(0, -DEFAULT_PORT.length) : lower
+  const host = plainHost(registry)
   if (host !== DOCKER_HUB) {
     const hosts = [registry, host, ...(host.includes(':') ? [] : [`${host}${DEFAULT_PORT}`])]
     return hosts.map((each) => `${each}/${repository}`)

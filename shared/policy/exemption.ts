@@ -1,5 +1,6 @@
 import { nestFaults } from '../cel/fault.ts'
 import type { Host, HostAnswer } from '../cel/types.ts'
+import { toPlainGlob } from '../image/spelling.ts'
 import { failsOpen } from './decide.ts'
 import {
   type ConditionError,
@@ -84,7 +85,7 @@ export function prepareExceptions(
         name,
         program: plan(expression),
       })),
-      globs: (exception.images ?? []).map(compileGlob),
+      globs: (exception.images ?? []).map(toPlainGlob).map(compileGlob),
     }),
   )
   return {

@@ -2,7 +2,7 @@
 export interface HostPattern {
   /** Labels of the host, lower case; `*` inside a label stands for any characters of that label. */
   labels: readonly string[]
-  /** As written; empty when there is none. */
+  /** Without leading zeros; empty when there is none. */
   port: string
   /** Segments of the repository prefix. */
   path: readonly string[]
@@ -15,7 +15,7 @@ const DOCKER_HUB: ReadonlySet<string> = new Set([
   'registry-1.docker.io',
 ])
 
-const KEY = /^(?:https?:\/\/)?([^/:?#@[\]\s]+|\[[0-9a-f:.]+\])(?::(\d{1,5}))?((?:\/[^?#\s]*)?)$/i
+const KEY = /^(?:https?:\/\/)?([^/:?#@[\]\s]+|\[[0-9a-f:.]+\])(?::0*(\d{1,5}))?((?:\/[^?#\s]*)?)$/i
 
 /**
  * The pattern a docker config key stands for, or undefined when it is none: `host`, `host:port`,

@@ -1,6 +1,7 @@
 import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isPublicHostName } from '#shared/http/address.ts'
+import { plainHost } from '#shared/image/spelling.ts'
 import { explainGlobMistake } from '#shared/policy/analysis/image-globs.ts'
 import { compileGlob } from '#shared/policy/glob.ts'
 
@@ -25,7 +26,7 @@ export function findRegistry(glob: string): string | undefined {
   if (WILDCARD.test(rest.length === 0 ? first.replace(/:.*/, '') : first)) return undefined
   const isHost = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost')
   if (!isHost) return 'docker.io'
-  return HOST.test(first) ? first.replace(/:443$/, '') : undefined
+  return HOST.test(first) ? plainHost(first) : undefined
 }
 
 /** The distinct registries that these globs name. */

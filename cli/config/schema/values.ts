@@ -2,6 +2,7 @@
 // JSON Schema keywords that zod cannot derive from a refinement, so that editors check the same.
 
 import * as z from 'zod'
+import { withPlainPort } from '#shared/image/spelling.ts'
 import { isRecord } from '#shared/json.ts'
 import { describeValue } from '../schema-errors.ts'
 
@@ -130,7 +131,7 @@ export const ENV_NAME = text(
 export const HOST = text(
   /^(\[[0-9a-f:]+\]|[a-z0-9]([a-z0-9.-]*[a-z0-9])?)(:[0-9]{1,5})?$/,
   'expected host or host:port in lower case, without https:// and without a path',
-)
+).overwrite(withPlainPort)
 
 /** The address of a service, without a path. */
 export const ORIGIN = text(

@@ -1,4 +1,5 @@
 import type { CheckedExpression } from '../../cel/types.ts'
+import { toPlainGlob } from '../../image/spelling.ts'
 import { moreNeverHurts } from '../analysis/signature-counts.ts'
 import { toAttestations } from '../document/attestations.ts'
 import { credentialNames } from '../document/credentials.ts'
@@ -52,7 +53,7 @@ export function assemble(
     matchConditions: named('matchConditions'),
     matchImageReferences: spec.matchImageReferences.map((reference, i) =>
       reference.glob !== undefined && reference.glob !== ''
-        ? { glob: reference.glob }
+        ? { glob: toPlainGlob(reference.glob) }
         : { expression: checked('matchImageReferences', i, 'expression') },
     ),
     images: named('images'),

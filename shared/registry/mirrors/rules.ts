@@ -1,4 +1,5 @@
 import { apiHost, parseReference } from '../../image/reference.ts'
+import { withPlainPort } from '../../image/spelling.ts'
 import type { Repository } from '../types.ts'
 
 /** One entry of `registries.mirrors`. Names are `host[:port][/prefix]`. */
@@ -48,7 +49,7 @@ export function createRouteFinder(rules: readonly MirrorRule[]): FindRoute {
 
 /** Splits `host[:port][/prefix]` into the host of the registry's API and the prefix's components. */
 export function parsePrefix(name: string): { host: string; path: string[] } {
-  const [registry = '', ...path] = name.split('/')
+  const [registry = '', ...path] = withPlainPort(name).split('/')
   // The parser knows the names of Docker Hub, but would take a single label for a repository there.
   const host = registry.includes('.') ? apiHost(parseReference(`${registry}/any`)) : registry
   return { host, path }

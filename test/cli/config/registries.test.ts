@@ -38,6 +38,19 @@ function errorsOf(registries: unknown): string[] {
 }
 
 describe('registries in the config', () => {
+  test('a port is read as a number', () => {
+    const login = { usernameEnv: 'USER', passwordEnv: 'PASSWORD' }
+    const { registries } = configOf({
+      allow: ['harbor:08443'],
+      credentials: [{ host: 'harbor:08443', ...login }],
+    })
+    expect(registries).toMatchObject({
+      allow: ['harbor:8443'],
+      credentials: [{ host: 'harbor:8443' }],
+    })
+    expect(errorsOf({ allow: ['harbor:08443', 'harbor:8443'] })).toHaveLength(1)
+  })
+
   test('have providers and Secrets by the names of their variables', () => {
     const credentials = [
       AMAZON,

@@ -63,6 +63,11 @@ describe('parseReference', () => {
     { text: '[::1]:5000/app:1', registry: '[::1]:5000', repository: 'app', tag: '1' },
     { text: '[fd00::a]/app', registry: '[fd00::a]', repository: 'app', tag: 'latest' },
     { text: '127.0.0.1:5000/app', registry: '127.0.0.1:5000', repository: 'app', tag: 'latest' },
+    { text: 'r.test:05000/app:01', registry: 'r.test:5000', repository: 'app', tag: '01' },
+    { text: 'r.test:000000443/app', registry: 'r.test:443', repository: 'app', tag: 'latest' },
+    { text: '[::01]:00/app', registry: '[::01]:0', repository: 'app', tag: 'latest' },
+    { text: 'r.test/a:1', registry: 'r.test', repository: 'a', tag: '1' },
+    { text: 'a:01', registry: 'index.docker.io', repository: 'library/a', tag: '01' },
     { text: 'Registry.Test/app', registry: 'Registry.Test', repository: 'app', tag: 'latest' },
     { text: 'a.b/c__d-e/f.g:V_1.2-x', registry: 'a.b', repository: 'c__d-e/f.g', tag: 'V_1.2-x' },
     { text: 'org.name/app', registry: 'org.name', repository: 'app', tag: 'latest' },
@@ -77,7 +82,7 @@ describe('parseReference', () => {
     { name: 'a line break behind', text: 'nginx\n' },
     { name: 'an upper-case repository', text: 'Registry.test/App:1' },
     { name: 'an upper-case first component, which is no registry', text: 'Org/app' },
-    { name: 'one character', text: 'a' },
+    { name: 'a port of six digits', text: 'registry.test:100443/app' },
     { name: 'an empty tag', text: 'nginx:' },
     { name: 'a tag with a slash', text: 'nginx:a/b' },
     { name: 'a tag of 129 characters', text: `nginx:${'a'.repeat(129)}` },
@@ -184,6 +189,7 @@ describe('apiHost', () => {
     { text: 'nginx', host: 'registry-1.docker.io' },
     { text: 'docker.io/a/b', host: 'registry-1.docker.io' },
     { text: 'Registry.Test:5000/app', host: 'registry.test:5000' },
+    { text: 'registry.test:05000/app', host: 'registry.test:5000' },
     { text: '[::1]:5000/app', host: '[::1]:5000' },
   ])('$text is at $host', ({ text, host }) => {
     expect(apiHost(parseReference(text))).toBe(host)

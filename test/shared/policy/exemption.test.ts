@@ -53,6 +53,10 @@ describe('what an image is exempt by', () => {
   test.each([
     { glob: 'r.test/tools/pause:3', image: 'r.test/tools/pause:3' },
     { glob: 'r.test/tools/pause:3', image: 'R.TEST:443/tools/pause:3' },
+    { glob: 'r.test/tools/pause:3', image: 'r.test:0443/tools/pause:3' },
+    { glob: 'r.test:05000/tools/*', image: 'r.test:5000/tools/pause:3' },
+    { glob: 'r.test:05000/tools/*', image: 'r.test:05000/tools/pause:3' },
+    { glob: 'r.test/*', image: 'r.test/a:3' },
     { glob: 'r.test/tools/pause', image: 'r.test/tools/pause:latest' },
     { glob: 'r.test/tools/pause:latest', image: 'r.test/tools/pause' },
     { glob: 'nginx:1', image: 'docker.io/library/nginx:1' },
@@ -79,6 +83,7 @@ describe('what an image is exempt by', () => {
     { glob: 'tools/pause:3', image: 'Tools/pause:3' },
     { glob: 'nginx:1', image: 'evil.test/nginx:1' },
     { glob: 'nginx:1', image: 'evil/nginx:1' },
+    { glob: 'nginx:01', image: 'nginx:1' },
     { glob: 'r.test/tools/pause:4', image: `r.test/tools/pause:3@${DIGEST}` },
     {
       glob: `r.test/tools/pause@sha256:${'b'.repeat(64)}`,

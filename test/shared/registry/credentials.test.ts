@@ -259,6 +259,7 @@ describe('the login for a host', () => {
     { key: 'registry.example', host: 'registry.example:5000', expected: false },
     { key: 'registry.example:5000', host: 'registry.example', expected: false },
     { key: 'registry.example:500', host: 'registry.example:5000', expected: false },
+    { key: 'registry.example:05000', host: 'registry.example:5000', expected: true },
     { key: 'registry.example', host: 'registry-example', expected: false },
     { key: 'registry.example', host: '', expected: false },
     { key: 'registry.example', host: 'registry.example/team', expected: false },

@@ -8,12 +8,15 @@ const findRoute = createRouteFinder([
   { origin: 'docker.io', endpoints: ['harbor.example.com/hub', 'cache:5000'] },
   { origin: 'ghcr.io', endpoints: ['harbor.example.com/ghcr'] },
   { origin: 'ghcr.io/shop', endpoints: ['docker.io/shop-copy'] },
+  { origin: 'localhost:05000', endpoints: ['cache:05001'] },
 ])
 
 test.each([
   ['nginx', ['harbor.example.com/hub/library/nginx', 'cache:5000/library/nginx']],
   ['index.docker.io/shop/api', ['harbor.example.com/hub/shop/api', 'cache:5000/shop/api']],
   ['GHCR.io:443/other/api', ['harbor.example.com/ghcr/other/api']],
+  ['ghcr.io:0443/other/api', ['harbor.example.com/ghcr/other/api']],
+  ['localhost:5000/api', ['cache:5001/api']],
   ['ghcr.io/shop/api', ['registry-1.docker.io/shop-copy/api']],
   ['ghcr.io/shopping/api', ['harbor.example.com/ghcr/shopping/api']],
   ['ghcr.io.example.com/shop/api', undefined],

@@ -24,6 +24,14 @@ describe('another spelling of an image', () => {
     { rule: glob('ghcr.io/acme/*'), image: `ghcr.io:443/acme/app:1${D}` },
     { rule: glob('ghcr.io/acme/*'), image: `Ghcr.Io:443/acme/app:1${D}` },
     { rule: glob('ghcr.io:443/acme/*'), image: `ghcr.io/acme/app:1${D}` },
+    { rule: glob('ghcr.io/acme/*'), image: `ghcr.io:0443/acme/app:1${D}` },
+    { rule: glob('ghcr.io/acme/*'), image: `ghcr.io:000000443/acme/app:1${D}` },
+    { rule: glob('ghcr.io:5000/*'), image: `ghcr.io:05000/acme/app:1${D}` },
+    { rule: glob('ghcr.io:05000/*'), image: `ghcr.io:5000/acme/app:1${D}` },
+    { rule: glob('docker.io/*'), image: `docker.io:0443/org/app:1${D}` },
+    { rule: glob('nginx:01'), image: `nginx:01${D}` },
+    { rule: expression('ref.startsWith("ghcr.io/")'), image: `ghcr.io:0443/acme/app:1${D}` },
+    { rule: expression('ref.startsWith("ghcr.io:443/")'), image: `ghcr.io:0443/acme/app:1${D}` },
     { rule: glob('ghcr.io/acme/app'), image: `ghcr.io/acme/app:latest${D}` },
     { rule: glob('ghcr.io/acme/app:latest'), image: `ghcr.io/acme/app${D}` },
     { rule: glob('ghcr.io/acme/app:1'), image: `ghcr.io/acme/app:1${D}` },
@@ -73,6 +81,8 @@ describe('another spelling of an image', () => {
     { rule: glob('docker.io/*'), image: `docker.io.example/org/app:1${D}` },
     { rule: glob('library/*'), image: `ghcr.io/library/app:1${D}` },
     { rule: glob('ghcr.io/*'), image: `ghcr.io:8443/org/app:1${D}` },
+    { rule: glob('ghcr.io/*'), image: `ghcr.io:4430/org/app:1${D}` },
+    { rule: glob('nginx:1'), image: `nginx:01${D}` },
     { rule: expression('!ref.startsWith("quay.io/")'), image: `quay.io/acme/app:1${D}` },
     { rule: expression('!ref.startsWith("docker.io/")'), image: `docker.io/library/app:1${D}` },
   ])('is admitted if it names another image: $image under $rule.name', async ({ rule, image }) => {
@@ -82,6 +92,17 @@ describe('another spelling of an image', () => {
     )
     const validated = await engine.validate(requestFor(podWith([image])), callFor())
     expect(validated.allowed).toBe(true)
+  })
+
+  test.each([
+    ['a leading zero in its port', 'spelling/zero', ':0'],
+    ['a repository of one letter', 'r', ':'],
+  ])('with %s is verified and pinned', async (_, repository, colon) => {
+    const signed = await world.push(repository, ['release'])
+    const engine = await world.engine([policyText(world.keys)])
+    const { final, validated } = await admit(engine, podWith([signed.tagged.replace(':', colon)]))
+    expect(validated.allowed).toBe(true)
+    expect(final.spec).toMatchObject({ containers: [{ image: signed.pinned.replace(':', colon) }] })
   })
 
   test('that pinning has made is still matched by a policy that names the tag', async () => {

@@ -104,7 +104,7 @@ function explainCause(
   if (!isUsual(created.image)) {
     return [
       'the image is spelled in an unusual way',
-      'write its registry in lower case and without :443, or sign the image',
+      'write its registry in lower case, without :443 and without leading zeros in the port, or sign the image',
     ]
   }
   return listExemptTerms(policy, exception).some((term) => excludesImage(term, created))

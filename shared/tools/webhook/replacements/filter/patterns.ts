@@ -24,8 +24,11 @@ export function toFullName(image: string): string {
   return SHORT.test(image) && !image.startsWith(LOCALHOST) ? HUB_PREFIXES.hub + image : image
 }
 
-/** The full names that are certainly valid references, with their registry in lower case. */
-export const USUAL_NAME = String.raw`^[a-z0-9]+((\.|-+)[a-z0-9]+)*(:[0-9]{1,5})?(/[a-z0-9][a-z0-9_.-]+)+(:[\w.-]{1,128})?(@sha256:[0-9a-f]{64})?$`
+/**
+ * The full names that are certainly valid references, with their registry in lower case and no
+ * leading zero in its port.
+ */
+export const USUAL_NAME = String.raw`^[a-z0-9]+((\.|-+)[a-z0-9]+)*(:[1-9][0-9]{0,4})?(/[a-z0-9][a-z0-9_.-]*)+(:[\w.-]{1,128})?(@sha256:[0-9a-f]{64})?$`
 /**
  * Matches names with the port 443, or with a nested repository under Docker Hub's `library/`. Such
  * images have further spellings, which the patterns do not cover.

@@ -41,6 +41,7 @@ describe('an entry leaves out', () => {
     ['any digest of its repository', [ALL, exempting([`${PROXY}@*`])], `${PROXY}:1${DIGEST}`],
     ['a short name of Docker Hub', [ALL, exempting(['docker.io/library/busybox:*'])], 'busybox:1'],
     ['a long one', [ALL, exempting(['istio/*'])], 'docker.io/istio/proxyv2:1'],
+    ['a repository of one letter', [ALL, exempting(['r.io/*'])], 'r.io/a:1'],
   ])('%s', async (_, documents, image) => {
     expect(await isLeftOut(documents, image)).toBe(true)
   })
@@ -55,6 +56,12 @@ describe('an entry names', () => {
     ['a covered image', [OWN], 'registry.example.com/shop/web:1'],
     ['one with its registry in capitals', [OWN], 'REGISTRY.example.com/shop/web:1'],
     ['one with the default port', [OWN], 'registry.example.com:443/shop/web:1'],
+    ['one with a zero before that port', [OWN], 'registry.example.com:0443/shop/web:1'],
+    [
+      'one whose glob has such a zero',
+      [covering(['a.example.com:05000/*'])],
+      'a.example.com:5000/web',
+    ],
     ['one without it', [covering(['a.example.com:443/*'])], 'a.example.com/web:1'],
     ['a short name of Docker Hub', [covering(['index.docker.io/library/nginx*'])], 'nginx'],
     ['one without its tag', [covering(['a.example.com/web:latest'])], 'a.example.com/web'],
@@ -198,6 +205,8 @@ test('the functions ask no signature of an image that an entry leaves out', asyn
     'r.io/',
     'R.io/',
     'r.io:443/',
+    'r.io:0443/',
+    'r.io:05000/',
     'r.io:5000/',
     'localhost/',
   ]
