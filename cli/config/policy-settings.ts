@@ -34,6 +34,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
         (cluster) =>
           cluster.imageReview && (toImageReviewCluster(cluster).policies?.includes(key) ?? true),
       ),
+    policyLists: config.clusters.flatMap(({ policies }) => (policies ? [policies] : [])),
     now,
   }
 }

@@ -49,6 +49,11 @@ export function findVolumeCoverage(policy: CompiledPolicy): VolumeCoverage {
   }
 }
 
+/** The lists of containers that a policy's validations read. */
+export function listReadContainers(policy: CompiledPolicy): string[] {
+  return CONTAINER_LISTS.filter(findImageReads(policy).readsList)
+}
+
 /** The lists of containers whose signatures a policy's validations may verify. */
 export function listVerifiedContainers(policy: CompiledPolicy): string[] {
   const { readsList, verifies } = findImageReads(policy)

@@ -6,7 +6,8 @@ import { POD_CREATION } from '../match.ts'
 import { type CompiledPolicy, isImagePolicy } from '../types.ts'
 import { matchesPodSpecs } from './notes.ts'
 
-const DEBUG = { ...POD_CREATION, subresource: 'ephemeralcontainers', operation: 'UPDATE' }
+/** What a rule is compared with when `kubectl debug` adds a container. */
+export const DEBUG = { ...POD_CREATION, subresource: 'ephemeralcontainers', operation: 'UPDATE' }
 
 /**
  * Warns of a denying policy that verifies containers, but not the init or debug containers that it

@@ -40,6 +40,7 @@ import {
   withExceptions,
 } from './exception-targets.ts'
 import { type LoadedException, loadException } from './exceptions.ts'
+import { addPodNotes } from './pod-notes.ts'
 import { compilePolicy } from './policy.ts'
 import { addWriteNotes } from './write-notes.ts'
 
@@ -247,7 +248,9 @@ class Loader {
     if (source === undefined) return
     const notes = new Diagnostics()
     addWriteNotes(policy, all, source.object, notes)
-    addContainerNotes(policy, all, [...source.object.path, 'spec'], notes)
+    const specPath = [...source.object.path, 'spec']
+    addPodNotes(policy, all, this.#options, specPath, notes)
+    addContainerNotes(policy, all, specPath, notes)
     this.#report(source.file, source.object.document, notes.found, this.#warnings)
   }
 

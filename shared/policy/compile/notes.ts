@@ -11,43 +11,17 @@ import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { type CompiledPolicy, policyKey } from '../types.ts'
 import { POD_CONTROLLERS, parseCustomController } from './autogen.ts'
 
-const OF_ITS_OWN =
-  '; match it in a separate policy, because adding it here turns off autogen for Pod controllers'
-
 /** The message of a validation that `migrate` could not translate. Migrated files hold this text. */
 export const UNFINISHED_MIGRATION =
   'denied until the migration of this policy is finished, as its comments say'
 
-/**
- * Warns of gaps in a valid policy that an operator should know of before relying on it.
- * `isGenerated` is true if the policy has autogen variants.
- */
-export function addNotes(
-  spec: PolicySpec,
-  isGenerated: boolean,
-  path: Path,
-  notes: Diagnostics,
-): void {
-  const constraints: Path = [...path, 'matchConstraints', 'resourceRules']
+/** Warns that a policy cannot turn TLS off by itself. */
+export function addCredentialNotes(spec: PolicySpec, path: Path, notes: Diagnostics): void {
   if (spec.credentials?.allowInsecureRegistry === true) {
     addNote(
       notes,
       [...path, 'credentials', 'allowInsecureRegistry'],
       'only the registries in registries.plainHttp of the config are contacted without TLS; Kyverno would allow it for any registry',
-    )
-  }
-  if (isEnforced(spec) && covers(spec, 'pods') && !covers(spec, 'pods/ephemeralcontainers')) {
-    addNote(
-      notes,
-      constraints,
-      `pods/ephemeralcontainers is not among the resources: containers added by kubectl debug are not checked${isGenerated ? OF_ITS_OWN : ''}`,
-    )
-  }
-  if (isEnforced(spec) && covers(spec, 'pods', 'CREATE') && !covers(spec, 'pods', 'UPDATE')) {
-    addNote(
-      notes,
-      constraints,
-      'UPDATE is not among the operations for pods: the image of a running Pod can be changed without a check',
     )
   }
 }
@@ -137,30 +111,6 @@ function isSelectionFrom(parent: Node | undefined, node: Node): boolean {
 function isNullTest(parent: Node | undefined): boolean {
   if (parent?.k !== 'call' || (parent.fn !== '_==_' && parent.fn !== '_!=_')) return false
   return parent.args.some((arg) => arg.k === 'const' && 'null' in arg.value)
-}
-
-function isEnforced({ validationActions }: PolicySpec): boolean {
-  return validationActions.includes('Deny')
-}
-
-/** True when some rule is about this core resource, and this operation if one is given. */
-function covers(spec: PolicySpec, resource: string, operation?: string): boolean {
-  const isSubresource = resource.includes('/')
-  return spec.matchConstraints.resourceRules.some(
-    (rule) =>
-      (rule.apiGroups.includes('') || rule.apiGroups.includes('*')) &&
-      (operation === undefined ||
-        rule.operations.includes(operation) ||
-        rule.operations.includes('*')) &&
-      rule.resources.some(
-        (entry) =>
-          entry === resource ||
-          entry === '*/*' ||
-          (isSubresource
-            ? entry === 'pods/*' || entry === '*/ephemeralcontainers'
-            : entry === '*' || entry === `${resource}/*`),
-      ),
-  )
 }
 
 /** Warns of a policy that denies Pods or workloads for their containers and ignores their image volumes. */

@@ -32,8 +32,8 @@ import { addMutatingNotes, allowUnverified, listMutatingVariants } from './mutat
 import {
   addAttestationNotes,
   addAutogenNotes,
+  addCredentialNotes,
   addMigrationNotes,
-  addNotes,
   addVolumeNotes,
   addWholeObjectNotes,
 } from './notes.ts'
@@ -100,7 +100,7 @@ export async function compilePolicy(
   }
   const variants = isJsonMode(value) ? [] : variantsOf(own(value, 'spec'), kind)
   if (isImagePolicy(policy)) {
-    addNotes(spec, variants.length > 0, specPath, notes)
+    addCredentialNotes(spec, specPath, notes)
     addVolumeNotes(policy, options, specPath, notes)
     addMigrationNotes(policy, specPath, notes)
   } else if (isMutatingKind(kind)) addMutatingNotes(policy, spec, specPath, notes)

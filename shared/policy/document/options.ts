@@ -60,6 +60,8 @@ export interface LoadOptions {
   defaultNamespace?: string
   /** Whether a cluster uses the policy with this key for image reviews. Only warnings depend on it. */
   isForImageReviews?: (key: string) => boolean
+  /** The `policies` of each cluster that lists its own. Only warnings depend on them. */
+  policyLists?: readonly (readonly string[])[]
   /** Accepts policies with evaluation mode JSON. They apply to files and cannot be deployed. */
   jsonMode?: boolean
   /**
