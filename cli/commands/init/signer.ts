@@ -1,4 +1,11 @@
 import { CommandError } from '#cli/common/errors.ts'
+import {
+  explainDeadPattern,
+  explainIssuer,
+  explainSubject,
+  explainWidePattern,
+  suggestPattern,
+} from '#cli/common/identities/mistakes.ts'
 import { GITHUB_ISSUER, type Signer } from '#cli/common/sample-policies/init.ts'
 import { readText } from '#cli/files/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -9,17 +16,7 @@ import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { findRegion, type InitOptions, isOnAws } from './options.ts'
 
 const REFERENCE = /^[a-z][a-z0-9+.-]*:\/\//i
-const GITHUB_REPOSITORY = /^https:\/\/github\.com\/([\w.-]+\/[\w.-]+)/
-/** Issuers at which anybody can get an account, and how their identities begin before the owner. */
-const PUBLIC_ISSUERS = new Map([
-  [GITHUB_ISSUER, 'https://github.com/'],
-  ['https://gitlab.com', 'https://gitlab.com/'],
-  ['https://agent.buildkite.com', 'https://buildkite.com/'],
-])
-/** Matches a pattern that begins with one owner or a choice of owners, and then requires the slash. */
-const OWNER = /^(?:[\w-][\w.-]*|\([\w-][\w.-]*(?:\|[\w-][\w.-]*)*\))\/(?![*?{])/
-const GITHUB_WORKFLOW =
-  /^https:\/\/github\.com\/[\w.-]+\/[\w.-]+\/\.github\/workflows\/[^@]+@(refs\/.+|[0-9a-f]{40})$/
+const PATTERN_OPTION = '--certificate-identity-regexp'
 
 /**
  * Returns the key or identity that already signs the team's images, if the options name one.
@@ -81,65 +78,26 @@ function readIdentity(subject: string, options: InitOptions): Signer {
       'expected one exact name, without spaces or *. For a pattern, use --certificate-identity-regexp',
     )
   }
-  if (issuer === GITHUB_ISSUER && !GITHUB_WORKFLOW.test(subject)) {
-    throw invalidValue(
-      '--certificate-identity',
-      `GitHub Actions signs as a workflow on a branch or tag, such as ${getWorkflowsUrl(subject)}/release.yaml@refs/heads/main. ${suggestPattern(subject)}`,
-    )
-  }
+  const mistake = explainSubject(issuer, subject, PATTERN_OPTION)
+  if (mistake !== undefined) throw invalidValue('--certificate-identity', mistake)
   return { identity: { issuer, subject } }
 }
 
-async function readIdentityPattern(subjectRegExp: string, options: InitOptions): Promise<Signer> {
-  const option = '--certificate-identity-regexp'
-  const identity = { issuer: readIssuer(options), subjectRegExp }
-  const isGitHub = identity.issuer === GITHUB_ISSUER
-  const unescaped = subjectRegExp.replaceAll(/\\([./-])/g, '$1')
-  const advice = isGitHub ? `. ${suggestPattern(unescaped.replace(/^\^/, ''))}` : ''
-  if (!isAnchored(subjectRegExp)) {
+async function readIdentityPattern(pattern: string, options: InitOptions): Promise<Signer> {
+  const issuer = readIssuer(options)
+  const identity = { issuer, subjectRegExp: pattern }
+  if (!isAnchored(pattern)) {
     throw invalidValue(
-      option,
-      `the pattern has to describe the whole identity. Start it with ^, end it with $, and put any | inside parentheses${advice}`,
+      PATTERN_OPTION,
+      `the pattern is a regular expression that has to describe the whole identity. Start it with ^, end it with $, write .* for any text, and put any | inside parentheses${suggestPattern(issuer, pattern, PATTERN_OPTION)}`,
     )
   }
-  await checkValue(option, () => createIdentityMatcher([identity]))
-  const site = PUBLIC_ISSUERS.get(identity.issuer)
-  if (site === undefined ? !hasLiteralText(unescaped) : !namesOwner(unescaped, site)) {
-    const what =
-      site === undefined
-        ? 'your domain or account'
-        : `the owner of your repositories, as in ^${site.replaceAll('.', '\\.')}OWNER/`
-    throw invalidValue(
-      option,
-      `this pattern would trust strangers, because it also matches their identities. Name ${what}${advice}`,
-    )
-  }
-  if (isGitHub && !/workflows|[*+]/.test(unescaped))
-    throw invalidValue(
-      option,
-      `GitHub Actions signs as a workflow, and this pattern matches no workflow${advice}`,
-    )
+  await checkValue(PATTERN_OPTION, () => createIdentityMatcher([identity]))
+  const mistake =
+    explainDeadPattern(issuer, pattern, PATTERN_OPTION) ??
+    explainWidePattern([issuer], pattern, PATTERN_OPTION)
+  if (mistake !== undefined) throw invalidValue(PATTERN_OPTION, mistake)
   return { identity }
-}
-
-function namesOwner(pattern: string, site: string): boolean {
-  const start = `^${site}`
-  return pattern.startsWith(start) && OWNER.test(pattern.slice(start.length))
-}
-
-/** Whether a regular expression has a letter or digit outside its escapes and character classes. */
-function hasLiteralText(pattern: string): boolean {
-  return /[a-z0-9]/i.test(pattern.replaceAll(/\\.|\[.*?\]/g, ''))
-}
-
-function getWorkflowsUrl(identity: string): string {
-  const repository = GITHUB_REPOSITORY.exec(identity)?.[1] ?? 'OWNER/REPOSITORY'
-  return `https://github.com/${repository}/.github/workflows`
-}
-
-function suggestPattern(identity: string): string {
-  const workflows = getWorkflowsUrl(identity).replaceAll('.', '\\.')
-  return `To trust all workflows of the repository on main, use --certificate-identity-regexp '^${workflows}/[^@]+@refs/heads/main$'`
 }
 
 /** Whether a regular expression starts with ^, ends with $, and has no | outside parentheses. */
@@ -151,12 +109,12 @@ function isAnchored(pattern: string): boolean {
 }
 
 function readIssuer({ certificateOidcIssuer: issuer = '' }: InitOptions): string {
-  const corrected = issuer.replace(/\/+$/, '').replace(/^http:/, 'https:')
-  const isMistyped = issuer !== GITHUB_ISSUER && corrected === GITHUB_ISSUER
-  if (/^https?:\/\/[^\s*]+$/.test(issuer) && !isMistyped) return issuer
+  const mistake = explainIssuer(issuer)
+  if (mistake === undefined && /^https?:\/\/[^\s*\\$]+$/.test(issuer)) return issuer
   throw invalidValue(
     '--certificate-oidc-issuer',
-    `an identity needs the exact URL of its issuer. For GitHub Actions, give ${GITHUB_ISSUER}`,
+    mistake ??
+      `an identity needs the exact URL of its issuer. For GitHub Actions, give ${GITHUB_ISSUER}`,
   )
 }
 
