@@ -21,6 +21,7 @@ import {
 } from '#shared/policy/types.ts'
 import { findAbsentKeys } from './absent-keys.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
+import { findMistakes } from './mistakes/find.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
@@ -68,7 +69,7 @@ export async function lintFiles(
       ? { errors: [] }
       : await lintDeployment(named, config?.read, loaded)
   // A released config may run with `--strict`, so what later versions find must not fail it.
-  const newFindings = [...(await lintConditions(loaded))]
+  const newFindings = [...(await lintConditions(loaded)), ...(await findMistakes(loaded, files))]
   const warnsOfNew = hasDefault(config?.read?.config.defaults, 'newLintWarnings')
   const diagnostics = [
     ...(warnsOfNew ? newFindings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')) : []),

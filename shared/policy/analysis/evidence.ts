@@ -19,19 +19,8 @@ export function findCalls(policy: CompiledPolicy): EvidenceCall[] {
   const found = new Map<string, EvidenceCall>()
   for (const { call, whole } of callsIn(policy)) {
     if (!COUNTS.has(call.fn)) continue
-    const among = <T extends { name: string }>(
-      all: readonly T[],
-      root: string,
-      argument = whole,
-    ) => {
-      // An argument without a name is a loop variable, whose range is in the same expression.
-      const names = [argument, whole]
-        .map((node) => namesIn(node, root, policy))
-        .find((each) => each.length > 0)
-      return all.filter(
-        ({ name }) => names === undefined || names.includes(undefined) || names.includes(name),
-      )
-    }
+    const among = <T extends Named>(all: readonly T[], root: string, argument = whole) =>
+      selectNamed(all, root, [argument, whole], policy)
     const attestations =
       call.fn === 'verifyImageSignatures'
         ? [undefined]
@@ -44,6 +33,35 @@ export function findCalls(policy: CompiledPolicy): EvidenceCall[] {
     }
   }
   return [...found.values()]
+}
+
+/** The calls in a policy's variables and validations that may count this attestor. */
+export function findCounts(policy: CompiledPolicy, attestor: Named): CallNode[] {
+  return callsIn(policy).flatMap(({ call, whole }) => {
+    if (!COUNTS.has(call.fn)) return []
+    const nodes = [call.args.at(-1) ?? whole, whole]
+    return selectNamed([attestor], 'attestors', nodes, policy).length > 0 ? [call] : []
+  })
+}
+
+interface Named {
+  name: string
+}
+
+/**
+ * The members of `root` that a call may get. `nodes` are the argument and the whole expression: an
+ * argument without a name is a loop variable, whose range is in the same expression.
+ */
+function selectNamed<T extends Named>(
+  all: readonly T[],
+  root: string,
+  nodes: readonly Node[],
+  policy: CompiledPolicy,
+): T[] {
+  const names = nodes.map((node) => namesIn(node, root, policy)).find((each) => each.length > 0)
+  return all.filter(
+    ({ name }) => names === undefined || names.includes(undefined) || names.includes(name),
+  )
 }
 
 /** True when the policy looks at more of an image than who signed what. */

@@ -16,12 +16,19 @@ export interface FieldRead {
   use: 'value' | 'size' | 'presence' | 'required'
 }
 
+type NameResult = (call: CallNode) => string | undefined
+
 /**
  * The fields of the request that an expression reads. Unlike `pathsIn`, which is part of every
- * function's start, it follows values through variables, loops and joined lists.
+ * function's start, it follows values through variables, loops and joined lists. It also follows
+ * the result of each call for which `nameResult` returns the first step of a path.
  */
-export function findFieldReads(ast: Node, variables: CompiledPolicy['variables']): FieldRead[] {
-  const reader = new Reader(variables)
+export function findFieldReads(
+  ast: Node,
+  variables: CompiledPolicy['variables'],
+  nameResult?: NameResult,
+): FieldRead[] {
+  const reader = new Reader(variables, nameResult)
   reader.record(reader.visit(ast, new Map(), 1), 'value')
   const reads = [...reader.reads.values()]
   // A test for a field whose parts are read only guards those reads.
@@ -63,10 +70,12 @@ const PASSING = ['_+_', 'dyn', 'optional.of', 'optional.ofNonZeroValue', 'or', '
 class Reader {
   readonly reads = new Map<string, FieldRead>()
   readonly #variables: CompiledPolicy['variables']
+  readonly #nameResult: NameResult | undefined
   readonly #visited = new Map<string, readonly Origin[]>()
 
-  constructor(variables: CompiledPolicy['variables']) {
+  constructor(variables: CompiledPolicy['variables'], nameResult: NameResult | undefined) {
     this.#variables = variables
+    this.#nameResult = nameResult
   }
 
   /** Notes that values from these origins are used. Nothing of them is passed on. */
@@ -145,6 +154,9 @@ class Reader {
     const visitAll = (nodes: readonly Node[], sign: Sign = 0) =>
       nodes.flatMap((each) => this.visit(each, scope, sign))
     if (first === undefined) return []
+    const result = this.#nameResult?.(node)
+    if (result !== undefined)
+      return [...this.#useAll(operands, scope), { path: [result], lists: 0 }]
     if (PASSING.includes(node.fn)) return visitAll(operands)
     switch (node.fn) {
       case '_[_]':

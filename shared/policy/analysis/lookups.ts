@@ -39,10 +39,10 @@ function readCall(call: CallNode, policy: CompiledPolicy): Omit<Lookup, 'path'> 
   const [overload] = overloads
   if (overload === undefined) return undefined
   const text = (node: Node | undefined) => {
-    const value = resolve(node, policy)
+    const value = resolveVariable(node, policy)
     return value?.k === 'const' && 'string' in value.value ? value.value.string : undefined
   }
-  const first = resolve(call.args[0], policy)
+  const first = resolveVariable(call.args[0], policy)
   const toGvr = first?.k === 'call' && /^toGVR$/i.test(first.fn) ? first : undefined
   const isByKind = toGvr !== undefined || overloads.every(({ gvr }) => gvr !== undefined)
   const rest = call.args.slice(isByKind ? 1 : 2).map(text)
@@ -59,7 +59,7 @@ function readCall(call: CallNode, policy: CompiledPolicy): Omit<Lookup, 'path'> 
 }
 
 /** Follows `variables.NAME` to its expression. A variable can name only earlier ones. */
-function resolve(
+export function resolveVariable(
   node: Node | undefined,
   { variables }: Pick<CompiledPolicy, 'variables'>,
 ): Node | undefined {
@@ -67,7 +67,7 @@ function resolve(
     node?.k === 'select' && node.operand.k === 'ident' && node.operand.name === 'variables'
   if (!isVariable) return node
   const variable = variables.find(({ name }) => name === node.field)
-  return resolve(variable?.expression.ast, {
+  return resolveVariable(variable?.expression.ast, {
     variables: variables.filter((each) => each !== variable),
   })
 }

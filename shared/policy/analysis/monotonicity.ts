@@ -15,7 +15,7 @@
  * The caller describes the input, this file walks the tree, and `forms.ts` lists the calls that are
  * understood. Everything else is unknown unless its operands are constant.
  */
-import type { ConstNode, FoldNode, Node, SelectNode } from '../../cel/ast.ts'
+import type { CallNode, ConstNode, FoldNode, Node, SelectNode } from '../../cel/ast.ts'
 import { macroShape } from '../../cel/macro-shape.ts'
 import { unescapeName } from '../../cel/run/variables.ts'
 import { getChildren } from '../../cel/tree.ts'
@@ -31,6 +31,8 @@ export interface Approximation {
   names?: ReadonlyMap<string, Summary>
   /** The results of functions, for constant arguments. */
   functions?: ReadonlyMap<string, Summary>
+  /** Limits `functions` to these calls. */
+  calls?: ReadonlySet<CallNode>
   /** Called once for each variable of the policy that is used, with what it is missing. */
   onVariable?(index: number, missing: readonly string[]): void
 }
@@ -63,7 +65,8 @@ export class Monotonicity {
     if (node.k === 'map' && operands.length === 0) return { ...CONSTANT, is: 'empty' }
     if (node.k !== 'call') return opaque(operands)
     const result = this.#input.functions?.get(node.fn)
-    if (result !== undefined) return { ...result, ...derive([result, opaque(operands)]) }
+    if (result !== undefined && this.#input.calls?.has(node) !== false)
+      return { ...result, ...derive([result, opaque(operands)]) }
     const [a = UNKNOWN, b = UNKNOWN, c = UNKNOWN] = operands
     return FORMS[`${node.fn}/${operands.length}`]?.([a, b, c], node) ?? opaque(operands)
   }

@@ -1,10 +1,12 @@
 import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
+import { findCounts } from './evidence.ts'
 import { COUNT } from './forms.ts'
 import { Monotonicity } from './monotonicity.ts'
 import { CONSTANT, isMonotone, type Summary } from './summary.ts'
 
 const LOWER_BOUND: Summary = { ...CONSTANT, direction: 'increasing', range: COUNT }
+const functions = new Map([...COUNTS].map((name) => [name, LOWER_BOUND]))
 
 /**
  * True if every validation that holds still holds when more signatures count, so that one that
@@ -15,9 +17,18 @@ const LOWER_BOUND: Summary = { ...CONSTANT, direction: 'increasing', range: COUN
  * would absorb any value.
  */
 export function moreNeverHurts(policy: Pick<CompiledPolicy, 'variables' | 'validations'>): boolean {
-  const functions = new Map([...COUNTS].map((name) => [name, LOWER_BOUND]))
   const analysis = new Monotonicity(policy.variables, { functions })
   return policy.validations.every(({ expression }) =>
     isMonotone(analysis.of(expression.ast), 'increasing'),
   )
+}
+
+/** True if the policy is a block list for this attestor: its signature can only make validations fail. */
+export function isBlocked(policy: CompiledPolicy, attestor: { name: string }): boolean {
+  const calls = new Set(findCounts(policy, attestor))
+  const analysis = new Monotonicity(policy.variables, { functions, calls })
+  const directions = policy.validations.map(
+    ({ expression }) => analysis.of(expression.ast).direction,
+  )
+  return directions.includes('decreasing') && !directions.includes('increasing')
 }

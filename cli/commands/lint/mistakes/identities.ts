@@ -1,0 +1,58 @@
+import {
+  explainDeadPattern,
+  explainIssuer,
+  explainMissingAnchor,
+  explainSubject,
+  explainWideIssuer,
+  explainWidePattern,
+  listPublicIssuers,
+} from '#cli/common/identities/mistakes.ts'
+import { extensionId } from '#shared/signature/sigstore/fulcio.ts'
+import type { Identity } from '#shared/signature/types.ts'
+
+const PATTERN_FIELD = 'subjectRegExp:'
+
+/** The certificate extensions that tie an identity to its owner, whatever its subject is. */
+const OWNER_EXTENSIONS = [
+  'githubWorkflowRepository',
+  'sourceRepositoryURI',
+  'sourceRepositoryIdentifier',
+  'sourceRepositoryOwnerURI',
+  'sourceRepositoryOwnerIdentifier',
+  'buildSignerURI',
+  'buildConfigURI',
+  'tokenSubject',
+].map(extensionId)
+
+/**
+ * Explains the fields of an identity that can never match. If the policy trusts the identity, it
+ * also explains those that match too much, which in a block list only denies more.
+ */
+export function explainIdentity(
+  { issuer, issuerRegExp, subject, subjectRegExp, extensions = {} }: Identity,
+  isTrusted: boolean,
+): [field: string, message: string][] {
+  const hasOwner = Object.keys(extensions).some((name) =>
+    OWNER_EXTENSIONS.includes(extensionId(name)),
+  )
+  const anyIssuer = isTrusted && issuerRegExp && explainWideIssuer(issuerRegExp)
+  const issuers = issuer
+    ? [issuer]
+    : issuerRegExp && !anyIssuer
+      ? listPublicIssuers(issuerRegExp)
+      : []
+  const explainWide = (pattern: string) =>
+    isTrusted && !hasOwner
+      ? (explainWidePattern(issuers, pattern, PATTERN_FIELD) ?? explainMissingAnchor(pattern))
+      : undefined
+  const messages = {
+    issuer: issuer && explainIssuer(issuer),
+    issuerRegExp: anyIssuer,
+    // The loader warns of a `*`.
+    subject: subject && !subject.includes('*') && explainSubject(issuer, subject, PATTERN_FIELD),
+    subjectRegExp:
+      subjectRegExp &&
+      (explainDeadPattern(issuer, subjectRegExp, PATTERN_FIELD) ?? explainWide(subjectRegExp)),
+  }
+  return Object.entries(messages).flatMap(([field, message]) => (message ? [[field, message]] : []))
+}

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest'
+import { CONFIG, POLICY, saved } from '../saved-project.ts'
+
+const NAMED = `${POLICY}  matchConditions:
+    - name: not-the-agent
+      expression: >-
+        request.namespace != 'ops' ||
+        !object.metadata.name.startsWith('agent')
+`
+const PLACE = '@/policies/a.yaml:26:10'
+const FIELD = 'spec.matchConditions[0].expression'
+
+const project = (defaults: string) =>
+  saved({ 'countersign.yaml': defaults + CONFIG, 'policies/a.yaml': NAMED })
+
+test('under the defaults of 0.7, a mistake is a warning at its line and column', async () => {
+  const { run } = await project('defaults: "0.7"\n')
+  const { code, out } = await run('lint @/countersign.yaml --strict')
+  expect([code, out]).toEqual([1, expect.stringContaining(`${PLACE}: error: ${FIELD}: `)])
+})
+
+test('without them it is a note, which no other command prints', async () => {
+  const { run } = await project('')
+  const { code, err } = await run('lint @/countersign.yaml --strict')
+  expect([code, err]).toEqual([0, expect.stringContaining(`note: ${PLACE}: ${FIELD}: `)])
+  const other = await run(`webhooks --config @/countersign.yaml --cluster prod`)
+  expect(other.err).not.toContain(FIELD)
+})
