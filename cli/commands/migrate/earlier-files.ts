@@ -1,9 +1,9 @@
 import { readdir } from 'node:fs/promises'
 import path from 'node:path'
+import { readTextOrEmpty } from '#cli/common/gitops/mentions.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { counted } from '#shared/numbers.ts'
 import { HEADER_START } from '#shared/tools/migrate/policy.ts'
-import { readTextOrEmpty } from './unrendered/mentions.ts'
 
 /**
  * Warns of files that an earlier run wrote and this one does not, because the user would copy them

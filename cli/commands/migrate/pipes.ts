@@ -1,6 +1,6 @@
 import path from 'node:path'
 import type { Command } from 'commander'
-import { quoteForShell } from '#cli/common/output/shell.ts'
+import { joinYamlOutputs, quoteForShell } from '#cli/common/output/shell.ts'
 import { isWithin } from '#cli/files/paths.ts'
 import type { MigrationNote } from '#shared/tools/migrate/notes.ts'
 import type { InputFile } from './inputs.ts'
@@ -26,10 +26,8 @@ export function formatPipe(
   paths: readonly string[],
   flags: readonly string[],
 ): string {
-  // A file need not end with a line break, so the separator gets one of its own.
-  const joined = producers.join(" && printf '\\n---\\n' && ")
   const words = ['-', ...paths, ...flags].map(quoteForShell).join(' ')
-  return `${producers.length > 1 ? `{ ${joined}; }` : joined} | countersign migrate ${words}`
+  return `${joinYamlOutputs(producers)} | countersign migrate ${words}`
 }
 
 /** The shortest list of files and folders that has the kept files, and none of the replaced ones. */

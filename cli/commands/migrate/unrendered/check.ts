@@ -6,7 +6,7 @@ import type { MigrationNote } from '#shared/tools/migrate/notes.ts'
 import type { Inputs } from '../inputs.ts'
 import { formatPipe, listPaths } from '../pipes.ts'
 import { type DiskFile, findRenderables, type Renderable } from './find.ts'
-import { mayBeNeeded } from './mentions.ts'
+import { mayBeNeeded } from './policy-objects.ts'
 
 /**
  * Refuses input that Kustomize or Helm changes before a cluster gets it. Otherwise it returns the

@@ -1,5 +1,7 @@
 import path from 'node:path'
 import { FLUX_GROUP, findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
+import { NAMES_POLICY } from '#cli/common/gitops/mentions.ts'
+import { listTargets, maySelect } from '#cli/common/gitops/patch-targets.ts'
 import { findRepository, toPathFromTop } from '#cli/common/gitops/repository.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { statIfThere, toDiskPath, withSlashes } from '#cli/files/paths.ts'
@@ -7,8 +9,6 @@ import { textAt, valueAt } from '#shared/json/fields.ts'
 import { migratableKind } from '#shared/policy/document/foreign.ts'
 import type { Origin } from '#shared/tools/migrate/notes.ts'
 import { formatPipe } from '../pipes.ts'
-import { NAMES_POLICY } from './mentions.ts'
-import { listTargets, maySelect } from './patch-targets.ts'
 
 /** The fields of Flux's Kustomization, and of `kustomize` in Argo CD's source, that can change a policy. */
 const PATCHING_FIELDS = ['patches', 'patchesJson6902', 'patchesStrategicMerge', 'components']

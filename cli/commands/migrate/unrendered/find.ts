@@ -1,25 +1,24 @@
 import path from 'node:path'
+import { type Build, BuildReader, formatBuildCommand } from '#cli/common/gitops/builds.ts'
+import {
+  chartNamesPolicy,
+  findCharts,
+  formatHelmCommand,
+  isTemplateOf,
+} from '#cli/common/gitops/charts.ts'
 import {
   findKustomizationsAbove,
   hasKustomizationName,
   isKustomization,
 } from '#cli/common/gitops/kustomizations.ts'
+import { HAS_POLICY, NAMES_POLICY, readTextOrEmpty } from '#cli/common/gitops/mentions.ts'
+import { maySelect } from '#cli/common/gitops/patch-targets.ts'
 import { findRepository } from '#cli/common/gitops/repository.ts'
-import { quoteForShell } from '#cli/common/output/shell.ts'
 import { isWithin, resolveRealPath, toDiskPath, withSlashes } from '#cli/files/paths.ts'
 import { textAt } from '#shared/json/fields.ts'
 import { counted } from '#shared/numbers.ts'
 import type { InputFile, Inputs } from '../inputs.ts'
-import { type Build, BuildReader } from './builds.ts'
-import { chartNamesPolicy, findCharts, formatHelmCommand, isTemplateOf } from './charts.ts'
-import {
-  HAS_POLICY,
-  hasPolicyObject,
-  listPolicyObjects,
-  NAMES_POLICY,
-  readTextOrEmpty,
-} from './mentions.ts'
-import { maySelect } from './patch-targets.ts'
+import { hasPolicyObject, listPolicyObjects } from './policy-objects.ts'
 
 /** A file of the input, with its real path. */
 export interface DiskFile extends InputFile {
@@ -173,7 +172,6 @@ function describeBuild(
   reasons: string[],
   unlisted: readonly DiskFile[],
 ): Renderable {
-  const folder = quoteForShell(toDiskPath(path.dirname(build.file)).name)
   const charts = [...build.charts]
   const own = files.filter(
     ({ real }) => build.files.has(real) || charts.some((chart) => isWithin(real, chart)),
@@ -182,7 +180,7 @@ function describeBuild(
   return {
     type: build.isOnlyPatches ? 'component' : 'kustomization',
     file: toDiskPath(build.file).name,
-    command: ['kustomize build', ...build.flags, folder].join(' '),
+    command: formatBuildCommand(build),
     namesPolicy: build.namesPolicy || reasons.length > 0,
     reasons,
     unseen: build.unseen,

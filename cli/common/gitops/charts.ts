@@ -1,11 +1,11 @@
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
-import { findRepository, isChart } from '#cli/common/gitops/repository.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { isWithin, statIfThere, toDiskPath } from '#cli/files/paths.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { NAMES_POLICY, readTextOrEmpty } from './mentions.ts'
+import { findRepository, isChart } from './repository.ts'
 
 /** True for a file below a folder `templates` of this chart or of a subchart. Takes real paths. */
 export function isTemplateOf(file: string, chart: string): boolean {

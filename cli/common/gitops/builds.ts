@@ -1,11 +1,12 @@
 import path from 'node:path'
-import { findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
-import { HELM_FIELDS, listChangingFields } from '#cli/common/gitops/kustomize-fields.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
 import { isWithin, resolveRealPath, statIfThere, toDiskPath } from '#cli/files/paths.ts'
 import { objectsAt, stringAt, stringsAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { chartNamesPolicy } from './charts.ts'
+import { findKustomizationFiles } from './kustomizations.ts'
+import { HELM_FIELDS, listChangingFields } from './kustomize-fields.ts'
 import { HAS_POLICY, NAMES_POLICY, readTextOrEmpty } from './mentions.ts'
 import { listTargets } from './patch-targets.ts'
 
@@ -16,6 +17,8 @@ export interface Build {
   included: Set<string>
   /** Its kustomization files, resources and patches. */
   files: Set<string>
+  /** Those of its files that are patches. */
+  patches: Set<string>
   /** The resources that have a policy or an exception. */
   policies: Set<string>
   /** For each file that a kustomization changes or uses as a patch, which field does that. */
@@ -52,6 +55,7 @@ export class BuildReader {
       file: path.join(folder, path.basename(file)),
       included: new Set(),
       files: new Set([resolveRealPath(file)]),
+      patches: new Set(),
       policies: new Set(),
       changed: new Map(),
       charts: new Set(),
@@ -65,7 +69,10 @@ export class BuildReader {
     // It is registered before it is complete, so that a cycle ends here.
     this.#builds.set(folder, build)
     for (const entry of [...resources, ...stringsAt(fields, 'components')]) this.#add(build, entry)
-    for (const entry of listPatchFiles(fields)) addFile(build, entry)
+    for (const entry of listPatchFiles(fields)) {
+      addFile(build, entry)
+      build.patches.add(resolve(build, entry))
+    }
     addCharts(build, fields)
 
     const shown = toDiskPath(build.file).name
@@ -90,6 +97,11 @@ export class BuildReader {
       build.unseen.push(`${toDiskPath(build.file).name} lists ${withoutLogin(entry)}`)
     } else if (HAS_POLICY.test(addFile(build, entry))) build.policies.add(real)
   }
+}
+
+/** The command that prints the objects of a build. */
+export function formatBuildCommand({ file, flags }: Build): string {
+  return ['kustomize build', ...flags, quoteForShell(toDiskPath(path.dirname(file)).name)].join(' ')
 }
 
 /** Kustomize ignores the case of keys. */
@@ -143,7 +155,7 @@ function addCharts(build: Build, fields: JsonObject): void {
 
 function merge(build: Build, part: Build): void {
   if (part === build) return
-  for (const field of ['included', 'files', 'policies', 'charts', 'flags'] as const)
+  for (const field of ['included', 'files', 'patches', 'policies', 'charts', 'flags'] as const)
     for (const each of part[field]) build[field].add(each)
   for (const target of part.targets) build.targets.add(target)
   for (const [file, reason] of part.changed) build.changed.set(file, reason)
