@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { readPolicyFolder } from '#cli/config/policy-files.ts'
+import { readConfig } from '#cli/config/files.ts'
 import { countErrors, readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { Config } from '#shared/deployment/config.ts'
@@ -7,6 +7,7 @@ import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { loadDeployment, onStderr } from './deployment.ts'
 import type { Io } from './io.ts'
+import { selectPolicyFiles } from './policy-folder/load.ts'
 
 /** The chart mounts the policies in this folder, beside the config. */
 const POLICY_FOLDER = 'policies'
@@ -22,7 +23,9 @@ export async function renderChartValues(
 ): Promise<string> {
   const { deployment, policies } = await loadDeployment(configFile, onStderr(io, command))
   const named = await readNamedFiles(deployment.config, path.dirname(configFile))
-  const { files } = await readPolicyFolder(policies)
+  const { policyOptions } = await readConfig(configFile)
+  // The warnings have just been printed.
+  const files = await selectPolicyFiles(policies, policyOptions, () => undefined)
   const errors: Diagnostic[] = [...named.keys()]
     .filter((name) => UNMOUNTABLE.test(name))
     .map((name) => ({

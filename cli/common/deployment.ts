@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { readConfig, readPolicySettings } from '#cli/config/files.ts'
-import { loadPolicyFolder, type ReportNote, toDiagnostic } from '#cli/config/policy-files.ts'
+import { type ReportNote, toDiagnostic } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { countErrors } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
@@ -11,6 +11,7 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { type CompiledPolicy, type LoadedPolicies, policyKey } from '#shared/policy/types.ts'
 import type { Io } from './io.ts'
+import { loadPolicyFolder } from './policy-folder/load.ts'
 
 export interface DeploymentFiles {
   deployment: Deployment

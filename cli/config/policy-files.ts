@@ -3,9 +3,7 @@ import path from 'node:path'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { countErrors, readText, type TextFile, unreadable } from '#cli/files/read.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
-import { loadPolicies } from '#shared/policy/compile/load.ts'
-import type { LoadOptions } from '#shared/policy/document/options.ts'
-import type { LoadedPolicies, PolicyError } from '#shared/policy/types.ts'
+import type { PolicyError } from '#shared/policy/types.ts'
 import { fileNote, POLICY_NAME, warnAboutSkippedFiles } from './left-out.ts'
 
 /**
@@ -17,6 +15,8 @@ const KUBELET_FOLDER = /(^|[\\/])\.\.(data(_tmp)?|\d{4}(_\d\d){5}\.\d+)([\\/]|$)
 /** The files that were read, with warnings about empty and skipped ones. */
 export interface PolicyFolder {
   files: TextFile[]
+  /** The paths of the entries that were not read. */
+  others: readonly string[]
   notes: PolicyError[]
 }
 
@@ -34,10 +34,10 @@ export async function readPolicyFiles(where: string, tell: ReportNote): Promise<
 export async function readPolicyFolder(where: string): Promise<PolicyFolder> {
   try {
     if ((await stat(where)).isFile())
-      return withNotes([await readText(where, 'POLICY_INVALID')], [])
+      return withNotes([await readText(where, 'POLICY_INVALID')], [], [])
     const { wanted, others } = await listPolicyFolder(where)
     const leftOut = await warnAboutSkippedFiles(others)
-    return withNotes(await readAll(where, wanted), leftOut)
+    return withNotes(await readAll(where, wanted), others, leftOut)
   } catch (thrown) {
     if (thrown instanceof AdmissionError) throw thrown
     throw unreadable(where, 'POLICY_INVALID', thrown)
@@ -56,10 +56,14 @@ export async function listPolicyFolder(folder: string) {
 }
 
 /** A failed export or an unsaved editor leaves an empty file where a policy is expected. */
-function withNotes(files: TextFile[], leftOut: readonly PolicyError[]): PolicyFolder {
+function withNotes(
+  files: TextFile[],
+  others: string[],
+  leftOut: readonly PolicyError[],
+): PolicyFolder {
   const empty = files.filter(({ text }) => text.trim() === '')
   const notes = empty.map(({ file }) => fileNote(file, 'is empty: it contains no policy'))
-  return { files, notes: [...leftOut, ...notes] }
+  return { files, others, notes: [...leftOut, ...notes] }
 }
 
 /** Reads the named files of a folder. Throws `POLICY_INVALID` listing all that are unreadable. */
@@ -80,23 +84,6 @@ async function readAll(folder: string, wanted: readonly string[]): Promise<TextF
   }
   if (errors.length === 0) return files
   throw new AdmissionError('POLICY_INVALID', `${folder}: ${countErrors(errors)}`, { errors })
-}
-
-/**
- * Loads the policies of a folder or file, with their warnings. Loading is all or nothing: throws
- * `POLICY_INVALID` with the `file:line:column` and path of every error.
- */
-export async function loadPolicyFolder(
-  where: string,
-  options: LoadOptions,
-  tell: ReportNote,
-): Promise<LoadedPolicies> {
-  const files = await readPolicyFiles(where, tell)
-  const named = files.map(({ file, text }) => ({ name: file, text }))
-  const loaded = await loadPolicies(named, options)
-  if (loaded.errors.length === 0) return loaded
-  const errors = loaded.errors.map(toDiagnostic)
-  throw new AdmissionError('POLICY_INVALID', `${where}: ${countErrors(errors)}`, { errors })
 }
 
 /** Converts a policy error to a diagnostic whose path is `file:line:column`. */

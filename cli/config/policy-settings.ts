@@ -1,5 +1,6 @@
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { Config } from '#shared/deployment/config.ts'
+import { hasDefault } from '#shared/deployment/defaults.ts'
 import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -28,6 +29,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
     ...(config.exceptions !== undefined && { exceptions: config.exceptions }),
     ignoreOtherKinds: config.ignoreOtherKinds ?? false,
     missingOptIns: OPT_IN_KEYS.filter((key) => config.ignoreOtherKinds && !config[key]),
+    checksKustomization: hasDefault(config.defaults, 'checkKustomization'),
     httpInNamespacedPolicies: config.http?.namespacedPolicies ?? false,
     isForImageReviews: (key) =>
       config.clusters.some(
@@ -41,6 +43,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
 
 /** The only config sections that loading policies depends on. */
 const SECTIONS = [
+  'defaults',
   'policies',
   'ignoreOtherKinds',
   ...OPT_IN_KEYS,

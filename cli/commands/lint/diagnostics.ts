@@ -22,6 +22,7 @@ import {
 import { findAbsentKeys } from './absent-keys.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
 import { findMistakes } from './mistakes/find.ts'
+import { applyPolicyFolder } from './policy-folder.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
@@ -57,8 +58,10 @@ export async function lintFiles(
   const fallback =
     named !== undefined && config?.read === undefined ? await readPolicySettings(named) : undefined
   const folders = paths.length > 0 ? paths : getFolders(config?.read, fallback)
-  const { files, unread } = await readFiles(folders, fallback !== undefined)
+  const { files: given, unread } = await readFiles(folders, fallback !== undefined)
   const options = config?.read?.policyOptions ?? fallback?.options ?? (await defaultLoadOptions())
+  const own = await applyPolicyFolder(given, getFolders(config?.read, fallback)[0], options)
+  const { files } = own
   const loaded = await loadPolicies(
     files.map(({ file, text }) => ({ name: file, text })),
     options,
@@ -69,13 +72,19 @@ export async function lintFiles(
       ? { errors: [] }
       : await lintDeployment(named, config?.read, loaded)
   // A released config may run with `--strict`, so what later versions find must not fail it.
-  const newFindings = [...(await lintConditions(loaded)), ...(await findMistakes(loaded, files))]
+  const newFindings = [
+    ...(await lintConditions(loaded)),
+    ...(await findMistakes(loaded, files)),
+    ...own.tolerated.map(locatePolicyError),
+  ]
   const warnsOfNew = hasDefault(config?.read?.config.defaults, 'newLintWarnings')
   const diagnostics = [
     ...(warnsOfNew ? newFindings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')) : []),
     ...(config?.diagnostics ?? []),
     ...unread,
-    ...loaded.errors.map((error): LintDiagnostic => ({ severity: 'error', ...error })),
+    ...[...own.errors, ...loaded.errors].map(
+      (error): LintDiagnostic => ({ severity: 'error', ...error }),
+    ),
     ...[...loaded.warnings, ...kyverno.warnings].map(
       (note): LintDiagnostic => ({ severity: 'warning', ...note }),
     ),

@@ -1,10 +1,11 @@
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
+import { examineFolder } from '#cli/common/policy-folder/load.ts'
 import { readTests } from '#cli/common/test-file.ts'
 import { readPolicySettings } from '#cli/config/files.ts'
 import { fileNote, POLICY_NAME, warnAboutSkippedFiles } from '#cli/config/left-out.ts'
 import { isWithin } from '#cli/files/paths.ts'
-import { readText } from '#cli/files/read.ts'
+import { readText, type TextFile } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { isToolFile } from '#cli/files/tool-files.ts'
 import { listFiles } from '#cli/files/walk.ts'
@@ -128,8 +129,8 @@ const TOOL_FOLDER = /^(node_modules|cdk\.out|\.(git|github|serverless|wrangler|c
 const KIND = /\bkind["']?\s*:\s*["']?(\w+)/g
 
 /**
- * Separates a project's config, tests and other files from its policies. As in `build`, every file
- * in `policyFolder` is a policy. Throws `POLICY_INVALID` for an unreadable folder.
+ * Separates a project's config, tests and other files from its policies. Everything in `policyFolder`
+ * is read as `build` reads it. Throws `POLICY_INVALID` for an unreadable folder.
  */
 async function classifyPaths(
   paths: readonly string[],
@@ -142,7 +143,7 @@ async function classifyPaths(
       sorted.policies.push(each)
     } else if (found.isDirectory()) await sortFolder(each, sorted)
     else {
-      const role = await detectRole(each, path.basename(each))
+      const role = detectRole(each, path.basename(each), await readTextOrEmpty(each))
       sorted[role === 'config' ? 'configs' : role === 'test' ? 'tests' : 'policies'].push(each)
     }
   }
@@ -156,8 +157,11 @@ async function sortFolder(folder: string, into: SortedPaths): Promise<void> {
     code: 'POLICY_INVALID',
   })
   const roles = new Map<string, Role>()
+  const files: TextFile[] = []
   for (const file of all.filter((each) => POLICY_NAME.test(each))) {
-    roles.set(file, await detectRole(file, path.relative(folder, file).replaceAll(path.sep, '/')))
+    const text = await readTextOrEmpty(file)
+    roles.set(file, detectRole(file, path.relative(folder, file).replaceAll(path.sep, '/'), text))
+    files.push({ file, text })
   }
   const having = (role: Role) => [...roles.keys()].filter((file) => roles.get(file) === role)
   const [configs, tests] = [having('config'), having('test')]
@@ -168,20 +172,25 @@ async function sortFolder(folder: string, into: SortedPaths): Promise<void> {
   const projects = configs.map((config) => path.dirname(config))
   into.configs.push(...configs)
   into.tests.push(...tests)
+  const found = { policies: [] as string[], outside: [] as string[] }
   for (const file of all) {
     const isIn = (folders: readonly string[]) => folders.some((each) => isBelow(file, each))
     const role = roles.get(file)
     if (isIn(deployed)) continue
     if (role === undefined) into.unread.push(file)
     else if (role === 'policy')
-      into[isIn(projects) && !isIn(tested) ? 'outside' : 'policies'].push(file)
+      found[isIn(projects) && !isIn(tested) ? 'outside' : 'policies'].push(file)
     else if (role === 'other' && (isIn(underTest) || !isIn([...projects, ...tested])))
-      into.policies.push(file)
+      found.policies.push(file)
   }
+  if (found.policies.length + found.outside.length === 0) return
+  // Chainsaw's tests and assertions look like policies.
+  const { setAside } = await examineFolder(folder, { files, others: [] }, {})
+  for (const role of ['policies', 'outside'] as const)
+    into[role].push(...found[role].filter((file) => !setAside.has(file)))
 }
 
-async function detectRole(file: string, name: string): Promise<Role> {
-  const text = await readTextOrEmpty(file)
+function detectRole(file: string, name: string, text: string): Role {
   // Names are only hints: a policy may be called anything.
   if (holdsPolicy(text)) return 'policy'
   if (TEST_NAME.test(path.basename(file))) return 'test'

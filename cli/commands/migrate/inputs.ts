@@ -5,6 +5,7 @@ import { badInput } from '#cli/common/errors.ts'
 import { readBoundedBytes, refuseStdinTwice, STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { ProgressReporter } from '#cli/common/output/progress.ts'
+import { TEST_FOLDER } from '#cli/common/policy-folder/tests.ts'
 import { warnAboutSkippedFiles } from '#cli/config/left-out.ts'
 import { listPolicyFolder } from '#cli/config/policy-files.ts'
 import { decodeText } from '#cli/files/encoding.ts'
@@ -30,9 +31,6 @@ export interface Inputs {
   others: readonly string[]
 }
 
-/** The tests of Chainsaw and of Kyverno's CLI have policies and exceptions that no cluster gets. */
-const TEST_FOLDER = /(^|[\\/])\.(chainsaw|kyverno)-tests?[\\/]/
-
 /** Expands the paths of the command line into files. Throws `CommandError`. */
 export async function listInputs(paths: readonly string[]): Promise<Inputs> {
   refuseStdinTwice(paths)
@@ -44,6 +42,7 @@ export async function listInputs(paths: readonly string[]): Promise<Inputs> {
       continue
     }
     const listed = await listPolicyFolder(typed).catch((thrown) => refuseUnreadable(typed, thrown))
+    // These tests have policies and exceptions that no cluster gets.
     const isInput = (name: string) => !TEST_FOLDER.test(path.relative(typed, name))
     for (const name of listed.wanted.filter(isInput)) {
       // Reading a FIFO would block until something writes to it.

@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { anyCaseObject } from '#cli/common/any-case.ts'
 import { CommandError } from '#cli/common/errors.ts'
+import { selectPolicyFiles } from '#cli/common/policy-folder/load.ts'
 import {
   OPERATIONS,
   readShaped,
@@ -14,6 +15,7 @@ import { resolveFrom } from '#cli/files/resolve.ts'
 import type { UserInfo } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, isRecord, type JsonObject, type JsonValue } from '#shared/json.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { anything, listOf, mapOf, optional, required, text } from '#shared/policy/document/shape.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 
@@ -82,12 +84,18 @@ const clusterFile = anyCaseObject({
 })
 
 /** Reads all files that a test refers to. Errors carry the file and position. */
-export async function readInputs(test: TestDocument, warn: Warn): Promise<Inputs> {
+export async function readInputs(
+  test: TestDocument,
+  warn: Warn,
+  load: LoadOptions = {},
+): Promise<Inputs> {
   const folder = path.dirname(test.file)
   const at = (name: string) => resolveFrom(folder, name)
   const texts = await Promise.all(
     [...test.policies, ...(test.exceptions ?? [])].map((name) =>
-      readPolicyFiles(at(name), ({ file, message }) => warn(`${file} ${message}`)),
+      selectPolicyFiles(at(name), { ...load, ignoreOtherKinds: true }, ({ file, message }) =>
+        warn(`${file} ${message}`),
+      ),
     ),
   )
   const resources = await Promise.all(

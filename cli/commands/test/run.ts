@@ -93,7 +93,7 @@ async function evaluateTest(
   test: TestDocument,
   { load, engine, pinning, strict, signal, warn }: RunOptions,
 ): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
-  const inputs = await readInputs(test, warn)
+  const inputs = await readInputs(test, warn, load)
   const found = classifyPolicies(inputs, load)
   const options = withRecordedAnswers(await engine(test, inputs), test, inputs)
   const all = await loadTestPolicies(inputs, { ...load, now: options.now() })

@@ -46,6 +46,8 @@ export interface LoadOptions {
   ignoreOtherKinds?: boolean
   /** The `optIn` keys that the config needs and lacks. Their kinds are left out with a warning. */
   missingOptIns?: readonly string[]
+  /** A folder is refused if its kustomization or its tests show that clusters get other policies. */
+  checksKustomization?: boolean
   /** CRDs that MutatingPolicies may use, beside those in the files. */
   definitions?: readonly JsonObject[]
   /**

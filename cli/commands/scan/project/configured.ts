@@ -4,8 +4,8 @@ import { findCluster } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
 import { createBareConfig, withGrants } from '#cli/common/local/given-policies.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
+import { selectPolicyFiles } from '#cli/common/policy-folder/load.ts'
 import { readConfig } from '#cli/config/files.ts'
-import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { getName } from '#shared/json/fields.ts'
@@ -103,14 +103,19 @@ function findAbsentPolicies(
 
 async function readOwnFiles(file: string) {
   const { config, folder, policyOptions } = await readConfig(file)
-  const { files: read, notes } = await readPolicyFolder(resolveFrom(folder, config.policies))
+  const notes: string[] = []
+  const read = await selectPolicyFiles(
+    resolveFrom(folder, config.policies),
+    policyOptions,
+    (note) => notes.push(`${note.file} ${note.message}`),
+  )
   const files = read.map(({ file: name, text }) => ({ name, text }))
   const roots = (config.trust ?? []).map(({ trustedRoot }) => trustedRoot)
   return {
     config,
     policyOptions,
     files,
-    notes: notes.map(({ file: name, message }) => `${name} ${message}`),
+    notes,
     paths: [file, ...[config.policies, ...roots].map((each) => resolveFrom(folder, each))].map(
       (each) => path.resolve(each),
     ),

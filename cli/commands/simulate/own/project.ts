@@ -3,9 +3,10 @@ import { badInput, CommandError } from '#cli/common/errors.ts'
 import { LOCAL_TOKEN } from '#cli/common/local/deployment.ts'
 import { createBareConfig, withGrants } from '#cli/common/local/given-policies.ts'
 import { hashToken, isGeneratedToken } from '#cli/common/logins/token.ts'
+import { selectPolicyFiles } from '#cli/common/policy-folder/load.ts'
 import { generateDefaultWebhooks } from '#cli/common/webhooks/setup.ts'
 import { readConfig } from '#cli/config/files.ts'
-import { type ReportNote, readPolicyFiles } from '#cli/config/policy-files.ts'
+import type { ReportNote } from '#cli/config/policy-files.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { hashDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -100,7 +101,7 @@ async function deploymentAt(
   const defaultNamespace = options.namespace ?? 'default'
   return hashDeployment(
     config,
-    await compileTogether(await readPolicyFiles(folder, tell), given, {
+    await compileTogether(await selectPolicyFiles(folder, policyOptions, tell), given, {
       ...policyOptions,
       defaultNamespace,
     }),

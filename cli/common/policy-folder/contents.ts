@@ -1,0 +1,62 @@
+import path from 'node:path'
+import type { TextFile } from '#cli/files/read.ts'
+import { stringAt } from '#shared/json/fields.ts'
+import { isPolicyKind, isTypo, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
+import { Diagnostics, own } from '#shared/policy/document/shape.ts'
+
+type Fields = Record<string, unknown>
+
+/** A file of a policy folder, with what it holds. */
+export interface FolderFile extends TextFile {
+  absolute: string
+  /** Its documents that are objects, with Lists expanded. */
+  objects: readonly Fields[]
+  hasSyntaxError: boolean
+}
+
+export function parseFile({ file, text }: TextFile): FolderFile {
+  const { documents, errors } = readDocuments(text)
+  const objects = documents.flatMap((each) => listObjects(each, new Diagnostics()))
+  return {
+    file,
+    text,
+    absolute: path.resolve(file),
+    objects: objects.map(({ value }) => value),
+    hasSyntaxError: errors.length > 0,
+  }
+}
+
+export function getGroup(object: Fields): string {
+  return stringAt(object, 'apiVersion').split('/')[0] ?? ''
+}
+
+/** The groups of the documents that describe tests for Kyverno's CLI and for Chainsaw. */
+export const TEST_GROUP = /^(cli|chainsaw)\.kyverno\.io$/
+
+/** The groups of policy engines. Most of their kinds do not load, and the user has to learn that. */
+const ENGINE_GROUP = /(^|\.)(kyverno\.io|sigstore\.dev|gatekeeper\.sh)$/
+
+/** Chainsaw waits for a policy by a document that has its kind, its name and a status. */
+export function isAssertion(object: Fields): boolean {
+  return own(object, 'status') !== undefined && own(object, 'spec') === undefined
+}
+
+/** True if the file has a policy or an exception of any engine, even a damaged one. */
+export function mayHavePolicy({ objects, hasSyntaxError, text }: FolderFile): boolean {
+  if (hasSyntaxError && /Policy|kyverno\.io/.test(text)) return true
+  return objects.some((object) => {
+    const group = getGroup(object)
+    if (TEST_GROUP.test(group) || isAssertion(object)) return false
+    const kind = stringAt(object, 'kind')
+    return ENGINE_GROUP.test(group) || kind.includes('AdmissionPolicy') || isTypo(kind, group)
+  })
+}
+
+/** The kinds of the file's policies and exceptions that Countersign runs. */
+export function listOwnKinds({ objects }: FolderFile): string[] {
+  return objects
+    .filter((object) => getGroup(object) === POLICY_GROUP && !isAssertion(object))
+    .map((object) => stringAt(object, 'kind'))
+    .filter((kind) => kind === 'PolicyException' || isPolicyKind(kind))
+}

@@ -1,0 +1,115 @@
+import { describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import {
+  CURRENT,
+  chainsawTest,
+  kustomization,
+  kyvernoTest,
+  LISTED,
+  POD,
+  project,
+  RELEASED,
+  rule,
+  TEST_EXCEPTION,
+  TESTS,
+} from './folders.ts'
+
+const CONFIG = '--config @countersign.yaml'
+const READY = { ...rule('a'), spec: undefined, status: { ready: true } }
+const FOLDER = {
+  ...LISTED,
+  ...TESTS,
+  'tests/chainsaw-test.yaml': chainsawTest({ assert: { file: 'ready.yaml' } }),
+  'tests/ready.yaml': [READY],
+}
+const OUTSIDE = {
+  '../whole/kyverno-test.yaml': kyvernoTest({
+    policies: ['../policies'],
+    resources: ['../pod.yaml'],
+  }),
+  '../more.yaml': [rule('more')],
+}
+
+describe.each([
+  ['lint', 0, '1 policy: no errors, 0 warnings'],
+  ['lint @policies', 0, '1 policy: no errors, 0 warnings'],
+  ['lint @policies/a.yaml @policies/tests/pod.yaml', 0, '1 policy: no errors, 0 warnings'],
+  ['test @whole', 0, '1 passed'],
+  ['simulate -f @pod.yaml --offline', 1, 'Policy a failed'],
+  ['simulate -f @pod.yaml -f @more.yaml --offline', 1, 'Policy a failed'],
+  ['scan @pod.yaml', 1, 'policy: a,'],
+  ['audit -f @pod.yaml', 1, 'web'],
+  ['chart-values', 0, 'a.yaml'],
+  ['webhooks --cluster prod --token-placeholder', 0, '/vpol/validate/a'],
+])('%s', (line, code, says) => {
+  test('reads a folder with a kustomization and tests', async () => {
+    const ran = await project({ ...FOLDER, ...OUTSIDE }).run(`${line} ${CONFIG}`)
+    expect(ran).toMatchObject({ code, said: expect.stringContaining(says) })
+  })
+
+  test("refuses a test's exception by name", async () => {
+    const ran = await project({ ...FOLDER, ...OUTSIDE, ...TEST_EXCEPTION }).run(`${line} ${CONFIG}`)
+    expect(ran.said).toMatch(/policies\/tests\/fixture.yaml:? (error: )?has an exception that/)
+    expect(ran.said).toContain('kustomize build policies')
+    expect(ran.code).not.toBe(0)
+  })
+})
+
+test.each(['build --out @dist', 'bundle --out @bundle.json', 'status', 'verify 127.0.0.1:1/web:1'])(
+  "%s refuses a test's exception too",
+  async (line) => {
+    const ran = await project({ ...FOLDER, ...TEST_EXCEPTION }).run(`${line} ${CONFIG}`)
+    expect(ran).toMatchObject({ code: 2, said: expect.stringContaining('fixture.yaml') })
+  },
+)
+
+test('audit refuses such a folder as a what-if', async () => {
+  const { run, write } = project(FOLDER)
+  for (const [name, content] of Object.entries({ ...FOLDER, ...TEST_EXCEPTION }))
+    write(`next/${name}`, content)
+  const ran = await run(`audit -f @pod.yaml --policies @next ${CONFIG}`)
+  expect(ran).toMatchObject({ code: 2, said: expect.stringContaining('next/tests/fixture.yaml') })
+})
+
+test('the chart gets only the files that are loaded', async () => {
+  const { out } = await project(FOLDER).run(`chart-values ${CONFIG}`)
+  expect(Object.keys(parse(out).policies)).toEqual(['a.yaml'])
+})
+
+test('lint reads such a folder that belongs to no project', async () => {
+  const { run, write } = project(LISTED)
+  for (const [name, content] of Object.entries(FOLDER)) write(`other/${name}`, content)
+  expect(await run(`lint @other ${CONFIG}`)).toMatchObject({ code: 0 })
+})
+
+test('lint does not report a patch as a broken policy', async () => {
+  const { said } = await project({
+    ...LISTED,
+    'kustomization.yaml': kustomization(['a.yaml'], { patches: [{ path: 'audit.yaml' }] }),
+    'audit.yaml': [{ ...rule('a'), spec: { validationActions: ['Audit'] } }],
+  }).run(`lint ${CONFIG}`)
+  expect(said).toMatch(/has patches.* 1 policy: 2 errors/)
+})
+
+test('an older project loads as before, and lint names the file in a note', async () => {
+  const { run } = project({ ...LISTED, ...TEST_EXCEPTION }, RELEASED)
+  expect(await run(`lint ${CONFIG}`)).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^note: .*tests\/fixture.yaml: has an exception/m),
+  })
+  expect(await run(`simulate -f @pod.yaml --offline ${CONFIG}`)).toMatchObject({ code: 0 })
+})
+
+test.each([CURRENT, ''])(
+  'the keys that an error advises leave every policy on (%j)',
+  async (keys) => {
+    const files = { 'a.yaml': [rule('a')], 'pod.yaml': [POD] }
+    const { out } = await project(files, keys).run(`lint ${CONFIG}`)
+    const advised = out.match(/\w+: true/g)?.join('\n')
+    const { run } = project(files, `${keys}${advised}\n`)
+    expect(await run(`simulate -f @pod.yaml --offline ${CONFIG}`)).toMatchObject({
+      code: 1,
+      said: expect.stringContaining('Policy a failed'),
+    })
+  },
+)

@@ -1,0 +1,82 @@
+import { CONFIG } from '#test/cli/commands/saved-project.ts'
+import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
+import { validatingDocument } from '#test/shared/policy/documents.ts'
+
+export const CURRENT = 'defaults: "0.7"\n'
+/** The keys that a folder with a kustomization needed in 0.6.0. */
+export const RELEASED = 'ignoreOtherKinds: true\nvalidatingPolicies: true\nmutatingPolicies: true\n'
+
+/** Denies `POD`, with its own name as the message. */
+export const rule = (name: string) =>
+  validatingDocument(
+    { validations: [{ expression: '!object.spec.?hostNetwork.orValue(false)', message: name }] },
+    name,
+  )
+
+export const POD = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: 'web', namespace: 'shop' },
+  spec: { hostNetwork: true, containers: [{ name: 'web', image: 'registry.test/web:1' }] },
+}
+
+export const EXCEPTION = {
+  apiVersion: 'policies.kyverno.io/v1',
+  kind: 'PolicyException',
+  metadata: { name: 'exempt', namespace: 'shop' },
+  spec: {
+    policyRefs: [{ kind: 'ValidatingPolicy', name: 'a' }],
+    matchConditions: [{ name: 'shop', expression: "request.namespace == 'shop'" }],
+  },
+}
+
+export const kustomization = (resources: string[], more: object = {}) => [
+  { apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', resources, ...more },
+]
+
+export const kyvernoTest = (more: object = {}) => [
+  {
+    apiVersion: 'cli.kyverno.io/v1alpha1',
+    kind: 'Test',
+    policies: ['../a.yaml'],
+    resources: ['pod.yaml'],
+    results: [{ policy: 'a', kind: 'Pod', resources: ['web'], result: 'fail' }],
+    ...more,
+  },
+]
+
+export const chainsawTest = (...operations: object[]) => [
+  {
+    apiVersion: 'chainsaw.kyverno.io/v1alpha1',
+    kind: 'Test',
+    spec: { steps: [{ try: operations }] },
+  },
+]
+
+export const AUDITING = {
+  target: { kind: 'ValidatingPolicy', name: 'a' },
+  patch: '[{ "op": "add", "path": "/spec/validationActions", "value": ["Audit"] }]',
+}
+
+export const LISTED: Files = {
+  'a.yaml': [rule('a')],
+  'kustomization.yaml': kustomization(['a.yaml']),
+}
+
+export const TESTS: Files = { 'tests/kyverno-test.yaml': kyvernoTest(), 'tests/pod.yaml': [POD] }
+
+export const TEST_EXCEPTION: Files = {
+  ...TESTS,
+  'tests/kyverno-test.yaml': kyvernoTest({ exceptions: ['fixture.yaml'] }),
+  'tests/fixture.yaml': [EXCEPTION],
+}
+
+/** A project with these files in `policies/`, these keys in its config, and `POD` in `pod.yaml`. */
+export function project(files: Files, keys = CURRENT) {
+  const own = Object.entries(files).map(([name, content]) => [`policies/${name}`, content])
+  return scratch({
+    ...Object.fromEntries(own),
+    'countersign.yaml': `${CONFIG}${keys}exceptions: { namespaces: [shop] }\n`,
+    'pod.yaml': [POD],
+  })
+}
