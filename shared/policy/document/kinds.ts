@@ -3,6 +3,7 @@ import {
   getClusterScope,
   isMutatingKind,
   isNamespacedKind,
+  OPT_IN_KEYS,
   POLICY_KINDS,
   POLICY_SCOPES,
   type PolicyKind,
@@ -26,6 +27,9 @@ function listVersions(kind: DocumentKind): string[] {
 
 /** The group of Kyverno's legacy PolicyException, which is a real kind rather than a typo. */
 const OLD_GROUP = 'kyverno.io'
+
+/** It names all keys, because `ignoreOtherKinds` alone would turn policies off. */
+const IGNORE_ADVICE = `; move it out of the policy folder, or to skip only such kinds, set all of these in the config: ${['ignoreOtherKinds', ...OPT_IN_KEYS].map((key) => `${key}: true`).join(', ')}`
 
 /**
  * The kind of a loadable object. Any other object yields undefined and an error, or a warning with
@@ -67,7 +71,7 @@ export function readKind(
     )
     return undefined
   }
-  const advice = isTypo(kind, group) ? '' : '; ignoreOtherKinds: true in the config leaves it out'
+  const advice = isTypo(kind, group) ? '' : IGNORE_ADVICE
   return errors.add(
     [...path, 'kind'],
     `${what}: only ${KINDS.slice(0, -1).join(', ')} and ${KINDS.at(-1)} of ${POLICY_GROUP} can be loaded${migrate || advice}`,

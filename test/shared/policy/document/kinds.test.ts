@@ -5,7 +5,8 @@ import { load, policyDocument, said } from '../documents.ts'
 const GROUP = 'policies.kyverno.io'
 const ONLY =
   'only ImageValidatingPolicy, NamespacedImageValidatingPolicy, ValidatingPolicy, NamespacedValidatingPolicy, MutatingPolicy, NamespacedMutatingPolicy and PolicyException of policies.kyverno.io can be loaded'
-const ADVICE = '; ignoreOtherKinds: true in the config leaves it out'
+const ADVICE =
+  '; move it out of the policy folder, or to skip only such kinds, set all of these in the config: ignoreOtherKinds: true, validatingPolicies: true, mutatingPolicies: true'
 
 async function loaded(about: object, options?: LoadOptions) {
   const { policies, errors, warnings } = await load([{ ...policyDocument(), ...about }], options)
