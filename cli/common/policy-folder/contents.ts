@@ -1,17 +1,16 @@
 import path from 'node:path'
 import type { TextFile } from '#cli/files/read.ts'
 import { stringAt } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { isPolicyKind, isTypo, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
-
-type Fields = Record<string, unknown>
 
 /** A file of a policy folder, with what it holds. */
 export interface FolderFile extends TextFile {
   absolute: string
   /** Its documents that are objects, with Lists expanded. */
-  objects: readonly Fields[]
+  objects: readonly JsonObject[]
   hasSyntaxError: boolean
 }
 
@@ -22,12 +21,13 @@ export function parseFile({ file, text }: TextFile): FolderFile {
     file,
     text,
     absolute: path.resolve(file),
-    objects: objects.map(({ value }) => value),
+    // They were read from YAML, so they are JSON.
+    objects: objects.map(({ value }) => value as JsonObject),
     hasSyntaxError: errors.length > 0,
   }
 }
 
-export function getGroup(object: Fields): string {
+export function getGroup(object: JsonObject): string {
   return stringAt(object, 'apiVersion').split('/')[0] ?? ''
 }
 
@@ -38,7 +38,7 @@ export const TEST_GROUP = /^(cli|chainsaw)\.kyverno\.io$/
 const ENGINE_GROUP = /(^|\.)(kyverno\.io|sigstore\.dev|gatekeeper\.sh)$/
 
 /** Chainsaw waits for a policy by a document that has its kind, its name and a status. */
-export function isAssertion(object: Fields): boolean {
+export function isAssertion(object: JsonObject): boolean {
   return own(object, 'status') !== undefined && own(object, 'spec') === undefined
 }
 

@@ -3,6 +3,7 @@ import { findKustomizationFiles, isKustomization } from '#cli/common/gitops/kust
 import { withSlashes } from '#cli/files/paths.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { stringAt } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { PolicyError } from '#shared/policy/types.ts'
 import { type FolderFile, isAssertion, mayHavePolicy, parseFile } from './contents.ts'
@@ -65,7 +66,7 @@ function isBuilt({ file, text }: TextFile): boolean {
 }
 
 function hasOnlyObjects(file: FolderFile): boolean {
-  const isWhole = (object: Record<string, unknown>) =>
+  const isWhole = (object: JsonObject) =>
     stringAt(object, 'apiVersion') !== '' && stringAt(object, 'kind') !== '' && !isAssertion(object)
   const { objects, hasSyntaxError } = file
   return !hasSyntaxError && !describesTest(file) && objects.length > 0 && objects.every(isWhole)

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { isWithin } from '#cli/files/paths.ts'
 import { stringAt, stringsAt } from '#shared/json/fields.ts'
-import { isRecord } from '#shared/json.ts'
+import { isRecord, type JsonObject } from '#shared/json.ts'
 import { isDefinition } from '#shared/policy/compile/definitions.ts'
 import { type FolderFile, getGroup, listOwnKinds, mayHavePolicy, TEST_GROUP } from './contents.ts'
 
@@ -48,12 +48,12 @@ export function findFolderTests(folder: string, files: readonly FolderFile[]): F
   })
 }
 
-function isTest(object: Record<string, unknown>, file: string): boolean {
+function isTest(object: JsonObject, file: string): boolean {
   if (getGroup(object) === '') return TEST_NAME.test(path.basename(file))
   return TEST_GROUP.test(getGroup(object)) && /^(Test|StepTemplate)$/.test(stringAt(object, 'kind'))
 }
 
-function listPaths(test: Record<string, unknown>): string[] {
+function listPaths(test: JsonObject): string[] {
   if (getGroup(test) !== 'chainsaw.kyverno.io') {
     // The resources of a result are the names of objects.
     const results = listStrings(test.results).filter((each) => FILE_NAME.test(each))
@@ -83,7 +83,7 @@ export function namesFile({ named }: FolderTest, { absolute }: FolderFile): bool
 
 /** True for a test itself, its values and its settings. */
 export function describesTest({ file, objects }: FolderFile): boolean {
-  const isPart = (object: Record<string, unknown>) =>
+  const isPart = (object: JsonObject) =>
     isTest(object, file) ||
     TEST_GROUP.test(getGroup(object)) ||
     (getGroup(object) === 'countersign.dev' && object.kind === 'TestSettings')
