@@ -62,7 +62,7 @@ export const CONFIG = z
       .boolean()
       .exactOptional()
       .describe(
-        'Skip documents that are neither image policies nor exceptions, with a warning. By default, kinds that Countersign does not run are errors.',
+        'Skip documents that are neither image policies nor exceptions, with a warning. Set validatingPolicies and mutatingPolicies too, or those policies are skipped. By default, kinds that Countersign does not run are errors. Kustomizations and tests need no key.',
       ),
     validatingPolicies: z
       .boolean()
