@@ -9,7 +9,12 @@ import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { createDeployment, hashDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
-import { type CompiledPolicy, type LoadedPolicies, policyKey } from '#shared/policy/types.ts'
+import {
+  type CompiledPolicy,
+  type LoadedPolicies,
+  policyKey,
+  type SkippedPolicy,
+} from '#shared/policy/types.ts'
 import type { Io } from './io.ts'
 import { loadPolicyFolder } from './policy-folder/load.ts'
 
@@ -22,6 +27,8 @@ export interface DeploymentFiles {
   warnings: readonly Diagnostic[]
   /** Those of the warnings that are about trusted roots. */
   rootWarnings: readonly Diagnostic[]
+  /** The policies of the folder that the config leaves out. */
+  skipped: readonly SkippedPolicy[]
 }
 
 /**
@@ -96,7 +103,8 @@ export async function loadDeployment(
   const deployment = await buildDeployment(config, loaded, configFile)
   const warnings = [...loaded.warnings.map(toDiagnostic), ...trust.notes()]
   const trustedRoots = (config.trust ?? []).map((entry) => resolveFrom(folder, entry.trustedRoot))
-  return { deployment, policies, trustedRoots, warnings, rootWarnings: rootWarnings() }
+  const { skipped = [] } = loaded
+  return { deployment, policies, trustedRoots, warnings, rootWarnings: rootWarnings(), skipped }
 }
 
 /** A rejection handler that rethrows the config's errors together with those of its policies. */

@@ -306,6 +306,16 @@ export interface LoadedPolicies {
   background: readonly CompiledPolicy[]
   errors: readonly PolicyError[]
   warnings: readonly PolicyError[]
+  /** The policies that `ignoreOtherKinds` leaves out. It is absent if there are none. */
+  skipped?: readonly SkippedPolicy[]
+}
+
+export interface SkippedPolicy {
+  kind: string
+  /** `name` or `namespace/name`. */
+  key: string
+  /** The key of the config that turns it on. It is absent if Countersign does not run the kind. */
+  optIn: string | undefined
 }
 
 /** One thing wrong with (or notable about) a document. */

@@ -36,4 +36,6 @@ export function problemReference(): string {
       ]
     })
     .join('\n\n')
+    .replaceAll('](docs/reference/', '](')
+    .replaceAll('](docs/', '](../')
 }

@@ -89,7 +89,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   await refuseOverwrite(outputs, inputs)
   await limitInlining()
   if (options.signers) return auditSigners(io, options)
-  const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
+  const { deployment, skipped, targets, notes, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
   // The verified lists belong to the project's own policies, so a what-if does not count them.
@@ -104,7 +104,9 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   }).finally(() => io.status?.(''))
   const hasStatus = (html !== undefined || output === 'html') && filename.length === 0
   const asked = targets.map(({ cluster }) => cluster)
-  const status = hasStatus ? await readFleetStatus(io, deployment, asked, options) : undefined
+  const status = hasStatus
+    ? await readFleetStatus(io, deployment, asked, { ...options, skipped })
+    : undefined
   refuseInterrupted(io.signal)
   const isSaved = await saveReports(io, report, targets, options.writeReports)
   const exitCode = isSaved ? report.exitCode : 2

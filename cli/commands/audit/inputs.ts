@@ -46,11 +46,11 @@ export interface InputOptions {
 
 /** Reads everything that `auditClusters` needs. Throws for bad input, before any cluster is called. */
 export async function loadInputs(io: Io, options: InputOptions) {
-  const { deployment, policies: ownFolder } = await loadDeployment(
-    options.config,
-    onStderr(io, 'audit'),
-    { isForAudit: true },
-  )
+  const {
+    deployment,
+    policies: ownFolder,
+    skipped,
+  } = await loadDeployment(options.config, onStderr(io, 'audit'), { isForAudit: true })
   const { config } = deployment
   const clusters = findClusters(config, options.cluster, options.config)
   const [first] = clusters
@@ -86,6 +86,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
       : ['the dump has no Namespaces, so the audit cannot see break-glass labels']
   return {
     deployment,
+    skipped,
     targets,
     proposed,
     // The files may have been edited in place, and then nothing tells what the clusters enforce.

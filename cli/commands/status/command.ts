@@ -41,7 +41,10 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   const timeoutMs = parseTimeout(timeout)
   if (timeoutMs === undefined || timeoutMs > MAX_TIMEOUT_MS)
     throw badInput(`--timeout ${timeout}: expected a duration such as 10s, of at most 1h`)
-  const { deployment, rootWarnings } = await loadDeployment(flags.config, onStderr(io, 'status'))
+  const { deployment, rootWarnings, skipped } = await loadDeployment(
+    flags.config,
+    onStderr(io, 'status'),
+  )
   const clusters = findClusters(deployment.config, flags.cluster, flags.config)
   if (clusters.length === 0) throw badInput(`${flags.config} has no cluster`)
   io.status?.(`asking ${clusters.length === 1 ? 'the cluster' : `${clusters.length} clusters`}`)
@@ -49,6 +52,7 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     ...flags,
     timeoutMs,
     rootWarnings,
+    skipped,
   })
   io.status?.('')
   refuseInterrupted(io.signal)

@@ -8,8 +8,10 @@ import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
+import type { SkippedPolicy } from '#shared/policy/types.ts'
 import { withOwnListeners } from '#shared/timeout.ts'
 import { note } from '#shared/tools/fleet/inspect/problems.ts'
+import { noteSkippedPolicies } from '#shared/tools/fleet/status/gaps.ts'
 import {
   type ClusterStatus,
   getStatus,
@@ -33,6 +35,8 @@ export interface FleetOptions {
   timeoutMs?: number
   /** About the trusted roots of the deployment. */
   rootWarnings?: readonly Diagnostic[]
+  /** The policies of the folder that the config leaves out. */
+  skipped?: readonly SkippedPolicy[]
 }
 
 /** Asks the clusters concurrently whether they are protected as the files say. */
@@ -42,7 +46,7 @@ export async function readFleetStatus(
   clusters: readonly ClusterConfig[],
   options: FleetOptions,
 ): Promise<StatusReport> {
-  const { timeoutMs = STATUS_TIMEOUT_MS, rootWarnings = [] } = options
+  const { timeoutMs = STATUS_TIMEOUT_MS, rootWarnings = [], skipped = [] } = options
   const rootNotes = rootWarnings.map(({ message }) => note('trusted-root', message))
   const now = Date.now()
   const readCertificates = createCertificateReader(io, deployment.config, timeoutMs)
@@ -76,7 +80,12 @@ export async function readFleetStatus(
       ),
     ])
     const logins = status.logins.concat(controller?.result ?? [])
-    const problems = status.problems.concat(controller?.problem ?? [], notes, rootNotes)
+    const problems = status.problems.concat(
+      controller?.problem ?? [],
+      notes,
+      rootNotes,
+      noteSkippedPolicies(skipped),
+    )
     return { ...status, status: getStatus(problems), certificates, logins, problems }
   }
 

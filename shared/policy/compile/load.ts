@@ -1,5 +1,5 @@
 import type { JsonObject } from '../../json.ts'
-import { readKind } from '../document/kinds.ts'
+import { describeSkipped, readKind } from '../document/kinds.ts'
 import { nameOf } from '../document/metadata.ts'
 import type { LoadOptions, PolicyFile } from '../document/options.ts'
 import {
@@ -29,6 +29,7 @@ import {
   type PolicyKind,
   policyId,
   policyKey,
+  type SkippedPolicy,
 } from '../types.ts'
 import { addContainerNotes } from './container-notes.ts'
 import { isDefinition, needsDefinition, withSchemas } from './definitions.ts'
@@ -73,6 +74,7 @@ class Loader {
   readonly #definitions: { value: JsonObject; file: string; object: SourceObject }[] = []
   readonly #errors: PolicyError[] = []
   readonly #warnings: PolicyError[] = []
+  readonly #skipped: SkippedPolicy[] = []
   /** The document of each valid policy, by identifier. */
   readonly #sources = new Map<string, { file: string; object: SourceObject }>()
   /** Where each name was first used. */
@@ -104,6 +106,7 @@ class Loader {
       background: all.filter(({ admission }) => admission === false),
       errors: this.#errors,
       warnings: this.#warnings,
+      ...(this.#skipped.length > 0 && { skipped: this.#skipped }),
     }
   }
 
@@ -157,6 +160,10 @@ class Loader {
     const source = `${file}:${document.place(path).line}`
     if (kind === 'PolicyException') await this.#exception(file, object, source, found)
     else if (kind !== undefined) await this.#policy(kind, { file, object }, source, found)
+    else if (found.errors.count === 0) {
+      const skipped = describeSkipped(value, this.#options)
+      if (skipped !== undefined) this.#skipped.push(skipped)
+    }
     this.#report(file, document, found.errors.found)
     this.#report(file, document, found.notes.found, this.#warnings)
   }

@@ -1,4 +1,5 @@
 import { editDistance } from '../../edit-distance.ts'
+import { textAt } from '../../json/fields.ts'
 import {
   getClusterScope,
   isMutatingKind,
@@ -7,6 +8,7 @@ import {
   POLICY_KINDS,
   POLICY_SCOPES,
   type PolicyKind,
+  type SkippedPolicy,
 } from '../types.ts'
 import { migrateAdvice } from './foreign.ts'
 import type { LoadOptions } from './options.ts'
@@ -83,6 +85,23 @@ export function readKind(
 export function findMissingOptIn(kind: string, options: LoadOptions): string | undefined {
   const optIn = isPolicyKind(kind) ? POLICY_KINDS[getClusterScope({ kind })].optIn : undefined
   return options.missingOptIns?.find((key) => key === optIn)
+}
+
+const ENGINE_VERSION = /^((policies\.)?kyverno\.io|policy\.sigstore\.dev)\//
+
+/** Describes an object that `readKind` has left out, if it is a policy of Kyverno or of Sigstore. */
+export function describeSkipped(
+  value: Record<string, unknown>,
+  options: LoadOptions,
+): SkippedPolicy | undefined {
+  const [kind = '', apiVersion = ''] = [textAt(value, 'kind'), textAt(value, 'apiVersion')]
+  const optIn = findMissingOptIn(kind, options)
+  if (optIn === undefined && !(ENGINE_VERSION.test(apiVersion) && kind.endsWith('Policy')))
+    return undefined
+  const metadata = own(value, 'metadata')
+  const isNamespaced = kind === 'Policy' || kind.startsWith('Namespaced')
+  const namespace = isNamespaced ? textAt(metadata, 'namespace') : undefined
+  return { kind, key: [namespace, textAt(metadata, 'name')].filter(Boolean).join('/'), optIn }
 }
 
 function isDocumentKind(kind: string): kind is DocumentKind {

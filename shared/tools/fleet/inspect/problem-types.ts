@@ -1,5 +1,5 @@
 // Every type of problem that `status` reports. `npm run generate:docs` writes the tables of
-// docs/reference/problems.md from this one, so its texts are Markdown with links from that page.
+// docs/reference/problems.md from this one, so its texts are Markdown.
 
 /**
  * `fail` means that the cluster is unprotected or out of date, and `unknown` that this could not be
@@ -43,13 +43,13 @@ const TABLE = {
     meaning:
       'A configuration differs from your files, or is stored although the config says `flavour: static`',
     advice:
-      'Sync, or [delete the stored webhooks](../guides/api-server.md#replace-stored-webhooks)',
+      'Sync, or [delete the stored webhooks](docs/guides/api-server.md#replace-stored-webhooks)',
   },
   'webhooks-flavour': {
     ...about('webhooks', ['note'], 'plain'),
     meaning: 'Static webhooks answer, but the config does not say that the cluster has them',
     advice:
-      '[Set `webhooks.flavour: static`](../guides/api-server.md#load-the-webhooks-from-static-files)',
+      '[Set `webhooks.flavour: static`](docs/guides/api-server.md#load-the-webhooks-from-static-files)',
   },
   'failing-open': {
     ...about('webhooks', ['fail', 'note'], 'plain'),
@@ -61,7 +61,7 @@ const TABLE = {
     ...about('webhooks', ['fail'], 'difference'),
     webhooks: 'paused',
     meaning: 'The controller is paused',
-    advice: '[Resume it](../guides/controller.md#pause-the-controller)',
+    advice: '[Resume it](docs/guides/controller.md#pause-the-controller)',
   },
   token: {
     ...about('webhooks', ['fail', 'note'], 'difference'),
@@ -95,7 +95,7 @@ const TABLE = {
     ...about('webhooks', ['unknown', 'note'], 'plain'),
     meaning:
       'No dry-run Pod reached the functions. It is a note if only some webhooks were not tested.',
-    advice: '[Let the Pod pass](../guides/sync.md#when-something-else-refuses-the-pod)',
+    advice: '[Let the Pod pass](docs/guides/sync.md#when-something-else-refuses-the-pod)',
   },
   'later-webhook': {
     ...about('webhooks', ['note'], 'plain'),
@@ -106,7 +106,7 @@ const TABLE = {
   platform: {
     ...about('webhooks', ['note'], 'plain'),
     meaning:
-      'The config does not name the [platform](../guides/clusters.md#platforms), or has a setting that cannot work there',
+      'The config does not name the [platform](docs/guides/clusters.md#platforms), or has a setting that cannot work there',
     advice: "Correct the cluster's entry",
   },
   'platform-excludes': {
@@ -124,7 +124,7 @@ const TABLE = {
   'functions-down': {
     ...about('functions', ['fail'], 'plain'),
     meaning: "The API server's call failed, or the functions could not run their policies",
-    advice: 'Follow the [runbook](../guides/operations.md#runbook)',
+    advice: 'Follow the [runbook](docs/guides/operations.md#runbook)',
   },
   'other-policies': {
     ...about('functions', ['fail'], 'difference'),
@@ -150,7 +150,7 @@ const TABLE = {
   'functions-too-old': {
     ...about('functions', ['unknown'], 'plain'),
     meaning: 'The functions do not report what they run',
-    advice: '[Upgrade](../guides/upgrading.md)',
+    advice: '[Upgrade](docs/guides/upgrading.md)',
   },
   'bundle-not-loaded': {
     ...about('functions', ['note'], 'plain'),
@@ -160,7 +160,7 @@ const TABLE = {
   'login-fails': {
     ...about('checks', ['fail'], 'plain'),
     meaning: 'A login to the cluster or to Vault is refused, lacks a right, or has no credential',
-    advice: '[Renew the login](../guides/logins.md)',
+    advice: '[Renew the login](docs/guides/logins.md)',
   },
   'login-not-tried': {
     ...about('checks', ['unknown', 'note'], 'plain'),
@@ -206,7 +206,7 @@ const TABLE = {
   'audit-only': {
     ...about('coverage', ['note'], 'plain'),
     meaning: 'The cluster has `mode: audit`, or some policies do not deny',
-    advice: '[Go to Deny](../guides/deny.md)',
+    advice: '[Go to Deny](docs/guides/deny.md)',
   },
   'unused-policy': {
     ...about('coverage', ['note'], 'plain'),
@@ -228,6 +228,12 @@ const TABLE = {
     meaning: 'The cluster lacks an image policy for its Pods',
     advice: 'Check `clusters[].policies`',
   },
+  'skipped-policy': {
+    ...about('coverage', ['note'], 'gap'),
+    meaning: '`ignoreOtherKinds` leaves the named policies of the folder out',
+    advice:
+      '[Turn their kinds on](docs/reference/policies.md#other-kinds), or keep the engine that runs them',
+  },
   'exception-too-wide': {
     ...about('coverage', ['note'], 'gap'),
     meaning: 'An exception exempts everything',
@@ -246,7 +252,7 @@ const TABLE = {
   'login-ends': {
     ...about('expiry', ['note'], 'plain'),
     meaning: "A login's token expires within 7 days",
-    advice: '[Rotate it](../guides/logins.md#rotate-a-stored-token)',
+    advice: '[Rotate it](docs/guides/logins.md#rotate-a-stored-token)',
   },
   'bundle-ends': {
     ...about('expiry', ['note'], 'plain'),
@@ -266,7 +272,7 @@ const TABLE = {
   'trusted-root': {
     ...about('expiry', ['note'], 'plain'),
     meaning: 'A trusted root is old, or an authority in it expires within 30 days',
-    advice: '[Refresh it](signatures.md#refreshing-trusted-roots)',
+    advice: '[Refresh it](docs/reference/signatures.md#refreshing-trusted-roots)',
   },
   certificate: {
     ...about('expiry', ['note'], 'plain'),

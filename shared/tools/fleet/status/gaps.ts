@@ -6,6 +6,7 @@ import {
   isImagePolicy,
   policyKey,
   policyKeys,
+  type SkippedPolicy,
 } from '../../../policy/types.ts'
 import { groupsOf } from '../../grouped.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
@@ -52,6 +53,21 @@ export function noteGaps(subject: Timed): Problem[] {
     ),
     ...noteNoImagePolicy(subject, policies.filter(isImagePolicy)),
   ]
+}
+
+/** Names the policies of the folder that `ignoreOtherKinds` leaves out, in a note for each remedy. */
+export function noteSkippedPolicies(skipped: readonly SkippedPolicy[]): Problem[] {
+  return groupsOf(skipped, ({ optIn = '' }) => optIn).map((same) => {
+    const [{ optIn }] = same
+    const names = same.map(({ kind, key }) => `${kind} ${key}`).join(', ')
+    return note(
+      'skipped-policy',
+      `the config skips these policies because of ignoreOtherKinds, so Countersign does not apply them: ${names}`,
+      optIn === undefined
+        ? 'keep the engine that runs them, or see whether `countersign migrate --validate` translates them'
+        : `set ${optIn}: true in the config, then deploy and update the webhooks`,
+    )
+  })
 }
 
 /** The image policies of the project that `clusters[].policies` leaves out. */
