@@ -93,9 +93,8 @@ export async function compilePolicy(
     addNote(notes, at, `the policy is switched off at admission${more}, so it is not loaded`)
     return []
   }
-  if (kind === 'MutatingPolicy' && valueAt(value, 'metadata', 'namespace')) {
-    const message =
-      'this field is ignored, and the policy applies to the whole cluster: remove it, or use the kind NamespacedMutatingPolicy'
+  if (!isNamespacedKind(kind) && valueAt(value, 'metadata', 'namespace')) {
+    const message = `this field is ignored, and the policy applies to the whole cluster: remove it, or use the kind Namespaced${kind} if it should apply only in that namespace`
     addNote(notes, [...path, 'metadata', 'namespace'], message)
   }
   const variants = isJsonMode(value) ? [] : variantsOf(own(value, 'spec'), kind)

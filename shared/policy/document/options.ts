@@ -46,7 +46,10 @@ export interface LoadOptions {
   ignoreOtherKinds?: boolean
   /** The `optIn` keys that the config needs and lacks. Their kinds are left out with a warning. */
   missingOptIns?: readonly string[]
-  /** A folder is refused if its kustomization or its tests show that clusters get other policies. */
+  /**
+   * A folder is refused if its kustomization or its tests show that clusters get other policies.
+   * The namespace that rendering it gives to a cluster-wide policy is dropped with a warning.
+   */
   checksKustomization?: boolean
   /** CRDs that MutatingPolicies may use, beside those in the files. */
   definitions?: readonly JsonObject[]

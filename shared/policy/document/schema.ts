@@ -256,13 +256,15 @@ export function readPolicy(
   path: Path,
   errors: Diagnostics,
   kind: PolicyKind = 'ImageValidatingPolicy',
-  { defaultNamespace, jsonMode = false }: LoadOptions = {},
+  { defaultNamespace, jsonMode = false, checksKustomization }: LoadOptions = {},
 ): PolicyDocument | undefined {
   const isJson = isJsonMode(value)
   if (isJson && !jsonMode) {
     errors.add([...path, 'spec', 'evaluation', 'mode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
-  const unscoped = kind === 'MutatingPolicy' ? lenientClusterMetadata : clusterMetadata
+  // A folder may have to be rendered, and kustomize gives its `namespace` to every custom resource.
+  const unscoped =
+    kind === 'MutatingPolicy' || checksKustomization ? lenientClusterMetadata : clusterMetadata
   const metadata: Shape<{
     name: string
     namespace?: string | undefined

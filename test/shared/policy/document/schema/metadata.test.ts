@@ -30,6 +30,13 @@ describe('metadata that is wrong', () => {
     expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path, message }])
   })
 
+  test("kustomize's namespace on a cluster-wide policy is dropped under the defaults of 0.7", async () => {
+    const document = { ...policyDocument(), metadata: { name: 'a', namespace: 'kyverno' } }
+    const { policies, errors, warnings } = await load([document], { checksKustomization: true })
+    expect([errors, policies[0]?.name, policies[0]?.namespace]).toEqual([[], 'a', undefined])
+    expect(said(warnings)).toMatchObject([{ path: 'metadata.namespace' }])
+  })
+
   test('what the API server adds is let through', async () => {
     const metadata = {
       name: 'a',
