@@ -7,6 +7,7 @@ import type {
   SecretsConfig,
   SinkConfig,
 } from '#shared/deployment/config.ts'
+import { hasDefault } from '#shared/deployment/defaults.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
@@ -148,6 +149,7 @@ function toConfig(document: ConfigDocument): Config {
     clusters: document.clusters.map((cluster) => ({
       ...(pin && { pin }),
       ...(trialUntilDeny && { trialUntilDeny }),
+      ...(hasDefault(document.defaults, 'sharedWebhooks') && { sharedWebhooks: true }),
       ...toCluster(cluster),
     })),
   }

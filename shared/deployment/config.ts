@@ -92,6 +92,8 @@ export interface ClusterConfig {
   pin?: 'workloads' | 'pods'
   /** From the top level: policies that do not deny are on trial. See `isOnTrial`. */
   trialUntilDeny?: true
+  /** From `defaults`: policies with the same match conditions share a webhook. */
+  sharedWebhooks?: true
   limits?: { bodyBytes?: number; concurrentReviews?: number }
   /** What the cluster runs on. Admission does not use it. */
   platform?: PlatformName

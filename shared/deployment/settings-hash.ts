@@ -22,6 +22,7 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
     'clusters.platform',
     'clusters.kubernetes',
     'clusters.webhooks',
+    'clusters.sharedWebhooks',
     'clusters.replacements',
   ],
   ...['clusters.imageReview.allowTTLSeconds', 'clusters.imageReview.denyTTLSeconds'],

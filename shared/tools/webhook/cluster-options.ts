@@ -53,6 +53,7 @@ export function toWebhookOptions(
       }),
     timeouts,
     trialUntilDeny: cluster.trialUntilDeny,
+    sharedWebhooks: cluster.sharedWebhooks,
     pin: cluster.pin,
     platform: cluster.platform,
     policySet: getUrlPolicySet(deployment, cluster, hash),

@@ -33,7 +33,10 @@ export function webhookEnvironment(minor: number | undefined, regex: RegexEngine
 
 /** The conditions of a policy that the API server evaluates before it calls. */
 export interface Offloaded {
-  /** The policy has conditions and all of them compile in the API server: it gets a webhook of its own. */
+  /**
+   * The policy has conditions and all of them compile in the API server. So it shares no webhook
+   * with the policies that have none.
+   */
   isFineGrained: boolean
   conditions: WebhookCondition[]
   /** Why conditions are evaluated by the function alone. */

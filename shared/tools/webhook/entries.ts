@@ -12,6 +12,7 @@ import { NOT_LISTED, notTheListCondition } from './replacements/conditions.ts'
 import { matchesOwnedWorkloads } from './replacements/passing/requests.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
+import { listTraits, mayTrustOthers } from './sharing.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
 import { isShadowed, mayConvert } from './versions.ts'
@@ -28,6 +29,8 @@ export interface Entry {
   conditions: WebhookCondition[]
   /** The policy's own timeout, if it sets one. */
   timeoutSeconds?: number
+  /** Its policy would share a webhook if no other signer could then satisfy its `required`. */
+  isApartForEvidence?: boolean
 }
 
 /** A policy and what its webhook needs to know. */
@@ -35,8 +38,11 @@ export interface Prepared {
   source: PolicySource
   failure: 'fail' | 'ignore'
   isFineGrained: boolean
-  /** It may share its webhook with the policies that have the same match conditions. */
-  sharesConditions: boolean
+  /**
+   * If present, it shares its webhook with the policies that have the same match conditions,
+   * selectors and traits.
+   */
+  traits: readonly unknown[] | undefined
   conditions: WebhookCondition[]
   selectors: Selectors
   /** SHA-256 hex of the selectors. */
@@ -94,14 +100,19 @@ export async function preparePolicies(
         // In a shared webhook, the wildcards of other policies would get IPAddresses too.
         namesIpAddresses(rules)
       // Each webhook that uses the verified list makes its own authorizer check for every request,
-      // so such policies share a webhook where they can.
+      // so such policies share a webhook even without `sharedWebhooks`.
       const maySkip = options.replacements !== undefined && !isOpen && isValidatingKind(base.kind)
+      // The API server fills in defaults between two webhooks, and a MutatingPolicy may rely on that.
+      const mayShare =
+        offloaded.isFineGrained &&
+        !isAlone &&
+        (options.sharedWebhooks ? !mutates(source) : maySkip && matchesOwnedWorkloads(rules))
+      const getTraits = () => (options.sharedWebhooks ? [isOpen, ...listTraits(base, options)] : [])
       return {
         source,
         failure: isOpen ? 'ignore' : 'fail',
         isFineGrained: offloaded.isFineGrained || isAlone,
-        sharesConditions:
-          maySkip && offloaded.isFineGrained && !isAlone && matchesOwnedWorkloads(rules),
+        traits: mayShare ? getTraits() : undefined,
         conditions: offloaded.conditions,
         selectors,
         hash: await selectorHash(selectors),
@@ -115,10 +126,11 @@ function isExact({ matchConstraints }: CompiledPolicy): boolean {
 }
 
 /**
- * Groups policies into webhooks: one per fine-grained policy, and one for all others with the same
- * kind, selectors and failure policy. A path names only its own entry's policies, whereas Kyverno
- * lists those of both failure policies in both paths and evaluates them twice. A shadowed policy
- * (see `isShadowed`) shares an entry only with policies that have the same rules.
+ * Groups policies into webhooks: one per fine-grained policy, or per group of those with the same
+ * match conditions, and one for all others with the same kind, selectors and failure policy. A path
+ * names only its own entry's policies, whereas Kyverno lists those of both failure policies in both
+ * paths and evaluates them twice. A shadowed policy (see `isShadowed`) shares an entry only with
+ * policies that have the same rules.
  */
 export async function groupIntoEntries(policies: readonly Prepared[]): Promise<Entry[]> {
   const entries = [...new Set(policies.map(({ source }) => source.route))]
@@ -130,8 +142,8 @@ export async function groupIntoEntries(policies: readonly Prepared[]): Promise<E
       const shadowed = basic.filter((policy) => isShadowedInGroup(policy, basic))
       const shared = basic.filter((policy) => !shadowed.includes(policy))
       return [
-        ...fine.filter(({ sharesConditions }) => !sharesConditions).map(fineEntry),
-        ...(await groupByConditions(fine.filter(({ sharesConditions }) => sharesConditions))),
+        ...fine.filter(({ traits }) => traits === undefined).map(fineEntry),
+        ...(await groupByConditions(fine.filter(({ traits }) => traits !== undefined))),
         ...basicEntries(shared),
         ...(await shadowedEntries(shadowed)),
       ]
@@ -188,18 +200,27 @@ async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> 
 
 /**
  * Gives one webhook to the policies that have the same selectors and match conditions, as one
- * team's policies often do. The shared webhook gets the same requests as separate ones would.
+ * team's policies often do. The shared webhook gets the same requests as separate ones would. A
+ * policy that shares with no other keeps a webhook under its own name.
  */
 async function groupByConditions(policies: readonly Prepared[]): Promise<Entry[]> {
-  const groups = await groupByHash(policies, ({ hash, conditions, source }) => {
+  const groups = await groupByHash(policies, ({ hash, conditions, source, traits = [] }) => {
     const forms = getForms(source)
-    return [hash, conditions, mayConvert(forms) ? toWebhookRules(forms) : []]
+    return [hash, conditions, mayConvert(forms) ? toWebhookRules(forms) : [], ...traits]
   })
-  return [...groups].flatMap(([hash, group]) => {
-    if (group.length === 1) return group.map(fineEntry)
+  return [...groups].flatMap(([hash, group]): Entry[] => {
+    const sources = group.map(({ source }) => source)
+    const apart = group.filter(({ source }) => mayTrustOthers(source, sources))
+    const sharing = group.filter((each) => !apart.includes(each))
     const conditions = group[0]?.conditions ?? []
-    const entries = sharedEntries(group, { selectors: hash, isOnly: false })
-    return entries.map((entry) => ({ ...entry, conditions }))
+    const entries =
+      sharing.length === 1
+        ? sharing.map(fineEntry)
+        : sharedEntries(sharing, { selectors: hash, isOnly: false })
+    return [
+      ...apart.map((each) => ({ ...fineEntry(each), isApartForEvidence: true })),
+      ...entries.map((entry) => ({ ...entry, conditions })),
+    ]
   })
 }
 

@@ -68,6 +68,8 @@ export interface WebhookOptions extends TrialSetting {
    * URL ends in a segment by which the functions recognize a stale webhook.
    */
   policySet?: string | undefined
+  /** Image policies and ValidatingPolicies with the same match conditions share a webhook. */
+  sharedWebhooks?: boolean | undefined
   /** The suffix of generated names. `kyverno.svc` selects Kyverno's naming scheme. */
   baseName?: string
   /** Base64 of PEM. If absent, the system roots are trusted. */

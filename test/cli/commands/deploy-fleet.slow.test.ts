@@ -1,4 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { parse } from 'yaml'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
@@ -435,6 +437,27 @@ describe('other changes that can deny more', () => {
       /changes the value of PASSWORD, and the cluster's workloads could not be read/,
     ],
   ])
+})
+
+describe('raising defaults, after which policies share a webhook,', () => {
+  const copy = (name: string, matchConstraints: object = {}) => {
+    const policy = parse(renderPolicy({ publicKey: world.keys.release, action: 'Deny' }))
+    Object.assign(policy.spec.matchConstraints, matchConstraints)
+    return { ...policy, metadata: { name } }
+  }
+  const unset = { deployCheck: undefined, staleWebhooks: undefined, trialUntilDeny: undefined }
+  const inProd = { namespaceSelector: { matchLabels: { env: 'prod' } } }
+
+  testVariants([
+    ['none of its keys', unset],
+    ['its keys', {}],
+  ])('does not stop the deployment of a project with %s', async (_, config) => {
+    const more = [copy('a'), copy('b'), copy('c', inProd), copy('d', inProd)]
+    const fleet = await openFleet({ more, config }, { east: [WEB] })
+    await fleet.edit({ more, config: { ...unset, defaults: '0.7' } })
+    const { code, hasMoved, said } = await fleet.deploy({})
+    expect({ code, hasMoved }, said).toEqual({ code: 0, hasMoved: true })
+  })
 })
 
 const DENY = { validationActions: ['Deny'] }

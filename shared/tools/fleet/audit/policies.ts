@@ -30,6 +30,7 @@ export interface AuditedCluster
     | 'name'
     | 'pin'
     | 'trialUntilDeny'
+    | 'sharedWebhooks'
     | 'mode'
     | 'policies'
     | 'exceptions'
@@ -87,6 +88,7 @@ export async function planAudit(
     ...(objectSelector && { objectSelector }),
     ...(forceIgnore && { forceIgnore }),
     trialUntilDeny: cluster.trialUntilDeny,
+    sharedWebhooks: cluster.sharedWebhooks,
   }
   const environment = webhookEnvironment(undefined, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })

@@ -13,6 +13,7 @@ import type { FailingField, SkippedPolicy } from '../report.ts'
 export interface JudgedCluster extends TrialSetting {
   mode?: string
   pin?: string
+  sharedWebhooks?: boolean
   /** The keys of the policies that apply. All apply if this is absent. */
   policies?: readonly string[]
   exceptions?: readonly string[]

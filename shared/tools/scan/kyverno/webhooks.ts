@@ -42,6 +42,7 @@ export async function getWebhooks(
   const options: WebhookOptions = {
     ...cluster.webhooks,
     trialUntilDeny: cluster.trialUntilDeny,
+    sharedWebhooks: cluster.sharedWebhooks,
     target: { kind: 'url', base: '' },
   }
   const environment = webhookEnvironment(undefined, await loadRegex())

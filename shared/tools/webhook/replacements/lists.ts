@@ -4,6 +4,7 @@ import {
   readsFinalizers,
 } from '../../../policy/analysis/list-needs.ts'
 import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
+import { distinct } from '../../grouped.ts'
 import { autogenForms } from '../condition-forms.ts'
 import { deniesErrors } from '../conditions.ts'
 import { groupIntoEntries, type Prepared } from '../entries.ts'
@@ -108,7 +109,7 @@ export async function planLists(
         exceptions,
         selectors,
         sources,
-        fallible: own.flatMap(({ fallible }) => fallible),
+        fallible: distinct(own.flatMap(({ fallible }) => fallible)),
         skipsFinalizers: sources
           .filter((source) => matchesPods(source, 'UPDATE'))
           .every((source) => matchesPods(source, 'CREATE') && !readsFinalizers(source.base)),

@@ -1,0 +1,49 @@
+import { listNeeds } from '../../policy/analysis/list-needs.ts'
+import { mayTakeEvidence } from '../../policy/analysis/own-evidence.ts'
+import { selectorKey } from '../../policy/selector.ts'
+import { isOnTrial } from '../../policy/trial.ts'
+import { type CompiledPolicy, isImagePolicy } from '../../policy/types.ts'
+import { seesEveryImage } from './replacements/filter/plan.ts'
+import { checksImages, getForms, type PolicySource } from './sources.ts'
+import type { WebhookOptions } from './types.ts'
+
+// Sharing a webhook saves calls, and must change no verdict. These functions say what keeps
+// policies apart although their webhooks would have the same selectors and match conditions.
+
+/** The traits that policies must have in common to share a webhook with match conditions. */
+export function listTraits(policy: CompiledPolicy, options: WebhookOptions): unknown[] {
+  return [
+    // An overloaded function admits a request only if the whole webhook is on trial.
+    isOnTrial(policy, options),
+    // The functions rely on a webhook's selector only if all of its policies have written the same.
+    selectorKey(policy.matchConstraints.namespaceSelector),
+    ...(options.replacements && isImagePolicy(policy) ? listOutageTraits(policy) : []),
+  ]
+}
+
+/**
+ * An entry of the verified list has to pass every policy of its webhook. So a policy that only
+ * audits, cannot use the list, or keeps every image in an entry would take that away from the others.
+ */
+function listOutageTraits(policy: CompiledPolicy): unknown[] {
+  return [
+    policy.validationActions.includes('Deny'),
+    policy.matchConditions.map(({ expression }) => expression.source),
+    listNeeds(policy).length > 0,
+    seesEveryImage(policy),
+  ]
+}
+
+/**
+ * True if the signer of another policy in `group` could satisfy this policy's `required`, and so
+ * admit an image that the policy denies in a webhook of its own.
+ */
+export function mayTrustOthers(source: PolicySource, group: readonly PolicySource[]): boolean {
+  return (
+    checksImages(source) &&
+    group.some(
+      (other) =>
+        other !== source && getForms(source).some((form) => mayTakeEvidence(form, other.base)),
+    )
+  )
+}

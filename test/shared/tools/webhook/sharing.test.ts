@@ -1,0 +1,258 @@
+import { describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
+import { hashSettings, hashVerdictSettings } from '#shared/deployment/settings-hash.ts'
+import { planAudit } from '#shared/tools/fleet/audit/policies.ts'
+import { getWebhooks } from '#shared/tools/scan/kyverno/webhooks.ts'
+import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
+import { findGaps } from '#shared/tools/webhook/gaps.ts'
+import { generateWebhooks, listNeededWebhooks } from '#shared/tools/webhook/generate.ts'
+import { readReach } from '#shared/tools/webhook/reach.ts'
+import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
+import type { WebhookConfiguration } from '#shared/tools/webhook/types.ts'
+import { getRoute } from '#shared/tools/webhook/url.ts'
+import { labelling } from '#test/fakes/pod-mutations.ts'
+import { keyAttestor, PEM } from '#test/shared/policy/documents.ts'
+import { OPTIONS } from './generate-setup.ts'
+import { POD_RULE, policyDocument } from './policies.ts'
+import { type Settings, subjectOf, withCondition } from './replacements/setup.ts'
+
+const RAISED = { defaults: '0.7' }
+const KEYS = { staleWebhooks: 'evaluate', trialUntilDeny: true, deployCheck: 'stop' }
+const WITHOUT_LIST = { config: RAISED, cluster: { replacements: undefined } }
+const WITH_LIST = { config: RAISED }
+const OUTSIDE_LAB = withCondition("request.namespace != 'lab'")
+
+function starter(name: string, spec: object = {}): object {
+  const policy = parse(renderPolicy({ publicKey: PEM, action: 'Deny' }))
+  return { ...policy, metadata: { name }, spec: { ...policy.spec, ...spec } }
+}
+
+const validating = (name: string, spec: object = {}) =>
+  policyDocument({ name, isValidating: true, spec: { ...OUTSIDE_LAB, ...spec } })
+
+async function generate(documents: readonly object[], settings: Settings = WITHOUT_LIST) {
+  const subject = await subjectOf(documents, settings)
+  const { deployment, cluster, hash } = subject
+  const options = toWebhookOptions(deployment, cluster, hash, OPTIONS)
+  const policies = selectPolicies(deployment, cluster, hash)
+  const generated = await generateWebhooks(policies, options)
+  expect(generated.errors).toEqual([])
+  return { subject, options, policies, ...generated }
+}
+
+const toJson = (value: object) => JSON.parse(JSON.stringify(value))
+
+/** The policies of each webhook, as in `a+b c`. */
+function listGroups({ webhooks }: WebhookConfiguration): string {
+  const groups = webhooks.map((each) => getRoute(toJson(each)).slice(2).join('+'))
+  return groups.sort().join(' ')
+}
+
+describe.each([
+  ['without', WITHOUT_LIST],
+  ['with', WITH_LIST],
+])('%s the verified list', (_, settings) => {
+  const TEN = [...'abcdefghij']
+
+  test("ten copies of init's policy have one webhook in each phase, which sends each all it needs", async () => {
+    const { configurations, policies, options } = await generate(
+      TEN.map((name) => starter(name)),
+      settings,
+    )
+    expect(configurations.map(listGroups).filter(Boolean)).toEqual([TEN.join('+'), TEN.join('+')])
+    const applied = configurations.flatMap(({ webhooks }) => webhooks)
+    for (const { phase, webhook } of await listNeededWebhooks(policies, options)) {
+      const own = applied.filter((each) => getRoute(toJson(each))[1] === phase)
+      expect(findGaps(webhook, own.map(toJson).map(readReach))).toEqual({ unsent: [], weaker: [] })
+    }
+  })
+
+  test('one policy keeps its webhooks and the hashes of its settings', async () => {
+    const describeUnder = async (config: object) => {
+      const { configurations, subject } = await generate([starter('a')], { ...settings, config })
+      const hashes = [hashSettings, hashVerdictSettings].map((each) =>
+        each(subject.deployment.config, subject.cluster, subject.hash),
+      )
+      return { configurations, hashes }
+    }
+    expect(await describeUnder(RAISED)).toEqual(await describeUnder(KEYS))
+  })
+
+  test('a config without defaults gives each copy its own webhooks', async () => {
+    const { validating } = await generate([starter('a'), starter('b')], {
+      ...settings,
+      config: KEYS,
+    })
+    expect(listGroups(validating)).toBe('a b')
+  })
+})
+
+test.each<[string, object, string]>([
+  ['nothing', {}, 'a+b+c'],
+  [
+    'its resources',
+    { matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods', 'replicationcontrollers'] }] } },
+    'a+b+c',
+  ],
+  ['its match conditions', withCondition("request.namespace != 'test'"), 'a+b c'],
+  ['having no match conditions', { matchConditions: [] }, 'a+b c'],
+  ['its failurePolicy', { failurePolicy: 'Ignore' }, 'a+b c'],
+  ['its trial', { validationActions: ['Audit'] }, 'a+b c'],
+  ['a timeout', { webhookConfiguration: { timeoutSeconds: 10 } }, 'a+b c'],
+  [
+    'a selector',
+    {
+      matchConstraints: {
+        resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
+        objectSelector: { matchLabels: { a: 'b' } },
+      },
+    },
+    'a+b c',
+  ],
+])('the webhooks of three ValidatingPolicies, if one differs in %s', async (_, spec, groups) => {
+  const base = {
+    matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }] },
+  }
+  const all = [validating('a', base), validating('b', base), validating('c', { ...base, ...spec })]
+  expect(listGroups((await generate(all)).validating)).toBe(groups)
+})
+
+test('a policy on trial does not share with one that denies and fails open', async () => {
+  const open = validating('a', { failurePolicy: 'Ignore' })
+  const trial = validating('b', { failurePolicy: 'Ignore', validationActions: ['Audit'] })
+  expect(listGroups((await generate([open, trial])).validating)).toBe('a b')
+})
+
+test('MutatingPolicies keep their webhooks, between which the API server fills in defaults', async () => {
+  const policies = ['a', 'b'].map((name) => labelling(name, name, '1', OUTSIDE_LAB))
+  const config = { ...RAISED, mutatingPolicies: true }
+  expect(listGroups((await generate(policies, { ...WITHOUT_LIST, config })).mutating)).toBe('a b')
+})
+
+describe("no other policy's signer can satisfy `required`", () => {
+  const ALL = '(images.containers + images.initContainers + images.ephemeralContainers)'
+  const COUNT = 'verifyImageSignatures(i, [attestors.a])'
+  const PARTIAL = `images.containers.all(i, ${COUNT} > 0)`
+  const verifying = (name: string, expression: string, spec: object = {}) =>
+    policyDocument({
+      name,
+      spec: {
+        ...OUTSIDE_LAB,
+        attestors: [keyAttestor('a')],
+        validations: [{ expression }],
+        ...spec,
+      },
+    })
+  const covering = (glob: string) => ({ matchImageReferences: [{ glob }] })
+
+  async function isShared(expression: string, spec: object = {}, other: object = {}) {
+    const others = verifying('b', `${ALL}.all(i, ${COUNT} > 0)`, other)
+    return (
+      listGroups((await generate([verifying('a', expression, spec), others])).validating) === 'a+b'
+    )
+  }
+
+  test.each([
+    `${ALL}.all(i, ${COUNT} > 0)`,
+    `${ALL}.distinct().all(i, i != '' && ${COUNT} >= 1)`,
+    `${ALL}.map(i, ${COUNT}).all(n, n > 0)`,
+    `size(${ALL}.filter(i, ${COUNT} == 0)) == 0`,
+    `${PARTIAL} && (images.initContainers + images.ephemeralContainers).all(i, ${COUNT} > 0)`,
+  ])('a policy that verifies every image itself shares: %s', async (expression) => {
+    expect(await isShared(expression)).toBe(true)
+  })
+
+  test.each([
+    'true',
+    PARTIAL,
+    `${ALL}.exists(i, ${COUNT} > 0)`,
+    `${ALL}.all(i, ${COUNT} == 0)`,
+    `${ALL}.all(i, ${COUNT} >= 0)`,
+    `${ALL}.all(i, i.contains('tools') || ${COUNT} > 0)`,
+    `${ALL}.all(j, images.containers.all(i, ${COUNT} > 0))`,
+    `${ALL}.filter(i, i.contains('shop')).all(i, ${COUNT} > 0)`,
+    `${ALL}.map(i, i.contains('shop'), ${COUNT}).all(n, n > 0)`,
+    `${ALL}.filter(i, ${COUNT} == 0).size() == 1`,
+    `images.map(name, name != 'initContainers', images[name]).flatten().all(i, ${COUNT} > 0)`,
+    `has(object.metadata.labels) || ${ALL}.all(i, ${COUNT} > 0)`,
+  ])('a policy that may pass an image unverified keeps its webhook: %s', async (expression) => {
+    expect(await isShared(expression)).toBe(false)
+  })
+
+  test('so does one that leaves out the images of its extractor', async () => {
+    const images = [{ name: 'more', expression: '[string(object.metadata.name)]' }]
+    expect(await isShared(`${ALL}.all(i, ${COUNT} > 0)`, { images })).toBe(false)
+  })
+
+  test('a policy without `required` shares', async () => {
+    expect(await isShared(PARTIAL, { validationConfigurations: { required: false } })).toBe(true)
+  })
+
+  test.each([
+    ['r.example/shop/*', 'r.example/vendor/*', true],
+    ['r.example/shop/*', 'other.example/shop/*', true],
+    ['docker.io/shop/*', 'docker.io/vendor/*', true],
+    ['r.example/shop/*', 'r.example/*', false],
+    ['r.example/shop/*', 'r.example/sh*', false],
+    ['r.example/shop/*', 'r.example/{shop,vendor}/*', false],
+    ['r.example/shop/*', 'r.example:443/shop/*', false],
+    ['r.example/shop/*', '*/shop/*', false],
+    ['docker.io/shop/*', 'shop/*', false],
+    ['docker.io/library/*', 'index.docker.io/nginx:*', false],
+  ])('whether a policy for %s shares with one for %s is %s', async (own, other, expected) => {
+    expect(await isShared(PARTIAL, covering(own), covering(other))).toBe(expected)
+  })
+
+  test('an audit and a scan group the policies as the webhooks do', async () => {
+    const relying = starter('c', { validations: [{ expression: 'true' }] })
+    const { validating, policies, subject } = await generate([starter('a'), starter('b'), relying])
+    const { routes } = await planAudit(policies, subject.cluster)
+    const scanned = await getWebhooks(policies, subject.cluster)
+    expect([
+      listGroups(validating),
+      routes
+        .map(({ granted = [] }) => [...granted].join('+'))
+        .sort()
+        .join(' '),
+      scanned
+        .map(({ keys }) => keys.join('+'))
+        .sort()
+        .join(' '),
+    ]).toEqual(Array(3).fill('a+b c'))
+  })
+})
+
+describe('with the verified list', () => {
+  const further = (expression: string) => ({
+    validations: [{ expression: 'variables.unsigned.size() == 0' }, { expression }],
+  })
+  const audits = { validationActions: ['Audit'] }
+
+  test.each<[string, object, string[]]>([
+    ['cannot use the list', further('has(object.metadata.labels)'), ['a+b']],
+    [
+      'keeps every image in an entry',
+      { matchImageReferences: [{ expression: 'true' }] },
+      ['a+b', 'c'],
+    ],
+    ['only audits', audits, ['a+b', 'c']],
+  ])('a policy that %s leaves the others their own list', async (_, spec, expected) => {
+    const config = { ...RAISED, trialUntilDeny: false }
+    const subject = await subjectOf([starter('a'), starter('b'), starter('c', spec)], { config })
+    const { lists } = await findReplacementLists(subject)
+    const names = lists.map(({ policies }) => policies.map(({ name }) => name).join('+'))
+    expect(names.sort()).toEqual(expected)
+  })
+
+  test('a match condition that may fail is repeated once in the condition of the list', async () => {
+    const fallible = withCondition("object.metadata.labels.tier == 'web'")
+    const { validating } = await generate(
+      [starter('a', fallible), starter('b', fallible)],
+      WITH_LIST,
+    )
+    const [webhook, ...others] = validating.webhooks
+    expect(others).toEqual([])
+    expect(webhook?.matchConditions?.at(-1)?.expression.match(/labels\.tier/g)).toHaveLength(1)
+  })
+})
