@@ -27,11 +27,23 @@ const CAUSES: Readonly<Record<SplitCause, { field: string; reason: string; fix: 
     reason: 'policies with match conditions',
     fix: 'Move the conditions into the validations, unless they skip requests that must work during an outage.',
   },
-  // The condition that `init` writes lets workloads scale during an outage, so it has to stay.
+  // The condition that `init` writes lets workloads scale during an outage, so it has to stay. The
+  // policies have to stay apart too: in a merged one, each signer could sign the others' images.
   imageConditions: {
     field: 'spec.matchConditions',
     reason: 'image policies with match conditions',
-    fix: 'Merge the policies that have the same conditions into one policy with several attestors.',
+    fix: 'Under `defaults: "0.7"` in the config, policies share one webhook if they have the same match conditions, selectors and failurePolicy (docs/reference/webhooks.md#calls-for-each-pod).',
+  },
+  mutatingConditions: {
+    field: 'spec.matchConditions',
+    reason: 'MutatingPolicies with match conditions',
+    fix: 'Move the conditions into the mutations, unless they skip requests that must work during an outage.',
+  },
+  evidence: {
+    field: 'spec.validations',
+    reason:
+      "image policies whose `required` another policy's signer could satisfy in a shared webhook",
+    fix: 'Let each of them verify every list of `images`, as the policy of `countersign init` does.',
   },
   timeout: {
     field: 'spec.webhookConfiguration.timeoutSeconds',
@@ -46,7 +58,7 @@ const CAUSES: Readonly<Record<SplitCause, { field: string; reason: string; fix: 
   reinvocation: {
     field: 'spec.reinvocationPolicy',
     reason: 'policies with reinvocationPolicy: IfNeeded',
-    fix: 'Remove that field, or merge those policies.',
+    fix: 'Remove that field, unless the policy has to see what later webhooks add.',
   },
   settings: {
     field: 'spec.matchConstraints',

@@ -6,7 +6,7 @@ import { getAdmissionEnvironment, getPlanner } from '../apiserver/expressions/co
 import { groupsOf } from '../grouped.ts'
 import type { Entry } from './entries.ts'
 import { listEntries } from './generate.ts'
-import { checksImages } from './sources.ts'
+import { checksImages, mutates } from './sources.ts'
 import type { WebhookCondition, WebhookOptions } from './types.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
 
@@ -20,6 +20,8 @@ const MAX_SAMPLES = 20
 export type SplitCause =
   | 'matchConditions'
   | 'imageConditions'
+  | 'mutatingConditions'
+  | 'evidence'
   | 'timeout'
   | 'matchPolicy'
   | 'reinvocation'
@@ -67,12 +69,16 @@ function findCause({
   sources: [source],
   timeoutSeconds,
   matchPolicy,
+  conditions,
+  isApartForEvidence,
 }: Entry): SplitCause {
-  if (!('policy' in identity.of)) return 'settings'
+  if (!('policy' in identity.of) && conditions.length === 0) return 'settings'
+  if (isApartForEvidence) return 'evidence'
   if (timeoutSeconds !== undefined) return 'timeout'
   if (matchPolicy === 'Exact') return 'matchPolicy'
   if (source?.base.isReinvoked) return 'reinvocation'
   if (!source?.base.matchConditions.length) return 'settings'
+  if (mutates(source)) return 'mutatingConditions'
   return checksImages(source) ? 'imageConditions' : 'matchConditions'
 }
 

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
+import { PEM } from '#test/shared/policy/documents.ts'
 import { CONFIG, POLICY, type SavedFiles, saved } from './saved-project.ts'
 
 const RULE = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
@@ -19,6 +21,16 @@ function validating(count: number, getSpec: (at: number) => Record<string, objec
     return [`policies/p${at}.json`, JSON.stringify(policy)]
   })
   return Object.fromEntries(files)
+}
+
+const RAISED = { 'countersign.yaml': `defaults: "0.7"\n${CONFIG}` }
+
+function starters(count: number, change = (text: string) => text): SavedFiles {
+  const policy = change(renderPolicy({ publicKey: PEM, action: 'Deny' }))
+  const names = Array.from({ length: count }, (_, at) => `p${at}`)
+  return Object.fromEntries(
+    names.map((name) => [`policies/${name}.yaml`, policy.replace('signed-images', name)]),
+  )
 }
 
 const when = (expression: string) => ({ matchConditions: [{ name: 'a', expression }] })
@@ -72,8 +84,14 @@ test.each<[string, SavedFiles, string]>([
         `${POLICY.replace('ours', name)}  matchConditions: [{ name: new, expression: oldObject == null }]\n`,
       ]),
     ),
-    '6 calls are for image policies with match conditions (a, b, c). Merge the policies',
+    '6 calls are for image policies with match conditions (a, b, c). Under `defaults: "0.7"` in the config, policies share',
   ],
+  [
+    'image policies that could take evidence from each other',
+    { ...RAISED, ...starters(3, (text) => text.replace('.flatten()', '[0]')) },
+    "6 calls are for image policies whose `required` another policy's signer could satisfy",
+  ],
+  ['different match conditions, under defaults', { ...RAISED, ...validating(6, notIn) }, '6 calls'],
   [
     'both phases of an image policy, in the cluster where they add up',
     {
@@ -88,6 +106,8 @@ test.each<[string, SavedFiles, string]>([
 })
 
 test.each<[string, SavedFiles]>([
+  ["ten copies of init's policy, under defaults", { ...RAISED, ...starters(10) }],
+  ['equal match conditions, under defaults', { ...RAISED, ...validating(9, () => notIn(0)) }],
   ['five calls', validating(5, notIn)],
   ['policies that share a webhook', validating(9, () => ({}))],
   ['selectors for different namespaces', validating(9, (at) => selecting('In', `team${at}`))],
