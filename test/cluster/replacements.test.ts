@@ -8,6 +8,7 @@ import { follow } from './parts/replacements/guide.ts'
 import { testKeyless } from './parts/replacements/keyless.ts'
 import { bare, INJECT, owned } from './parts/replacements/objects.ts'
 import { testOutages } from './parts/replacements/outages.ts'
+import { testSharing } from './parts/replacements/sharing.ts'
 import { DOWN, openShop, shop } from './parts/replacements/shop.ts'
 import { deployWorkloads, pushed } from './parts/replacements/workloads.ts'
 import { describeCluster, stage } from './parts/suite.ts'
@@ -100,6 +101,8 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     testChanges()
     testKeyless()
   })
+
+  describe("raising defaults over copies of init's policy", testSharing)
 
   test('turning it off, with requests flowing, denies no good Pod and restarts nothing', async () => {
     await shop.ns.atRest()

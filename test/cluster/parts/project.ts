@@ -14,8 +14,9 @@ import { type Result, succeeded, type Workspace } from './workspace.ts'
 /** What a scenario wants of config, policies and webhooks. */
 export interface Setup {
   policies: readonly object[]
-  staleWebhooks?: 'evaluate'
-  trialUntilDeny?: boolean
+  defaults?: '0.7'
+  staleWebhooks?: 'evaluate' | undefined
+  trialUntilDeny?: boolean | undefined
   policyBundle?: object
   /** Members of `outcomes` in the config. */
   outcomes?: object
@@ -72,6 +73,7 @@ export function createProject(
 
     write({
       policies,
+      defaults,
       staleWebhooks,
       trialUntilDeny,
       policyBundle,
@@ -82,6 +84,7 @@ export function createProject(
     }: Setup): void {
       const config = {
         policies: 'policies',
+        defaults,
         staleWebhooks,
         trialUntilDeny,
         policyBundle,
