@@ -4,7 +4,12 @@ import ignore from 'ignore'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { LoginWord } from '#cli/common/logins/login-rbac.ts'
-import { CONTROLLER_FILE, readVariableFile, SECRETS_FILE } from '#cli/common/variable-files.ts'
+import {
+  CONTROLLER_FILE,
+  editVariableFile,
+  readVariableFile,
+  SECRETS_FILE,
+} from '#cli/common/variable-files.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import type { Config, StoredVariable } from '#shared/deployment/config.ts'
@@ -69,16 +74,11 @@ export async function findPlace(
 }
 
 function inFile(file: string, variable: string): Place {
-  const readLines = async () =>
-    ((await readTextIfThere(file)) ?? '').split(/(?<=\n)/).filter(Boolean)
-  const start = new RegExp(`^\\s*(export\\s+)?${variable}=`)
   return {
     title: `${variable} in ${file}`,
     read: async () => (await readVariableFile(path.dirname(file), path.basename(file)))?.[variable],
     async write(value) {
-      const lines = (await readLines()).filter((line) => !start.test(line))
-      if (value !== undefined) lines.push(`${variable}=${value}`)
-      const content = lines.map((line) => (line.endsWith('\n') ? line : `${line}\n`)).join('')
+      const content = await editVariableFile(file, variable, value)
       await keepFromGit(file)
       await writeWhole([{ file, content, ...(!existsSync(file) && { mode: 0o600 }) }])
     },

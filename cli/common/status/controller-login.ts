@@ -37,7 +37,13 @@ export async function tryControllerLogin(
   // This machine's AWS role and files are not the controller's.
   if (login.tokenEnv === undefined)
     return skip(`only the controller has its ${login.eks ? 'IAM role' : 'token file'}`)
-  const saved = await readVariableFile(path.dirname(file), CONTROLLER_FILE).catch(() => undefined)
+  let unread: string | undefined
+  const saved = await readVariableFile(path.dirname(file), CONTROLLER_FILE).catch(
+    ({ message }: Error) => {
+      unread = message
+      return undefined
+    },
+  )
   let reason: unknown
   const own = serverPlatform({ [login.tokenEnv]: saved?.[login.tokenEnv], ...env }, (record) => {
     reason = record.reason
@@ -48,6 +54,7 @@ export async function tryControllerLogin(
     timeoutMs: Math.min(timeoutMs, TIMEOUT_MS),
   }
   const result = await tryClusterLogin(cluster, { name, login }, options)
-  if (result.state === 'no-credential' || result.state === 'unreachable') return skip(reason)
+  if (result.state === 'no-credential') return skip(unread ?? reason)
+  if (result.state === 'unreachable') return skip(reason)
   return { name, result, problem: findLoginProblem(result, { config, cluster, now: Date.now() }) }
 }

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { SECRETS_FILE } from '#cli/common/variable-files.ts'
+import { CONTROLLER_FILE, SECRETS_FILE } from '#cli/common/variable-files.ts'
 import { CONFIG_FILE, type Project } from '../files.ts'
 import { COUNTERSIGN, DEPLOY } from '../package-json.ts'
 import { createSecretsFile } from '../templates.ts'
@@ -11,7 +11,6 @@ const KEY = 'tls.key'
 const DEFAULT_PORT = '8443'
 
 const PACKAGE = 'node_modules/countersign'
-const CONTROLLER_FILE = 'controller.env'
 const VALUES_FILE = 'values.yaml'
 
 /** Sets up `countersign serve` at the endpoint. The chart, unit and Containerfile stay in the package. */
