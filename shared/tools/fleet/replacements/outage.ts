@@ -25,9 +25,12 @@ export function failsRegardlessOfOutage({ status, causes = [] }: AppliedPolicy):
   return !(status === 'error' && causes.length > 0 && causes.every(isOutageOrMissingLogin))
 }
 
-/** True if missing or refused credentials kept the policy from reading the image. */
+/**
+ * True if a registry refused to show the image. A configured login that cannot be read does not
+ * count: the registry was not asked then, which is as good as an outage.
+ */
 export function lacksLogin({ status, causes = [] }: AppliedPolicy): boolean {
-  return status === 'error' && causes.some(({ code }) => NO_LOGIN.includes(code))
+  return status === 'error' && causes.some(({ code }) => code === 'REGISTRY_UNAUTHORIZED')
 }
 
 /** True if credentials or a key were refused or missing, so that the image was not verified. */

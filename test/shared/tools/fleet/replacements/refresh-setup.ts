@@ -48,6 +48,8 @@ export interface Files {
   isOff?: boolean
   key?: KeyName
   name?: string
+  /** Further lines of the policy's spec. */
+  spec?: string
   /** Further policies and exceptions. */
   documents?: object[]
   config?: object
@@ -59,13 +61,14 @@ export function load({
   isOff,
   key = 'release',
   name = 'signed',
+  spec: more = '',
   documents = [],
   config,
   cluster,
   controller,
 }: Files = {}) {
   const { host } = world.registry
-  const spec = `  matchImageReferences: [{glob: "${host}/*"}]`
+  const spec = `  matchImageReferences: [{glob: "${host}/*"}]\n${more}`
   const policy = parse(policyText(world.keys, { name, spec, attestors: [key] }))
   const login = { server: SERVER, tokenEnv: 'KUBE', replacements: true, ...controller }
   return deploymentOf(

@@ -222,6 +222,26 @@ describe('two hours after a refresh', () => {
   })
 })
 
+test("a controller that lacks a login's variable neither removes nor renews", async () => {
+  const { host } = world.registry
+  const secrets = [{ name: 'regcred', dockerConfigEnv: 'REGCRED' }]
+  const files = {
+    spec: '  credentials: {secrets: [regcred]}',
+    config: { registries: { allow: [host], plainHttp: [host], secrets } },
+  }
+  const cluster = await start({ web: await push('web'), db: await push('db') })
+  const auths = { [host]: { auth: btoa('shop:password') } }
+  Object.assign(cluster.platform.env, { REGCRED: JSON.stringify({ auths }) })
+  await cluster.deploy(files)
+  expect(await cluster.refresh(files)).toMatchObject({ errors: [] })
+  passHours(2)
+  cluster.platform.env = Object.assign({ ...cluster.platform.env }, { REGCRED: '' })
+  const { errors, warnings } = await cluster.refresh(files)
+  expect(errors).toEqual([expect.stringContaining('2 entries could not be verified')])
+  expect(warnings.join()).toContain('variable REGCRED is not set')
+  expect(cluster.listEntries()).toEqual(OLD)
+})
+
 test('a login that verifies nothing keeps failing, although uncovered Pods are listed', async () => {
   const cluster = await start({ web: await push('web'), other: 'other.example.com/other:1' })
   fail('web', 403)
