@@ -85,8 +85,8 @@ export type RegistryCredential = (
   | { kind: 'identity'; token: string }
 ) & {
   /**
-   * Set for a Pod's pull secret, which the operator did not choose. Equal credentials of different
-   * owners share no registry token.
+   * Set for a login that the operator did not choose, such as a Pod's pull secret. Equal
+   * credentials of different owners share no registry token.
    */
   owner?: string
 }

@@ -5,6 +5,7 @@ import type { Io } from '#cli/common/io.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
 import { createAuditPorts } from '#cli/common/local/audit-ports.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
+import { readSavedLogins } from '#cli/common/logins/saved-logins.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { isWithin, resolveRealPath } from '#cli/files/paths.ts'
@@ -78,7 +79,8 @@ export async function loadInputs(io: Io, options: InputOptions) {
       ? { cluster, objects: dump }
       : { cluster, connect: () => connect(cluster), getWebhooks: () => webhooks.get(cluster.name) },
   )
-  const { platform, live, notes } = await createAuditPorts(io, deployment, first)
+  const saved = await readSavedLogins({ config, file: options.config }, io.env)
+  const { platform, live, notes } = await createAuditPorts(io, deployment, first, { saved })
   const hasNamespaces = dump?.some(({ kind }) => kind === 'Namespace') ?? true
   const lacking =
     hasNamespaces || options.signers

@@ -135,7 +135,11 @@ async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
         caBundle: ca?.base64,
         fetch: nodeFetch,
         trustingFetch,
-        refresher: createRefresher(io, { deployment, cluster, client }, !flags.refreshOnly),
+        refresher: createRefresher(
+          io,
+          { deployment, file: flags.config, cluster, client },
+          !flags.refreshOnly,
+        ),
       },
     )
     if (!flags.refreshOnly && result.status === 'synced' && tokens?.token !== undefined) {
@@ -166,7 +170,8 @@ applied webhooks were made with such a flag and its key is not set, sync stops a
 
 With clusters[].replacements, sync also verifies the cluster's images with your access to registries
 and keys, and refreshes its verified list. --refresh-only does nothing else, and needs no
-right on webhooks. With --dry-run, it shows what a refresh would change.
+right on webhooks. With --dry-run, it shows what a refresh would change. If a variable of a
+registry's login is not set, it is taken from secrets.env beside the config.
 
 With clusters[].webhooks.flavour: static, sync writes nothing, and only creates the Pod. It is drift
 if no static webhooks answer, or if the cluster still stores webhooks.

@@ -3,6 +3,7 @@ import type { Io } from '#cli/common/io.ts'
 import { createAuditPorts } from '#cli/common/local/audit-ports.ts'
 import { openCloudKeys } from '#cli/common/logins/cloud-keys.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
+import { readSavedLogins } from '#cli/common/logins/saved-logins.ts'
 import { warnOnStderr } from '#cli/common/output/print.ts'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { fetchKeys } from '#cli/common/pin-keys.ts'
@@ -12,6 +13,7 @@ import { openAudit } from '#functions/fleet/audit.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { keepWithoutLogin } from '#shared/tools/fleet/replacements/missing-logins.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
 import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
 
@@ -38,10 +40,10 @@ export function selectWithList(
  */
 export function createRefresher(
   io: Io,
-  job: { deployment: Deployment; cluster: ClusterConfig; client: KubeClient },
+  job: { deployment: Deployment; file: string; cluster: ClusterConfig; client: KubeClient },
   isOptional: boolean,
 ): RefreshPorts {
-  const { deployment, cluster, client } = job
+  const { deployment, file, cluster, client } = job
   return {
     version: packageVersion(),
     build: packageBuild(),
@@ -62,11 +64,16 @@ export function createRefresher(
       )
     },
     async verify(...call) {
-      const { notes, ...ports } = await createAuditPorts(io, deployment, cluster)
+      const missing = new Map<string, string>()
+      const { notes, ...ports } = await createAuditPorts(io, deployment, cluster, {
+        saved: await readSavedLogins({ config: deployment.config, file }, io.env),
+        onMissing: (host, why) => missing.set(host, why),
+      })
       for (const note of [...notes, ...describeUnreadPullSecrets([cluster])])
         warnOnStderr(io, 'sync')(note)
       const target = { cluster, connect: async () => client }
-      return openAudit(deployment, target, { ...ports, signal: io.signal }).verifyEntries(...call)
+      const { verifyEntries } = openAudit(deployment, target, { ...ports, signal: io.signal })
+      return keepWithoutLogin(await verifyEntries(...call), missing)
     },
   }
 }

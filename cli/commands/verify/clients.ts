@@ -1,30 +1,21 @@
 import type { Io } from '#cli/common/io.ts'
 import { openCloudKeys } from '#cli/common/logins/cloud-keys.ts'
 import { loadDockerCredentials } from '#cli/common/logins/credential-helpers.ts'
+import { openRegistryLogins } from '#cli/common/logins/registry-logins.ts'
 import { findVaultLogin } from '#cli/common/logins/vault-login.ts'
 import { plainHosts } from '#cli/common/plain-http.ts'
 import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { withMirrors } from '#functions/adapters/live.ts'
-import {
-  createKms,
-  createLazyVault,
-  findMissingVariables,
-  type Platform,
-} from '#functions/adapters/ports.ts'
-import {
-  type ConfiguredCredentials,
-  createRegistryCredentials,
-} from '#functions/adapters/registry-credentials/credentials.ts'
+import { createKms, createLazyVault, type Platform } from '#functions/adapters/ports.ts'
+import type { ConfiguredCredentials } from '#functions/adapters/registry-credentials/credentials.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'
 import { apiHost } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import type { CredentialsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { withSource } from '#shared/signature/layouts/source.ts'
@@ -38,6 +29,7 @@ export interface ClientOptions {
   env: Io['env']
   signal: AbortSignal
   warn(note: string): void
+  onMissingLogin(host: string, why: string): void
 }
 
 /** The registry client, and a verifier that reports every check. Throws for bad settings. */
@@ -119,48 +111,21 @@ function whyUnreachable(
 
 /** The config's logins, then the user's: the config's secrets are seldom on a desk. */
 async function loginsOf(
-  { settings: { config }, env, signal, warn }: ClientOptions,
+  { settings: { config, logins: saved }, env, signal, warn, onMissingLogin }: ClientOptions,
   platform: Platform,
 ): Promise<ConfiguredCredentials> {
   const docker = await loadDockerCredentials({ env, signal }, warn)
-  if (config === undefined)
+  if (config === undefined || saved === undefined)
     return { credentials: docker, credentialsFor: () => docker, tokenHosts: {} }
   const said = new Set<string>()
-  const unused = (why: string) => {
+  const skip = (why: string) => {
     if (!said.has(why)) warn(`skipped a registry login in the config: ${why}`)
     said.add(why)
   }
-  const orDocker =
-    (port: CredentialsPort): CredentialsPort =>
-    async (...call) => {
-      const found = await port(...call).catch((thrown: unknown) => {
-        const isOurs =
-          thrown instanceof AdmissionError &&
-          (thrown.code === 'CONFIG_INVALID' || thrown.code === 'SECRET_UNAVAILABLE')
-        if (!isOurs) throw thrown
-        unused(thrown.message)
-      })
-      return found ?? docker(...call)
-    }
-  const logins = createRegistryCredentials(withVariables(config, env, unused), platform)
-  return {
-    ...logins,
-    credentials: orDocker(logins.credentials),
-    credentialsFor: (names) => orDocker(logins.credentialsFor(names)),
+  for (const why of saved.missing.values()) skip(why)
+  const onMissing = (host: string, why: string) => {
+    skip(why)
+    onMissingLogin(host, why)
   }
-}
-
-/** The config's registries without the logins whose variables are not set. */
-function withVariables(
-  config: Config,
-  env: Io['env'],
-  unused: (why: string) => void,
-): Config['registries'] {
-  const missing = findMissingVariables(config, env)
-  const credentials = config.registries.credentials.filter((source) => {
-    const name = missing.find((each) => Object.values(source).includes(each))
-    if (name !== undefined) unused(`variable ${name} is not set`)
-    return name === undefined
-  })
-  return { ...config.registries, credentials }
+  return openRegistryLogins(config, { platform, saved, docker, onMissing })
 }

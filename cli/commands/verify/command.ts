@@ -7,7 +7,7 @@ import { PlainHttpCommand, plainHttpOption } from '#cli/common/plain-http.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import type { ReportNote } from '#cli/config/policy-files.ts'
-import { parseReference } from '#shared/image/reference.ts'
+import { apiHost, parseReference } from '#shared/image/reference.ts'
 import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 import { openClients } from './clients.ts'
@@ -76,12 +76,14 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
   io.err(listErrors(settings.notes()))
   const attestors = demands.checks.map(({ attestor }) => attestor)
   for (const note of new Set(attestors.flatMap(notesOn))) warn(note)
+  const missing = new Map<string, string>()
   const live = await openClients(reference, attestors, {
     settings,
     plainHttp: options.plainHttp,
     env: io.env,
     signal: io.signal,
     warn,
+    onMissingLogin: (host, why) => missing.set(host, why),
   })
   const { error, ...report } = await examineImage(reference, demands, {
     live,
@@ -89,6 +91,8 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
     signal: io.signal,
     warn,
   })
+  const why = error?.code === 'REGISTRY_UNAUTHORIZED' && missing.get(apiHost(reference))
+  if (why) report.reason = `${error.message} (${why})`
   print(io, options.output, report, () => formatReport(io, report, error))
   return report.verdict === 'verified' ? 0 : 1
 }
@@ -144,6 +148,7 @@ validations decide which attestors must verify, as at admission. If a validation
 request, every attestor that it uses must verify.
 
 Registry credentials come from the config, then from config.json in $DOCKER_CONFIG or ~/.docker.
+If a variable of the config's login is not set, it is taken from secrets.env beside the config.
 Policies that name no trusted root use Sigstore's public-good instance, from the config's trust list
 or else the built-in copy. A key or a certificate alone proves who signed; with --trusted-root the
 signature must also be in a transparency log.

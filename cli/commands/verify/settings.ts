@@ -1,4 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
+import { readSavedLogins, type SavedLogins } from '#cli/common/logins/saved-logins.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { loadTrust, type TrustStore } from '#cli/config/trust/store.ts'
 import { readText } from '#cli/files/read.ts'
@@ -26,6 +27,8 @@ export interface Settings {
   policies: LoadOptions
   notes: TrustStore['notes']
   config?: Config
+  /** It is present with `config`. */
+  logins?: SavedLogins
   /** The config's policy folder. */
   folder?: string
 }
@@ -56,6 +59,7 @@ async function configured(options: SettingOptions, env: Io['env']): Promise<Sett
     policies: policyOptions,
     notes: trust.notes,
     config,
+    logins: await readSavedLogins({ config, file }, env),
     folder: resolveFrom(folder, config.policies),
   }
 }

@@ -1,15 +1,21 @@
 import type { Io } from '#cli/common/io.ts'
+import type { LoginSources } from '#cli/common/logins/registry-logins.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { nodeNetwork } from '#functions/adapters/network-node.ts'
 import { getFetch, type Platform } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { createProjectClients } from './clients.ts'
 import { getLocalVariables, toLocalDeployment } from './deployment.ts'
+import { createProjectClients } from './project-clients.ts'
 
 /** What a command verifies a cluster's images with, and notes on the logins that it has chosen. */
-export async function createAuditPorts(io: Io, deployment: Deployment, cluster: ClusterConfig) {
+export async function createAuditPorts(
+  io: Io,
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  logins?: Pick<LoginSources, 'saved' | 'onMissing'>,
+) {
   const platform: Platform = {
     ...nodeNetwork,
     env: io.env,
@@ -21,7 +27,7 @@ export async function createAuditPorts(io: Io, deployment: Deployment, cluster: 
   const local = await toLocalDeployment(deployment, cluster)
   const env = { ...io.env, ...getLocalVariables() }
   const { live, notes } = await createProjectClients(
-    { fetch: getFetch(platform), env, offline: false, config: local.config },
+    { fetch: getFetch(platform), env, offline: false, config: local.config, logins },
     true,
   )
   return { platform, live, notes }

@@ -1,7 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { openCloudKeys, withUserLogins } from '#cli/common/logins/cloud-keys.ts'
 import { readDockerCredentials } from '#cli/common/logins/docker-config.ts'
-import { findUnusableVariables } from '#cli/common/logins/stored-variables.ts'
 import { findVaultLogin } from '#cli/common/logins/vault-login.ts'
 import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
@@ -11,22 +10,17 @@ import {
   createKms,
   createLazyVault,
   type EnvVars,
-  findMissingVariables,
-  getVariables,
   type Platform,
 } from '#functions/adapters/ports.ts'
-import {
-  type SecretsPort,
-  type VariablePlatform,
-  withSecrets,
-} from '#functions/adapters/variables.ts'
+import type { ConfiguredCredentials } from '#functions/adapters/registry-credentials/credentials.ts'
+import { type SecretsPort, withSecrets } from '#functions/adapters/variables.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { type AddressOptions, createAddressPolicy } from '#shared/http/address.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import type { FetchPort, KmsPort } from '#shared/ports.ts'
+import type { CredentialsPort, FetchPort, KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
@@ -44,6 +38,8 @@ export interface TestClientOptions {
   offline: boolean
   /** Use the user's Docker logins even if there is a config. */
   usesDockerCredentials?: boolean
+  /** With `usesDockerCredentials`, puts other logins before the user's. */
+  addLogins?: ((docker: CredentialsPort) => ConfiguredCredentials) | undefined
   /** The config's stored variables, if some have been read already. */
   secrets?: SecretsPort | undefined
   now: () => number
@@ -94,9 +90,8 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
     registry: createRegistryClient({
       fetch,
       now,
-      credentials,
       // The user's Docker logins replace the credentials that a policy names.
-      credentialsFor: () => credentials,
+      ...(options.addLogins?.(credentials) ?? { credentials, credentialsFor: () => credentials }),
       privateCas: config?.registries.tls,
       noReferrersApi: config?.registries.noReferrersApi,
       plainHttpHosts,
@@ -139,35 +134,6 @@ async function getReach({ fetch, config, plainHttp, layouts: folder, offline }: 
     allowedHosts: [...named.allowedHosts, ...hosts],
     fetch: offline ? fetch : restrictToLayouts(fetch, { folder, hosts }, named),
   }
-}
-
-/** Clients with the logins of a config, or with the user's own if its variables cannot all be read. */
-export async function createProjectClients(
-  options: Pick<TestClientOptions, 'fetch' | 'env' | 'offline' | 'layouts'> & { config: Config },
-  isConfigured: boolean,
-): Promise<TestClients> {
-  const { config, env, fetch, offline } = options
-  const missing = offline ? [] : findMissingVariables(config, env)
-  const platform = withSecrets<VariablePlatform & Pick<Platform, 'fetch' | 'log'>>(config, {
-    env,
-    fetch,
-    log: () => undefined,
-  })
-  const logins =
-    offline || missing.length > 0 ? [] : config.registries.credentials.flatMap(getVariables)
-  const [unusable] = await findUnusableVariables(logins, platform, new AbortController().signal)
-  const why = missing.length > 0 ? `${missing.join(', ')} not set` : unusable?.error.message
-  const usesDockerCredentials = !isConfigured || why !== undefined
-  const clients = await createTestClients({
-    ...options,
-    usesDockerCredentials,
-    secrets: platform.secrets,
-    plainHttp: [],
-    now: Date.now,
-  })
-  if (why === undefined) return clients
-  const note = `${why}: using your Docker credentials for registries`
-  return { ...clients, notes: [note, ...clients.notes] }
 }
 
 /** The AWS region and Vault address from the environment, as `countersign verify` reads them. */

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { createProjectClients } from '#cli/common/local/clients.ts'
+import { createProjectClients } from '#cli/common/local/project-clients.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { type SecretService, startSecrets } from '#test/fakes/secrets.ts'
 import { createWorld } from '#test/fakes/world.ts'
@@ -97,7 +97,7 @@ secrets: { variables: { ROBOT: { parameter: robot } } }
   expect(await verify()).toMatchObject({ code: 0 })
 })
 
-test("scan and audit use the user's logins only if a stored one cannot be read", async () => {
+test("scan uses the user's logins only if a stored one cannot be read", async () => {
   const { config } = (await createStoredProject()).deployment
   const options = { config, fetch, env: { ...aws.env, DOCKER_CONFIG: folder }, offline: false }
   aws.values = new Map(Object.entries(STORED))

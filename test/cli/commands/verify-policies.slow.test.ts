@@ -267,7 +267,12 @@ describe('verify asks what admission asks', () => {
     expect(await verify('@shop/api', { DOCKER_CONFIG: path.join(folder, 'docker') })).toMatchObject(
       {
         code: 0,
-        err: 'countersign verify: skipped a registry login in the config: variable REGISTRY_USER is not set\n',
+        err: Object.keys(LOGIN)
+          .map(
+            (name) =>
+              `countersign verify: skipped a registry login in the config: variable ${name} is not set in the environment or in ${path.join(folder, 'secrets.env')}\n`,
+          )
+          .join(''),
       },
     )
   })

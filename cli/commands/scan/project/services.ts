@@ -1,7 +1,7 @@
 import type { ScanProjectOptions } from '#cli/commands/scan/options.ts'
 import type { Io } from '#cli/common/io.ts'
-import { createProjectClients } from '#cli/common/local/clients.ts'
 import { getLocalVariables, toLocalDeployment } from '#cli/common/local/deployment.ts'
+import { createProjectClients } from '#cli/common/local/project-clients.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'

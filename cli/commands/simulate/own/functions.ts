@@ -1,7 +1,7 @@
 import { badInput } from '#cli/common/errors.ts'
 import { askForExplanation, MutateErrors, readExplanation } from '#cli/common/explanation.ts'
 import type { Io } from '#cli/common/io.ts'
-import { createProjectClients, NO_FETCH } from '#cli/common/local/clients.ts'
+import { NO_FETCH } from '#cli/common/local/clients.ts'
 import {
   getLocalVariables,
   LOCAL_SERVER,
@@ -9,6 +9,7 @@ import {
   toLocalDeployment,
 } from '#cli/common/local/deployment.ts'
 import { createLayoutFetch } from '#cli/common/local/layouts.ts'
+import { createProjectClients } from '#cli/common/local/project-clients.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { isThere } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
