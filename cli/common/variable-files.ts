@@ -30,7 +30,7 @@ const EXPANSION = /`|\$[\w{([@*#?$!=^+~-]/
 /** A shell takes these backslashes away, and dotenv parsers turn `\n` into a line break. */
 const ESCAPE = /\\(?:[\\$n\r\n]|$)/
 /** Without quotes, a shell acts on these, and dotenv parsers end the value at `#`. */
-const NEEDS_QUOTES = /[#\\;&|<>()]|(?:^|:)~/
+const NEEDS_QUOTES = /[#\\;&|<>()]|(?:^|:)(?:~|=.)/
 /** bash expands braces only in the argument of a command, such as `export`. */
 const BRACES = /\{.*(?:,|\.\.).*\}/
 /** A carriage return that ends no line, and what a wrong encoding leaves. */
@@ -69,7 +69,7 @@ export async function editVariableFile(
 }
 
 function quoteIfNeeded(value: string): string {
-  return /^[\w.+/=-]*$/.test(value) ? value : `'${value.replaceAll("'", INNER_QUOTE)}'`
+  return /^[\w.+/-]+=*$/.test(value) ? value : `'${value.replaceAll("'", INNER_QUOTE)}'`
 }
 
 function parseEntries(file: string, bytes: Uint8Array): Entry[] {

@@ -83,6 +83,7 @@ describe('a line is refused by its number, and is not shown', () => {
 
   test.each([
     ['the rest of a value that was wrapped', 's3cret\n'],
+    ['a value that zsh replaces by the path of a program', 'A==s3cret\n'],
     ['a name that is none', 's3c-ret=a\n'],
     ['a value in Latin-1', Buffer.from("A='s3crät'\n", 'latin1')],
     ['UTF-16 that PowerShell has appended', toUtf16('A=s3cret\r\n')],
