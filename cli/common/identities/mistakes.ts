@@ -12,13 +12,13 @@ interface PublicIssuer {
   /** What its identities name. */
   signer: string
   example: string
-  /** The forms of its identities, in which `*` is any text and `?` any character. */
+  /** The forms of its identities, as `mayMatchForm` takes them. */
   forms: readonly string[]
   /** How its identities begin before the owner. Absent for e-mail addresses. */
   site?: string
 }
 
-const WORKFLOW = 'https://github.com/?*/?*/.github/workflows/?*@'
+const WORKFLOW = 'https://github.com/?%/?%/.github/workflows/?*@'
 const BY_ADDRESS = { signer: 'address', example: 'NAME@DOMAIN', forms: ['?*@?*'] }
 
 const PUBLIC_ISSUERS: ReadonlyMap<string, PublicIssuer> = new Map(
@@ -73,8 +73,8 @@ export function explainSubject(
   subject: string,
   patternName: PatternName,
 ): string | undefined {
-  if (/^\^|\$$|[\\\s]/.test(subject))
-    return `the name is compared exactly, so it cannot have spaces, ^, $ or \\. For a pattern, use ${patternName.replace(':', '')}`
+  if (/^[\^\s]|[$\s]$|\\\./.test(subject))
+    return `the name is compared exactly, so write it without ^, $, backslashes and spaces around it. For a pattern, use ${patternName.replace(':', '')}`
   const known = PUBLIC_ISSUERS.get(issuer ?? '')
   const pattern = `^\\Q${subject}\\E$`
   if (known === undefined || mayMatch(pattern, known)) return undefined

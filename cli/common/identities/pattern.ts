@@ -64,7 +64,12 @@ function outlineClass(ranges: readonly number[]): string[] {
 /** The positions in a form up to which a part of the pattern may have matched. */
 type Positions = ReadonlySet<number>
 
-/** True if the pattern may match a text of this form, in which `*` is any text and `?` any character. */
+const NAME_CHARS = [...'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-']
+
+/**
+ * True if the pattern may match a text of this form. In a form, `*` is any text, `%` any text of
+ * `NAME_CHARS`, and `?` any character.
+ */
 export function mayMatchForm(pattern: RegexNode, form: string): boolean {
   // A pattern without ^ may start anywhere.
   return advance(pattern, new Set(Array(form.length + 1).keys()), form).size > 0
@@ -76,8 +81,7 @@ function advance(node: RegexNode, from: Positions, form: string): Positions {
       return node.runes.reduce((positions, rune) => {
         const text = String.fromCodePoint(rune)
         const fits = (char: string) => char === text || (node.fold && char === text.toLowerCase())
-        // No identity has a backslash, which a pattern asks for if it was escaped twice.
-        return text === '\\' ? new Set() : takeCharacter(positions, form, fits)
+        return takeCharacter(positions, form, fits)
       }, from)
     case 'class':
       return takeCharacter(from, form, (char) => includes(node.runes, char.charCodeAt(0)))
@@ -108,6 +112,7 @@ function takeCharacter(from: Positions, form: string, fits: (char: string) => bo
   const take = (at: number): number[] => {
     const char = form[at]
     if (char === '*') return [at, ...take(at + 1)]
+    if (char === '%') return [...(NAME_CHARS.some(fits) ? [at] : []), ...take(at + 1)]
     return char !== undefined && (char === '?' || fits(char)) ? [at + 1] : []
   }
   return new Set([...from].flatMap(take))

@@ -166,7 +166,10 @@ test.each<
       cosign: {
         keyless: {
           identities: [
-            { issuerRegExp: '^https://token\\..*$', subjectRegExp: '^https://github\\.com/.*$' },
+            {
+              issuerRegExp: '^https://token\\..*$',
+              subjectRegExp: '^https://github\\.com/acme/.*$',
+            },
           ],
           additionalExtensions: { buildTrigger: 'push' },
         },
@@ -274,7 +277,10 @@ test('a policy has the login that its images were read with', async () => {
 
 test('text from a certificate adds nothing to a policy', async () => {
   const text = 'a\n---\nkind: Other\r\u0085\u2028  validationActions: [Deny]'
-  const leaf = { ...certificateOf({ name: text }), names: { other: [text] } }
+  const leaf = {
+    ...certificateOf({ name: text, issuer: 'https://id.test' }),
+    names: { other: [text] },
+  }
   const pods = toPods([await push([keylessSigner(sigstore, { leaf })])])
   const { out, documents } = await print(pods)
   expect(documents).toMatchObject([{ spec: { validationActions: ['Audit'] } }])
