@@ -74,7 +74,7 @@ export async function lintFiles(
   // A released config may run with `--strict`, so what later versions find must not fail it.
   const newFindings = [
     ...(await lintConditions(loaded)),
-    ...(await findMistakes(loaded, files)),
+    ...(await findMistakes(loaded, files, config?.read?.config)),
     ...own.tolerated.map(locatePolicyError),
   ]
   const warnsOfNew = hasDefault(config?.read?.config.defaults, 'newLintWarnings')

@@ -4,7 +4,7 @@ import type { CheckedExpression } from '#shared/cel/types.ts'
 import { AUTOGEN_TEMPLATES } from '#shared/policy/compile/autogen.ts'
 import { matchesPodCreation } from '#shared/policy/match.ts'
 import { expressionsIn } from '#shared/policy/outside.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import type { Mistake } from './mistake.ts'
 import { ABSENT, type KnownFields, PRESENT, RequestSketch } from './request-sketch.ts'
 
@@ -27,17 +27,20 @@ const UNNAMED_POD: KnownFields = {
 
 /**
  * Finds the reads of `metadata.name` that are an error because the object has no name. `variant` is
- * one of the policy's variants for built-in Pod controllers.
+ * one of the policy's variants for built-in Pod controllers. Under `sealsAll`, every image policy
+ * has a mutating webhook, and not only one that pins.
  */
 export function findAbsentNames(
   policy: CompiledPolicy,
   variant: CompiledPolicy | undefined,
+  sealsAll: boolean,
 ): Mistake[] {
-  const inPods = findInPods(policy)
+  const seals = isImagePolicy(policy) && (policy.mutateDigest || sealsAll)
+  const inPods = policy.mutations || seals ? findInPods(policy) : []
   // A MutatingPolicy sees a template as a Pod that has the workload's name.
   const inTemplates = variant && !policy.mutations ? findInTemplates(policy, variant) : []
-  // The API server evaluates the conditions of a policy that pins for its mutating webhook too.
-  const fix = policy.mutateDigest ? `request.?name.orValue(${GENERATED})` : 'request.name'
+  // The API server evaluates the conditions of an image policy for its mutating webhook too.
+  const fix = seals ? `request.?name.orValue(${GENERATED})` : 'request.name'
   const forTemplates = `autogen reads metadata.name from the Pod template, which has no name, so this is an error for Deployments and other workloads: write ${fix}, which is the name of the Pod or of the workload`
   const forPods = `a Pod that a controller creates has no metadata.name until the mutating webhooks have run, so this is an error for such Pods: write ${policy.mutations ? `object.metadata.?name.orValue(${GENERATED})` : fix}, which then gives the start of the name`
   return [
@@ -54,12 +57,11 @@ function toMistake(expression: CheckedExpression, message: string): Mistake {
 }
 
 /**
- * An image policy has a mutating webhook if it pins. Only its conditions count, because its
- * validations are evaluated again in the validating phase, where the Pod has a name.
+ * Of an image policy only the conditions count, because its validations are evaluated again in the
+ * validating phase, where the Pod has a name.
  */
 function findInPods(policy: CompiledPolicy): CheckedExpression[] {
   if (policy.admission === false || !matchesPodCreation(policy.matchConstraints)) return []
-  if (!policy.mutations && !policy.mutateDigest) return []
   const roots = policy.mutations
     ? listRoots(policy)
     : policy.matchConditions.map(({ expression }) => expression)

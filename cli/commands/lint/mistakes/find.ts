@@ -1,5 +1,6 @@
 import { toDiagnostic } from '#cli/config/policy-files.ts'
 import type { TextFile } from '#cli/files/read.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { valueAt } from '#shared/json/fields.ts'
 import { listExpressions } from '#shared/policy/document/expressions.ts'
@@ -21,7 +22,9 @@ import { findPayloadMistakes } from './payloads.ts'
 export async function findMistakes(
   { policies, background }: LoadedPolicies,
   files: readonly TextFile[],
+  config: Config | undefined,
 ): Promise<Diagnostic[]> {
+  const sealsAll = config?.outcomes.onMissing === 'deny'
   const all = [...policies, ...background]
   const variants = new Map(
     all
@@ -33,7 +36,7 @@ export async function findMistakes(
     .filter(({ autogen }) => autogen === undefined)
     .map(async (policy) =>
       [
-        ...findAbsentNames(policy, variants.get(policyId(policy))),
+        ...findAbsentNames(policy, variants.get(policyId(policy)), sealsAll),
         ...findPayloadMistakes(policy),
         ...findLookupMistakes(policy),
         ...(await findIdentityMistakes(policy)),

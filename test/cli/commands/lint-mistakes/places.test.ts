@@ -23,6 +23,21 @@ test('without them it is a note, which no other command prints', async () => {
   const { run } = await project('')
   const { code, err } = await run('lint @/countersign.yaml --strict')
   expect([code, err]).toEqual([0, expect.stringContaining(`note: ${PLACE}: ${FIELD}: `)])
-  const other = await run(`webhooks --config @/countersign.yaml --cluster prod`)
-  expect(other.err).not.toContain(FIELD)
+  const other = await run('webhooks --config @/countersign.yaml --cluster prod --token-placeholder')
+  expect([other.code, other.err]).toEqual([0, expect.not.stringContaining(FIELD)])
 })
+
+test.each([
+  ['verify', false],
+  ['deny', true],
+])(
+  'with onMissing: %s, a policy that does not pin gets the note: %s',
+  async (onMissing, isNoted) => {
+    const { run } = await saved({
+      'countersign.yaml': CONFIG.replace('outcomes:', `outcomes:\n  onMissing: ${onMissing}`),
+      'policies/a.yaml': `${NAMED}  validationConfigurations: { mutateDigest: false }\n`,
+    })
+    const { code, err } = await run('lint @/countersign.yaml')
+    expect([code, err.includes(FIELD)]).toEqual([0, isNoted])
+  },
+)
