@@ -77,9 +77,12 @@ export async function reportStaleWebhook(
   const { stale } = c.get('call')
   if (stale === undefined && unknown.length === 0) return decision
   const { reportEvaluated, reportUnknownPolicies } = await loadStaleWebhook()
-  return stale
-    ? reportEvaluated(decision, unknown)
-    : reportUnknownPolicies(decision, unknown, onAllowed)
+  return (stale ? reportEvaluated : reportUnknownPolicies)(
+    decision,
+    unknown,
+    c.get('cluster'),
+    onAllowed,
+  )
 }
 
 /** Applies the cluster's audit mode and adds the policy set annotation. */

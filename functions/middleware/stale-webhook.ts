@@ -1,5 +1,6 @@
 import type { Decision } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { ClusterPolicies, Deployment } from '#shared/deployment/deployment.ts'
 import type { EngineCall, EngineDecision, StaleWebhook } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -15,9 +16,12 @@ import {
 import type { HashPort } from '#shared/ports.ts'
 import { quote } from '#shared/truncate.ts'
 
-/** The same for every webhook, so that the API server shows it once. */
-const STALE_WARNING =
-  'the webhooks were generated from other policies than the deployed ones: an operator has to finish the deployment, or run `countersign sync`'
+/** No sync writes static webhooks. */
+function adviseUpdate({ webhooks }: ClusterConfig): string {
+  return webhooks?.flavour === 'static'
+    ? 'install the files of `countersign webhooks` on every API server'
+    : 'run `countersign sync`'
+}
 
 /** What the URL of a stale webhook says. */
 export interface StaleUrl extends Pick<EngineCall, 'scope' | 'policies'> {
@@ -94,12 +98,15 @@ export function refuseFallback(): AdmissionError {
 export function reportEvaluated(
   decision: EngineDecision,
   unknown: readonly string[],
+  cluster: ClusterConfig,
 ): EngineDecision {
-  const { auditAnnotations, record } = reportUnknownPolicies(decision, unknown)
+  const { auditAnnotations, record } = reportUnknownPolicies(decision, unknown, cluster)
+  // The text is the same for every webhook, so that the API server shows it once.
+  const warning = `the webhooks were generated from other policies than the deployed ones: an operator has to finish the deployment, or ${adviseUpdate(cluster)}`
   return {
     ...decision,
-    warnings: [...decision.warnings, STALE_WARNING],
-    auditAnnotations: { ...auditAnnotations, [AUDIT_STALE_WEBHOOK]: STALE_WARNING },
+    warnings: [...decision.warnings, warning],
+    auditAnnotations: { ...auditAnnotations, [AUDIT_STALE_WEBHOOK]: warning },
     record: { ...record, staleWebhook: true },
   }
 }
@@ -111,12 +118,13 @@ export function reportEvaluated(
 export function reportUnknownPolicies(
   decision: EngineDecision,
   names: readonly string[],
+  cluster: ClusterConfig,
   onAllowed?: (message: string) => Decision,
 ): EngineDecision {
   if (names.length === 0) return decision
   const listed = names.slice(0, 5).map((name) => quote(name))
   const list = listed.join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
-  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded; an operator has to deploy the policy, or run \`countersign sync\``
+  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded; an operator has to deploy the policy, or ${adviseUpdate(cluster)}`
   const { allowed, status } = (decision.allowed && onAllowed?.(text)) || decision
   return {
     ...decision,

@@ -100,7 +100,7 @@ export interface ClusterConfig {
   /** The Kubernetes version, such as `1.31`. */
   kubernetes?: string
   timeouts: { mutateSeconds?: number; validateSeconds?: number }
-  /** How the webhook configurations are generated. Admission does not use it. */
+  /** How the webhook configurations are generated. No verdict depends on it. */
   webhooks?: {
     /** With `static`, the API server loads them from files, and no sync writes them. */
     flavour?: 'url' | 'static'

@@ -239,6 +239,18 @@ describe('a request from a stale webhook', () => {
     expect(verdict === 'admitted' ? verdict : status.message).toMatch(expected)
   })
 
+  test.each(['evaluate', 'deny'] as const)(
+    'advises no sync for static webhooks under %s',
+    async (staleWebhooks) => {
+      const cluster = { kubernetes: '1.37', webhooks: { flavour: 'static' } }
+      const old = await release([A, B], { staleWebhooks })
+      const next = await release([A], { staleWebhooks, cluster })
+      const { warnings } = await (await startCluster(world, pair(next, old)))(images.both.tagged)
+      expect(warnings.join()).toContain('install the files of `countersign webhooks`')
+      expect(warnings.join()).not.toContain('sync')
+    },
+  )
+
   test('leaves one warning, audit annotations and a metric, and a current one none', async () => {
     const [old, next] = [await release([A, ['b', 'audit', OWN_WEBHOOK]]), await release([A])]
     const decisions = () => next.lines.splice(0).filter(({ event }) => event === 'decision')

@@ -102,7 +102,7 @@ function takeShare(
     share.includes(policy.name) ? share.isReinvoked && !policy.isReinvoked : share.mayHaveLost,
   )
   const message =
-    'the webhooks were generated from other policies, so this policy might not run exactly once; an operator has to finish the deployment, or run `countersign sync`'
+    'the webhooks were generated from other policies, so this policy might not run exactly once; an operator has to finish the deployment, or update the webhooks'
   return {
     policies: selected.filter((each) => share.includes(each.policy.name) && !unsafe.includes(each)),
     findings: unsafe.map((each) => finding(each, 'error', message)),
