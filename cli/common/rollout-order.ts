@@ -11,7 +11,7 @@ So the order of deploying and syncing matters (docs/guides/upgrading.md#staleweb
   policy added    deploy this, then run \`countersign sync\`
   policy removed  run \`countersign sync\`, then deploy this
   policy renamed  deploy the policy under both names, remove the old one from your files, sync, then deploy again
-With \`staleWebhooks: evaluate\` in the config, the order does not matter.
+Once \`staleWebhooks: evaluate\` is deployed, the order does not matter.
 `
 
 /** Printed by `build` and `bundle`, which cannot know the policies a cluster's webhooks name. */

@@ -5,7 +5,7 @@ import { compareReplies } from './check/compare.ts'
 import { adviseOnForce, createFaultPrinter, type Fault, selectStopping } from './check/faults.ts'
 import { checkNewVersion, checkSample } from './check/new-version.ts'
 import { askVersion } from './check/sample.ts'
-import { isDryRun, type Job } from './job.ts'
+import { isDryRun, type Job, TURN_CHECK_OFF } from './job.ts'
 import type { NewVersion, Rollout } from './rollout.ts'
 
 /** The check has stopped the deployment, and has printed why. */
@@ -29,8 +29,6 @@ interface Run {
   print: ReturnType<typeof createFaultPrinter>
 }
 
-const WITHOUT_CHECK = 'To deploy anyway, set `deployCheck: warn` in the config for this deployment'
-
 /**
  * Compares the serving version with the files, deploys, and checks the new version. It ends by saying
  * which version serves. Throws `CheckFailed` if the config has `deployCheck: stop`.
@@ -41,7 +39,7 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
   const baseline = await readBaseline(job, rollout).catch(async (thrown) => {
     await discard(job, rollout)
     throw new CommandError(
-      `nothing was deployed, because the check could not call the version that is serving now: ${explain(job, thrown)}. ${WITHOUT_CHECK}`,
+      `nothing was deployed, because the check could not call the version that is serving now: ${explain(job, thrown)}. To deploy anyway, ${TURN_CHECK_OFF}`,
     )
   })
   const run = { job, rollout, baseline, print: createFaultPrinter(job) }

@@ -134,10 +134,10 @@ It runs the project's \`npm run build\`, and then these tools in the folder of t
   server       no build; kubectl for the Secrets from secrets.env, controller.env, tls.crt and
                tls.key, and helm upgrade --install with values.yaml and the arguments
 
-With \`deployCheck: stop\` in the config, exit 0 means that every cluster can still call the
-functions, and that every workload which could get a Pod still can. To check that, deploy reads the
-clusters of your kubeconfig, and compares the new version with the one that is serving now. Without
-that key, the check only warns.
+With \`deployCheck: stop\`, which \`defaults\` selects, exit 0 means that every cluster can still call
+the functions, and that every workload which could get a Pod still can. To check that, deploy reads
+the clusters of your kubeconfig, and compares the new version with the one that is serving now. With
+\`deployCheck: warn\`, or with neither key, the check only warns.
 
 If the config's endpoint is still a placeholder, deploy replaces it with the URLs that the platform
 assigned, and deploys once more. It never changes another endpoint. It changes no webhooks: run

@@ -56,3 +56,7 @@ export async function withScratchFile<Result>(
     await rm(folder, { recursive: true, force: true })
   }
 }
+
+/** Removing the key afterwards would leave the check off in a config without `defaults`. */
+export const TURN_CHECK_OFF =
+  'set `deployCheck: warn` in the config, and set it to `stop` after this deployment. Until then, no finding stops a deployment, even if it blocks Pods in every cluster'

@@ -216,10 +216,10 @@ missing or malformed fails the check. It warns if you may not read one.
 With registries.mirrors, it asks each mirror of --image for that image, from this machine and with
 the config's logins. It warns if a mirror fails or lacks the image.
 
-Without staleWebhooks: evaluate, a webhook that names a policy which the functions lack denies
-everything. Where other policies are deployed, "names" says whether the webhooks of these files can
-be applied; with --applied, "applied" says whether these files can be deployed, and warns of stale
-webhooks. See docs/guides/upgrading.md#stalewebhooks.
+With staleWebhooks: deny, or with neither that key nor defaults, a webhook that names a policy which
+the functions lack denies everything. Where other policies are deployed, "names" says whether the
+webhooks of these files can be applied; with --applied, "applied" says whether these files can be
+deployed, and warns of stale webhooks. See docs/guides/upgrading.md#stalewebhooks.
 
 With --applied, "coverage" fails if the applied webhooks match fewer requests than those that
 \`countersign webhooks\` generates now (by rules, selectors, matchPolicy or match conditions). It

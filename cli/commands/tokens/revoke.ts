@@ -92,7 +92,7 @@ async function dropAll(job: Job): Promise<Outcome> {
     if (hashes.some((hash) => used.includes(hash)) && !(await confirm(io, question)))
       throw new CommandError('nothing was revoked')
   }
-  const next = `Deploy to lock the cluster out, with --force if the config has deployCheck: stop. ${formatCommand(options, 'tokens rotate')} restores access.\n`
+  const next = `Deploy to lock the cluster out, with --force if the check stops the deployment. ${formatCommand(options, 'tokens rotate')} restores access.\n`
   return { kept: [], next }
 }
 

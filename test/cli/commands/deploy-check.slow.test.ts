@@ -290,7 +290,7 @@ describe('the deployment is stopped', () => {
       'before anything is changed, if the serving version cannot be asked',
       () => ({ after: good(), serving: failWith(new CommandError('no right')) }),
       '2',
-      /nothing was deployed.*no right.*deployCheck: warn/,
+      /nothing was deployed.*no right.*deployCheck: warn.*`stop` after this deployment.*no finding stops/,
     ],
     [
       'if the new version cannot be asked',

@@ -4,7 +4,7 @@ import * as z from 'zod'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { CHECK_KEY_VARIABLE } from '#shared/deployment/worker-version.ts'
-import { findFlag, isDryRun, type Job, withScratchFile } from '../job.ts'
+import { findFlag, isDryRun, type Job, TURN_CHECK_OFF, withScratchFile } from '../job.ts'
 import { ToolFailed } from '../tools.ts'
 import type { VariableFile } from '../variables.ts'
 import { pause } from './edge.ts'
@@ -138,7 +138,7 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
       }).catch((thrown) => {
         if (!hasFailedWith(thrown, SECRETS_CHANGED)) throw thrown
         throw new CommandError(
-          'Cloudflare refuses to run the two versions side by side, because their secrets differ. To change a secret, set `deployCheck: warn` in the config for this deployment',
+          `Cloudflare refuses to run the two versions side by side, because their secrets differ. To change a secret, ${TURN_CHECK_OFF}`,
         )
       })
     },

@@ -215,7 +215,9 @@ async function comparePolicies(
       fail('other-policies', `${found}; the deployed policies decide until you deploy these`),
     )
   const message = `${found}; webhooks that name a missing policy deny everything`
-  const fix = 'deploy first, or deploy a config with `staleWebhooks: evaluate`'
+  const fix = hasHashes
+    ? 'deploy first'
+    : 'deploy first, or deploy a config with `staleWebhooks: evaluate`'
   return stop('other-policies', fail('other-policies', message, fix), reports)
 }
 
