@@ -8,6 +8,7 @@ import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import type { ReportNote } from '#cli/config/policy-files.ts'
 import { apiHost, parseReference } from '#shared/image/reference.ts'
+import { advisePattern } from '#shared/policy/analysis/identity-wildcards.ts'
 import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 import { openClients } from './clients.ts'
@@ -132,10 +133,11 @@ async function chosenDemands(
 function notesOn(attestor: Attestor): string[] {
   const identities = attestor.kind === 'cosign-keyless' ? attestor.identities : []
   const starred = identities
-    .flatMap(({ subject, issuer }) => [subject, issuer])
-    .filter((text) => text?.includes('*'))
+    .flatMap(({ subject = '', issuer = '' }) => [subject, issuer])
+    .filter((text) => text.includes('*'))
     .map(
-      (text) => `${text} is compared exactly, so its * is not a wildcard; use a regular expression`,
+      (text) =>
+        `${text} is compared exactly, so its * is not a wildcard; use a regular expression${advisePattern(text)}`,
     )
   const notes = [...starred, expiryNote(attestor, Date.now()) ?? []].flat()
   return notes.map((note) => `attestor ${attestor.name}: ${note}`)

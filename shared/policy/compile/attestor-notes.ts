@@ -2,6 +2,7 @@ import type { CheckedExpression } from '../../cel/types.ts'
 import { hasSigningProfiles } from '../../signature/notary/attestor.ts'
 import type { RevocationMode } from '../../signature/revocation/types.ts'
 import { expiryNote } from '../../signature/sigstore/attestor.ts'
+import { advisePattern } from '../analysis/identity-wildcards.ts'
 import { Dependencies } from '../dependencies.ts'
 import { NOTARY_REVOCATION } from '../document/annotations.ts'
 import { type CosignSpec, isGiven } from '../document/attestors.ts'
@@ -104,10 +105,11 @@ function* notesOf(cosign: CosignSpec): Generator<[Path, string]> {
   }
   for (const [index, identity] of (keyless?.identities ?? []).entries()) {
     for (const field of ['issuer', 'subject'] as const) {
-      if (!identity[field]?.includes('*')) continue
+      const text = identity[field]
+      if (!text?.includes('*')) continue
       yield [
         ['keyless', 'identities', index, field],
-        `${field} is compared exactly, so its * is not a wildcard: use ${field}RegExp for a pattern`,
+        `${field} is compared exactly, so its * is not a wildcard: for a pattern, replace it with ${field}RegExp${advisePattern(text)}`,
       ]
     }
   }

@@ -414,7 +414,7 @@ describe('an operator is told', () => {
         keyless: { identities: [IDENTITY, { ...IDENTITY, [field]: 'https://ci.test/*' }] },
       },
       path: `keyless.identities[1].${field}`,
-      says: `${field} is compared exactly, so its * is not a wildcard: use ${field}RegExp for a pattern`,
+      says: `${field} is compared exactly, so its * is not a wildcard: for a pattern, replace it with ${field}RegExp, written as ^…$ with your own domain or account in it, or it trusts strangers`,
     })),
     {
       name: 'whose authorities count',
