@@ -47,7 +47,7 @@ kms:
   # takes effect sooner.
   # verifyRemotely: true
   # The transit engine for hashivault:// and openbao:// keys. tokenEnv names a variable with a token
-  # that may read them. For a private CA on Lambda, set NODE_EXTRA_CA_CERTS.
+  # that may read them. For a private CA on Lambda, set NODE_EXTRA_CA_CERTS, which all hosts share.
   # vault:
   #   address: https://vault.example.com:8200
   #   tokenEnv: VAULT_TOKEN # or aws: { role: NAME }, or kubernetes: { role: NAME }

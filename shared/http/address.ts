@@ -16,6 +16,9 @@ export interface AddressOptions {
   allowedHosts?: readonly string[]
 }
 
+export const PLAIN_HTTP_ADVICE =
+  'a registry without TLS must be in registries.plainHttp, which sends its login unencrypted'
+
 const DEFAULT_PORT = { 'http:': '80', 'https:': '443' } as const
 type Scheme = keyof typeof DEFAULT_PORT
 

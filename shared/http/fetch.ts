@@ -10,6 +10,7 @@ import {
 import type { FetchHeaders, FetchInit, FetchPort, FetchResponse } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
+import { PLAIN_HTTP_ADVICE } from './address.ts'
 import { discard, readResponseBody, readStart } from './body.ts'
 import type { BreakerTarget, CallContext } from './context.ts'
 import { type CallCodes, describeNetworkCode, readNetworkError } from './errors.ts'
@@ -176,7 +177,7 @@ async function tryOnce(
     if (cause instanceof AdmissionError || context.signal.aborted) throw cause
     const networkCode = readNetworkError(cause).code
     const mayLackTls = code === 'REGISTRY_UNREACHABLE' && networkCode === 'EPROTO'
-    const advice = mayLackTls ? '; a registry without TLS must be in registries.plainHttp' : ''
+    const advice = mayLackTls ? `; ${PLAIN_HTTP_ADVICE}` : ''
     const message = `${what}: connection failed${describeNetworkCode(cause)}${advice}`
     const error = new AdmissionError(code, message, {
       cause,

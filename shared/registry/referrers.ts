@@ -72,7 +72,8 @@ export async function askReferrersApi(
   if (named.some((each) => toApiHost(each) === toApiHost(host)))
     return { ...NO_API, isAnonymous: false }
   // Setting the key replaces its default, so the advice repeats the hosts that are listed now.
-  const advice = `; if ${host} has no referrers API, set registries.noReferrersApi: ${JSON.stringify([...named, host])}`
+  // A firewall or an outage gives the same pages. The cost comes first, since long texts are cut.
+  const advice = `; if ${host} has no referrers API (otherwise this hides signatures, even from block lists), set registries.noReferrersApi: ${JSON.stringify([...named, host])}`
   const url = connection.urlOf(repository, `referrers/${digest}`)
   const get = (request: GuardedRequest) =>
     connection.get(repository, request, { pageAdvice: advice, expected: UNSUPPORTED_STATUSES })

@@ -80,8 +80,8 @@ export interface Scene {
   list?: string | undefined
   login?: keyof typeof LOGINS
   faults?: readonly Fault[]
-  /** Whether the config names a registry that answers the referrers API with a page. */
-  isNamed?: boolean
+  /** Whether the config names a registry that answers the referrers API with a page, or `wrongly` any. */
+  isNamed?: boolean | 'wrongly'
 }
 
 /** It is only ever answered in this process. */
@@ -156,6 +156,7 @@ export async function serveBlockList(scene: Scene) {
     policy: createPolicy(scene),
     registries: {
       plainHttp: [host, STORAGE],
+      ...(scene.isNamed === 'wrongly' && { noReferrersApi: [host] }),
       ...(scene.isNamed && scene.habits?.referrers === 'a page' && { noReferrersApi: [host] }),
       credentials: config ? [{ host, usernameEnv: 'NAME', passwordEnv: 'WORD' }] : [],
     },

@@ -1,4 +1,5 @@
 import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
+import { PLAIN_HTTP_ADVICE } from '#shared/http/address.ts'
 import { truncateMiddle } from '#shared/truncate.ts'
 import type { Problem, ProblemKind } from './problems.ts'
 import type { ProbeTarget } from './types.ts'
@@ -39,7 +40,7 @@ const ADVICE: Readonly<Record<ProblemKind, Advice>> = {
   },
   'forbidden-address': {
     status: 'fail',
-    fix: 'add the host to registries.allow, or to registries.plainHttp, and deploy',
+    fix: `if you trust the host, add it to registries.allow, and deploy; ${PLAIN_HTTP_ADVICE}`,
   },
   'login-refused': GIVE_ACCESS,
   other: {

@@ -226,5 +226,5 @@ function isOutage({ code, status = 500 }: AdmissionError): boolean {
 
 function describeFailure({ networkCode, host, message }: AdmissionError): string {
   if (networkCode !== 'EPROTO') return message
-  return `the TLS handshake with ${host} failed: if the host has no TLS, use --chart-host http://${host}`
+  return `the TLS handshake with ${host} failed: if the host has no TLS, use --chart-host http://${host}, which sends any login unencrypted`
 }

@@ -237,7 +237,7 @@ function recordError(
   const checks = thorough ? { checks: [{ check: 'content', passed: false, detail }] } : {}
   result.candidates.push({ ...where, verified: false, detail, ...checks })
   if (error.code === 'REGISTRY_NOT_FOUND') {
-    const message = `${error.message}, although the registry lists it as part of a signature or attestation; push that again, or delete it`
+    const message = `${error.message}, although the registry lists it as part of a signature or attestation; push that again, or delete it unless a block list needs it`
     recording.lost ??= new AdmissionError('REGISTRY_INCOMPLETE', message, { cause: error })
   } else if (!isContent) result.error = chooseError(result.error, error)
 }

@@ -138,5 +138,5 @@ test.each([
 ] as const)('%s after %s names registries.plainHttp: %s', async (unreachable, code, isNamed) => {
   const fetch = fail(Object.assign(new Error('write'), { code }))
   const { message } = await getError({ fetch, unreachable })
-  expect(message.includes('registries.plainHttp')).toBe(isNamed)
+  expect(message.includes('registries.plainHttp, which sends its login unencrypted')).toBe(isNamed)
 })

@@ -1,4 +1,5 @@
 import type { Config } from '../../../../deployment/config.ts'
+import { PLAIN_HTTP_ADVICE } from '../../../../http/address.ts'
 import { parseReference } from '../../../../image/reference.ts'
 import { type CompiledPolicy, getDraft } from '../../../../policy/types.ts'
 import type { Subject } from '../wanted.ts'
@@ -31,7 +32,7 @@ export function adviseOnError(result: Evidence, policy: CompiledPolicy, subject:
     case 'REGISTRY_FORBIDDEN_ADDRESS':
       return result.host === undefined
         ? 'correct registries.mirrors or registries.allow as the message says, and deploy'
-        : `add ${host} to registries.allow, and deploy`
+        : `if you trust that host, add ${host} to registries.allow, and deploy`
     case 'REGISTRY_REFUSED':
       return `replace the image, or ask the administrator of ${host} to unblock it`
     case 'SIGNATURE_UNSUPPORTED':
@@ -40,7 +41,7 @@ export function adviseOnError(result: Evidence, policy: CompiledPolicy, subject:
       return `give the functions a login for ${host} in registries.credentials, or a mirror`
     case 'REGISTRY_UNREACHABLE':
     case 'DEADLINE_EXCEEDED':
-      return `check that ${host} is up, that the functions have a route to it, and that they trust its certificate (registries.tls); a registry without TLS must be in registries.plainHttp`
+      return `check that ${host} is up, that the functions have a route to it, and that they trust its certificate (registries.tls); ${PLAIN_HTTP_ADVICE}`
     case 'KMS_REFUSED':
     case 'KMS_REFERENCE_INVALID':
     case 'KEY_INVALID':
