@@ -80,7 +80,7 @@ const ROWS: Row[] = [
     () => ({ cluster: leaveOut('payments'), objects: oursIn('payments') }),
     'denies 1+0/2',
     ['note excluded-images'],
-    /leaves out namespace payments, .*shop\/old.*PolicyException/,
+    /leaves out namespace payments, .*shop\/old.*PolicyException with those images .* request.namespace in \['payments'\]/,
   ],
   [
     'the same under a policy for all images',
@@ -95,7 +95,10 @@ const ROWS: Row[] = [
   [
     'the same with the exception that the note advises',
     () => ({
-      policies: [policy(), exception(when("request.namespace == 'payments'"))],
+      policies: [
+        policy(),
+        exception({ ...when("request.namespace in ['payments']"), images: [images.old.pinned] }),
+      ],
       cluster: leaveOut('payments'),
       objects: oursIn('payments'),
     }),

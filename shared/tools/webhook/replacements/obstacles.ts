@@ -45,14 +45,14 @@ export function describeNeed({ kind, path, what }: ListNeed): Cause {
     return {
       reason: kind,
       message: `has the extractor ${what}, which reads more than the images of containers and volumes`,
-      fix: 'use the extractor of image volumes that countersign init writes, or move it to a policy that does not match Pods',
+      fix: 'use the extractor of image volumes that countersign init writes, or move it to a policy that does not match Pods, so that a Pod is no longer checked for those images',
     }
   }
   if (kind === 'exception') {
     return {
       reason: kind,
       message: `may fail in ${path} because exception ${what} applies`,
-      fix: 'write the expression as all() over the images, or let the exception skip the whole policy',
+      fix: 'write the expression as all() over the images, or replace the exception with one that skips the whole policy in one namespace, where any image then runs',
     }
   }
   return {
@@ -80,7 +80,7 @@ export function describeCondition(name: string): Cause {
   return {
     reason: 'match-condition',
     message: `denies a Pod if its match condition ${name} fails, which only the functions evaluate`,
-    fix: 'replace the condition with a namespaceSelector or an objectSelector, or remove it',
+    fix: "replace the condition with a namespaceSelector, or remove it. An objectSelector works too, but lets a Pod's author opt out",
   }
 }
 
@@ -88,14 +88,14 @@ export function describeMutating({ kind }: CompiledPolicy): Cause {
   return {
     reason: 'mutating-policy',
     message: `is a ${kind} that fails closed on Pods`,
-    fix: 'let it change the templates of Deployments, StatefulSets, DaemonSets and CronJobs instead of Pods, or from Kubernetes 1.36 on replace it with a MutatingAdmissionPolicy',
+    fix: 'let it change the templates of Deployments, StatefulSets, DaemonSets and CronJobs instead of Pods, which leaves all other Pods unchanged, or from Kubernetes 1.36 on replace it with a MutatingAdmissionPolicy',
   }
 }
 
 export const MATCHES_BINDING: Cause = {
   reason: 'binding',
   message: 'fails closed on pods/binding, so no Pod gets a node',
-  fix: 'name pods and pods/ephemeralcontainers in resourceRules, without a wildcard',
+  fix: 'replace the wildcard in resourceRules with everything else that the policy has to check, such as pods and pods/ephemeralcontainers',
 }
 
 /** `uncopied` is why the API server cannot evaluate a ValidatingPolicy. An image policy has no such cause. */
@@ -105,12 +105,12 @@ export function describeDeletion(uncopied?: Cause): Cause {
   return {
     reason: 'deletion',
     message: `${because}fails closed on the deletion of Pods, so a StatefulSet or a DaemonSet cannot replace its Pod`,
-    fix: `take DELETE out of the operations in resourceRules, where * then becomes CREATE and UPDATE${instead}`,
+    fix: `take DELETE out of the operations for pods in resourceRules, where * then becomes CREATE, UPDATE and CONNECT, so that any Pod can be deleted${instead}`,
   }
 }
 
 export const IS_REVIEWED: Cause = {
   reason: 'image-review',
   message: 'is also asked through ImagePolicyWebhook, which cannot skip listed Pods',
-  fix: "use the webhooks alone: take ImagePolicyWebhook out of the API server's plugins, and then remove imageReview",
+  fix: "use the webhooks alone: take ImagePolicyWebhook out of the API server's plugins, and then remove imageReview. Nothing then checks the namespaces that the webhooks leave out, such as kube-system",
 }

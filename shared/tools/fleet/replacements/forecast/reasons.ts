@@ -43,7 +43,7 @@ const TEXTS: Record<
   ],
   job: ({ policy }) => [
     `policy ${policy} is evaluated for each new Job, and the API server cannot do that by itself`,
-    'exclude Jobs from the policy. If it uses autogen, remove jobs from podControllers. An image policy still evaluates the Pods of those Jobs',
+    'remove jobs from its resourceRules, or under autogen from podControllers. Only the Pods of a Job are then checked, and only if the policy matches Pods',
   ],
   'foreign-tag': ({ policy }) => [
     `another webhook or an operator sets an image that policy ${policy} covers, and may set it without a digest`,
@@ -60,7 +60,7 @@ const TEXTS: Record<
       ? 'the images do not pass'
       : `the images do not pass policy ${policy}, so they cannot be put on the verified list`,
     mayExempt
-      ? `sign the images, or add an exception whose spec.images matches them, ${DEPLOY_AND_SYNC}`
+      ? `sign the images, or add an exception whose spec.images matches them and whose match condition is request.namespace in ['NAME'], ${DEPLOY_AND_SYNC}`
       : 'use images that pass the policy. With these policies, an exception does not help during an outage',
   ],
   rewritten: ({ policy }) => [
@@ -69,7 +69,7 @@ const TEXTS: Record<
   ],
   violation: ({ policy }) => [
     `the workload's next Pod or Job does not pass policy ${policy}`,
-    `correct the workload, or add an exception for the whole policy, ${DEPLOY_AND_SYNC}`,
+    `correct the workload, or add an exception whose match conditions name its namespace and select its Pods, ${DEPLOY_AND_SYNC}`,
   ],
   'skipped-mutation': ({ policy }) => [
     `the Pod passes policy ${policy} only after a MutatingPolicy has changed it, and MutatingPolicies do not run during an outage`,

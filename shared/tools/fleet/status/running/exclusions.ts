@@ -37,10 +37,13 @@ export function noteExclusions(survey: Survey, { update }: Commands): Problem[] 
     if (first === undefined) return undefined
     const namespaces = found.map(({ pod }) => pod.namespace.name)
     const images = counted(new Set(found.map(({ image }) => image)).size, 'image')
+    // Without a match condition, an exception applies in every namespace.
+    const names = [...new Set(namespaces)].sort().slice(0, MAX_NAMES)
+    const inNamespaces = `request.namespace in [${names.map((name) => `'${name}'`).join(', ')}]`
     return note(
       'excluded-images',
       `${who} ${new Set(namespaces).size > 1 ? 'namespaces' : 'namespace'} ${listSome(namespaces)}, so ${images} that a policy matches can run there unverified, such as ${first.image} of Pod ${first.pod.name} (policy ${first.policy})`,
-      `${fix}; if that is intended, add a PolicyException for those Pods, and deploy`,
+      `${fix}; if that is intended, add a PolicyException with those images in spec.images and the match condition ${inNamespaces}, and deploy. It applies in every cluster that has it`,
     )
   }
   const widen = `let the selector match them, and ${update}`

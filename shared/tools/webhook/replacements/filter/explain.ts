@@ -98,7 +98,7 @@ function explainCause(
   if (listNamespaces(exception) === undefined) {
     return [
       'its match conditions do more than name namespaces',
-      "exempt the image by its pattern, with no other condition than request.namespace in ['NAME']",
+      "exempt the image by its pattern, with no other condition than request.namespace in ['NAME'], which lets every Pod of that namespace run it",
     ]
   }
   if (!isUsual(created.image)) {
@@ -110,10 +110,10 @@ function explainCause(
   return listExemptTerms(policy, exception).some((term) => excludesImage(term, created))
     ? [
         "the patterns of the policies' exceptions are too long for a match condition",
-        'delete the exceptions that have expired, or cover several repositories with one pattern',
+        'delete the exceptions that have expired, or cover several repositories with one pattern, which also exempts whatever else it matches',
       ]
     : [
         'none of its patterns matches the image as the Pod writes it, without asking the registry',
-        "write a pattern that ends in * after the repository, as in 'registry.example.com/vendor/*', or the image's exact text",
+        "write the image's exact text, or the patterns 'REPOSITORY:*' and 'REPOSITORY@*', which exempt every image of that repository",
       ]
 }

@@ -33,7 +33,7 @@ export function readsOutside(need: string, path: string): NotCopied {
 export function readsExceptions(path: string): NotCopied {
   return new NotCopied(
     `reads exceptions in ${path}, which only the functions know`,
-    'write the allowed values into the policy, or use an exception that skips the whole policy',
+    "write the allowed values into the policy together with their exception's conditions, or keep those conditions in an exception that skips the whole policy, with all its validations",
   )
 }
 
@@ -81,7 +81,7 @@ export function doesNotCompile(issue: string): NotCopied {
 export function isTooLarge(): NotCopied {
   return new NotCopied(
     'is too long or too costly for a match condition of the API server',
-    'divide its validations among several policies, merge its exceptions, or nest fewer loops',
+    'divide its validations among several policies, delete exceptions that nothing needs, or nest fewer loops',
   )
 }
 
@@ -96,7 +96,7 @@ export function hasComplexException(name: string): NotCopied {
 export const READS_DELETED_OBJECT: Cause = {
   reason: 'deletion',
   message: 'reads a field of object, which a deletion does not have',
-  fix: "start its validations and match conditions with request.operation == 'DELETE' ||",
+  fix: "let deletions pass the validations and match conditions that read object, and no others: start those with request.operation == 'DELETE' ||",
 }
 
 export function selectsNamespaceLabels(): NotCopied {
@@ -109,7 +109,7 @@ export function selectsNamespaceLabels(): NotCopied {
 export function onlyAudits(): NotCopied {
   return new NotCopied(
     'denies nothing, and yet its webhook fails closed',
-    'set trialUntilDeny: true in the config, or add Deny to its validationActions',
+    'set trialUntilDeny: true in the config, which makes all such policies fail open in every cluster, or add Deny to its validationActions',
   )
 }
 

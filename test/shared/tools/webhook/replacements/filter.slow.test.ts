@@ -195,6 +195,16 @@ test('an image that one policy exempts and another verifies is explained by thei
   expect((await openFilter(documents(apart))).getName([PROXY])).toBe(EMPTY)
 })
 
+test('the patterns that are advised for a pinned image exempt its repository and no other', async () => {
+  const pinned = `${PROXY}:1${DIGEST}`
+  const { list } = await openFilter([ALL, exempting([`${PROXY}:1`])])
+  const fix = explainKept(list, 'default', pinned, NOW)?.fix ?? ''
+  const advised = [...fix.matchAll(/'REPOSITORY(.*?)'/g)].map(([, end]) => PROXY + end)
+  const { getName } = await openFilter([ALL, exempting(advised)])
+  const images = [pinned, `${PROXY}:2`, `${PROXY}-shell:1`, 'vendor.example.com/shell:1']
+  expect(images.map((image) => getName([image]) === EMPTY)).toEqual([true, true, false, false])
+})
+
 test('the functions ask no signature of an image that an entry leaves out', async () => {
   const HOSTS = [
     '',

@@ -47,7 +47,7 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ['the cluster', [[rule('variables.a', named('variables', "has(resource.Get('v1', 'configmaps', 'a', 'b').data)"))]], /reads the cluster in spec.variables\[0\].*: write the value into the policy/, [[rule('variables.a', named('variables', 'true'))]]],
     ['the namespace', [[rule('true', named('matchConditions', 'has(namespaceObject.metadata.labels.a)'))]], /reads namespaceObject in spec.matchConditions\[0\].*: select the namespaces with namespaceSelector/, [[rule('true', matching({}, { namespaceSelector: { matchLabels: { a: 'b' } } }))]]],
     ['an audit annotation', [[rule('true', { auditAnnotations: [{ key: 'k', valueExpression: 'string(time.now())' }] })]], /reads the time in spec.auditAnnotations\[0\]/, [[rule('true')]]],
-    ['allowed values', [[rule('object.metadata.name in exceptions.allowedValues')]], /reads exceptions .*an exception that skips the whole policy/, [[rule('false'), exception(IS_WEB)]]],
+    ['allowed values', [[rule('object.metadata.name in exceptions.allowedValues')]], /reads exceptions .*keep those conditions in an exception that skips the whole policy/, [[rule('false'), exception(IS_WEB)]]],
     ["Kyverno's functions", [[rule("image('a').tag() != 'latest'")]], /undeclared reference to 'image'.*the functions of Kubernetes alone/, [[rule("!'a'.endsWith(':latest')")]]],
     ['a newer function', [[rule("object.metadata.labels.all(k, v, v != '')")]], /only from Kubernetes 1.33 on: set the cluster's kubernetes/, [[rule("object.metadata.labels.all(k, v, v != '')")], { kubernetes: '1.33' }]],
     ['a plain orValue', [[rule('object.spec.hostPID.orValue(false) == false')]], /calls orValue .*select the field with .\?/, [[rule('object.spec.?hostPID.orValue(false) == false')]]],
@@ -59,13 +59,14 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ['an exception', [[WEB, exception("object.metadata.name.split('-')[0] == 'a'")]], /has the exception default\/p-e.*startsWith/, [[WEB, exception("object.metadata.name.startsWith('a-')")]]],
     ['an exception with an index on an optional list', [[WEB, exception('object.spec.?containers[0].hasValue()')]], /has the exception default\/p-e/, [[WEB, exception('size(object.spec.containers) > 0')]]],
     ["a namespaced policy's selector", [[rule('true', matching({}, { namespaceSelector: { matchLabels: { a: 'b' } } }), 'shop/p')]], /remove the namespaceSelector/, [[rule('true', {}, 'shop/p')]]],
-    ['only auditing', [[rule(IS_WEB, { validationActions: ['Audit'] })]], /denies nothing.*trialUntilDeny: true/, [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { trialUntilDeny: true }]],
+    ['only auditing', [[rule(IS_WEB, { validationActions: ['Audit'] })]], /denies nothing.*trialUntilDeny: true.*fail open in every cluster/, [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { trialUntilDeny: true }]],
+    ['the same against the defaults', [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { defaults: '0.7', trialUntilDeny: false }], /trialUntilDeny: true/, [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { defaults: '0.7' }]],
     ['audit mode', [[WEB], { mode: 'audit' }], /audit mode.*forceIgnore: true/, [[WEB], { mode: 'audit', webhooks: { forceIgnore: true } }]],
-    ['an image policy for deletions', [[imagePolicy(ALWAYS)]], /^fails closed on the deletion of Pods.*: take DELETE out of the operations/, [[imagePolicy(matching({}))]]],
+    ['an image policy for deletions', [[imagePolicy(ALWAYS)]], /^fails closed on the deletion of Pods.*: take DELETE out of the operations for pods.*CREATE, UPDATE and CONNECT/, [[imagePolicy(matching({ operations: ['CREATE', 'UPDATE', 'CONNECT'] }))]]],
     ['the same until a match condition leaves them out', [[imagePolicy(ALWAYS)]], /deletion of Pods/, [[imagePolicy({ ...ALWAYS, ...named('matchConditions', "request.operation != 'DELETE'") })]]],
     ['the time of a deletion', [[rule(TIMED, DELETING)]], /reads the time .*deletion of Pods.*, or move that check/, [[rule(TIMED, { ...DELETING, ...AUDITED }), rule('true', DELETING, 'q')]]],
-    ['the object of a deletion', [[rule(IS_WEB, ALWAYS)]], /reads a field of object.*deletion of Pods.*request.operation == 'DELETE' \|\|$/, [[rule(`request.operation == 'DELETE' || ${IS_WEB}`, ALWAYS)]]],
-    ['mutating Pods', [[tracing('m')]], /MutatingPolicy .*templates of Deployments/, [[{ ...tracing('m'), spec: { ...tracing('m').spec, ...TEMPLATES } }]]],
+    ['the object of a deletion', [[rule(IS_WEB, ALWAYS)]], /reads a field of object.*deletion of Pods.*that read object, and no others.*request.operation == 'DELETE' \|\|$/, [[rule(`request.operation == 'DELETE' || ${IS_WEB}`, ALWAYS)]]],
+    ['mutating Pods', [[tracing('m')]], /MutatingPolicy .*templates of Deployments.*all other Pods unchanged/, [[{ ...tracing('m'), spec: { ...tracing('m').spec, ...TEMPLATES } }]]],
   ])('%s', async (_, before, text, after) => {
     const said = (await plan(...before)).obstacles.map(({ message, fix }) => `${message}: ${fix}`)
     expect(said).toEqual([expect.stringMatching(text)])
