@@ -1,6 +1,7 @@
 import { fieldAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { isWorkload } from '../../apiserver/input/controllers.ts'
+import { WRITE_BASELINE } from '../advice.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest, SkippedRelease, Unrendered } from '../input.ts'
 import { formatObject } from '../names.ts'
@@ -205,7 +206,7 @@ export class CoverageCounter {
       : this.#known?.take(object, { reason, source: source || undefined })
     if (isListed === false) {
       const subject = formatObject(object) + describeOverlay(object)
-      const text = `${subject} is not judged, and the baseline does not list this gap (${[reason, source].filter(Boolean).join(': ')})${message ? `: ${message}` : ''}. To accept the gap, run the scan with --write-baseline`
+      const text = `${subject} is not judged, and the baseline does not list this gap (${[reason, source].filter(Boolean).join(': ')})${message ? `: ${message}` : ''}. To accept the gap, run the scan with ${WRITE_BASELINE}`
       this.#diagnostics.notice('not-in-baseline', text, object.place)
     } else if (message)
       this.#diagnostics.notice('not-judged', `not judged: ${message}`, object.place)

@@ -4,6 +4,7 @@ import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
 import { bareNamespace } from '../../apiserver/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../apiserver/status.ts'
+import { COMPLETE_COST } from '../advice.ts'
 import { UNKNOWN_OLD_OBJECT } from '../report.ts'
 import type { Placeholders } from './placeholders.ts'
 import { type GuessedFields, watchReads, withWatchedFields } from './watch.ts'
@@ -101,7 +102,7 @@ function fromClass(dependency: Dependency, spec: JsonObject, cluster: ClusterSta
   const { kind, source, reference, ifNamed, ifUnnamed } = dependency
   const name = fieldAt(spec, reference)
   if (typeof name !== 'string') {
-    const unknownReason = `it depends on the cluster's default ${kind}; give that, set spec.${reference}, or use --complete if there is none`
+    const unknownReason = `it depends on the cluster's default ${kind}; give that, set spec.${reference}, or use --complete if there is none, ${COMPLETE_COST}`
     return { parent: ['spec'], keys: ifUnnamed, unknownReason }
   }
   const isKnown = /^system-(node|cluster)-critical$/.test(name) || cluster.get(source, '', name)

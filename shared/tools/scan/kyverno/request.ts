@@ -17,6 +17,7 @@ import { matchRequest, NAMESPACES } from '../../apiserver/match.ts'
 import { convertRequest } from '../../apiserver/review.ts'
 import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { resourceText } from '../../apiserver/status.ts'
+import { COMPLETE_COST } from '../advice.ts'
 import type { JudgedRequest } from '../ports.ts'
 import { checkImages, type Examination } from './checks.ts'
 import { withCoverage } from './coverage.ts'
@@ -177,7 +178,9 @@ function createLookups(cluster: ClusterState): ClusterSession {
   const absent = (what: string) =>
     isComplete
       ? null
-      : refuse(`${what} is not given: add it, or use --complete if it does not exist`)
+      : refuse(
+          `${what} is not given: add it, or use --complete if it does not exist, ${COMPLETE_COST}`,
+        )
   const namespace = async (name: string) =>
     givenNamespace(cluster, name) ?? absent(`Namespace ${name}`)
   return {
@@ -194,7 +197,9 @@ function createLookups(cluster: ClusterState): ClusterSession {
     async list(collection, labels) {
       const served = servedAt(collection)
       if (!isComplete)
-        refuse(`there may be more ${resourceText(served.gvr)}: give all of them and use --complete`)
+        refuse(
+          `there may be more ${resourceText(served.gvr)}: give all of them and use --complete, ${COMPLETE_COST}`,
+        )
       const wanted = Object.entries(objectAt(labels))
       const items = cluster
         .list(served.gvr, collection.namespace || undefined)

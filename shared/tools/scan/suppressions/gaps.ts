@@ -1,3 +1,4 @@
+import { WRITE_BASELINE } from '../advice.ts'
 import type { CoverageGap, ScanNotice } from '../report.ts'
 import {
   type BaselineEntries,
@@ -50,7 +51,7 @@ export class KnownGaps {
       Object.entries(this.#listed[file] ?? {}).flatMap(([object, entries]) => {
         const reasons = [...new Set(entries.filter(isStale).map(({ reason }) => reason))].join(', ')
         if (reasons === '' || isJudged?.(getTypeInKey(object)) === false) return []
-        const message = `the baseline lists gaps in coverage that ${object} in ${file} no longer has (${reasons}); write it again with --write-baseline`
+        const message = `the baseline lists gaps in coverage that ${object} in ${file} no longer has (${reasons}); delete those entries, or write it again with ${WRITE_BASELINE}`
         return createStaleNotice(message, { file: baseline, line: 1, column: 1 })
       }),
     )

@@ -1,4 +1,5 @@
 import { getName, stringAt } from '../../../json/fields.ts'
+import { WRITE_BASELINE } from '../advice.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
 import { formatObject } from '../names.ts'
 import type { ScanFinding, ScanNotice } from '../report.ts'
@@ -54,7 +55,7 @@ export function createBaselineSuppressions(
     finish() {
       const stale = [...known].flatMap(([where, findings]) => {
         const policies = findings.unmatched().join(', ')
-        const message = `the baseline lists findings that ${where} no longer has (${policies}); write it again with --write-baseline`
+        const message = `the baseline lists findings that ${where} no longer has (${policies}); delete those entries, or write it again with ${WRITE_BASELINE}`
         return policies === ''
           ? []
           : createStaleNotice(message, { file: file.name, line: 1, column: 1 })

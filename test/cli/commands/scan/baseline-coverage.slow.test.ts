@@ -3,7 +3,7 @@ import type { Files } from '../simulate/scratch.ts'
 import { repositoryWith } from './kustomizations.ts'
 import { application, fluxSource, helmRelease, manifest } from './releases.ts'
 import { createWorld } from './remote/world.ts'
-import { good } from './samples.ts'
+import { bad, good } from './samples.ts'
 
 const HOST = '127.0.0.1:1'
 const SOURCE = { chart: 'agent', repoURL: `https://${HOST}`, targetRevision: '1.0.0' }
@@ -158,4 +158,15 @@ test('the printed option allows the hosts, and names the host of a redirect next
   expect([first, second]).toEqual([`--chart-host ${own.host}`, `--chart-host ${other.host}`])
   expect(await advise(`${first} ${second}`)).toBe('')
   expect(other.requests).not.toEqual([])
+})
+
+test('the advice to accept a gap says that it accepts the other new findings too', async () => {
+  const folder = await accept(FILES)
+  folder.write('green.yaml', remote({}, 'green'))
+  folder.write('bad.yaml', bad('new'))
+  const { report } = await folder.judge('. --render --baseline known.json')
+  expect(report.notices.find(({ type }) => type === 'not-in-baseline')?.message).toContain(
+    '--write-baseline, which also accepts every new finding',
+  )
+  expect((await folder.judge('. --render --write-baseline known.json')).code).toBe(0)
 })
