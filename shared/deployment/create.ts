@@ -147,7 +147,7 @@ function missingHttpAccess({ http }: Config, policies: readonly CompiledPolicy[]
       return [{ path: 'http', message }]
     }
     if (!isNamespaced || http.namespacedPolicies) return []
-    const message = `${where}: http calls are not allowed in namespaced policies: set http.namespacedPolicies to enable`
+    const message = `${where}: http calls are not allowed in namespaced policies: set http.namespacedPolicies to enable them, which lets every namespaced policy send data to the hosts of http.allow`
     return [{ path: 'http.namespacedPolicies', message }]
   })
 }

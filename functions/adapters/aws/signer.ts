@@ -56,7 +56,7 @@ function explainRefusal({ env = {} }: AwsPlatform, { region }: AwsSignerQuery): 
   const home = getRegion(env) ?? region
   return partitionOf(home) === partitionOf(region)
     ? 'allow signer:GetRevocationStatus'
-    : `credentials for ${home} are not valid in that AWS partition: sign with a profile in your own, or give up the check with the policy's annotation countersign.dev/notary-revocation: skip`
+    : `credentials for ${home} are not valid in that AWS partition: sign with a profile in your own, or give up the revocation checks of all its Notary attestors with the policy's annotation countersign.dev/notary-revocation: skip`
 }
 
 async function getRevoked(

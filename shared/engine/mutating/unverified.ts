@@ -155,7 +155,7 @@ function describeLoss(loss: Loss): string {
     match.status === 'ok' && match.matched
       ? 'make its matchConditions and selectors match the mutated object'
       : `add a glob such as ${suggestGlob(loss)} to its matchImageReferences`
-  return `the rewritten image ${image} is not verified by ${names}: ${fix}, or annotate the MutatingPolicy with ${ALLOW_UNVERIFIED}: "true"`
+  return `the rewritten image ${image} is not verified by ${names}: ${fix}, or let in unverified whatever it rewrites: annotate the MutatingPolicy with ${ALLOW_UNVERIFIED}: "true"`
 }
 
 /**

@@ -105,5 +105,5 @@ function whyNothing(
   const what = `${kind} ${JSON.stringify(name)}`
   if (others.length === 0) return `there is no ${what}`
   const where = [...new Set(others.map((other) => other.namespace))].sort().join(', ')
-  return `${what} is in namespace ${where}, and an exception of ${namespace} applies to other namespaces only if exceptions.crossNamespace is set in the config`
+  return `${what} is in namespace ${where}, and the exception is in ${namespace}: give it the policy's metadata.namespace. With exceptions.crossNamespace in the config, any namespace could exempt from the policies of all others`
 }

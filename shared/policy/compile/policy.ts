@@ -45,7 +45,7 @@ import { addValidatingNotes } from './validating-notes.ts'
 const NO_HTTP = new Map([
   [
     'http',
-    'Forbidden: http.* is not allowed in namespaced policies; set --allowHTTPInNamespacedPolicies to enable (http.namespacedPolicies: true in the config)',
+    'Forbidden: http.* is not allowed in namespaced policies; set --allowHTTPInNamespacedPolicies to enable (http.namespacedPolicies: true in the config, which lets every namespaced policy send data to the hosts of http.allow)',
   ],
 ])
 
@@ -107,7 +107,7 @@ export async function compilePolicy(
   addAutogenNotes(spec, variants.length > 0, specPath, notes)
   if (policy.verifyDigest && variants.some(({ config }) => config === 'extract')) {
     const message =
-      'the tags of custom workloads are not pinned, so verifyDigest denies them: write digests into their templates, or set validationConfigurations.verifyDigest to false'
+      'the tags of custom workloads are not pinned, so verifyDigest denies them: write digests into their templates, or remove them from this list, so that only their Pods are pinned and verified'
     addNote(notes, [...specPath, 'autogen', 'podControllers', 'controllers'], message)
   }
   const written = listWritten(own(value, 'spec'), specPath, compiled)

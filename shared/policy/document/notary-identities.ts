@@ -61,7 +61,9 @@ export function readNotaryIdentities(
   }
   const listed = new Set(entries.map(([name]) => name))
   for (const name of listed.size > 0 ? names.filter((each) => !listed.has(each)) : [])
-    refuse(`the notary attestor ${JSON.stringify(name)} is missing; to trust all signers, list "*"`)
+    refuse(
+      `the notary attestor ${JSON.stringify(name)} is missing; list its signers, or "*" to trust everybody who gets a certificate from its CA`,
+    )
   return identities
 }
 

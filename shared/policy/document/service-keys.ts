@@ -62,7 +62,7 @@ export function addCloudLoginNotes(
     addNote(
       notes,
       [...path, 'attestors', index, 'cosign', 'key', 'kms'],
-      `the config gives the functions no login to ${CLOUDS[cloud].name} for this key: set kms.${cloud}, or build with --pin-keys`,
+      `the config gives the functions no login to ${CLOUDS[cloud].name} for this key: set kms.${cloud}, or build with --pin-keys, which trusts even a disabled key until the next build`,
     )
   }
 }

@@ -6,7 +6,7 @@ import type { SignatureAlgorithm, VerifyingKey } from './key.ts'
 /** The policy annotation that names the attestors which trust every enabled version of their key. */
 export const ALL_KEY_VERSIONS = 'countersign.dev/all-key-versions'
 
-export const TRUST_OLDER = `to trust older versions, name the attestor in the policy's annotation ${ALL_KEY_VERSIONS}`
+export const TRUST_OLDER = `to trust older versions (all that are enabled), name the attestor in the policy's annotation ${ALL_KEY_VERSIONS}`
 
 /** A signature that verified with the public key. */
 export interface ConfirmCall {

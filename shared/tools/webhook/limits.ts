@@ -14,7 +14,7 @@ export function checkUrlLengths({ kind, webhooks }: WebhookConfiguration): Webho
   return webhooks.flatMap(({ name, clientConfig }, index) => {
     const { length } = clientConfig.url ?? clientConfig.service?.path ?? ''
     if (length <= MAX_WEBHOOK_URL_CHARS) return []
-    const message = `the URL of ${name} has ${length} characters, and gateways allow about ${MAX_WEBHOOK_URL_CHARS}: give some of its policies a selector or a timeout of their own`
+    const message = `the URL of ${name} has ${length} characters, and gateways allow about ${MAX_WEBHOOK_URL_CHARS}: give some of its policies a webhookConfiguration.timeoutSeconds, and so a webhook of their own`
     return [{ path: `${kind} webhooks[${index}].clientConfig`, message }]
   })
 }

@@ -108,9 +108,13 @@ function describeOutage(
   const listed = reached.map(({ name, effect }) => `${name} (${effect})`).join(', ')
   const fixes = [
     'narrow resourceRules',
-    ...(failsClosed ? ['set failurePolicy: Ignore'] : []),
+    ...(failsClosed
+      ? ['set failurePolicy: Ignore, which admits all that it matches while the functions are down']
+      : []),
     ...(failsClosed && reached.some((each) => each.isBootstrap)
-      ? ['set webhooks.excludeBootstrap']
+      ? [
+          'set webhooks.excludeBootstrap, which hides Nodes and signing requests from every policy that fails closed',
+        ]
       : []),
   ]
   return `can lock the cluster out when ${when.join(' or ')}, because its webhook gets ${listed}: ${fixes.join(', or ')}`

@@ -47,7 +47,7 @@ function explainNoMutating(
   const settings = `validationConfigurations.mutateDigest: false${onMissing === 'deny' ? ' and outcomes.onMissing: verify' : ''}`
   const otherwise = isMutating
     ? "leave the policy out of this cluster's policies"
-    : `name images by digest and set ${settings}`
+    : `name images by digest and set ${settings}, which also ends the policy's pinning in your other clusters`
   return `needs a mutating webhook, which ${title} refuses before Kubernetes ${version}: ${upgrade}, or ${otherwise}`
 }
 

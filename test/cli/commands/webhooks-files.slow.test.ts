@@ -43,7 +43,7 @@ describe('countersign webhooks', () => {
         ['kustomization.yaml', 'validating-webhooks.yaml'],
       ])
       expect(text + err).toMatch(
-        /can lock the cluster out.*no policy needs a Mutating.*ValidatingPolicies are not enforced/s,
+        /can lock the cluster out.*Ignore, which admits all.*no policy needs a Mutating.*ValidatingPolicies are not enforced/s,
       )
     })
 

@@ -369,7 +369,7 @@ describe('policies that need what the config does not give', () => {
     const deployWith = (http: object) =>
       createDeployment(parseConfig(configOf({ http })), policies).then(() => [], errorsOf)
     expect(await deployWith({ allow: ['a.example'] })).toEqual([
-      'http.namespacedPolicies: policy shop/own (0.json:1) uses http.* in spec.validations[0].expression: http calls are not allowed in namespaced policies: set http.namespacedPolicies to enable',
+      'http.namespacedPolicies: policy shop/own (0.json:1) uses http.* in spec.validations[0].expression: http calls are not allowed in namespaced policies: set http.namespacedPolicies to enable them, which lets every namespaced policy send data to the hosts of http.allow',
     ])
     expect(await deployWith({ allow: ['a.example'], namespacedPolicies: true })).toEqual([])
   })

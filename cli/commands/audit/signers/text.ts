@@ -33,12 +33,16 @@ const describeBlocking = (names: readonly string[]) =>
 /** The characters of a digest that are shown without `--verbose`: `sha256:` and 12 digits. */
 const SHORT_DIGEST_CHARS = 19
 
+/** In a policy that covers other images, an attestor could sign those too. */
+const ATTESTORS_TITLE =
+  "Attestors to copy, each into a policy for that signer's images alone, under spec.attestors:"
+
 /** The report for people. All text from clusters, registries and certificates is made printable. */
 export function renderSigners(report: SignersReport, io: Io, isVerbose: boolean): string {
   const { owners, identities, caution } = report
   const parts = [
     ...owners.map((owner) => renderOwner(owner, io, isVerbose)),
-    ...(identities.length > 0 ? [[io.colors.bold('Attestors to copy into spec.attestors:')]] : []),
+    ...(identities.length > 0 ? [[io.colors.bold(ATTESTORS_TITLE)]] : []),
     ...identities.map(toDraftAttestor).map(renderAttestor),
     [summarize(report), ...describeGaps(report).map((line) => printable(line)), caution],
   ]

@@ -70,7 +70,7 @@ export async function checkQuota(
   const raise = `Ask Service Quotas to raise Lambda's "Concurrent executions" to at least ${quota - available + needed}.`
   const reserveNone = RESERVE_NONE[target](names)
   const failOpen =
-    '`webhooks.forceIgnore: true` for each cluster. A throttled call then admits the Pod unchecked.'
+    '`webhooks.forceIgnore: true` for each cluster. A call that is throttled, or fails in any other way, then admits the Pod unchecked, so set it to false once the quota is raised.'
   if (reserved) {
     const why = `nothing was deployed, because the functions would reserve ${reserved} executions, but ${account}, and Lambda keeps ${ALWAYS_UNRESERVED} unreserved.`
     throw new CommandError(`${why} ${raise} Until then, ${reserveNone}, and set ${failOpen}`)

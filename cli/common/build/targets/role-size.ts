@@ -17,7 +17,7 @@ export function findFullRoles(deployment: Deployment): Diagnostic[] {
       const size = measure(permissions)
       if (size <= MAX_ROLE_CHARACTERS) return []
       const path = permissions.some(({ purpose }) => purpose === 'secrets') ? 'secrets' : 'policies'
-      const message = `the permissions of ${name} take at least ${size} characters, and IAM allows ${MAX_ROLE_CHARACTERS} for a role: store several variables in one secret with key, use --pin-keys, or build for fewer clusters with --cluster`
+      const message = `the permissions of ${name} take at least ${size} characters, and IAM allows ${MAX_ROLE_CHARACTERS} for a role: store several variables in one secret with key, use --pin-keys (a disabled key then counts until the next build), or build for fewer clusters with --cluster`
       return [{ path, message }]
     },
   )

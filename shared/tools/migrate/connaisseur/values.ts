@@ -203,7 +203,7 @@ function selection(
     if (!isPinning(winner) || widest(winner.pattern, reading).length === 1) continue
     at.report(
       'closed',
-      `once pinned, an image no longer matches ${winner.pattern}, so this rule applies: end that pattern with *`,
+      `once pinned, an image no longer matches ${winner.pattern}, so this rule applies: end that pattern with *, which also matches longer tags`,
     )
   }
   // Every name has a colon, before its tag or in its digest.

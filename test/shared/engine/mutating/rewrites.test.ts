@@ -11,7 +11,7 @@ const SPEC = { containers: [{ name: 'app', image: 'origin.test/shop/app:1' }] }
 const CACHED = { containers: [{ name: 'app', image: 'cache.test/shop/app:1' }] }
 const POD = running('Pod', SPEC)
 const LOST = 'the rewritten image cache.test/shop/app:1 is not verified by origin: '
-const DENIED = `Policy rewrite failed: ${LOST}add a glob such as cache.test/* to its matchImageReferences, or annotate the MutatingPolicy with ${ALLOW}: "true"`
+const DENIED = `Policy rewrite failed: ${LOST}add a glob such as cache.test/* to its matchImageReferences, or let in unverified whatever it rewrites: annotate the MutatingPolicy with ${ALLOW}: "true"`
 
 const count = (attestor = 'release') => `verifyImageSignatures(i, [attestors.${attestor}])`
 const forAll = (test: string, list = 'containers') => ({

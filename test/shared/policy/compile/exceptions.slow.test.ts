@@ -204,7 +204,7 @@ describe('whom an exception reaches', () => {
     expect(warnings).toEqual([
       note(
         NOTHING,
-        'it exempts nothing: NamespacedImageValidatingPolicy "must-sign" is in namespace bank, and an exception of shop applies to other namespaces only if exceptions.crossNamespace is set in the config',
+        'it exempts nothing: NamespacedImageValidatingPolicy "must-sign" is in namespace bank, and the exception is in shop: give it the policy\'s metadata.namespace. With exceptions.crossNamespace in the config, any namespace could exempt from the policies of all others',
       ),
     ])
   })

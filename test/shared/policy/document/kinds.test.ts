@@ -177,7 +177,7 @@ describe('a namespaced policy', () => {
     const HTTP = {
       code: 'POLICY_INVALID',
       message:
-        'Forbidden: http.* is not allowed in namespaced policies; set --allowHTTPInNamespacedPolicies to enable (http.namespacedPolicies: true in the config)',
+        'Forbidden: http.* is not allowed in namespaced policies; set --allowHTTPInNamespacedPolicies to enable (http.namespacedPolicies: true in the config, which lets every namespaced policy send data to the hosts of http.allow)',
     }
     const get = (rest: string) => `http.Get("https://a.test").ok == ${rest}`
     const spec = {

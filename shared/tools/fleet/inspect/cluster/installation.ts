@@ -77,7 +77,7 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
   )
   if (ofOtherDeployment !== undefined)
     throw refusal(
-      `${describeObject(ofOtherDeployment)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it`,
+      `${describeObject(ofOtherDeployment)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it, which ends that deployment's checks in this cluster`,
     )
   // Some companion policies have the same name under every base name. If another deployment shares
   // the cluster, those count as ours only if our config asks for companion policies.

@@ -41,7 +41,7 @@ describe('notes', () => {
       },
       notes: [
         OWN,
-        'the tags of custom workloads are not pinned, so verifyDigest denies them: write digests into their templates, or set validationConfigurations.verifyDigest to false',
+        'the tags of custom workloads are not pinned, so verifyDigest denies them: write digests into their templates, or remove them from this list, so that only their Pods are pinned and verified',
       ],
     },
     {
