@@ -221,7 +221,7 @@ const TABLE = {
   'excluded-images': {
     ...about('coverage', ['note'], 'gap'),
     meaning: 'Images that a policy matches run where the webhooks do not look',
-    advice: 'Narrow the exclusion, or write an exception if the gap is meant',
+    advice: 'Narrow the exclusion, or, if the gap is meant, write an exception for those images and namespaces',
   },
   'missing-policy': {
     ...about('coverage', ['note'], 'gap'),
