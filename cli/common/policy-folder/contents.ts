@@ -1,4 +1,5 @@
 import path from 'node:path'
+import { HAS_POLICY } from '#cli/common/gitops/mentions.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -11,19 +12,21 @@ export interface FolderFile extends TextFile {
   absolute: string
   /** Its documents that are objects, with Lists expanded. */
   objects: readonly JsonObject[]
+  /** Also true if it has a policy and something that is no object, such as a bare list. */
   hasSyntaxError: boolean
 }
 
 export function parseFile({ file, text }: TextFile): FolderFile {
   const { documents, errors } = readDocuments(text)
-  const objects = documents.flatMap((each) => listObjects(each, new Diagnostics()))
+  const others = new Diagnostics()
+  const objects = documents.flatMap((each) => listObjects(each, others))
   return {
     file,
     text,
     absolute: path.resolve(file),
     // They were read from YAML, so they are JSON.
     objects: objects.map(({ value }) => value as JsonObject),
-    hasSyntaxError: errors.length > 0,
+    hasSyntaxError: errors.length > 0 || (others.count > 0 && HAS_POLICY.test(text)),
   }
 }
 
@@ -49,7 +52,8 @@ export function mayHavePolicy({ objects, hasSyntaxError, text }: FolderFile): bo
     const group = getGroup(object)
     if (TEST_GROUP.test(group) || isAssertion(object)) return false
     const kind = stringAt(object, 'kind')
-    return ENGINE_GROUP.test(group) || kind.includes('AdmissionPolicy') || isTypo(kind, group)
+    if (isPolicyKind(kind) || isTypo(kind, group)) return true
+    return ENGINE_GROUP.test(group) || kind.includes('AdmissionPolicy')
   })
 }
 

@@ -135,6 +135,12 @@ test.each<[string, Files[string], RegExp]>([
     'kind: ValidatingPolicy\nspec: [',
     /^policies\/tests\/pod.yaml:2/,
   ],
+  ['a policy in a bare list', JSON.stringify([rule('b')]), /must be an object/],
+  [
+    'a MutatingPolicy with a misspelt group',
+    [{ ...TAG_WIDGETS, apiVersion: 'policies.kyveno.io/v1' }],
+    /MutatingPolicy of policies.kyveno.io/,
+  ],
   ['a policy beside a Pod', [POD, rule('b')], /Pod of v1: only/],
 ])('a test does not hide %s', async (_, content, error) => {
   expect((await load({ ...A, ...TESTS, 'tests/pod.yaml': content })).join('\n')).toMatch(error)
