@@ -8,7 +8,7 @@ import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { PolicyError } from '#shared/policy/types.ts'
 import { type FolderFile, isAssertion, mayHavePolicy, parseFile } from './contents.ts'
 import { compareWithKustomizations } from './kustomizations.ts'
-import { describesTest, findFolderTests, listTestFiles, TEST_FOLDER } from './tests.ts'
+import { buildsForTest, describesTest, findFolderTests, listTestFiles } from './tests.ts'
 
 export interface Selection {
   /** The names of the files that are not loaded: kustomizations, tests, and what only tests need. */
@@ -46,7 +46,7 @@ export function selectFiles(
   const isFluxObject = (file: string) => files.some((each) => each.file === file && !isBuilt(each))
   const kustomizations = [...folders]
     .flatMap(findKustomizationFiles)
-    .filter((file) => !isFluxObject(file) && !TEST_FOLDER.test(path.relative(folder, file)))
+    .filter((file) => !isFluxObject(file) && !buildsForTest(tests, folder, file))
   const rest = files.filter((each) => !aside.has(each))
   const { differences, patches } = compareWithKustomizations(folder, rest, kustomizations, tests)
   // Without ignoreOtherKinds, a document that is now set aside has always stopped the loading.

@@ -14,6 +14,8 @@ export interface FolderTest {
   policies: readonly string[]
   /** Its folder, if that is there for tests. */
   ownFolder?: string
+  /** True if the name of that folder says so too. Then all of its files count as named. */
+  isApart: boolean
 }
 
 /** Kyverno's CLI also reads a test that has no `apiVersion`. */
@@ -21,6 +23,9 @@ const TEST_NAME = /^kyverno-test\.ya?ml$/i
 
 /** Kyverno's library keeps the tests of each policy in these folders. */
 export const TEST_FOLDER = /(^|[\\/])\.(chainsaw|kyverno)-tests?[\\/]/
+
+/** A folder that holds only tests, if it has one. An overlay may be called `test`, but not this. */
+const TESTS_FOLDER = /(^|[\\/])([\w-]+-)?tests[\\/]/
 
 /** The fields of a test that have no paths, although their values may be the names of files. */
 const NO_PATH = /^(apiVersion|kind|metadata|name|namespace|policy|rule|description)$/
@@ -37,12 +42,14 @@ export function findFolderTests(folder: string, files: readonly FolderFile[]): F
     const at = (name: string) => path.resolve(beside, name)
     const isHidden = TEST_FOLDER.test(path.relative(folder, absolute))
     const hasOwnFolder = isHidden || (beside !== folder && !withPolicies.has(beside))
+    const isApart = isHidden || (hasOwnFolder && TESTS_FOLDER.test(path.relative(folder, absolute)))
     return objects
       .filter((object) => isTest(object, file))
       .map((test) => ({
         file,
-        named: [...(isHidden ? ['.'] : []), ...listPaths(test)].map(at),
+        named: [...(isApart ? ['.'] : []), ...listPaths(test)].map(at),
         policies: [...stringsAt(test, 'policies'), ...stringsAt(test, 'exceptions')].map(at),
+        isApart,
         ...(hasOwnFolder && { ownFolder: beside }),
       }))
   })
@@ -79,6 +86,15 @@ function listStrings(value: unknown): string[] {
 
 export function namesFile({ named }: FolderTest, { absolute }: FolderFile): boolean {
   return named.some((each) => isWithin(absolute, each))
+}
+
+/** True for a kustomization that builds what a test needs, and not what clusters get. */
+export function buildsForTest(tests: readonly FolderTest[], folder: string, file: string): boolean {
+  const absolute = path.resolve(file)
+  return (
+    TEST_FOLDER.test(path.relative(folder, file)) ||
+    tests.some(({ isApart, ownFolder = '' }) => isApart && isWithin(absolute, ownFolder))
+  )
 }
 
 /** True for a test itself, its values and its settings. */

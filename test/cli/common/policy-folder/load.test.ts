@@ -93,6 +93,16 @@ describe.each([
       ['a', 'shop/exempt'],
     ],
     [
+      'with a folder of exceptions that has their kustomization and their test',
+      {
+        ...A,
+        'exceptions/e.yaml': [EXCEPTION],
+        'exceptions/kustomization.yaml': kustomization(['e.yaml']),
+        'exceptions/kyverno-test.yaml': kyvernoTest({ exceptions: ['e.yaml'] }),
+      },
+      ['a', 'shop/exempt'],
+    ],
+    [
       'with kustomizations in subfolders, and a policy beside them',
       {
         'one/a.yaml': [rule('a')],
@@ -185,6 +195,22 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
       'tests/kyverno-test.yaml': kyvernoTest({ resources: ['fixture.yaml'] }),
       'tests/fixture.yaml': [EXCEPTION],
     },
+    [OF_TEST],
+    ['a', 'shop/exempt'],
+  ],
+  [
+    "one that only the test's own kustomization lists",
+    {
+      ...A,
+      ...TEST_EXCEPTION,
+      'tests/kustomization.yaml': kustomization(['../a.yaml', 'fixture.yaml']),
+    },
+    [OF_TEST],
+    ['a', 'shop/exempt'],
+  ],
+  [
+    'one that is left over in a folder of tests',
+    { ...A, ...TESTS, 'tests/fixture.yaml': [EXCEPTION] },
     [OF_TEST],
     ['a', 'shop/exempt'],
   ],
