@@ -93,7 +93,7 @@ function sharesPolicy(root: Root, other: Root): boolean {
 function describeTestException({ file }: FolderFile, test: FolderTest): PolicyError {
   return fileNote(
     file,
-    `has an exception that the test ${test.file} names and no kustomization lists, and loading it exempts real workloads: move it out of the policy folder, or if clusters should get it, list it with the policies in the folder's kustomization.yaml`,
+    `has an exception that the test ${test.file} names and no kustomization lists, and loading it exempts real workloads: move it out of the policy folder and change its path in the test, or if clusters should get it, list it with the policies in the folder's kustomization.yaml`,
   )
 }
 
@@ -135,6 +135,6 @@ function adviseRendering(roots: readonly Root[], loose: readonly FolderFile[]): 
   if (
     roots.some((root) => root.build.isOnlyPatches || roots.some((each) => sharesPolicy(root, each)))
   )
-    return `${start}, which depends on the overlay: save the output of each command that is for your clusters in a new folder, and use that in place of this one: ${commands.map((each) => `\`${each}\``).join(', ')}`
-  return `${start}: to load that, run \`${joinYamlOutputs(commands)} > rendered-policies.yaml\`, and use that file in place of the folder`
+    return `${start}, which depends on the overlay: save the output of each command that is for your clusters in a new folder, use that in place of this one, and save them again after each change. Take only one overlay of each base, and give the clusters of another overlay a project of their own: ${commands.map((each) => `\`${each}\``).join(', ')}`
+  return `${start}: to load that, run \`${joinYamlOutputs(commands)} > rendered-policies.yaml\`, use that file in place of the folder, and run the command again after each change`
 }

@@ -169,7 +169,8 @@ test.each<[string, Files, RegExp]>([
 
 const OF_TEST =
   /^policies\/tests\/fixture.yaml has an exception that the test policies\/tests\/\w+-test/
-const RENDER = /^policies differs .* run `kustomize build policies > rendered-policies.yaml`/
+const RENDER =
+  /^policies differs .* run `kustomize build policies > rendered-policies.yaml`.* again after each change$/
 const omitted = (file: string, by = '') =>
   new RegExp(`^policies/${file} is left out by policies/${by}kustomization.yaml`)
 const byChainsaw = (operation: object): Files => ({
@@ -275,7 +276,7 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
     },
     [
       omitted('dev/e.yaml', 'prod/'),
-      /`kustomize build policies\/dev`, `kustomize build policies\/prod`$/,
+      /only one overlay of each base.* `kustomize build policies\/dev`, `kustomize build policies\/prod`$/,
     ],
     ['a', 'shop/exempt'],
   ],
