@@ -1,7 +1,9 @@
 import path from 'node:path'
+import { editConfig } from '#cli/config/edit.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { countErrors, readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
+import { readYaml } from '#cli/files/yaml.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
@@ -9,7 +11,7 @@ import { loadDeployment, onStderr } from './deployment.ts'
 import type { Io } from './io.ts'
 import { selectPolicyFiles } from './policy-folder/load.ts'
 
-/** The chart mounts the policies in this folder, beside the config. */
+/** The chart mounts the policies in this folder beside the config, wherever the project has them. */
 const POLICY_FOLDER = 'policies'
 
 /** Paths that leave the config's folder, or that another volume of the chart would hide. */
@@ -33,19 +35,17 @@ export async function renderChartValues(
       message:
         "the chart cannot mount this path: use a relative one in the config's folder, outside policies, tls and client-ca",
     }))
-  if (normalize(deployment.config.policies) !== POLICY_FOLDER) {
-    const message = `the chart mounts the policies beside the config: move them to the folder ${POLICY_FOLDER}`
-    errors.unshift({ path: 'policies', message })
-  }
   if (errors.length > 0) {
     throw new AdmissionError('CONFIG_INVALID', `${configFile}: ${countErrors(errors)}`, { errors })
   }
   const tokenFile = deployment.config.kms.vault?.kubernetes?.tokenFile
+  const isMoved = normalize(deployment.config.policies) !== POLICY_FOLDER
+  const changes = isMoved ? [{ path: ['policies'], value: POLICY_FOLDER }] : []
+  // If `policies` names one file, that has no path below it.
+  const getName = (file: string) => normalize(path.relative(policies, file) || 'policies.yaml')
   const values = {
-    config: (await readText(configFile, 'CONFIG_INVALID')).text,
-    policies: Object.fromEntries(
-      files.map(({ file, text }) => [normalize(path.relative(policies, file)), text]),
-    ),
+    config: editConfig(await readYaml(configFile), changes),
+    policies: Object.fromEntries(files.map(({ file, text }) => [getName(file), text])),
     files: Object.fromEntries(named),
     ...(tokenFile !== undefined && { vault: { tokenFile } }),
   }

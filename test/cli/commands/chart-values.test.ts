@@ -34,6 +34,21 @@ test('prints the config, every policy file and the files that the config names',
   })
 })
 
+test.each([
+  ['another folder', 'gitops/rules', 'gitops/rules/a.yaml', 'a.yaml'],
+  ['a rendered file', 'rendered.yaml', 'rendered.yaml', 'policies.yaml'],
+])('puts the policies of %s where the chart mounts them', async (_, where, file, name) => {
+  const { run } = await saved({
+    'countersign.yaml': CONFIG.replace('policies: policies', `policies: ${where}`),
+    [file]: POLICY,
+  })
+  expect(parse((await run(VALUES)).out)).toEqual({
+    config: CONFIG,
+    policies: { [name]: POLICY },
+    files: {},
+  })
+})
+
 test("prints where the Pods need a token for Vault's Kubernetes login", async () => {
   const config = `${CONFIG}kms: { vault: { address: "https://vault.test", kubernetes: { role: a } } }\n`
   const { run } = await saved({ ...PROJECT, 'countersign.yaml': config })
@@ -45,13 +60,12 @@ test("prints where the Pods need a token for Vault's Kubernetes login", async ()
 test.each([
   ['an invalid policy', { 'policies/a.yaml': 'kind: [' }, /policies\/a\.yaml/],
   [
-    'a file that a volume would hide, and policies in another folder',
+    'a file that a volume would hide',
     {
-      'countersign.yaml': withCa('tls/ca.pem').replace('policies: policies', 'policies: rules'),
-      'rules/a.yaml': POLICY,
+      'countersign.yaml': withCa('tls/ca.pem'),
       'tls/ca.pem': ca,
     },
-    /move them to the folder policies.*tls\/ca\.pem +the chart cannot mount/s,
+    /tls\/ca\.pem +the chart cannot mount/,
   ],
   [
     "a file outside the config's folder",
