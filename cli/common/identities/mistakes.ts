@@ -103,6 +103,9 @@ export function explainWidePattern(
   patternName: PatternName,
 ): string | undefined {
   const outlines = listOutlines(parse(pattern).node)
+  const isByAddress = issuers.some((each) => PUBLIC_ISSUERS.get(each)?.signer === BY_ADDRESS.signer)
+  if (isByAddress && outlines.some(leavesDomainOpen))
+    return 'this pattern would trust strangers, because it also matches addresses in domains or projects that anybody can register. End it with @ and your whole domain, as in @example\\.com$'
   const sites = issuers.flatMap((each) => PUBLIC_ISSUERS.get(each)?.site ?? [])
   const site = sites.find((each) => outlines.some((outline) => leavesOwnerOpen(outline, each)))
   if (site === undefined && !outlines.some(namesNothing)) return undefined
@@ -178,6 +181,17 @@ function leavesOwnerOpen(outline: string, site: string): boolean {
     ['.', site[at]].includes(char),
   )
   return isAtSite && !/^[\w-][\w.-]*\//.test(start.slice(site.length))
+}
+
+/** Each project of Google Cloud has a domain below this one. */
+const SERVICE_ACCOUNTS = /^(iam\.)?gserviceaccount\.com\$?$/
+
+/** True if no whole domain, after an @ or a dot, follows the last open text of an address. */
+function leavesDomainOpen(outline: string): boolean {
+  if (!outline.includes(OPEN)) return false
+  const end = outline.slice(outline.lastIndexOf(OPEN) + 1)
+  const [, domain = ''] = /@(.*)/.exec(end) ?? /\.(.*)/.exec(end) ?? []
+  return !/\w\.\w/.test(domain) || SERVICE_ACCOUNTS.test(domain)
 }
 
 function namesNothing(outline: string): boolean {

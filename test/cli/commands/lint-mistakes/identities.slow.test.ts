@@ -58,6 +58,9 @@ test.each([
   [GITHUB_ISSUER, '^https://github.com/(example|[a-z]+)/.*$', 'would trust strangers'],
   [GITHUB_ISSUER, `^(${SHOP}/.+|.+@refs/heads/main)$`, 'would trust strangers'],
   [GOOGLE, '^.+@.+$', 'would trust strangers'],
+  [GOOGLE, '^.+shop\\.example$', 'your whole domain'],
+  [GOOGLE, '^ci@shop.*$', 'your whole domain'],
+  [GOOGLE, '^ci@shop-.+\\.iam\\.gserviceaccount\\.com$', 'your whole domain'],
   [PRIVATE, '^(ci@shop\\.example|.*)$', 'would trust strangers'],
 ])('with the issuer %s, init refuses %s and lint notes it: %s', async (issuer, name, said) => {
   expect(await init(issuer, name)).toMatchObject({ code: 2, err: expect.stringContaining(said) })
@@ -74,6 +77,9 @@ test.each([
   [`${GITHUB_ISSUER}/enterprise`, '^https://github.com/.*$'],
   [GITLAB, `${GITLAB}/shop/api//.gitlab-ci.yml@refs/heads/main`],
   [GOOGLE, '^.+@shop\\.example$'],
+  [GOOGLE, '^.+@.+\\.shop\\.(example|test)$'],
+  [GOOGLE, '^ci-.+@shop\\.iam\\.gserviceaccount\\.com$'],
+  [PRIVATE, '^ci@.+$'],
   [`${PRIVATE}/`, 'ci@shop.example'],
 ])('with the issuer %s, init and lint accept %s', async (issuer, name) => {
   expect(await init(issuer, name)).toMatchObject({ code: 0 })
