@@ -33,9 +33,10 @@ export function formatReport(io: Io, report: ImageReport, error?: AdmissionError
 }
 
 function advise(error: AdmissionError): string {
-  return error.code === 'REGISTRY_UNAUTHORIZED'
+  if (error.code !== 'REGISTRY_UNAUTHORIZED') return plainHttpHint(error)
+  return error.reason === 'no-credential'
     ? '. Check the image name, then run `docker login` or see docs/guides/private-registries.md'
-    : plainHttpHint(error)
+    : '. Check the image name and the login. `docker login` helps only if the config has no login for this registry: see docs/guides/private-registries.md#which-login-a-command-uses'
 }
 
 function formatStatus({ colors }: Io, status: Status): string {

@@ -74,6 +74,14 @@ const listSent = ({ requests } = locked) => [
   ),
 ]
 
+test.each<[string, string, RegExp]>([
+  ['is rejected', 'ROBOT=robot\nPASSWORD=old\n', /`docker login` helps only if/],
+  ['is missing', '', /then run `docker login`/],
+])('verify gives advice that fits a login which %s', async (_, text, advice) => {
+  const { run } = await createProject({ files: { 'secrets.env': text } })
+  expect((await run(`verify ${IMAGE}`)).out).toMatch(advice)
+})
+
 describe.each([
   ['verify', `verify ${IMAGE}`, 1],
   ['audit', 'audit -f @pod.json', 2],
