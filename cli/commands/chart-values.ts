@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { renderChartValues } from '#cli/common/chart-values.ts'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
 
 export function chartValuesCommand(cli: Cli): Command {
   return new Command('chart-values')
@@ -14,15 +15,14 @@ export function chartValuesCommand(cli: Cli): Command {
 }
 
 async function run(io: Io, configFile: string): Promise<ExitCode> {
-  const values = await renderChartValues(io, 'chart-values', configFile)
+  const { values, policies } = await renderChartValues(io, 'chart-values', configFile)
   io.out(`# Written by \`countersign chart-values\`.\n${values}`)
   // The note stays out of the values, which a pipeline compares with the committed ones.
-  io.err(UNCHECKED)
+  io.err(
+    `Helm, Argo CD and Flux do not check a new version before it gets traffic: run \`countersign audit --policies ${quoteForShell(policies)}\` before you apply these values, and \`countersign status\` after.\n`,
+  )
   return 0
 }
-
-const UNCHECKED =
-  'Helm, Argo CD and Flux do not check a new version before it gets traffic: run `countersign audit --policies policies` before you apply these values, and `countersign status` after.\n'
 
 const HELP = `
 It loads the project as the server does, and prints nothing if that fails. The values have no

@@ -17,12 +17,15 @@ const POLICY_FOLDER = 'policies'
 /** Paths that leave the config's folder, or that another volume of the chart would hide. */
 const UNMOUNTABLE = /^(\/|\.\.|[a-zA-Z]:|(policies|tls|client-ca)\/)/
 
-/** Checks a project, and renders it as the values of the Helm chart. Throws `AdmissionError`. */
+/**
+ * Checks a project, and renders it as the values of the Helm chart. `policies` is where its config
+ * names them. Throws `AdmissionError`.
+ */
 export async function renderChartValues(
   io: Io,
   command: string,
   configFile: string,
-): Promise<string> {
+): Promise<{ values: string; policies: string }> {
   const { deployment, policies } = await loadDeployment(configFile, onStderr(io, command))
   const named = await readNamedFiles(deployment.config, path.dirname(configFile))
   const { policyOptions } = await readConfig(configFile)
@@ -49,7 +52,7 @@ export async function renderChartValues(
     files: Object.fromEntries(named),
     ...(tokenFile !== undefined && { vault: { tokenFile } }),
   }
-  return kubernetesYaml(values)
+  return { values: kubernetesYaml(values), policies: deployment.config.policies }
 }
 
 /** The text of each file that the server or the controller reads, by its path in the config. */

@@ -21,7 +21,7 @@ interface Values extends SecretValues {
 /** Writes the project's Secrets, and installs or upgrades the chart. */
 export async function deployServer(job: Job): Promise<Deployed> {
   const { io, tools, args, config } = job
-  const project = await renderChartValues(io, 'deploy', job.configFile)
+  const { values: project } = await renderChartValues(io, 'deploy', job.configFile)
   const values: Values = (await readYaml(path.join(job.folder, VALUES_FILE))).document.toJS() ?? {}
   if (!values.image?.repository && !args.some((each) => /^(--set|--values|-f)/.test(each))) {
     throw new CommandError(

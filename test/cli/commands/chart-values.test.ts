@@ -42,7 +42,9 @@ test.each([
     'countersign.yaml': CONFIG.replace('policies: policies', `policies: ${where}`),
     [file]: POLICY,
   })
-  expect(parse((await run(VALUES)).out)).toEqual({
+  const { out, err } = await run(VALUES)
+  expect(err).toContain(`audit --policies ${where}`)
+  expect(parse(out)).toEqual({
     config: CONFIG,
     policies: { [name]: POLICY },
     files: {},

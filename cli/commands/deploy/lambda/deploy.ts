@@ -1,4 +1,5 @@
 import { CommandError } from '#cli/common/errors.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
 import { deployChecked } from '../check.ts'
 import { withFolderLock } from '../folder-lock.ts'
 import type { Deployed, Job } from '../job.ts'
@@ -47,6 +48,6 @@ function ignore(): undefined {
 export function refuseUnchecked({ config }: Job, what: string, command: string): void {
   if (config.deployCheck !== 'stop') return
   throw new CommandError(
-    `${what} would get traffic before it can be checked, which \`deployCheck: stop\` does not allow. Leave it out, or run \`countersign audit --policies policies\`, then \`${command}\` yourself, and then \`countersign status\``,
+    `${what} would get traffic before it can be checked, which \`deployCheck: stop\` does not allow. Leave it out, or run \`countersign audit --policies ${quoteForShell(config.policies)}\`, then \`${command}\` yourself, and then \`countersign status\``,
   )
 }
