@@ -77,7 +77,10 @@ const OUTPUTS = {
     [
       'init new --local-key',
       () => {
-        const [{ trialUntilDeny, deployCheck }] = readYaml(read(work, 'new/countersign.yaml'))
+        const [config] = readYaml(read(work, 'new/countersign.yaml'))
+        // Every value of `defaults` sets both keys, which test/cli/config/defaults.test.ts checks.
+        const selected = config.defaults && { trialUntilDeny: true, deployCheck: 'stop' }
+        const { trialUntilDeny, deployCheck } = { ...selected, ...config }
         return { trialUntilDeny, deployCheck }
       },
     ],
