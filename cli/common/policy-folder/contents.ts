@@ -2,7 +2,7 @@ import path from 'node:path'
 import { HAS_POLICY } from '#cli/common/gitops/mentions.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { stringAt } from '#shared/json/fields.ts'
-import type { JsonObject } from '#shared/json.ts'
+import { isRecord, type JsonObject } from '#shared/json.ts'
 import { isPolicyKind, isTypo, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
@@ -40,9 +40,17 @@ export const TEST_GROUP = /^(cli|chainsaw)\.kyverno\.io$/
 /** The groups of policy engines. Most of their kinds do not load, and the user has to learn that. */
 const ENGINE_GROUP = /(^|\.)(kyverno\.io|sigstore\.dev|gatekeeper\.sh)$/
 
+/** The fields of a policy that a test changes and then waits for. They check nothing by themselves. */
+const AWAITED_FIELD = /^(validationActions|validationFailureAction|failurePolicy)$/
+
 /** Chainsaw waits for a policy by a document that has its kind, its name and a status. */
 export function isAssertion(object: JsonObject): boolean {
-  return own(object, 'status') !== undefined && own(object, 'spec') === undefined
+  const spec = own(object, 'spec') ?? {}
+  return (
+    own(object, 'status') !== undefined &&
+    isRecord(spec) &&
+    Object.keys(spec).every((field) => AWAITED_FIELD.test(field))
+  )
 }
 
 /** True if the file has a policy or an exception of any engine, even a damaged one. */

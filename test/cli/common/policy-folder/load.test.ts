@@ -59,6 +59,23 @@ describe.each([
     ['with a kustomization that has no kind', { ...A, 'kustomization.yml': 'resources: [a.yaml]' }],
     ['with a test', { ...LISTED, ...TESTS }],
     ["with Chainsaw's test and assertion", { ...LISTED, ...CHAINSAW }],
+    [
+      'with an assertion on the action of a policy',
+      {
+        ...LISTED,
+        'e2e/chainsaw-test.yaml': chainsawTest({ assert: { file: 'denies.yaml' } }),
+        'e2e/denies.yaml': [{ ...READY, spec: { validationActions: ['Deny'] } }],
+      },
+    ],
+    [
+      'with a whole policy that has a status and that a test asserts',
+      {
+        ...A,
+        'e2e/chainsaw-test.yaml': chainsawTest({ assert: { file: 'b.yaml' } }),
+        'e2e/b.yaml': [{ ...rule('b'), status: READY.status }],
+      },
+      ['a', 'b'],
+    ],
     ["with the description of Artifact Hub's package", { ...A, 'artifacthub-pkg.yml': 'name: a' }],
     [
       'with all files of a test beside the policy',
