@@ -25,9 +25,9 @@ export async function applyPolicyFolder(
     if (!(thrown instanceof AdmissionError)) throw thrown
   })
   if (whole === undefined) return unchanged
-  const { setAside, patches, errors, tolerated } = await examineFolder(folder, whole, options)
-  // A patch is no whole policy, so it would only add errors to the refusal.
-  const names = [...setAside, ...(errors.length > 0 ? patches : [])]
+  const { setAside, unapplied, errors, tolerated } = await examineFolder(folder, whole, options)
+  // Patches and the other objects of a test would only add errors to the refusal.
+  const names = [...setAside, ...(errors.length > 0 ? unapplied : [])]
   const dropped = new Set(names.map((file) => path.resolve(file)))
   return { files: files.filter(({ file }) => !dropped.has(path.resolve(file))), errors, tolerated }
 }

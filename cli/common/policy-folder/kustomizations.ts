@@ -22,8 +22,8 @@ interface PolicyFile extends FolderFile {
 export interface Comparison {
   /** What a cluster would get from the files but not from kustomize, or the other way round. */
   differences: PolicyError[]
-  /** The files that are patches, and no whole objects. */
-  patches: FolderFile[]
+  /** The files that no cluster gets as they are: patches, and the exceptions of tests. */
+  unapplied: FolderFile[]
 }
 
 /** Compares the files that would be loaded with what the folder's kustomizations and tests say. */
@@ -38,22 +38,29 @@ export function compareWithKustomizations(
   const patches = all.filter(({ real }) => roots.some(({ build }) => build.patches.has(real)))
   const policies = all.filter((each) => listOwnKinds(each).length > 0 && !patches.includes(each))
   const isListed = ({ real }: PolicyFile) => roots.some(({ build }) => build.files.has(real))
+  const unapplied = [...patches]
   const ofFiles = policies.flatMap((each) => {
     const test = listOwnKinds(each).includes('PolicyException')
       ? tests.find((one) => namesFile(one, each))
       : undefined
-    if (test !== undefined && !isListed(each)) return describeTestException(each, test)
+    if (test !== undefined && !isListed(each)) {
+      if (listOwnKinds(each).every((kind) => kind === 'PolicyException')) unapplied.push(each)
+      return describeTestException(each, test)
+    }
     const root = roots.find((one) => omits(one, each, roots))
     return root === undefined ? [] : describeOmitted(each, root)
   })
   const loaded = new Set(all.map(({ real }) => real))
   const ofRoots = roots.flatMap((root) => describeChanges(root, policies, loaded))
   const differences = [...ofFiles, ...ofRoots]
-  if (differences.length === 0 || roots.length === 0) return { differences, patches }
+  if (differences.length === 0 || roots.length === 0) return { differences, unapplied }
   const loose = policies.filter(
     (each) => !isListed(each) && !ofFiles.some(({ file }) => file === each.file),
   )
-  return { differences: [...differences, fileNote(folder, adviseRendering(roots, loose))], patches }
+  return {
+    differences: [...differences, fileNote(folder, adviseRendering(roots, loose))],
+    unapplied,
+  }
 }
 
 /** Whatever lies below a kustomization is applied only through it. */

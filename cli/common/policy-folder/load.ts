@@ -27,7 +27,7 @@ export async function examineFolder(
     others.some((file) => GITOPS_NAME.test(file))
   // A plain folder is not parsed twice, and a file that is named by itself is read as it is.
   if (!isGitOps || files[0]?.file === where)
-    return { setAside: new Set(), patches: new Set(), errors: [], tolerated: [] }
+    return { setAside: new Set(), unapplied: new Set(), errors: [], tolerated: [] }
   return (await import('./select.ts')).selectFiles(where, files, others, options)
 }
 

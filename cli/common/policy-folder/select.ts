@@ -13,8 +13,8 @@ import { buildsForTest, describesTest, findFolderTests, listTestFiles } from './
 export interface Selection {
   /** The names of the files that are not loaded: kustomizations, tests, and what only tests need. */
   setAside: ReadonlySet<string>
-  /** The names of the files that a kustomization uses as patches. */
-  patches: ReadonlySet<string>
+  /** The names of the files that no cluster gets as they are: patches, and the exceptions of tests. */
+  unapplied: ReadonlySet<string>
   /** The differences from what GitOps applies, if they keep the folder from loading. */
   errors: PolicyError[]
   /** The same differences, if the config is one under which the folder has always loaded. */
@@ -48,13 +48,13 @@ export function selectFiles(
     .flatMap(findKustomizationFiles)
     .filter((file) => !isFluxObject(file) && !buildsForTest(tests, folder, file))
   const rest = files.filter((each) => !aside.has(each))
-  const { differences, patches } = compareWithKustomizations(folder, rest, kustomizations, tests)
+  const { differences, unapplied } = compareWithKustomizations(folder, rest, kustomizations, tests)
   // Without ignoreOtherKinds, a document that is now set aside has always stopped the loading.
   const hasNeverLoaded =
     !ignoreOtherKinds &&
     [...aside].some(({ objects, hasSyntaxError }) => objects.length > 0 || hasSyntaxError)
   const names = (list: Iterable<FolderFile>) => new Set(Array.from(list, ({ file }) => file))
-  const sorted = { setAside: names(aside), patches: names(patches) }
+  const sorted = { setAside: names(aside), unapplied: names(unapplied) }
   if (!checksKustomization && !hasNeverLoaded)
     return { ...sorted, errors: [], tolerated: differences }
   const errors = differences.map((each): PolicyError => ({ ...each, code: 'POLICY_UNSUPPORTED' }))

@@ -3,6 +3,7 @@ import { parse } from 'yaml'
 import {
   CURRENT,
   chainsawTest,
+  EXCEPTION,
   kustomization,
   kyvernoTest,
   LISTED,
@@ -89,6 +90,15 @@ test('lint does not report a patch as a broken policy', async () => {
     'audit.yaml': [{ ...rule('a'), spec: { validationActions: ['Audit'] } }],
   }).run(`lint ${CONFIG}`)
   expect(said).toMatch(/has patches.* 1 policy: 2 errors/)
+})
+
+test("lint does not report the objects that share a file with a test's exception", async () => {
+  const { said } = await project({
+    ...LISTED,
+    ...TEST_EXCEPTION,
+    'tests/fixture.yaml': [EXCEPTION, POD],
+  }).run(`lint ${CONFIG}`)
+  expect(said).toMatch(/has an exception that the test.* 1 policy: 2 errors/)
 })
 
 test('an older project loads as before, and lint names the file in a note', async () => {
