@@ -38,10 +38,7 @@ describe('a registry that answers the referrers API with a page', () => {
   test('says what the setting costs, since it hides the signatures of a registry with the API', async () => {
     const cost = 'otherwise this hides signatures, even from block lists'
     expect(await admitBoth(scene)).toEqual(['blocked', expect.stringContaining(cost)])
-    expect(await admitBoth({ mark: 'dsse', isNamed: 'wrongly' })).toEqual([
-      'admitted',
-      'admitted',
-    ])
+    expect(await admitBoth({ mark: 'dsse', isNamed: 'wrongly' })).toEqual(['admitted', 'admitted'])
   })
 
   test('shows both once the config names it', async () => {

@@ -221,7 +221,8 @@ const TABLE = {
   'excluded-images': {
     ...about('coverage', ['note'], 'gap'),
     meaning: 'Images that a policy matches run where the webhooks do not look',
-    advice: 'Narrow the exclusion, or, if the gap is meant, write an exception for those images and namespaces',
+    advice:
+      'Narrow the exclusion, or, if the gap is meant, write an exception for those images and namespaces',
   },
   'missing-policy': {
     ...about('coverage', ['note'], 'gap'),

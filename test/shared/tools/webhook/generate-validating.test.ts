@@ -93,7 +93,12 @@ test.each<[string, PolicyText, Partial<WebhookOptions>, RegExp]>([
   ['everything', about('*'), {}, /are down or .* Nodes .* Namespaces .* Leases .* TokenReviews /],
   ['everything but bootstrap', about('*'), BOOTSTRAP, /webhook gets Namespaces/],
   ['everything in its namespace', about('*', '*', {}, 'shop'), {}, /^$/],
-  ['Nodes', about('nodes', ''), {}, /gets Nodes .*set webhooks.excludeBootstrap, which hides Nodes .* from every policy that fails closed$/],
+  [
+    'Nodes',
+    about('nodes', ''),
+    {},
+    /gets Nodes .*set webhooks.excludeBootstrap, which hides Nodes .* from every policy that fails closed$/,
+  ],
   ['the status of Nodes', about('nodes/status', ''), {}, /gets Nodes/],
   ['excluded Nodes', about('nodes', ''), BOOTSTRAP, /^$/],
   ['Nodes that fails open', about('nodes', '', OPEN), BOOTSTRAP, /when the policy denies them,/],

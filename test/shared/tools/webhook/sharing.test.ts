@@ -92,7 +92,11 @@ test.each<[string, object, string]>([
   ['nothing', {}, 'a+b+c'],
   [
     'its resources',
-    { matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods', 'replicationcontrollers'] }] } },
+    {
+      matchConstraints: {
+        resourceRules: [{ ...POD_RULE, resources: ['pods', 'replicationcontrollers'] }],
+      },
+    },
     'a+b+c',
   ],
   ['its match conditions', withCondition("request.namespace != 'test'"), 'a+b c'],
@@ -112,7 +116,9 @@ test.each<[string, object, string]>([
   ],
 ])('the webhooks of three ValidatingPolicies, if one differs in %s', async (_, spec, groups) => {
   const base = {
-    matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }] },
+    matchConstraints: {
+      resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
+    },
   }
   const all = [validating('a', base), validating('b', base), validating('c', { ...base, ...spec })]
   expect(listGroups((await generate(all)).validating)).toBe(groups)
