@@ -8,6 +8,7 @@ import { hashOf } from '#test/fakes/review.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { startSecrets } from '#test/fakes/secrets.ts'
 import { createWorld, policyText } from '#test/fakes/world.ts'
+import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 
 test.each([
@@ -32,7 +33,9 @@ test.each([
   })
   const { audit, errors } = await run('prod', new AbortController().signal)
   expect(audit !== undefined).toBe(isAudited)
-  expect(errors.some((each) => /^audit: .*belong to cluster lab/.test(each))).toBe(!isAudited)
+  expect(
+    errors.some((each) => new RegExp(`^audit: .*${SYNC_SAYS.otherWebhooks('lab')}`).test(each)),
+  ).toBe(!isAudited)
 })
 
 test('each run asks anew about pinned digests, and only the registries that it knows', async () => {

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import {
   audited,
   backend,
@@ -261,7 +262,10 @@ describe('what is reported', () => {
     const { ask, lines } = await backend()
     const { allowed, annotations } = await ask([signed.pinned, unsigned.pinned])
     const [reason, whose] = annotations[WARNINGS]?.split(' (attestor ') ?? []
-    expect([allowed, whose]).toEqual([false, `release, image ${unsigned.pinned})`])
+    expect([allowed, `(attestor ${whose}`]).toEqual([
+      false,
+      ADMISSION_SAYS.whose('release', unsigned.pinned),
+    ])
     expect(reason).toMatch(
       /^no signature found for \S+\/shop\/unsigned: neither tag sha256-\w{7}…\.sig/,
     )

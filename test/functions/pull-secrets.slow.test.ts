@@ -6,6 +6,7 @@ import type { ClusterError } from '#test/fakes/cluster-api.ts'
 import { review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import {
   account,
   dockerSecret,
@@ -182,7 +183,7 @@ describe('a pull secret', () => {
     expect(await validate()).toBe('admitted')
     expect(api.requests).toHaveLength(2)
     world.clock.now += 1
-    expect(await validate()).toContain('pull secret a/regcred does not exist')
+    expect(await validate()).toContain(ADMISSION_SAYS.noPullSecret('a/regcred'))
     api.put(secret('a'))
     expect(await validate()).toBe('admitted')
   })

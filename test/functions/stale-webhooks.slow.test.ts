@@ -5,6 +5,7 @@ import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, type PushedImage, type World } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { listed, load, policyDocument } from '#test/shared/policy/documents.ts'
 import {
   createRelease,
@@ -231,6 +232,7 @@ describe('a request from a stale webhook', () => {
       'both',
       UNDECIDED,
     ],
+    ['is told to sync', [[A, B]], [[A], DENY], 'both', ADMISSION_SAYS.staleWebhook('b')],
     ['is denied under deny for an unknown name', [[A, B]], [[A], DENY], 'both', /names "b", but/],
     ['slips through a split under deny', [[A], DENY], [SPLIT, DENY], 'audit', 'admitted'],
   ])('%s', async (_, webhooks, functions, image, expected) => {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { clientPki, mountSecret } from '#test/fakes/served.ts'
+import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { CONFIG, POLICY, PROJECT, SECOND, saved } from './saved-project.ts'
 
 const VALUES = 'chart-values --config @/countersign.yaml'
@@ -26,7 +27,9 @@ test('prints the config, every policy file and the files that the config names',
   })
   const { code, out, err } = await run(VALUES)
   expect(code).toBe(0)
-  expect(err).toMatch(/^Helm, .* do not check .*audit --policies policies.*countersign status.*\n$/)
+  expect(err).toMatch(
+    new RegExp(`^${HELM_SAYS.unchecked} .*audit --policies policies.*countersign status.*\n$`),
+  )
   expect(parse(out)).toEqual({
     config,
     policies: { 'a.yaml': POLICY, 'team/b.yml': SECOND },

@@ -9,6 +9,7 @@ import { runningPod } from '#test/fakes/running.ts'
 import { startSecrets } from '#test/fakes/secrets.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
+import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import { recorder } from '../harness.ts'
 import { createProject, type Release } from './deploy-setup.ts'
 
@@ -133,7 +134,7 @@ async function deploy(scenario: Scenario) {
   return { result: [code, ...steps].join(' '), said: ran.err + ran.out }
 }
 
-type Row = [name: string, scenario: () => Scenario, result: string, said: RegExp]
+type Row = [name: string, scenario: () => Scenario, result: string, said: RegExp | string]
 
 function testRows(rows: Row[]): void {
   test.each(rows)('%s', async (_, scenario, result, said) => {
@@ -150,6 +151,12 @@ describe('the new version gets traffic', () => {
       () => ({ after: good(), pods: ['signed', 'unsigned'] }),
       PASSES,
       /^Checked .* 1 key, 0 stored secrets, 1 registry, and 2 running Pods from 1 of 1 cluster\. No workloads had to be compared\.\nServing now: the new version \(v2\)\.\n$/,
+    ],
+    [
+      'and what was tried is counted',
+      () => ({ after: good(), pods: ['signed', 'unsigned'] }),
+      PASSES,
+      `^${DEPLOY_SAYS.checked}: ${DEPLOY_SAYS.tried(1, 0, 1, '2')}.*\n${DEPLOY_SAYS.servingNew} `,
     ],
     [
       'if only a policy that audits rejects',
@@ -220,7 +227,10 @@ describe('the deployment is stopped', () => {
       'by a wrong key, and says that the removed one stays valid',
       () => ({ after: wrongKey() }),
       STOPS_EARLY,
-      /error: prod: policy signed denies Pod shop\/signed.*--force.*previous version \(v1\).*stays? valid.*\n {2}a key or signer of attestor release in policy signed\n/s,
+      new RegExp(
+        `error: prod: ${DEPLOY_SAYS.denies('signed')} Pod shop/signed.*--force.*previous version \\(v1\\).*${DEPLOY_SAYS.stayValid}\n {2}a key or signer of ${DEPLOY_SAYS.signer('release', 'signed')}\n`,
+        's',
+      ),
     ],
     [
       'by going from Audit to Deny while an unsigned image runs',
@@ -310,7 +320,7 @@ describe('the deployment is stopped', () => {
     expect(await deploy({ before: stored, after: stored, on })).toEqual({
       result: STOPS,
       said: expect.stringMatching(
-        /previous version now fails too: .*variable SEAL.*Both versions/s,
+        new RegExp(`previous version ${DEPLOY_SAYS.failsToo}: .*variable SEAL.*Both versions`, 's'),
       ),
     })
   })
@@ -355,7 +365,7 @@ describe('a new version that has the traffic already and fails', () => {
       'is taken back, also if it has added a token',
       () => ({ after: good({ ...REFUSED, ...added }), platform }),
       '1 deploy goBack',
-      /Serving now: the previous version \(v1\)/,
+      `${DEPLOY_SAYS.servingPrevious} \\(v1\\)`,
     ],
     [
       'stays if it has removed a token',
@@ -367,7 +377,7 @@ describe('a new version that has the traffic already and fails', () => {
       'stays if it has removed a key',
       () => ({ after: wrongKey(REFUSED), isForced: true, platform }),
       STOPS,
-      /would bring back a key or signer/,
+      `${DEPLOY_SAYS.wouldBringBack} a key or signer`,
     ],
     [
       'stays if the previous one cannot say what it accepts',
@@ -416,7 +426,9 @@ describe('a webhook that names a policy which the new version lacks', () => {
       'stops the deployment before it begins',
       () => ({ after: good(), route }),
       '1',
-      new RegExp(`^error: ${advice}.*\\nNothing was deployed. Serving now: the previous`),
+      new RegExp(
+        `^error: ${advice}.*\\n${DEPLOY_SAYS.nothingDeployed}. ${DEPLOY_SAYS.serving} the previous`,
+      ),
     ],
     [
       'stops it under evaluate too, if it is from before evaluate',

@@ -6,6 +6,7 @@ import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import type { Workload } from './deploy-fleet/cluster.ts'
 import type { ClusterFiles, Files } from './deploy-fleet/files.ts'
 import { type Fleet, openFleet } from './deploy-fleet/fleet.ts'
@@ -50,7 +51,7 @@ const expireLogin = change({ refuse: () => 401 })
 const forbid = (text: string) =>
   change({ refuse: (path: string) => (path.includes(text) ? 403 : undefined) })
 const makeStatic = change({ isStatic: true })
-const DEPLOYED = /Deployed\./
+const DEPLOYED = new RegExp(`${DEPLOY_SAYS.deployed}\\.`)
 const BOTH = east({ tokens: ['first', 'next'] })
 const NEXT = east({ tokens: ['next'] })
 

@@ -18,6 +18,7 @@ import {
   UNTIL_TOMORROW,
   VALID,
 } from '#test/fakes/pki.ts'
+import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { recorder } from '../harness.ts'
 import { writeProject } from './build/project.ts'
 
@@ -40,7 +41,7 @@ describe('a new certificate', () => {
   const toText = (chain: Minted[]) => chain.map((each) => toPem('CERTIFICATE', each.der)).join('')
   const [old, renewed, foreign] = [issue('old', root), issue('new', root), issue('new', other)]
   const [own, renewedOwn] = [issue('old'), issue('new')]
-  const UNTRUSTED = 'would not trust the new certificate'
+  const UNTRUSTED = HELM_SAYS.untrustedCertificate
 
   interface Row {
     name: string
@@ -136,7 +137,7 @@ describe('a change of the release', () => {
   const hiding = service({ externalTrafficPolicy: 'Cluster' })
 
   test.each([
-    ['to another port is refused', service(), moved, {}, ['from port 443 to 8443']],
+    ['to another port is refused', service(), moved, {}, [HELM_SAYS.otherPort(443, 8443)]],
     ['to the port that is called passes', moved, service(), {}, []],
     [
       'that drops the load balancer is refused',

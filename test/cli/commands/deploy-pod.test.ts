@@ -9,6 +9,7 @@ import { VersionDown } from '#cli/commands/deploy/rollout.ts'
 import { Tools } from '#cli/commands/deploy/tools.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
+import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { recorder } from '../harness.ts'
 
 // kubectl is a script here. The suite `node` asks real Pods.
@@ -48,7 +49,12 @@ describe('the image of a new version', () => {
       VersionDown,
       `+a of Countersign, and the project pins ${PINNED.version}+${PINNED.code}: build an image`,
     ],
-    ['cannot start', answering({ error: 'SEAL is not set' }), VersionDown, 'SEAL is not set'],
+    [
+      'cannot start',
+      answering({ error: 'SEAL is not set' }),
+      VersionDown,
+      `${HELM_SAYS.serverFails} SEAL is not set`,
+    ],
     ['meets a kubectl that crashes', 'echo panic >&2; exit 2', CommandError, 'failed: panic'],
     ['cannot be asked', 'echo forbidden >&2; exit 1', CommandError, 'in Pod web failed: forbidden'],
   ])('fails if it %s', async (_, script, type, message) => {

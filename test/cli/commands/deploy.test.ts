@@ -8,6 +8,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { saveConfig } from '#cli/config/edit.ts'
 import { readYaml } from '#cli/files/yaml.ts'
+import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { countersign } from '../harness.ts'
 
 // The tools are scripts here. The suites `infra` and `cluster` run the real ones.
@@ -279,4 +280,14 @@ describe('deploy --target cloudflare', () => {
       expect(await deploy(flag)).toMatchObject({ code: 2, err, calls: [] })
     }
   })
+})
+
+test('deploy --target server names the revision that Helm has deployed', async () => {
+  const project = await createProject('--target server --key --endpoint https://admission.test', {
+    kubectl: 'case "$*" in *jsonpath*|config*) echo 1;; esac',
+    helm: 'echo REVISION: 7',
+  })
+  await project.set('warn', 'deployCheck')
+  const { out, err } = await project.deploy('--set', 'image.repository=a')
+  expect(out, err).toContain(`${HELM_SAYS.deployedRevision} 7 `)
 })

@@ -8,6 +8,7 @@ import { createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { run } from '#cli/program.ts'
+import { DEV_SAYS } from '#test/sentences/status.ts'
 import { BROKEN_PATCH, mutatingPolicy, setTeam } from '#test/shared/tools/scan/mutations.ts'
 import { validatingPolicy, yamlOf } from '#test/shared/tools/scan/scanned.ts'
 import { countersign, recorder } from '../harness.ts'
@@ -276,7 +277,7 @@ describe('dev', () => {
     await start()
     const file = path.join(folder, 'policies/names.yaml')
     await writeFile(file, policy('beta'))
-    await said(/^reloaded: names$/m)
+    await said(new RegExp(`^${DEV_SAYS.reloaded('names')}$`, 'm'))
     expect([await submit('alpha'), await submit('beta')]).toEqual(['', denial('beta')])
     await writeFile(file, policy('gamma').replace('!=', '!!'))
     await said(/^reload failed, keeping the previous policies: .*policies: 1 error$/m)
@@ -299,7 +300,7 @@ describe('dev', () => {
       /^ {2}\S+countersign\.yaml:8:\d+ {2}trust\[0\]\.trustedRoot: trusted root: /m,
     )
     await writeFile(file, root)
-    await said(/^reloaded: names$/m)
+    await said(new RegExp(`^${DEV_SAYS.reloaded('names')}$`, 'm'))
   })
 
   test('takes over a file that an editor replaces, each time', async () => {
@@ -316,7 +317,7 @@ describe('dev', () => {
   test('takes over policies in a folder that was not there before', async () => {
     await start()
     await mkdir(path.join(folder, 'policies/more'))
-    await said(/^reloaded: names$/m)
+    await said(new RegExp(`^${DEV_SAYS.reloaded('names')}$`, 'm'))
     await writeFile(
       path.join(folder, 'policies/more/other.yaml'),
       policy('zeta').replace('name: names', 'name: other'),
@@ -330,7 +331,7 @@ describe('dev', () => {
       path.join(folder, 'countersign.yaml'),
       CONFIG.replace('name: prod', 'name: test'),
     )
-    await said(/^reloaded: names$/m)
+    await said(new RegExp(`^${DEV_SAYS.reloaded('names')}$`, 'm'))
     expect(await submit('alpha')).toContain('the server could not find the requested resource')
     await said(/refused {2}mutate: wrong cluster/)
   })

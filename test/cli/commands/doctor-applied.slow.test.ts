@@ -3,6 +3,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { tracing } from '#test/fakes/pod-mutations.ts'
+import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
 import { countersign } from '../harness.ts'
 import {
   CONFIG,
@@ -279,7 +280,7 @@ describe('doctor, with ValidatingPolicies', () => {
     expect(checks.filter(({ status }) => status === 'fail')).toMatchObject([
       {
         check: 'routes',
-        found: expect.stringContaining(`/${scope}/validate is not served (HTTP 404)`),
+        found: expect.stringMatching(DRY_RUN_SAYS.notServed(`/${scope}/validate`)),
       },
     ])
   })

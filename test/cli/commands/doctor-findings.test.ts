@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
+import { checkDns } from '#cli/commands/doctor/connection.ts'
 import { diagnoseFindings } from '#cli/commands/doctor/findings.ts'
 import { readOlderProblems } from '#cli/commands/doctor/older-problems.ts'
 import { listProblems, type Problem } from '#cli/commands/doctor/problems.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
+import { DOCTOR_SAYS } from '#test/sentences/status.ts'
 
 const UNVERIFIED =
   'Policy p error: failed to evaluate policy: could not verify image a, attestor k:'
@@ -50,4 +52,13 @@ test.each([
   ['warn', 'a policy that failed open', 'Policy p not applied: match condition a: …'],
 ])('with the functions of an earlier release, doctor says %s of %s', (status, _, text) => {
   expect(diagnose(readOlderProblems([text]))).toEqual([status, status])
+})
+
+test('a host behind a proxy is not looked up', async () => {
+  const env = { HTTPS_PROXY: 'http://127.0.0.1:3128' }
+  const endpoint = { url: 'https://localhost.test' } as Parameters<typeof checkDns>[0]
+  expect(await checkDns(endpoint, { env })).toMatchObject({
+    status: 'skip',
+    found: expect.stringContaining(DOCTOR_SAYS.resolvedByProxy('127.0.0.1:3128')),
+  })
 })

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { pod, type Workload, workload } from '#test/cluster/parts/objects.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { signedProject } from './simulate/signed-project.ts'
 
 const KINDS: Workload[] = [
@@ -13,7 +14,7 @@ const KINDS: Workload[] = [
   'Job',
   'CronJob',
 ]
-const UNSIGNED = 'not signed by the key of this project'
+const UNSIGNED = ADMISSION_SAYS.notSignedBy(ADMISSION_SAYS.projectKey)
 
 describe('the policy of init, set to Deny', () => {
   test.each(KINDS)('has simulate refuse an unsigned %s itself', async (kind) => {

@@ -16,6 +16,7 @@ import { MAX_LOG_BACKLOG_CHARS } from '#shared/limits/server.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
 import { call, clientPki, mountSecret, recordsOf, total } from '#test/fakes/served.ts'
 import { forbids, newKey, SEAL, TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { SERVE_SAYS } from '#test/sentences/deploy.ts'
 import { countersign, recorder } from '../harness.ts'
 import { KEY, type Written, writeProject } from './bundle-project.ts'
 
@@ -163,16 +164,19 @@ describe('serve does not start with', () => {
     await project(written)
     const ran = await countersign(line(...withTls()), { env })
     expect(ran).toEqual({ code: 2, out: '', err: expect.stringMatching(says) })
+    expect(ran.err).toContain(SERVE_SAYS.notStarted)
     expect(ran.err).not.toContain(env.SEAL ?? SEAL)
   })
 
   test.each(['--port', '--metrics-port'])('%s in use', async (flag) => {
     const [, port = ''] = (await neighbour(() => undefined)).split(':')
     const args = line(...withTls(), '--metrics-port', '0', flag, port)
-    expect(await countersign(args, { env: { SEAL } })).toMatchObject({
+    const ran = await countersign(args, { env: { SEAL } })
+    expect(ran).toMatchObject({
       code: 2,
       err: `countersign serve: port ${port} is in use; choose another with ${flag}\n`,
     })
+    expect(ran.err).toMatch(SERVE_SAYS.portInUse(port, flag))
   })
 })
 

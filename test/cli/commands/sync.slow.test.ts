@@ -13,6 +13,7 @@ import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { appWithEngine } from '#test/fakes/app.ts'
 import { ask, type Told } from '#test/fakes/ask.ts'
 import { review } from '#test/fakes/review.ts'
+import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
 import { countersign } from '../harness.ts'
 import { CONFIG, config, folder, NEWER, TOKEN, useWebhooksProject } from './webhooks-setup.ts'
 
@@ -149,7 +150,7 @@ describe('the check of the deployment', () => {
     [
       'fails for a missing policy',
       { cluster: { policies: ['signed', 'other'] } },
-      /^these policies are not deployed: other; /,
+      new RegExp(`^these policies are not deployed: other; .*${DRY_RUN_SAYS.deployFirst}`),
     ],
     [
       'fails for a token that is not deployed',
@@ -164,7 +165,7 @@ describe('the check of the deployment', () => {
     [
       'names webhooks.caFile for a private CA',
       { fetch: failsWith('DEPTH_ZERO_SELF_SIGNED_CERT') },
-      /not trusted.*name that CA's file in webhooks\.caFile of cluster prod-eu/,
+      new RegExp(`${DRY_RUN_SAYS.caNotTrusted.source} of cluster prod-eu`),
     ],
     [
       'says that webhooks.caFile holds another CA',

@@ -3,6 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { TOKEN_SAYS } from '#test/sentences/tokens.ts'
 import { countersign } from '../harness.ts'
 import {
   config,
@@ -25,14 +26,19 @@ interface Given {
   listed?: string[]
   saved?: string
   answer?: string
+  /** What the API server answers in place of the webhooks. */
+  instead?: 'nothing' | 'an error'
+  /** More members of the cluster's entry. */
+  more?: string
 }
 
 /** Runs a command about a cluster whose functions do not answer. */
-async function run(line: string, { applied, listed = [OLDER, NEWER], saved, answer }: Given) {
+async function run(line: string, given: Given) {
+  const { applied, listed = [OLDER, NEWER], saved, answer, instead, more = '' } = given
   let objects: { kind: string }[] = []
   const server = createServer(({ url = '' }, response) => {
     const items = objects.filter(({ kind }) => url.includes(`/${kind.toLowerCase()}s`))
-    response.writeHead(200, { 'content-type': 'application/json' })
+    response.writeHead(instead === 'an error' ? 403 : 200, { 'content-type': 'application/json' })
     response.end(JSON.stringify({ metadata: {}, items }))
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
@@ -46,12 +52,12 @@ async function run(line: string, { applied, listed = [OLDER, NEWER], saved, answ
       `policies: policies
 endpoint: https://${host}
 outcomes: { key: { secrets: [{ id: a, env: SEAL }] } }
-clusters: [{ name: prod, tokens: ${JSON.stringify(tokens.map(hashOf))} }]
+clusters: [{ name: prod, tokens: ${JSON.stringify(tokens.map(hashOf))}, ${more} }]
 `,
     )
   await list([applied])
   const printed = await webhooks(['--cluster', 'prod'], { env: { COUNTERSIGN_TOKEN: applied } })
-  objects = documents(printed.out)
+  if (instead === undefined) objects = documents(printed.out)
   await list(listed)
   await mkdir(path.join(folder, 'tokens'), { recursive: true })
   if (saved) await writeFile(path.join(folder, 'tokens/prod.token'), saved)
@@ -75,6 +81,14 @@ test.each<[string, string, Given, RegExp]>([
   ['an unused newer token', ' --unused', { applied: OLDER }, /that one is still accepted/],
   ['an unused older token', ' --unused', { applied: NEWER }, ONLY_NEWER],
   ['all tokens after a no', ' --all', { applied: NEWER, answer: 'n' }, /nothing was revoked/],
+  [
+    'a cluster that refuses',
+    '',
+    { applied: NEWER, instead: 'an error' },
+    TOKEN_SAYS.webhooksUnread,
+  ],
+  ['a cluster without webhooks', '', { applied: NEWER, instead: 'nothing' }, TOKEN_SAYS.noWebhooks],
+  ['image reviews', '', { applied: NEWER, more: 'imageReview: true' }, TOKEN_SAYS.inApiServerFile],
 ])('revoke says what comes of %s', async (_, flags, given, says) => {
   expect(await run(`tokens revoke${flags}`, given)).toMatch(says)
 })
@@ -84,19 +98,19 @@ test.each<[string, string, Given, RegExp]>([
     'the given token is the older one',
     ' --token-file @/tokens/prod.token',
     { applied: NEWER, saved: OLDER },
-    /the given token counts as the older one/,
+    TOKEN_SAYS.givenIsOlder,
   ],
   [
     'the saved token is the older one',
     '',
     { applied: NEWER, saved: OLDER },
-    /prod\.token is outdated and not used, because the cluster has a newer token/,
+    TOKEN_SAYS.savedIsOlder('prod'),
   ],
   [
     'the saved token is revoked',
     '',
     { applied: NEWER, listed: [NEWER], saved: OLDER },
-    /prod\.token is outdated and not used, because the hash of its token is not in the config/,
+    TOKEN_SAYS.savedIsRevoked('prod'),
   ],
   [
     'the saved token may not be deployed',
@@ -106,4 +120,24 @@ test.each<[string, string, Given, RegExp]>([
   ],
 ])('sync says that %s', async (_, flags, given, says) => {
   expect(await run(`sync --dry-run${flags}`, given)).toMatch(says)
+})
+
+test.each<[string, Given, RegExp]>([
+  [
+    'the saved token is outdated',
+    { applied: NEWER, listed: [NEWER], saved: OLDER },
+    TOKEN_SAYS.savedIsOutdated('prod'),
+  ],
+  [
+    'it takes the saved token',
+    { applied: NEWER, saved: NEWER, instead: 'an error' },
+    TOKEN_SAYS.usingSaved,
+  ],
+  [
+    'the applied token is revoked',
+    { applied: OLDER, listed: [NEWER], saved: NEWER },
+    TOKEN_SAYS.webhooksAreRevoked('prod'),
+  ],
+])('doctor says that %s', async (_, given, says) => {
+  expect(await run('doctor --calls 1', given)).toMatch(says)
 })

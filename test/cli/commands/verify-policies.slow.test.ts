@@ -8,6 +8,7 @@ import { attest, signImage } from '#cli/emulators/publish/sign.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import { pemOf as certificatePem, mint, mintRoot } from '#test/fakes/pki.ts'
 import { ISSUER, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
+import { SIGNATURE_SAYS, VERIFY_SAYS } from '#test/sentences/signatures.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { day, ours, theirs, VULN } from '#test/shared/signature/attestation/setup.ts'
 import { keyPair, pemOf } from '#test/shared/signature/setup.ts'
@@ -284,7 +285,7 @@ describe('the report', () => {
     {
       image: 'shop/api',
       env: { ...LOGIN, REGISTRY_PASSWORD: 'wrong' },
-      first: 'could not tell',
+      first: VERIFY_SAYS.inconclusive,
       verdict: 'inconclusive',
     },
   ])('begins with $first, and the exit code is 1', async ({ image, env, first, verdict }) => {
@@ -314,7 +315,7 @@ describe('the report', () => {
   })
 
   test('says that a pinned certificate has expired', async () => {
-    const lapse = 'the certificate expired at 2025-01-02T00:00:00.000Z'
+    const lapse = SIGNATURE_SAYS.onlyKeyIsChecked('2025-01-02T00:00:00.000Z')
     expect(await verify('@local/api --certificate $/expired.pem')).toMatchObject({
       code: 0,
       out: expect.stringContaining(`${lapse}, but only the key is checked`),

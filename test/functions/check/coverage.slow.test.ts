@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { runningPod } from '#test/fakes/running.ts'
+import { STATUS_SAYS } from '#test/sentences/status.ts'
 import { images, pods, signed, useImages, validating } from './fixtures.ts'
 import { running } from './setup.ts'
 import { examineScene, type Scene } from './status-setup.ts'
@@ -50,6 +51,7 @@ const ROWS: Row[] = [
     () => ({ forbidden: 'pods' }),
     'denies',
     ['note policy-not-tried'],
+    STATUS_SAYS.podsNotListed('signed'),
   ],
   ['a policy that audits', () => ({ policies: [policy(AUDIT)] }), 'audits 0+0/1', []],
   ['audit mode', () => ({ cluster: { mode: 'audit' } }), 'audits 0+0/1', []],
@@ -64,7 +66,7 @@ const ROWS: Row[] = [
     () => ({ policies: [policy({ matchImageReferences: [{ glob: 'typo.example/*' }] })] }),
     'covers-nothing 0+0/1',
     ['note unused-policy'],
-    /matchImageReferences/,
+    new RegExp(`${STATUS_SAYS.coversNothing('signed', '1 workload')}: .*matchImageReferences`),
   ],
   [
     'a policy for one of two namespaces that run an image',
@@ -337,4 +339,19 @@ test.each(ROWS)('status reports %s', async (_, scene, state, said, text) => {
   const counts = count ? ` ${count.denying}+${count.partly}/${count.images}` : ''
   expect([enforcement + counts, found.said], found.text).toEqual([state, said])
   if (text) expect(found.text).toMatch(text)
+})
+
+const ENDED = '2020-01-01T00:00:00.000Z'
+
+test.each([
+  ['a running Pod', {}, STATUS_SAYS.exceptionEnded('default/legacy', ENDED, 'shop/signed')],
+  [
+    'Pods that cannot be listed',
+    { forbidden: 'pods' },
+    STATUS_SAYS.exceptionMayBeNeeded('default/legacy'),
+  ],
+])('status says what an ended exception means for %s', async (_, scene, says) => {
+  const policies = [policy(), exception({ ...when('true'), expiresAt: ENDED })]
+  const { problems } = await examineScene({ policies, objects: pods('signed'), ...scene })
+  expect(problems.find(({ type }) => type === 'exception-ended')?.message).toMatch(says)
 })

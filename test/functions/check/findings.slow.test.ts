@@ -4,6 +4,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { readRunningPods, sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { podWith } from '#test/fakes/world.ts'
+import { STATUS_SAYS } from '#test/sentences/status.ts'
 import {
   createKms,
   images,
@@ -59,7 +60,14 @@ const ROWS: Row[] = [
     () => ({ policies: [signed()] }),
     () => pods('unsigned', 'old'),
     ['fail policy-rejects'],
-    /all 2 workloads/,
+    new RegExp(STATUS_SAYS.rejectsAll('signed', 2)),
+  ],
+  [
+    'a mistyped field',
+    () => ({ policies: [signed('', '    - expression: object.spec.container.size() > 0')] }),
+    () => pods('signed', 'old'),
+    ['fail policy-fails'],
+    new RegExp(`${STATUS_SAYS.endsInError('policy signed')} ${STATUS_SAYS.errorForAll(2)}`),
   ],
   [
     'only an unsupported signature',
@@ -117,7 +125,9 @@ const ROWS: Row[] = [
     () => ({ policies: [signed()], platform: { fetch: refuse('/v2/shop') } }),
     () => pods('signed'),
     ['fail registry-fails'],
-    /the functions cannot read from 127.*correct its password/,
+    new RegExp(
+      `${STATUS_SAYS.registryFails('signed', 'Pod shop/signed', '127')}.*${STATUS_SAYS.correctPassword}`,
+    ),
   ],
   [
     'a registry that refuses under onMissing: deny',
@@ -167,7 +177,9 @@ const ROWS: Row[] = [
     () => ({ policies: [inKms()], config: KMS, platform: { kms: createKms({ read: false }) } }),
     () => pods('signed'),
     ['fail key-fails'],
-    /attestor release.*awskms:.*alias\/release.*kms:GetPublicKey/,
+    new RegExp(
+      `${STATUS_SAYS.keyFails('signed', 'release')}.*awskms:.*alias/release.*kms:GetPublicKey`,
+    ),
   ],
   [
     'such a key while nothing runs',

@@ -9,6 +9,7 @@ import { writeReports } from '#shared/tools/fleet/reports/write.ts'
 import { FakeReportApi, status } from '#test/fakes/report-api.ts'
 import { sampleRequest } from '#test/fakes/review.ts'
 import { eventWith } from '#test/fakes/sink.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { platformWith } from './sinks-setup.ts'
 
 const APPS = '/apis/apps/v1/namespaces/shop'
@@ -79,7 +80,10 @@ describe('the kubernetes sink', () => {
     expect([...logins]).toEqual(['prod.invalid Bearer p'])
     expect(prod.writes).toEqual(['POST /apis/events.k8s.io/v1/namespaces/shop/events'])
     expect(prod.events).toMatchObject([
-      { action: 'Resource Blocked', note: 'Deployment: policy signed fail (blocked): not signed' },
+      {
+        action: 'Resource Blocked',
+        note: `Deployment: ${ADMISSION_SAYS.blocked('signed')}: not signed`,
+      },
     ])
   })
 

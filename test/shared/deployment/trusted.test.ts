@@ -4,6 +4,8 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
+import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
+import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import { keyAttestor, load, PEM, policyDocument } from '../policy/documents.ts'
 
 interface Files {
@@ -67,7 +69,7 @@ test.each<[string, Files, string[]]>([
   ['a replaced identity', { attestors: [RELEASE, keyless('b')] }, [SIGNER('ci')]],
   ['an image that is no longer exempt', { exception: { images: ['ghcr.io/b:1'] } }, [EXCEPTION]],
   ['an exception that a cluster has dropped', { cluster: { exceptions: [] } }, [EXCEPTION]],
-  ['a replaced bearer token', { cluster: { bearer: [hashOf('c')] } }, ['a token of cluster prod']],
+  ['a replaced bearer token', { cluster: { bearer: [hashOf('c')] } }, [DEPLOY_SAYS.token('prod')]],
   ['a replaced sealing secret', { seal: 'b' }, ['a sealing key']],
 ])('what %s revokes', async (_, files, revoked) => {
   expect(findRevoked(await list(), await list(files))).toEqual(revoked)
@@ -84,4 +86,10 @@ test('the ids are those that deployed functions report', async () => {
       "29beda1647aa949a",
     ]
   `)
+})
+
+test('the key of policy bundles is among what is trusted', async () => {
+  const config = configWith({ url: 'https://bundles.test/a.json' }, newKey())
+  const names = listTrusted({ config, policies: [] }, nodeHash).map(({ name }) => name)
+  expect(names).toContain(DEPLOY_SAYS.bundleKey)
 })

@@ -16,6 +16,8 @@ import {
   requestFor,
   type World,
 } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 
 useHeldTimers()
 
@@ -80,7 +82,7 @@ async function decide(images: readonly string[], setting: Setting = {}) {
   return admit(engine, podWith(images))
 }
 
-const SIGN = 'sign the image as the policy requires'
+const SIGN = ADMISSION_SAYS.signIt
 const DOWN =
   'registry HOST is unavailable, so Countersign could not verify image HOST/down:1.0: the registry answered 503'
 
@@ -89,7 +91,7 @@ describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => 
     {
       name: 'the unsigned image among signed ones',
       images: ['signed', 'unsigned', 'blocked'],
-      text: `failed: not allowed (image HOST/unsigned:1.0@D: no signature found; ${SIGN})`,
+      text: `failed: not allowed (image HOST/unsigned:1.0@D: ${SIGNATURE_SAYS.unsigned}; ${SIGN})`,
     },
     {
       name: 'a wrong key',

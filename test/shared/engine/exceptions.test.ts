@@ -15,6 +15,7 @@ import {
   START,
   type World,
 } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { FAILING, mutating } from './mutating/setup.ts'
 import { checks } from './validating/setup.ts'
@@ -458,7 +459,7 @@ describe('an exception for images', () => {
 
 describe('an exception that has ended', () => {
   const expiresAt = '2026-02-01T00:00:00Z'
-  const ENDED = ` (exception shop/let expired at ${expiresAt})`
+  const ENDED = ` (${ADMISSION_SAYS.exceptionExpired('shop/let', expiresAt)})`
   const elsewhere = [{ name: 'a', expression: "request.namespace == 'elsewhere'" }]
 
   test.each([

@@ -28,6 +28,7 @@ import {
   requestFor,
   said,
 } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import {
   byKey,
   byNotary,
@@ -233,8 +234,9 @@ describe('a mirror that lacks the signature', () => {
         const engine = await createEngine([policy({ ...only(`${COUNT} == 0`), spec })], setting)
         for (const _ of [1, 2]) {
           const text = said((await admit(engine, podWith([one.pinned]))).validated)
-          expect(text).toContain('could not verify')
+          expect(text).toContain(ADMISSION_SAYS.couldNotVerify)
           expect(text).toContain(`mirror ${first.host}: no `)
+          expect(/askOrigin: false.*: no /.test(text)).toBe('askOrigin' in setting)
         }
         expect(world.registry.requests.length === 0).toBe('askOrigin' in setting)
       },

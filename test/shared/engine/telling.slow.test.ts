@@ -20,6 +20,7 @@ import {
   said,
   type World,
 } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 
 useHeldTimers()
 
@@ -187,7 +188,9 @@ describe('where no seal carries the reason', () => {
         })
       const { final } = await admit(await engine('mutate'), podWith([signed.tagged]))
       const validated = await (await engine('validate')).validate(requestFor(final), callFor())
-      expect(said(validated)).toMatch(/^Policy signed error: the key service is unavailable, so /)
+      expect(said(validated)).toMatch(
+        new RegExp(`^Policy signed error: ${ADMISSION_SAYS.keyServiceDown}, so `),
+      )
     },
   )
 })

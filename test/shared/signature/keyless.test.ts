@@ -7,6 +7,7 @@ import { createKeylessAttestor } from '#shared/signature/sigstore/attestor.ts'
 import { SIGN_PREDICATE } from '#shared/signature/statement.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 import { type BundleOptions, ISSUER, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { attestorOf, keyPair, openStage, type Stage } from './setup.ts'
 
 const world = new SigstoreWorld()
@@ -78,7 +79,7 @@ describe('an attestor of identities', () => {
     {
       name: 'a statement about another image',
       options: (image) => ({ ...statement(image), subjectDigest: { sha256: '0'.repeat(64) } }),
-      says: 'statement is for sha256',
+      says: `${SIGNATURE_SAYS.otherSubject} sha256`,
     },
     {
       name: 'an attestation that is no signature',

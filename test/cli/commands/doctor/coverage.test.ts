@@ -7,6 +7,8 @@ import { checkIsLast } from '#cli/commands/doctor/later-webhooks.ts'
 import { checkOrder } from '#cli/commands/doctor/order.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
+import { DOCTOR_SAYS } from '#test/sentences/status.ts'
+import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import {
   exception,
   matching,
@@ -68,7 +70,12 @@ describe('the check of coverage', () => {
     ['fewer operations', SAME, ['CREATE, UPDATE', 'CREATE'], ALL],
     ['a new match condition', SAME, condition('x'), ALL],
     ['matchPolicy, which changes nothing for Pods', constraint('matchPolicy: Exact'), SAME, ALL],
-    ['more namespaces', envs('a'), envs('a, b'), less('namespaceSelector requires env in (a)')],
+    [
+      'more namespaces',
+      envs('a'),
+      envs('a, b'),
+      less(`${DOCTOR_SAYS.requires('namespaceSelector', 'env')} (a)`),
+    ],
     [
       'more objects',
       constraint('objectSelector: { matchLabels: { app: a } }'),
@@ -243,7 +250,7 @@ describe('under replacements', () => {
 
   test.each([
     ['vault', []],
-    ['zzzz', [expect.stringMatching(/would stay unpinned: inject.example.com of zzzz$/)]],
+    ['zzzz', [expect.stringMatching(`${SYNC_SAYS.staysUnpinned('inject.example.com', 'zzzz')}$`)]],
   ])(
     'a Pod webhook in the configuration %s is named only if it sorts later',
     async (name, expected) => {

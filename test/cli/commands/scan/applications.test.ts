@@ -1,5 +1,6 @@
 import { mkdirSync, symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { chartIn } from './charts.ts'
 import { fluxKustomization, repositoryWith } from './kustomizations.ts'
@@ -204,7 +205,9 @@ describe('plain folders that Argo CD applies', () => {
     await repository.judge('. --write-baseline old.json')
     const { code, said } = await repository.judge('. --render --baseline old.json')
     expect([code, said.includes('lists findings')]).toEqual([0, false])
-    expect(said).toContain('Application.argoproj.io argocd/blue in release.yaml no longer has')
+    expect(said).toContain(
+      `Application.argoproj.io argocd/blue in release.yaml ${SCAN_SAYS.noLongerHas}`,
+    )
     expect((await repository.judge('. --render --fix')).code).toBe(0)
     expect(repository.read('apps/a/map.yaml')).toBe(good('one'))
   })

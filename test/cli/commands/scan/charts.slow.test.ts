@@ -1,6 +1,7 @@
-import { symlinkSync } from 'node:fs'
+import { chmodSync, symlinkSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
+import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { chartIn, chartYaml, dependsOn, packed } from './charts.ts'
 import { repositoryWith, unknownBecause } from './charts-setup.ts'
@@ -16,7 +17,11 @@ describe('before helm runs', () => {
     ['refers to itself', { $id: URL, properties: { $ref: { $ref: '#/a' } }, a: {} }, CHECKED],
     ['names a draft', { $schema: 'http://json-schema.org/draft-07/schema#' }, CHECKED],
     ['refers to a URL', { allOf: [{ $ref: URL }] }, `refers to "${URL}"`],
-    ['refers to a file', { $ref: 'file:///a.json' }, 'refers to "file:///a.json"'],
+    [
+      'refers to a file',
+      { $ref: 'file:///a.json' },
+      `refers to "file:///a.json", ${SCAN_SAYS.loadsSchema}`,
+    ],
     ['refers to a neighbour', { $id: URL, $ref: 'b.json' }, 'refers to "b.json"'],
     ['refers from below another $id', { a: { $id: URL, not: { $ref: '#/b' } } }, `"${URL}#/b"`],
     ['refers dynamically', { $dynamicRef: URL }, 'refers to'],
@@ -38,12 +43,12 @@ describe('before helm runs', () => {
       async () => packed({ 'db/charts/a.tgz': await packed({ 'a/values.schema.json': REMOTE }) }),
       'values.schema.json in web/charts/db.tgz refers to',
     ],
-    ['has an odd path', () => packed({ 'db/values.schema.json/.': REMOTE }), 'not a plain file'],
+    ['has an odd path', () => packed({ 'db/values.schema.json/.': REMOTE }), SCAN_SAYS.notPlain],
     ['is damaged', async () => Buffer.from('no gzip'), 'is a damaged archive'],
     [
       'unpacks to too much',
       async () => Buffer.concat(Array(101).fill(gzipSync(Buffer.alloc(2 ** 20)))),
-      'larger than 100 MiB',
+      SCAN_SAYS.tooLarge,
     ],
   ])('a packed subchart that %s', async (_, pack, why) => {
     const { unknown } = repositoryWith({ 'web/charts/db.tgz': await pack() })
@@ -129,5 +134,42 @@ describe('--values and --release', () => {
     const { scan, at } = repositoryWith(FILES)
     symlinkSync(scratch({ a: '' }).at('a'), at('link.txt'))
     expect(await scan(line)).toMatchObject({ code: 2, said: expect.stringContaining(why) })
+  })
+})
+
+describe('with a script for helm', () => {
+  test.each<[string, string, Files, string]>([
+    [
+      'values that it was not given',
+      '',
+      { 'web/values-dev.yaml': 'a: b' },
+      SCAN_SAYS.withoutValues('web', 'values-dev.yaml'),
+    ],
+    [
+      'a template that asks the cluster',
+      '',
+      { 'web/templates/a.yaml': '{{ lookup "v1" "Secret" "a" "b" }}' },
+      SCAN_SAYS.asksCluster('web/templates/a.yaml'),
+    ],
+    [
+      'a version that is gone',
+      '',
+      { 'web/templates/a.yaml': '{{ .Capabilities.APIVersions.Has "policy/v1beta1" }}' },
+      SCAN_SAYS.notServed('policy/v1beta1'),
+    ],
+    [
+      'the flag for values, if helm fails',
+      'echo Error: no >&2; exit 1',
+      {},
+      SCAN_SAYS.needsValues('web'),
+    ],
+  ])('the scan names %s', async (_, script, files, says) => {
+    const helm = `#!/bin/sh\n[ $1 != version ] || { echo v3.19.0; exit; }\n${script}\n`
+    const bin = scratch({ helm })
+    chmodSync(bin.at('helm'), 0o700)
+    const { out, err } = await repositoryWith(files).scan('. --render -o json', {
+      env: { PATH: bin.at('.') },
+    })
+    expect(out, err).toContain(says)
   })
 })

@@ -1,6 +1,6 @@
 import { generateKeyPairSync, randomBytes, scryptSync } from 'node:crypto'
 import { xsalsa20poly1305 } from '@noble/ciphers/salsa.js'
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Io } from '#cli/common/io.ts'
 import { toPem } from '#cli/crypto/pem.ts'
 import { startKms } from '#cli/emulators/kms/server.ts'
@@ -8,6 +8,7 @@ import { newPair, type Pair } from '#cli/emulators/sigstore/keys.ts'
 import { KMS_CALL_TIMEOUT_MS } from '#shared/limits/kms.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { SIGN_SAYS } from '#test/sentences/signatures.ts'
 import {
   manifestsPut,
   newImage,
@@ -78,7 +79,12 @@ test.each<[string, string, Partial<Io>]>([
   [
     'a hidden prompt',
     '~/cosign.key',
-    { ask: async (_, how) => (how === 'secret' ? PASSWORD : '') },
+    {
+      ask: async (question, how) =>
+        how === 'secret' && new RegExp(`^${SIGN_SAYS.askPassword('.*')}$`).test(question)
+          ? PASSWORD
+          : '',
+    },
   ],
 ])('%s signs', async (_, key, io) => {
   const image = await newImage()
@@ -87,8 +93,8 @@ test.each<[string, string, Partial<Io>]>([
 })
 
 test.each<[string, Partial<Io>, string]>([
-  ['~/cosign.key', wrong, 'wrong password for'],
-  ['~/locked.key', wrong, 'wrong password for'],
+  ['~/cosign.key', wrong, SIGN_SAYS.wrongPassword],
+  ['~/locked.key', wrong, SIGN_SAYS.wrongPassword],
   ['~/cosign.key', {}, 'is encrypted: set COSIGN_PASSWORD'],
   ['~/costly.key', right, 'need more than 268435456 bytes'],
   ['~/cut.key', right, 'is damaged'],
@@ -152,6 +158,16 @@ describe('a key in KMS', () => {
     const line = `${await newImage()} ${await keyOf(spec)}`
     expect(await run(`sign ${line}`, { env })).toMatchObject({ code: 0 })
     expect(await run(`verify ${line}`, { env })).toMatchObject({ code: 0 })
+  })
+
+  test('without a region asks for one', async () => {
+    onTestFinished(() => void vi.unstubAllEnvs())
+    vi.stubEnv('AWS_REGION', undefined)
+    vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true')
+    for (const name of ['AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE'])
+      vi.stubEnv(name, write('empty', ''))
+    const { err } = await run(`sign ${await newImage()} --key awskms:///alias/none`, { env })
+    expect(err).toContain(SIGN_SAYS.noRegion)
   })
 
   test.each([

@@ -1,8 +1,10 @@
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { confirmPublishing } from '#cli/commands/sign/sigstore/instance.ts'
 import type { Io } from '#cli/common/io.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { generatePair } from '#cli/emulators/sigstore/keys.ts'
 import { utf8 } from '#shared/bytes.ts'
+import { recorder } from '#test/cli/harness.ts'
 import { type Endpoint, refusal } from '#test/fakes/endpoints.ts'
 import { EMAIL, type OidcIssuer, RUNNER_TOKEN, startIssuer } from '#test/fakes/oidc.ts'
 import {
@@ -15,6 +17,7 @@ import {
   TIMESTAMP,
 } from '#test/fakes/signing-services.ts'
 import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
+import { SIGN_SAYS } from '#test/sentences/signatures.ts'
 import {
   folder,
   manifestsPut,
@@ -92,7 +95,7 @@ describe('which services see a signature', () => {
     expect((await sign(flags)).err).toContain(`entry 1 of ${services.url}`)
     const target = [...repository.files.keys()].find((name) => name.includes('signing_config'))!
     repository.files.set(target, repository.files.get(target)!.toReversed())
-    expect(await sign(flags)).toEqual(refused('is refused'))
+    expect(await sign(flags)).toEqual(refused(SIGN_SAYS.repositoryRefused))
     mirror.errors.set('timestamp.json', 503)
     expect(await sign(flags)).toEqual(refused('is unreachable'))
   })
@@ -133,6 +136,8 @@ describe('a service that fails', () => {
 
   test.each([
     [FULCIO, echo, '', /Fulcio at \S+ answered 401: …$/m],
+    [FULCIO, () => refusal(400, 'no'), '', SIGN_SAYS.fulcioRefuses],
+    [REKOR_V1, () => refusal(404, 'no'), '--layout tag', new RegExp(SIGN_SAYS.needsRekorV2)],
     [FULCIO, html, '', /Fulcio at \S+ its answer cannot be read/],
     [
       REKOR_V1,
@@ -152,6 +157,12 @@ describe('a service that fails', () => {
       err: expect.stringMatching(message),
     })
     expect(manifestsPut()).toEqual([])
+  })
+
+  test('because of an unverified email address says so', async () => {
+    services.errors.set(FULCIO, () => refusal(400, 'no'))
+    const { err } = await sign(CONFIG, withToken({ email_verified: false }))
+    expect(err).toMatch(SIGN_SAYS.emailNotVerified)
   })
 
   test.each([CONFIG, `${CONFIG} --layout tag`, `${KEY} ${CONFIG} --no-tlog-upload`])(
@@ -257,4 +268,16 @@ describe('the identity', () => {
     expect((await sign(CONFIG, io)).code).toBe(2)
     expect(screen.text).toContain('refused the login (access_denied)')
   })
+})
+
+test('a public log is not used without a confirmation', async () => {
+  type Given = Parameters<typeof confirmPublishing>
+  const publicServices: Partial<Given[1]> = { fulcio: 'https://fulcio.sigstore.dev', logs: [] }
+  const asked = confirmPublishing(
+    recorder().io,
+    publicServices as Given[1],
+    { command: 'sign' } as Given[2],
+    {} as Given[3],
+  )
+  await expect(asked).rejects.toThrow(SIGN_SAYS.needsYes)
 })

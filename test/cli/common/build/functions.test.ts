@@ -1,9 +1,14 @@
 // One bundle, from its build to a verdict. test/built and test/contract have all bundles on every runtime.
+
 import { expect, onTestFinished, test } from 'vitest'
+import { explainMissingWorker } from '#cli/common/build/functions.ts'
+import { parseConfig } from '#cli/config/parse.ts'
+import { minimal } from '#test/cli/config/parse-setup.ts'
 import { ENV, serve, TOKEN } from '#test/contract/deploy.ts'
 import { startLambda } from '#test/contract/runtimes/lambda.ts'
 import { createUnbuiltWorld } from '#test/contract/world.ts'
 import { pod, review } from '#test/fakes/review.ts'
+import { NETWORK_SAYS } from '#test/sentences/network.ts'
 
 test('the built validate function admits a signed image, and denies an unsigned one', async () => {
   const { deployment, images, close } = await createUnbuiltWorld()
@@ -29,4 +34,10 @@ test('the built validate function admits a signed image, and denies an unsigned 
       status: { message: expect.stringMatching(/^Policy signed failed/) },
     },
   })
+})
+
+test('a private CA is the reason for a build without the Worker', () => {
+  const registries = { tls: [{ host: 'harbor.example.com', caFile: 'ca.pem' }] }
+  const config = parseConfig({ ...minimal, registries })
+  expect(explainMissingWorker({ config, policies: [], hash: '' })).toContain(NETWORK_SAYS.noWorker)
 })

@@ -16,6 +16,7 @@ import { createRegistryClient } from '#shared/registry/client.ts'
 import { closedPort } from '#test/cluster/parts/ports.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { NETWORK_SAYS } from '#test/sentences/network.ts'
 
 useHeldTimers()
 
@@ -127,6 +128,22 @@ it.each([
   expect(await read(fetch, `${scheme}://app.test/`)).toMatchObject({ url: '/' })
 })
 
+it.each([NETWORK_SAYS.proxyWantsLogin, NETWORK_SAYS.proxyRefusesLogin])(
+  'a 407 is told as %s',
+  async (says) => {
+    const fetch = fetchBy()
+    proxy.failure = 407
+    const said = await describeFailure(fetch('https://app.test/', {}))
+    proxy.failure = undefined
+    expect(said).toMatch(says)
+  },
+)
+
+it('a proxy that is down is named with the reason', async () => {
+  const fetch = createNodeFetch({ env: envOf(`http://127.0.0.1:${await closedPort()}`) })
+  expect(await describeFailure(fetch('https://app.test/', {}))).toMatch(NETWORK_SAYS.proxyDown)
+})
+
 it.each([
   ['https', 'http'],
   ['http', 'http'],
@@ -141,7 +158,7 @@ it.each([
 
 it.each(['https', 'http'])('over %s, an invalid address is no direct call', async (scheme) => {
   const call = fetchBy('proxy.test:port')(`${scheme}://app.test/`, {})
-  expect(await describeFailure(call)).toContain('_PROXY is not a valid proxy address')
+  expect(await describeFailure(call)).toContain(`_PROXY ${NETWORK_SAYS.invalidProxy}`)
 })
 
 it('closes the connection to a silent proxy when the call is given up', async () => {

@@ -10,6 +10,7 @@ import { utf8 } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { KmsKey } from '#shared/ports.ts'
 import { holdTimers, isTimeout } from '#test/fakes/timers.ts'
+import { STATUS_SAYS } from '#test/sentences/status.ts'
 import { kmsContract } from './contract.ts'
 
 const SECRET = 'correct-horse-battery-staple'
@@ -176,7 +177,7 @@ describe('createAwsKms', () => {
     { type: 'InvalidArnException', reason: 'the ARN is not valid' },
     {
       type: 'AccessDeniedException',
-      reason: 'access denied; grant the function this operation on the key',
+      reason: `${STATUS_SAYS.accessDenied}; grant the function this operation on the key`,
     },
     { type: 'InvalidGrantTokenException', reason: 'the grant token is not valid' },
     { type: 'UnrecognizedClientException', reason: 'HTTP 400' },

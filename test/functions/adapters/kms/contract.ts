@@ -5,6 +5,7 @@ import { createAwsKms } from '#functions/adapters/kms/aws.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { SIGN_SAYS } from '#test/sentences/signatures.ts'
 
 const REGION = 'eu-central-1'
 const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
@@ -95,7 +96,7 @@ export function kmsContract(endpoint: () => string): void {
     async (keyId) => {
       await expect(port.getPublicKey(keyOf(keyId), never())).rejects.toMatchObject({
         code: 'KMS_REFUSED',
-        message: expect.stringContaining('no such key or alias'),
+        message: expect.stringContaining(SIGN_SAYS.noSuchKey),
       })
     },
   )

@@ -5,6 +5,7 @@ import { createVaultRenewal } from '#functions/vault-renewal.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { VAULT_SAYS } from '#test/sentences/logins.ts'
 
 useHeldTimers()
 
@@ -102,4 +103,46 @@ test.each([
     if (world.calls[0] === 'renew-self in team') tried.push(seconds)
   }
   expect(tried).toEqual(times)
+})
+
+test.each<[string, object | undefined, RegExp | string]>([
+  ['is not renewable', { renewable: false }, VAULT_SAYS.notRenewable],
+  ['is not periodic', {}, VAULT_SAYS.notPeriodic],
+  ['has a maximum', { period: 900, explicit_max_ttl: 9000 }, VAULT_SAYS.hasMaximum],
+  ['may have expired', undefined, VAULT_SAYS.tokenExpired],
+  ['may lack the default policy', undefined, VAULT_SAYS.noDefaultPolicy],
+])('the log says that a stored token %s', async (_, token, says) => {
+  const data = { ttl: 900, renewable: true, ...token }
+  const fetch = async () => Response.json({ auth: {}, data }, { status: token ? 200 : 403 })
+  const reasons: unknown[] = []
+  const config = { kms: { vault: { ...SERVER, tokenEnv: 'TOKEN' } } } as Config
+  const { platform } = createWorld()
+  await createVaultRenewal(config, {
+    ...platform,
+    fetch,
+    log: ({ reason }) => reasons.push(reason),
+  })?.()
+  expect(reasons).toEqual([expect.stringMatching(says)])
+})
+
+const withFile = (tokenFile: string) => ({ kubernetes: { role: 'a', mount: 'k8s', tokenFile } })
+
+test.each<[string, object, RegExp | string]>([
+  [
+    'Vault refuses it',
+    { aws: { role: 'a', mount: 'aws' } },
+    `${VAULT_SAYS.loginTo('a', 'aws')}: ${VAULT_SAYS.loginRefused}`,
+  ],
+  ['its file is missing', withFile(`${import.meta.dirname}/absent`), VAULT_SAYS.noTokenFile],
+  [
+    'its file holds something else',
+    withFile(`${import.meta.dirname}/contract.ts`),
+    VAULT_SAYS.noToken,
+  ],
+])('a login says that %s', async (_, login, says) => {
+  const { world, platform } = createWorld()
+  world.authStatus = 403
+  const vault = createLazyVault(platform, { ...SERVER, ...login })
+  const key = vault.getPublicKey({ ...SERVER, name: 'k' }, new AbortController().signal)
+  await expect(key).rejects.toThrow(says)
 })

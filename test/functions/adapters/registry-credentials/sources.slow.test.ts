@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { REFUSAL_TTL_MS } from '#functions/adapters/login/cache.ts'
 import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
+import { NETWORK_SAYS } from '#test/sentences/network.ts'
 import { base64, ECR, REGISTRIES, secretsOf } from './logins-setup.ts'
 import {
   ALL,
@@ -290,7 +291,7 @@ describe('a secret', () => {
     await internet.registry(host, { kind: 'basic', username: 'x', password: 'x' })
     const told = await pull(internet.client({ credentials: ALL }), host)
     expect(told).toMatch(
-      /^REGISTRY_UNAUTHORIZED: .*the registry requires a login, and none is configured$/,
+      new RegExp(`^REGISTRY_UNAUTHORIZED: .*${NETWORK_SAYS.needsLogin}, and none is configured$`),
     )
     expect(internet.sent.map(({ to }) => to)).toEqual([`${host}/v2/app/manifests/v1`])
   })

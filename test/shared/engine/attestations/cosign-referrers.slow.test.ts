@@ -21,6 +21,7 @@ import {
   START,
   said,
 } from '#test/fakes/world.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { byKey, image, only, policy, useWorld, VULN, verdict, world } from './setup.ts'
 
 useWorld()
@@ -128,7 +129,11 @@ describe('a referrer that cosign has signed', () => {
   test.each<[string, (one: PushedImage) => Promise<unknown>, RegExp, object?]>([
     ['is not there', async () => {}, /required artifact type \S+ not found; /],
     ['has another type', (one) => refer(one, { artifactType: 'a/b' }), /found \["a\/b"\]/],
-    ['has no signature', (one) => refer(one, { by: [] }), /it has no cosign signature/],
+    [
+      'has no signature',
+      (one) => refer(one, { by: [] }),
+      new RegExp(`it has ${SIGNATURE_SAYS.unsignedReferrer.source}`),
+    ],
     [
       'is by another key',
       (one) => refer(one, { by: [world.signers.other] }),
@@ -141,7 +146,12 @@ describe('a referrer that cosign has signed', () => {
       /expected another identity/,
       KEYLESS,
     ],
-    ['lacks a signed annotation', refer, /signed annotation "a"/, { annotations: { a: 'b' } }],
+    [
+      'lacks a signed annotation',
+      refer,
+      new RegExp(`signed ${SIGNATURE_SAYS.otherAnnotation('a', 'nothing', 'b')}`),
+      { annotations: { a: 'b' } },
+    ],
     [
       'is unsigned beside a signed image',
       async (one) => {

@@ -3,6 +3,7 @@ import { type PushedReferrer, pushReferrer } from '#cli/emulators/publish/push.t
 import { mintEnvelope } from '#test/fakes/notary.ts'
 import { type Minted, mint, mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { byNotary, image, only, policy, root, useWorld, validity, verdict } from './setup.ts'
 
 useWorld()
@@ -79,7 +80,7 @@ describe('referrers with Notary Project signatures of their own', () => {
     {
       name: 'of another type, which is named',
       prepare: (one) => refer(one, referrer({ artifactType: 'sbom/spdx' })),
-      reason: /not found, found \["sbom\/spdx"\]/,
+      reason: SIGNATURE_SAYS.otherType('sbom/spdx'),
     },
     {
       name: 'without a signature',

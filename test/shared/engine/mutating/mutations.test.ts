@@ -10,6 +10,7 @@ import { fieldAt } from '#shared/json/fields.ts'
 import { sampleRequest } from '#test/fakes/review.ts'
 import { callFor } from '#test/fakes/world.ts'
 import { scale } from '#test/runner/random.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { listed, load } from '#test/shared/policy/documents.ts'
 import { matching, when } from '../validating/setup.ts'
 import {
@@ -195,7 +196,7 @@ test.each([
     [mutating('a', [mutation], matching({ resources: ['secrets'] }))],
     about(secret),
   )
-  expect(decision.status?.message).toContain('could quote a Secret')
+  expect(decision.status?.message).toContain(ADMISSION_SAYS.couldQuoteSecret)
   expect(JSON.stringify([decision, decision.applied?.()])).not.toContain('czNjcjN0')
 })
 
@@ -203,7 +204,7 @@ test('audit mode changes nothing, and names the policy', async () => {
   const decision = await mutate([mutating('a', [mark('a')])], {}, { pin: 'nothing' })
   expect(decision).toMatchObject({
     patch: [],
-    warnings: ['would be changed by a, but this cluster is in audit mode'],
+    warnings: [`${ADMISSION_SAYS.wouldBeChanged} a, but this cluster is in audit mode`],
   })
 })
 

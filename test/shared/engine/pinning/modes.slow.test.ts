@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { callFor, podWith, policyText, requestFor, said } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import {
   model,
   moveTag,
@@ -173,7 +174,9 @@ describe('a ReplicaSet', () => {
         stored: sent,
         said: 'admitted',
         warnings: [
-          expect.stringContaining('Policy signed skipped: the ReplicaSet has no replicas'),
+          expect.stringContaining(
+            `Policy signed skipped: the ReplicaSet ${ADMISSION_SAYS.noReplicas}`,
+          ),
         ],
       })
       expect(world.registry.requests).toEqual([])

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { PINNING_SAYS } from '#test/sentences/admission.ts'
 import {
   nextNumber,
   policy,
@@ -41,9 +42,9 @@ describe('a rollout that keeps its digest', () => {
     expect(spec).toEqual(change(stored, image.pinned, RESTART).spec)
     // The API server shows equal warnings of several calls once.
     expect([...new Set(warnings)]).toEqual([
-      `tag ${image.tagged} has moved, but the old digest is kept, so this rollout does not run what the tag points to. ` +
-        'If a new Job, workload or container of the same release names that tag, the release runs two builds of it; ' +
-        `to update, set the image to ${next.pinned}`,
+      `${PINNING_SAYS.moved(image.tagged)}, but the old digest is kept, so ${PINNING_SAYS.runsOldDigest}. ` +
+        `If a new Job, workload or container of the same release names that tag, ${PINNING_SAYS.twoBuilds}; ` +
+        `to update, ${PINNING_SAYS.setImage(next.pinned)}`,
     ])
   })
 
@@ -115,7 +116,12 @@ describe('an edit of only the tag', () => {
       name: 'another build',
       says: /still has the digest of \S+:1\.0, .*set the image to \S+:1\.1@/,
     },
-    { name: 'nothing', says: /still has the digest of \S+:1\.0, .*the registry has no such tag/ },
+    {
+      name: 'nothing',
+      says: new RegExp(
+        `${PINNING_SAYS.keepsDigestOf('\\S+:1\\.0')}, .*the registry has no such tag`,
+      ),
+    },
     { name: 'the same build', says: /^$/ },
   ])('gets the right warning, if any, when the new tag names $name', async ({ name, says }) => {
     const [image, engine] = [await push(), await world.engine([policy()])]

@@ -3,6 +3,7 @@ import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import { allowTimeout } from '#test/fakes/timers.ts'
+import { PINNING_SAYS } from '#test/sentences/admission.ts'
 import {
   metadata,
   model,
@@ -68,6 +69,25 @@ describe.each(['verify', 'deny'] as const)('with a verified list (onMissing: %s)
       said: 'admitted',
       warnings: [],
       askedByValidate: 0,
+    })
+  })
+
+  test('an image that two managers own keeps its tag, and they are named', async () => {
+    const owning = (manager: string) => ({
+      manager,
+      operation: 'Apply',
+      fieldsV1: {
+        'f:spec': {
+          'f:template': {
+            'f:spec': { 'f:containers': { 'k:{"name":"app0"}': { 'f:image': {} } } },
+          },
+        },
+      },
+    })
+    const old = withMetadata(deployment(signed.tagged), { managedFields: ['a', 'b'].map(owning) })
+    expect(await write(await createEngine(), restart(old), old, LISTED)).toMatchObject({
+      spec: restart(old).spec,
+      warnings: [expect.stringContaining(`a and b ${PINNING_SAYS.sharedField}`)],
     })
   })
 

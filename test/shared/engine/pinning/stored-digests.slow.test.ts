@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import { holdTimers, isTimeout } from '#test/fakes/timers.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
+import { PINNING_SAYS } from '#test/sentences/admission.ts'
 import {
   moveTag,
   nextNumber,
@@ -38,7 +39,11 @@ describe('a digest that is written back', () => {
       says: /no longer in the registry.*set the image to .*@sha256:/,
     },
     { tag: 'moved', digest: 'not answered', says: /has moved/ },
-    { tag: 'gone', digest: 'gone', says: /no longer in the registry.*set another image/ },
+    {
+      tag: 'gone',
+      digest: 'gone',
+      says: new RegExp(`${PINNING_SAYS.digestGone}.*set another image`),
+    },
     { tag: 'gone', digest: 'there', says: /^$/ },
   ])(
     'gives the right warning, if any, when the tag is $tag and the digest is $digest',

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { callFor, patched, policyText, requestFor, said } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import {
   about,
   aboutPods,
@@ -93,7 +94,7 @@ describe('what must not be patched', () => {
     const request = by('system:nodes', mirror(image().tagged))
     expect((await engine.mutate(request, callFor())).patch).toEqual([])
     const { allowed, warnings, auditAnnotations } = await engine.validate(request, callFor())
-    const finding = says && expect.stringMatching(`${says}.*mirrors a static Pod`)
+    const finding = says && expect.stringMatching(`${says}.*${ADMISSION_SAYS.staticPod}`)
     expect([allowed, warnings[0], auditAnnotations['image-policy-findings']]).toEqual([
       true,
       finding,

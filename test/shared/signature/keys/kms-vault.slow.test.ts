@@ -1,3 +1,4 @@
+import { sign } from 'node:crypto'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
@@ -13,9 +14,11 @@ import {
   KMS_STALE_RETRY_MS,
   type KmsKeysOptions,
 } from '#shared/signature/keys/kms.ts'
+import { fetchVaultKey } from '#shared/signature/keys/kms-vault.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
 import { startVault, type VaultEmulator, type VaultFailure } from '#test/fakes/vault/server.ts'
 import { type VaultSigningKey, vaultSigner } from '#test/fakes/vault/signer.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   derOf,
   detailsOf,
@@ -423,4 +426,20 @@ describe('an image signed with a key in Vault', () => {
       'KMS reports that the signature does not match this key',
     ])
   })
+})
+
+test('a signature by an older version of a key in Vault is named with what to do', async () => {
+  const [older, latest] = [keyPair('P-256', 'stranger'), keyPair('P-256')]
+  const answer: VaultPublicKey = {
+    ...{ type: 'ecdsa-p256', version: 2, publicKey: pemOf(latest.publicKey) },
+    older: [{ version: 1, publicKey: pemOf(older.publicKey) }],
+  }
+  const port: VaultPort = { getPublicKey: async () => answer, verify: async () => false }
+  const target = { address: 'https://vault.test', mount: 'transit', name: 'release' }
+  const { explain } = await fetchVaultKey(target, port, never())
+  const message = Uint8Array.of(1)
+  const signature = new Uint8Array(sign('sha256', message, older.privateKey))
+  expect(await explain?.({ message, signature })).toMatch(
+    new RegExp(SIGNATURE_SAYS.olderVersion(1)),
+  )
 })

@@ -16,6 +16,7 @@ import type { HashAlgorithm, Verification } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { GOOGLE_KEY, MemoryKeys } from '#test/fakes/cloud-keys.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   detailsOf,
   type KeyKind,
@@ -165,7 +166,7 @@ describe('after a rotation', () => {
       signer: expect.stringContaining(`${GOOGLE_KEY} (version 1, ECDSA P-256 key`),
     })
     expect(detailsOf(await verify(await signedBy(stranger), ALL))).toEqual([
-      'signature matches no enabled version of this key (2 tried)',
+      `signature ${SIGNATURE_SAYS.noEnabledVersion} of this key (2 tried)`,
     ])
   })
 

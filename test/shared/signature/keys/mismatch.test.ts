@@ -5,6 +5,7 @@ import { utf8 } from '#shared/bytes.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { findMismatch } from '#shared/signature/keys/mismatch.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { derOf, type KeyKind, keyPair } from '../setup.ts'
 
 const message = utf8('a payload')
@@ -17,6 +18,7 @@ test.each<{
   signWith: (key: KeyObject) => Uint8Array
   demanded?: HashAlgorithm
   says: RegExp
+  advice?: string
   isUnsupported: boolean
 }>([
   {
@@ -59,11 +61,12 @@ test.each<{
     name: 'Ed25519ph',
     kind: 'Ed25519',
     signWith: (key) => ed25519ph.sign(message, seedOf(key)),
-    says: /was made with Ed25519ph/,
+    says: new RegExp(SIGNATURE_SAYS.prehashed),
+    advice: SIGNATURE_SAYS.useOtherKey,
     isUnsupported: true,
   },
 ])('a signature with $name is told from one by another key', async (row) => {
-  const { kind, signWith, demanded, says, isUnsupported } = row
+  const { kind, signWith, demanded, says, advice, isUnsupported } = row
   const key = await importVerifyingKey(derOf(keyPair(kind).publicKey))
   const signedBy = (name: string) => {
     return { message, signature: new Uint8Array(signWith(keyPair(kind, name).privateKey)) }
@@ -71,6 +74,7 @@ test.each<{
   expect(await key.verify(message, signedBy('ours').signature, demanded)).toBeUndefined()
   expect(await findMismatch(key, signedBy('ours'), demanded)).toMatchObject({
     reason: expect.stringMatching(says),
+    ...(advice && { advice }),
     isUnsupported,
   })
   expect(await findMismatch(key, signedBy('theirs'), demanded)).toBeUndefined()

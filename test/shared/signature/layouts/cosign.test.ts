@@ -15,11 +15,12 @@ import {
   signatureTag,
 } from '#shared/signature/layouts/cosign.ts'
 import type { Attestor } from '#shared/signature/types.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { attestorOf, detailsOf, keyPair, openStage, pemOf, type Stage } from '../setup.ts'
 
 const ours = localSigner(keyPair('P-256').privateKey)
 const theirs = localSigner(keyPair('P-256', 'theirs').privateKey)
-const NOT_OURS = 'signature does not match this ECDSA P-256 key'
+const NOT_OURS = SIGNATURE_SAYS.wrongKey('ECDSA P-256')
 const OTHER = `sha256:${'b'.repeat(64)}`
 
 let stage: Stage
@@ -58,7 +59,8 @@ describe('a signature under the .sig tag does not count when', () => {
     {
       name: 'its payload is for another image',
       layer: (image) => layerOf(simpleSigningPayload(image.reference, OTHER)),
-      detail: (image) => `payload is for "${OTHER}", expected ${image.descriptor.digest}`,
+      detail: (image) =>
+        `payload ${SIGNATURE_SAYS.otherImage(`"${OTHER}"`, image.descriptor.digest)}`,
     },
     {
       name: 'its payload spells the digest in upper case',

@@ -12,6 +12,7 @@ import {
   permit,
 } from '#test/fakes/constraints.ts'
 import { extension, NULL } from '#test/fakes/pki.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { verifyChain } from './setup.ts'
 
 const { dns, email, uri, ip, other } = names
@@ -162,6 +163,11 @@ describe('name constraints', () => {
       'show an address range',
       [[permit(TEN)], [altNames(ip(11, 0, 0, 1))]],
       'the IP address "11.0.0.1" of CN=leaf violates the name constraints of CN=root, which permit only "10.0.0.0/12"',
+    ],
+    [
+      'name a subdomain that only Go accepts',
+      [[permit(uri('shop.test'))], [altNames(uri('https://ci.shop.test/'))]],
+      ` ${SIGNATURE_SAYS.onSubdomain} `,
     ],
     ['show a few of many subtrees', [[permit(...many(5))], outside], '"2.test" and 2 more'],
     [

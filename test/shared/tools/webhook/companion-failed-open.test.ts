@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { allows, BOTH, companion, IGNORE, pod, policyNamed, SEAL } from './companion-setup.ts'
 import { POD_RULE } from './policies.ts'
 
@@ -105,4 +106,16 @@ describe('a policy that shows when the mutate webhook failed open', () => {
     }
     expect(objects).toHaveLength(2)
   })
+})
+
+const ONLY_CREATE = {
+  matchConstraints: { resourceRules: [{ ...POD_RULE, operations: ['CREATE'] }] },
+}
+
+test.each([
+  ['failed-open.', IGNORE, ADMISSION_SAYS.mutateFailedOpen],
+  ['annotations.', ONLY_CREATE, ADMISSION_SAYS.annotationsAreOurs],
+])('the companion %s says why it objects', async (name, spec, says) => {
+  const policy = await policyNamed([{ spec }], name)
+  expect(policy.spec.validations).toMatchObject([{ message: expect.stringContaining(says) }])
 })

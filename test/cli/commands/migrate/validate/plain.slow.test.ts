@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { MIGRATE_SAYS } from '#test/sentences/scan.ts'
 import {
   denyIf,
   is,
@@ -24,9 +25,8 @@ type Row = [
 
 const HOST = "{{ request.object.metadata.annotations.host || '' }}"
 const OTHER = "{{ request.object.metadata.annotations.other || '' }}"
-const NOT_WILDCARDS =
-  "the policy is stricter than Kyverno, because * and ? in the object's value are not wildcards here"
-const ANY_WILDCARD = 'so here every value with * or ? counts as a match'
+const NOT_WILDCARDS = `${MIGRATE_SAYS.stricter}, because ${MIGRATE_SAYS.notWildcards} here`
+const ANY_WILDCARD = `so here ${MIGRATE_SAYS.anyWildcard}`
 
 const deny = (...all: object[]) => oldPolicy(denyIf(...all))
 const hosts = (...all: string[]) => all.map((host) => pod({}, { annotations: { host } }))
@@ -63,16 +63,16 @@ test.each<Row>([
   ['an exception holds for no wildcard', [oldPolicy({ deny: {} }), oldException({ match: kinds('Pod'), conditions: { all: [is(HOST, 'AnyIn', ['true'])] } })], NOT_WILDCARDS, hosts('true'), hosts('*', 'false')],
   ['a negated exception holds for no wildcard', [oldPolicy({ deny: {} }), oldException({ match: kinds('Pod'), conditions: { all: [is(HOST, 'AnyNotIn', ['a'])] } })], ANY_WILDCARD, hosts('b'), hosts('a', '*')],
   ['two values that must differ have no wildcard', deny(is(HOST, 'Equals', OTHER)), ANY_WILDCARD, [pair('a', 'b')], [pair('a', 'a'), pair('a', '*'), pair('60s', '1m')]],
-  ['a role is denied for the wildcards of RBAC', oldPolicy(denyIf(is('{{ request.object.rules[].resources[] }}', 'AnyIn', ['nodes/proxy'])), { match: kinds('Role') }), 'only the wildcards of RBAC', roles('nodes', '*/scale', 'n?des/proxy'), roles('nodes/proxy', '*', '*/proxy')],
+  ['a role is denied for the wildcards of RBAC', oldPolicy(denyIf(is('{{ request.object.rules[].resources[] }}', 'AnyIn', ['nodes/proxy'])), { match: kinds('Role') }), MIGRATE_SAYS.rbacWildcards, roles('nodes', '*/scale', 'n?des/proxy'), roles('nodes/proxy', '*', '*/proxy')],
   ['a role does not pass an allow list with a wildcard', oldPolicy(denyIf(is('{{ request.object.rules[].resources[] }}', 'AnyNotIn', ['pods'])), { match: kinds('Role') }), NOT_WILDCARDS, roles('pods'), roles('*', 'nodes')],
   ['a label cannot hold a wildcard', deny(is("{{ request.object.metadata.labels.app || '' }}", 'AnyIn', ['a'])), undefined, [labelled('b')], [labelled('a')]],
   ['a wildcard of the rule beside a variable', deny(is(HOST, 'NotEquals', '*.{{ request.namespace }}.example.com')), undefined, hosts('a.shop.example.com'), [pod(), ...hosts('a.lab.example.com', '10')]],
   ['a wildcard of the rule in a key', deny(is('{{ request.namespace }}-*', 'AnyIn', ['shop-a'])), undefined, [pod({}, { namespace: 'lab' })], [pod()]],
-  ['a label equals a name as text', oldPolicy({ pattern: { metadata: { labels: { app: '{{ request.namespace }}' } } } }), 'compared as text', [labelled('shop')], [pod(), labelled('lab'), pod({}, { namespace: '1', labels: { app: '01' } })]],
-  ['a field without a schema is one value', ofWidgets({ pattern: { spec: { size: '?*' } } }), 'denies a list in spec.size', widgets('size', 'a', 1, true), [widget({}), ...widgets('size', '', null, {}, ['a'])]],
-  ['another type is denied where errors admit', ofWidgets({ pattern: { spec: { size: '?*' } } }, IGNORE), 'denies a list in spec.size', widgets('size', 'a', 1), widgets('size', '', null, {}, ['a'])],
+  ['a label equals a name as text', oldPolicy({ pattern: { metadata: { labels: { app: '{{ request.namespace }}' } } } }), `${MIGRATE_SAYS.stricter}, ${MIGRATE_SAYS.asText}`, [labelled('shop')], [pod(), labelled('lab'), pod({}, { namespace: '1', labels: { app: '01' } })]],
+  ['a field without a schema is one value', ofWidgets({ pattern: { spec: { size: '?*' } } }), MIGRATE_SAYS.deniesList('spec.size'), widgets('size', 'a', 1, true), [widget({}), ...widgets('size', '', null, {}, ['a'])]],
+  ['another type is denied where errors admit', ofWidgets({ pattern: { spec: { size: '?*' } } }, IGNORE), MIGRATE_SAYS.deniesList('spec.size'), widgets('size', 'a', 1), widgets('size', '', null, {}, ['a'])],
   ['a list still meets a conditional anchor', ofWidgets({ pattern: { spec: { '(size)': '?*', 'X(cheap)': 'null' } } }), undefined, [widget({ size: {}, cheap: true }), widget({ size: ['a'] })], [widget({ size: ['a'], cheap: true })]],
-  ['the types of a loop follow from the rule', ofWidgets(NO_STARS), 'types other than these: spec.hosts[] is a string', [widget({}), ...widgets('hosts', [], ['a'])], [widget('a'), ...widgets('hosts', ['*'], '*', 'a', [['*']], [1], { a: 'b' })]],
+  ['the types of a loop follow from the rule', ofWidgets(NO_STARS), `${MIGRATE_SAYS.otherTypes}: spec.hosts[] is a string`, [widget({}), ...widgets('hosts', [], ['a'])], [widget('a'), ...widgets('hosts', ['*'], '*', 'a', [['*']], [1], { a: 'b' })]],
   ['other types than those are denied where errors admit', ofWidgets(NO_STARS, IGNORE), 'types other than these', widgets('hosts', ['a']), widgets('hosts', ['*'], '*', [['*']])],
 ])('%s', async (_, documents, note, admitted, denied) => {
   const { omitted, notes, policies, decide } = await translated([documents].flat())

@@ -15,6 +15,7 @@ import {
   pemOf,
 } from '#test/fakes/pki.ts'
 import { ARTIFACT, type BundleOptions, SigstoreWorld } from '#test/fakes/sigstore.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { AT, UNWITNESSED as NO_TIME, notSupported, refused } from '../setup.ts'
 import { keyPem, pems } from './setup.ts'
 
@@ -149,8 +150,7 @@ describe('own certificates are rejected', () => {
     {
       name: 'by a chain to another root',
       policy: { chain: pemOf(other) },
-      reason:
-        'certificate is not trusted: its issuer C=US, ST=WA, O=Example, CN=intermediate is unknown: an intermediate certificate is missing, or it is from another authority',
+      reason: `certificate is not trusted: ${SIGNATURE_SAYS.unknownIssuer('C=US, ST=WA, O=Example, CN=intermediate')}, or it is from another authority`,
     },
     {
       name: 'by one certificate when another signed',
@@ -162,7 +162,7 @@ describe('own certificates are rejected', () => {
       policy: { chain: CHAIN },
       own: brief,
       now: later.getTime() + 1000,
-      reason: `certificate expired at 2025-06-15T15:07:40.000Z, and ${NO_TIME}`,
+      reason: `${SIGNATURE_SAYS.expired('2025-06-15T15:07:40.000Z')}: it has no timestamp, and no time signed by a trusted log`,
     },
     {
       name: 'when their authority had ended',

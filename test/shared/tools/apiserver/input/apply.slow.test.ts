@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import { simulate } from '#shared/tools/apiserver/input/simulate.ts'
+import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { policy, scanned } from '#test/shared/tools/scan/scanned.ts'
 import { boundPolicy, manifest, yamlOf } from './manifests.ts'
 import { app, pod, QUOTA_ROWS, type QuotaRow, quota } from './quota-rows.ts'
@@ -97,7 +98,9 @@ describe.each([
   ])('Pods are judged by the fate of a label that %s', async (_, before, labels, isLost) => {
     const apply = [namespace(labels), pod('a', '1', { hostNetwork: true })]
     const { refused, notes } = await run({ ...before, apply })
-    const isNamed = notes.some((each) => /loses the labels.*pod-security/.test(each))
+    const isNamed = notes.some((each) =>
+      new RegExp(`${SCAN_SAYS.losesLabels}.*pod-security`).test(each),
+    )
     expect([refused.length, isNamed]).toEqual([isLost ? 0 : 1, isLost])
   })
 
@@ -124,4 +127,10 @@ test.each([
   const { refused, notes } = await withScan({ cluster: [stored], apply: [table(263_000)] })
   expect(refused).toHaveLength(failures)
   expect(notes).toContainEqual(expect.stringContaining('--server-side'))
+})
+
+test('the scan gives the size of annotations that are too large for a client-side apply', async () => {
+  const large = { ...manifest('v1', 'ConfigMap', 'a'), data: { a: 'x'.repeat(300_000) } }
+  const { notes } = await withScan({ cluster: [], apply: [large] })
+  expect(notes).toContainEqual(expect.stringMatching(SCAN_SAYS.annotationsSize))
 })

@@ -6,6 +6,7 @@ import { hashOf } from '#test/fakes/review.ts'
 import { allowTimeout } from '#test/fakes/timers.ts'
 import type { KeyName } from '#test/fakes/world.ts'
 import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
+import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import {
   BINDING,
   type Files,
@@ -272,7 +273,11 @@ test('outdated files keep what a newer refresh has written, and do not renew it'
 })
 
 test.each([
-  ['role', ROLE, /ClusterRole countersign-verified is missing: run `countersign clusters add prod/],
+  [
+    'role',
+    ROLE,
+    new RegExp(`ClusterRole ${SYNC_SAYS.listMissing}: run \`countersign clusters add prod`),
+  ],
   ['binding', BINDING, /ClusterRoleBinding countersign-verified is missing.*clusters add prod/],
 ])('a deleted %s is not created again, and the list has no time left', async (_, path, error) => {
   const cluster = await startListed(SYNCING)

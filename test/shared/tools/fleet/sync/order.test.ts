@@ -4,6 +4,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { findFunctionReports } from '#shared/admission/dry-run/report.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import { type Setup, start, useFunctions } from './order-setup.ts'
 
 useFunctions()
@@ -17,7 +18,9 @@ test.each<[string, Setup, string]>([
   const world = await start(setup)
   await world.publish(4, resources)
   const { errors, audit } = await world.runNewController()
-  expect(errors).toEqual([expect.stringMatching(/serves policy bundle 4, but .* run bundle 5/)])
+  expect(errors).toEqual([
+    expect.stringMatching(`serves policy bundle 4, but .* ${SYNC_SAYS.olderBundle(5)}`),
+  ])
   expect([world.listSent(), audit]).toEqual(['pods secrets', undefined])
 })
 

@@ -14,6 +14,7 @@ import {
 } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { TokenMask } from '#shared/tools/fleet/inspect/mask.ts'
 import { planWrites, type Write } from '#shared/tools/fleet/sync/plan.ts'
+import { SYNC_SAYS } from '#test/sentences/sync.ts'
 
 const SAFE = { key: 'countersign.dev/break-glass', operator: 'DoesNotExist' }
 const OURS = { 'countersign.dev/cluster': 'prod' }
@@ -272,17 +273,13 @@ describe('whose objects they are', () => {
   ])('%s', (_, objects, names) => expect(find(objects)).toEqual(names))
 
   test.each<[string, JsonObject[], RegExp]>([
-    [
-      "our name on other people's webhooks",
-      pair([foreign], undefined, {}),
-      /not made by Countersign/,
-    ],
+    ["our name on other people's webhooks", pair([foreign], undefined, {}), SYNC_SAYS.notOurs],
     ["our name and label on another deployment's webhooks", pair([staging]), /another deployment/],
-    ['our name without a label or webhooks', pair([], undefined, {}), /not made by Countersign/],
+    ['our name without a label or webhooks', pair([], undefined, {}), SYNC_SAYS.notOurs],
     [
       'our name with the label of another cluster',
       pair([a], undefined, of('else')),
-      /belongs to cluster else/,
+      new RegExp(SYNC_SAYS.otherCluster('else')),
     ],
     [
       'another cluster of the config under any name',

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { fixFiles } from '#shared/tools/scan/fix/files.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
+import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { contextPolicy, podPolicy, podText } from '../pods.ts'
 import { about, policy, scanned, yamlOf } from '../scanned.ts'
 
@@ -169,4 +170,20 @@ test.each([
       () => true,
     ),
   ).toMatchObject({ changes: [], left: [{ message: expect.stringContaining(why) }] })
+})
+
+test('a file that a kustomization renders too is left to its author', async () => {
+  const [file] = inputOf(POD).files
+  const rendered: NonNullable<ScanInput['files'][number]['rendered']> = {
+    from: { type: 'kustomization', name: 'prod', file: 'prod/kustomization.yaml' },
+    sources: [file!],
+    trace: (manifest) => manifest,
+  }
+  const files = [file!, { name: 'prod', text: '', rendered }]
+  const scan = (input: ScanInput) => scanned({}, [user], { files: input.files })
+  const { changes, left } = await fixFiles({ files }, scan, () => true)
+  expect([changes, left]).toMatchObject([
+    [],
+    [{ message: expect.stringContaining(SCAN_SAYS.renderedBy('prod')) }],
+  ])
 })

@@ -1,0 +1,165 @@
+import { chmodSync } from 'node:fs'
+import { createServer } from 'node:https'
+import { json } from 'node:stream/consumers'
+import { expect, onTestFinished, test } from 'vitest'
+import { stringify } from 'yaml'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { getName } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { storedNamespace } from '#test/fakes/running.ts'
+import { CLUSTERS_SAYS } from '#test/sentences/clusters.ts'
+import { POD_RULE, policyDocument } from '#test/shared/tools/webhook/policies.ts'
+import { countersign } from '../../harness.ts'
+import { scratch } from '../simulate/scratch.ts'
+
+// What the commands say. test/cluster/clusters.test.ts checks what they do to a real API server.
+
+const NAME = 'kubernetes.io/metadata.name'
+const TOKEN = 't'.repeat(32)
+const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
+
+interface Given {
+  objects?: JsonObject[]
+  /** Members of the entry `prod`. */
+  entry?: object
+  /** Why the API server refuses a write. */
+  refusal?: string
+  answer?: string
+}
+
+const namespace = (name: string) => storedNamespace(name, { [NAME]: name })
+
+/** The contexts `prod` and `alias` lead to one cluster, `lab` to another, and `gone` to none. */
+async function run(line: string, { objects = [], entry, refusal, answer }: Given = {}) {
+  const api = createServer(tls, async (request, response) => {
+    const path = request.url!.split('?')[0]!
+    const send = (body: unknown, status = 200) =>
+      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body))
+    const fail = (code: number, message: string, reason?: string) =>
+      send({ kind: 'Status', code, message, reason, details: { name: 'any' } }, code)
+    if (path.endsWith('/version')) return send({ gitVersion: 'v1.36.0' })
+    if (request.method === 'POST') return send({ status: { allowed: true } })
+    if (request.method !== 'GET') return refusal ? fail(422, refusal) : send(await json(request))
+    const system = { kind: 'Namespace', metadata: { name: 'kube-system', uid: path.split('/')[1] } }
+    const all = [system, namespace('default'), ...objects] as JsonObject[]
+    const toCollection = ({ kind }: JsonObject) => `/${kind}s`.toLowerCase()
+    const found = all.find((each) => path.endsWith(`${toCollection(each)}/${getName(each)}`))
+    if (found) return send(found)
+    if (!/\/[a-z]+s$/.test(path)) return fail(404, 'not found', 'NotFound')
+    return send({ metadata: {}, items: all.filter((each) => path.endsWith(toCollection(each))) })
+  })
+  onTestFinished(() => closeServer(api))
+  const server = `https://127.0.0.1:${await listenLocally(api)}`
+  const trust = { 'certificate-authority-data': btoa(tls.ca) }
+  const view = (name: string) =>
+    `echo '${JSON.stringify({ clusters: [{ cluster: { server: `${server}/${name}`, ...trust } }] })}'`
+  const folder = scratch({
+    kubectl: `#!/bin/sh
+case "$*" in
+*get-contexts*) printf 'prod\\nalias\\nlab\\n';;
+*=prod|*=alias) ${view('prod')};;
+*=lab) ${view('lab')};;
+*) exit 1;;
+esac
+`,
+    'policies/a.yaml': JSON.stringify(policyDocument({})),
+    'countersign.yaml': stringify({
+      policies: 'policies',
+      endpoint: 'https://admission.test',
+      pin: 'pods',
+      outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
+      clusters: [
+        { name: 'prod', tokens: [hashOf(TOKEN)], ...entry },
+        { name: 'other', tokens: [hashOf('other')] },
+      ],
+    }),
+  })
+  chmodSync(folder.at('kubectl'), 0o700)
+  const args = ['clusters', ...line.split(' '), '--config', folder.at('countersign.yaml')]
+  const env = { PATH: folder.at('.'), HOME: folder.at('.') }
+  const { out, err } = await countersign(args, { env, ...(answer && { ask: async () => answer }) })
+  return out + err
+}
+
+const validating = (metadata: JsonObject, webhook: JsonObject) => ({
+  apiVersion: 'admissionregistration.k8s.io/v1',
+  kind: 'ValidatingWebhookConfiguration',
+  metadata,
+  webhooks: [{ name: 'a.example.com', rules: [POD_RULE], failurePolicy: 'Fail', ...webhook }],
+})
+const calling = (host: string, token: string) => ({
+  clientConfig: { url: `https://${host}/v1/prod/${token}/ivpol/validate` },
+})
+
+const FROM_FLUX = validating(
+  { name: 'validate.countersign.dev', labels: { 'kustomize.toolkit.fluxcd.io/name': 'a' } },
+  calling('admission.test', TOKEN),
+)
+const WITH_LIST = validating(
+  { name: 'validate.first.test' },
+  {
+    ...calling('first.test', 'x'.repeat(32)),
+    matchConditions: [{ name: 'listed', expression: "request.name != 'verified.countersign.dev'" }],
+  },
+)
+const CILIUM = [
+  namespace('cilium'),
+  { kind: 'DaemonSet', metadata: { name: 'cilium', namespace: 'cilium' } },
+]
+const LISTED = { replacements: { validHours: 24 } }
+const GP_11 = "ValidatingAdmissionPolicy 'countersign-rbac-wildcards' denied request"
+const LIST = 'add prod --with replacements --dry-run'
+
+// biome-ignore format: one row per line
+test.each<[string, string | RegExp, Given?]>([
+  ['add lab', CLUSTERS_SAYS.needsYes],
+  ['add lab', CLUSTERS_SAYS.nothingChanged, { answer: 'n' }],
+  ['add --all --dry-run', CLUSTERS_SAYS.sameCluster('alias')],
+  ['add prod --dry-run', CLUSTERS_SAYS.covers('cilium'), { objects: CILIUM }],
+  ['add', CLUSTERS_SAYS.noNames],
+  ['add nowhere', CLUSTERS_SAYS.noContext('nowhere')],
+  ['add Lab --context lab', CLUSTERS_SAYS.invalidName],
+  ['add again --context prod', CLUSTERS_SAYS.knownAs('prod')],
+  ['add prod --context lab', CLUSTERS_SAYS.nameTaken('prod', 'prod')],
+  ['add prod --with pull-secrets', CLUSTERS_SAYS.needsNamespaces],
+  ['add prod --with pull-secrets --pull-secret-namespaces default', CLUSTERS_SAYS.needsSecondFactor],
+  ['add prod --with controller --test-namespace absent', CLUSTERS_SAYS.noNamespace('absent')],
+  ['add prod --with controller', CLUSTERS_SAYS.notOurs, { objects: [namespace('countersign-system')] }],
+  ['add prod --with controller,replacements --dry-run', CLUSTERS_SAYS.earlierLibrary, { refusal: GP_11 }],
+  [LIST, CLUSTERS_SAYS.createsList],
+  [LIST, CLUSTERS_SAYS.tagsDoNotComeBack],
+  [LIST, CLUSTERS_SAYS.oneList, { objects: [WITH_LIST] }],
+  ['add prod --with controller --dry-run', CLUSTERS_SAYS.restoreList, { entry: LISTED, objects: [{ kind: 'ClusterRole', metadata: { name: 'countersign-verified' } }] }],
+  ['remove nowhere', CLUSTERS_SAYS.noCluster('nowhere')],
+  ['remove prod', CLUSTERS_SAYS.managedByFlux, { objects: [FROM_FLUX] }],
+  ['remove prod', CLUSTERS_SAYS.hasImageReviews, { entry: { imageReview: true } }],
+  ['remove prod', CLUSTERS_SAYS.configOnly, { entry: { context: 'gone' } }],
+  ['remove prod --config-only --yes', CLUSTERS_SAYS.blocksPods],
+])('clusters %s says %s', async (...[line, says, given]) => {
+  expect(await run(line, given)).toMatch(says)
+})
+
+test.each([
+  ['', CLUSTERS_SAYS.excludeController('kyverno')],
+  [' --no-exclusions', CLUSTERS_SAYS.coverController('kyverno')],
+])('clusters add%s names the namespace of another admission controller', async (flags, says) => {
+  const webhook = {
+    clientConfig: { service: { namespace: 'kyverno', name: 'a' } },
+    namespaceSelector: {
+      matchExpressions: [{ key: NAME, operator: 'NotIn', values: ['kyverno'] }],
+    },
+  }
+  const objects = [namespace('kyverno'), validating({ name: 'others' }, webhook)]
+  const said = await run(`add lab --dry-run${flags}`, { objects })
+  expect(said.match(CLUSTERS_SAYS.otherControllers)).toEqual([says])
+})
+
+test.each([
+  ['add lab --yes', 'deploy', {}],
+  ['add prod --with replacements --yes', 'run', { ...LISTED, kubernetes: '1.36' }],
+])('the step after clusters %s is to %s', async (line, next, entry) => {
+  const said = await run(line, { entry })
+  expect(CLUSTERS_SAYS.next.exec(said)?.[1], said).toBe(next)
+})

@@ -1,0 +1,95 @@
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { createApp } from '#functions/app.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
+import { KubeClient } from '#shared/cluster/kube-client.ts'
+import { createDeployment } from '#shared/deployment/create.ts'
+import { getName, objectsAt } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
+import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
+import { ask } from '#test/fakes/ask.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { storedNamespace } from '#test/fakes/running.ts'
+import { SEAL, TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { compiled, type PolicyText } from '#test/shared/tools/webhook/policies.ts'
+
+export interface Scene {
+  policies?: PolicyText[]
+  /** Members of the cluster's entry. The deployed functions have none of them. */
+  cluster?: object
+  /** The members that the stored webhooks were printed for. Without it, there are no webhooks. */
+  applied?: object
+  /** Further objects of the cluster. */
+  objects?: JsonObject[]
+  version?: string
+  groups?: string[]
+  /** Why the API server refuses a Pod. Otherwise it admits the Pod, and calls no webhook. */
+  refusal?: string
+  /** Why the API server cannot call the first webhook. */
+  failure?: string
+  hasConflict?: true
+  options?: Partial<SyncOptions>
+}
+
+export async function createSubject(members: object = {}, policies: PolicyText[] = [{}]) {
+  const config = parseConfig({
+    policies: 'policies',
+    endpoint: 'https://admission.test',
+    validatingPolicies: true,
+    outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
+    clusters: [{ name: 'prod', tokens: [hashOf(TOKEN)], ...members }],
+  })
+  const deployment = await createDeployment(config, await compiled(...policies))
+  return { deployment, cluster: config.clusters[0]!, hash: nodeHash }
+}
+
+const refuse = (status: number, message: string) =>
+  Response.json({ kind: 'Status', message }, { status })
+
+/** An API server that stores what it is sent. */
+export function connect(scene: Scene) {
+  const { objects = [], version = 'v1.34.0', groups = [], refusal, failure, hasConflict } = scene
+  let stored = [
+    storedNamespace('default', { 'kubernetes.io/metadata.name': 'default' }),
+    ...objects,
+  ]
+  return new KubeClient(async (address, { method = 'GET', body }) => {
+    const path = address.split('?')[0]!
+    const toCollection = ({ kind }: JsonObject) => `/${kind}s`.toLowerCase()
+    const isNamed = (each: JsonObject) => path.endsWith(`${toCollection(each)}/${getName(each)}`)
+    if (path === '/version') return Response.json({ gitVersion: version })
+    if (path === '/apis') return Response.json({ groups: groups.map((name) => ({ name })) })
+    if (method === 'POST' && failure) {
+      const [first] = stored.flatMap((each) => objectsAt(each, 'webhooks'))
+      return refuse(500, `failed calling webhook "${first?.name}": ${failure}`)
+    }
+    if (method === 'POST') return refusal ? refuse(400, refusal) : Response.json({})
+    if (method === 'GET') {
+      const items = stored.filter((each) => path.endsWith(toCollection(each)))
+      return Response.json(stored.find(isNamed) ?? { items })
+    }
+    if (hasConflict) return refuse(409, 'conflict')
+    const written = method === 'DELETE' ? [] : [JSON.parse(String(body))]
+    stored = [...stored.filter((each) => !isNamed(each)), ...written]
+    return Response.json(written[0] ?? {})
+  }, new AbortController().signal)
+}
+
+/** Syncs a cluster, with real functions behind the endpoint. */
+export async function sync(scene: Scene) {
+  const { policies, applied, objects = [] } = scene
+  const { deployment, cluster } = await createSubject(scene.cluster, policies)
+  const platform = { env: { SEAL }, log() {}, hash: nodeHash, maxBodyBytes: 1e6 }
+  const app = createApp((await createSubject({}, policies)).deployment, platform, ALL_PHASES)
+  const fetch: FetchPort = (url, { method = 'POST', headers = {}, body = '' }) =>
+    ask(app, url, { method, headers, body })
+  const printed =
+    applied && (await generateObjects(await createSubject(applied, policies), TOKEN, undefined))
+  const client = connect({ ...scene, objects: [...objects, ...(printed?.wanted ?? [])] })
+  const { signal } = new AbortController()
+  const options = { token: TOKEN, fetch, hash: nodeHash, signal, settleMs: 0, ...scene.options }
+  return syncCluster(deployment, cluster, client, options)
+}
