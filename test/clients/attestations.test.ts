@@ -4,6 +4,7 @@ import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, pairWith } from '#test/runner/variants.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   COSIGN_2,
   COSIGN_3,
@@ -17,7 +18,6 @@ import {
   type Writer,
 } from './parts/evidence.ts'
 import { ATTESTED, type Expected, type Judge, SIGNED, startJudges } from './parts/judges.ts'
-import { UNSIGNED, WRONG_KEY } from './parts/reasons.ts'
 import { ORAS_COPY, REGISTRIES } from './parts/registries.ts'
 import { ONE_BIT, ONE_MORE_MEMBER, transplant, UNCHANGED } from './parts/tamper.ts'
 
@@ -97,7 +97,10 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           await attach(good, 'unsigned')
           await Promise.all([sign(ours), sign(theirs, 'stranger')])
           await judge(good.reference, byCosign(ours), { good: true })
-          await judge(bad.reference, byCosign(theirs), { good: false, says: WRONG_KEY })
+          await judge(bad.reference, byCosign(theirs), {
+            good: false,
+            says: SIGNATURE_SAYS.wrongKey('.*'),
+          })
         })
 
         test.each([
@@ -105,7 +108,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           {
             name: 'does not if one is unsigned',
             good: false,
-            says: /linux\/arm64".*no cosign signature/s,
+            says: new RegExp(`linux/arm64".*${SIGNATURE_SAYS.unsignedReferrer.source}`, 's'),
           },
         ])('$name', async ({ good, says }) => {
           const { target, holding } = signers.at(registry, 'platforms')
@@ -131,17 +134,17 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
       test('one counts', () => agree(writer, good, { good: true }))
 
       test.each([
-        { name: 'with one bit changed', change: ONE_BIT, says: WRONG_KEY },
+        { name: 'with one bit changed', change: ONE_BIT, says: SIGNATURE_SAYS.wrongKey('.*') },
         {
           name: 'with a changed statement',
           change: ONE_MORE_MEMBER,
-          says: WRONG_KEY,
+          says: SIGNATURE_SAYS.wrongKey('.*'),
         },
         {
           name: 'of another image',
           change: UNCHANGED,
           text: 'another',
-          says: /statement is for/,
+          says: SIGNATURE_SAYS.otherSubject,
         },
       ])('one $name does not', async ({ change, text, says }) => {
         const bad = await signers.push(registry, 'vuln', text)
@@ -153,12 +156,12 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
         {
           name: 'by another key',
           flags: '--key=stranger.key --type=vuln',
-          says: WRONG_KEY,
+          says: SIGNATURE_SAYS.wrongKey('.*'),
         },
         {
           name: 'of another type',
           flags: `--key=ours.key --type=${OWN}`,
-          says: /not found, found \["https:\/\/example.com\/scan\/v1"\]/,
+          says: SIGNATURE_SAYS.otherType('https://example.com/scan/v1'),
         },
       ])('one $name does not', async ({ flags, says }) => {
         const image = await signers.push(registry, 'vuln')
@@ -174,7 +177,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           signers.read(writer, 'verify --key=ours.pub', image.reference),
           {
             good: false,
-            says: UNSIGNED,
+            says: SIGNATURE_SAYS.unsigned,
             cosignDiffers: writer.layout === 'bundle' ? ANY_BUNDLE_SIGNS : undefined,
           },
         )

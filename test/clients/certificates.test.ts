@@ -14,6 +14,7 @@ import {
   VALID,
 } from '#test/fakes/pki.ts'
 import { describeVariants, pairWith } from '#test/runner/variants.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   COSIGN_2,
   COSIGN_3,
@@ -58,8 +59,8 @@ const TRUSTS: Record<string, { cert?: File; certChain?: File }> = {
   expired: { cert: 'expired', certChain: 'chain' },
   'expired-alone': { cert: 'expired' },
 }
-const MISSING = /its issuer .*CN=\w+ is unknown: an intermediate certificate is missing/
-const EXPIRED = /certificate expired at 2025-02-01.*, and the signature has no trusted signing time/
+const MISSING = new RegExp(SIGNATURE_SAYS.unknownIssuer('.*CN=\\w+'))
+const EXPIRED = new RegExp(SIGNATURE_SAYS.expired('2025-02-01.*'))
 
 interface Row extends Expected {
   name: string
@@ -153,14 +154,14 @@ describe.skipIf(LACKS_SIGNERS)('certificates of one’s own', () => {
             ? `--trusted-root=${certChain ?? 'foreign'}.json`
             : `${cert ? `--certificate=${cert}.crt` : ''} ${certChain ? `--certificate-chain=${certChain}.crt` : ''}`
           const anyone = '--certificate-identity-regexp=.* --certificate-oidc-issuer-regexp=.*'
-          const { report } = await judge(
+          const { warnings } = await judge(
             reference,
             signers.read(writer, `verify ${trusted} ${anyone}`, reference),
             expected,
           )
-          expect(report.includes('attestor a: the certificate expired at 2025-02-01')).toBe(
-            cert === 'expired',
-          )
+          expect(
+            warnings.includes(`attestor a: ${SIGNATURE_SAYS.onlyKeyIsChecked('2025-02-01')}`),
+          ).toBe(cert === 'expired')
         })
       },
     )

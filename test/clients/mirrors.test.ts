@@ -7,10 +7,11 @@ import { BUILT, startServe } from '#test/cluster/parts/serve.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
 import { call } from '#test/fakes/served.ts'
 import { TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { LOCKED_REGISTRIES, LOGIN } from './parts/locked-registries.ts'
 import { type RegistryProxy, serveProxy } from './parts/proxy.ts'
-import { UNSIGNED } from './parts/reasons.ts'
 import { serveRegistry } from './parts/registries.ts'
 import { cosign, countersign, describeSigning, passes, workspace } from './parts/signing.ts'
 
@@ -112,7 +113,9 @@ describeSigning('Distribution as a pull-through cache, with a login of its own',
     await configure(false)
     const { admit } = await serve()
     expect([await admit('tag'), await admit('bundle')]).toEqual(['admitted', 'admitted'])
-    expect(await admit('unsigned')).toMatch(/could not verify .*askOrigin: false.*no signature/)
+    expect(await admit('unsigned')).toMatch(
+      new RegExp(`${ADMISSION_SAYS.couldNotVerify} .*askOrigin: false.*${SIGNATURE_SAYS.unsigned}`),
+    )
     const verify = `verify ${origin.host}/shop/bundle@${digests.bundle}`
     await passes(countersign(verify, { env: ENV }))
     expect(origin.requests).toEqual([])
@@ -121,7 +124,7 @@ describeSigning('Distribution as a pull-through cache, with a login of its own',
   test('leaves a rejection to the origin', async () => {
     await configure(true)
     const { admit } = await serve()
-    expect(await admit('unsigned')).toMatch(new RegExp(` failed: .*${UNSIGNED.source}`))
+    expect(await admit('unsigned')).toMatch(new RegExp(` failed: .*${SIGNATURE_SAYS.unsigned}`))
   })
 
   test('gives way to the origin if it refuses its login, which no log line shows', async () => {

@@ -16,6 +16,8 @@ import { startLambda } from '#test/contract/runtimes/lambda.ts'
 import { node24 } from '#test/contract/runtimes/node24.ts'
 import { type FakeProxy, startProxy } from '#test/fakes/proxy.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
+import { NETWORK_SAYS } from '#test/sentences/network.ts'
+import { DOCTOR_SAYS } from '#test/sentences/status.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { CLI, describeSigning, hosts, newImage, passes, workspace } from './parts/signing.ts'
 
@@ -139,7 +141,7 @@ describeSigning('a network whose only way out is tinyproxy', ['tinyproxy'], () =
     await passes(run(`sign ${signed} --key ${KEY}`, { NODE_EXTRA_CA_CERTS }))
     expect(reached()).toEqual(tunnels(KMS, REGISTRY))
     const { code, stdout, stderr } = await run('build --config countersign.yaml --out built')
-    expect([code, stdout + stderr]).toEqual([0, expect.stringContaining('skipping the Worker')])
+    expect([code, stdout + stderr]).toEqual([0, expect.stringContaining(NETWORK_SAYS.noWorker)])
   }, 240_000)
   afterAll(() => closeServer(logins))
   beforeEach(() => {
@@ -188,23 +190,27 @@ describeSigning('a network whose only way out is tinyproxy', ['tinyproxy'], () =
     expect(await judge(signed.replace(REGISTRY, 'blocked.test'))).toContain(
       `proxy ${proxy} answered 403 for blocked.test:443`,
     )
-    expect(await judge(signed.replace(REGISTRY, '10.0.0.1'))).toContain('not a public host name')
+    expect(await judge(signed.replace(REGISTRY, '10.0.0.1'))).toContain(NETWORK_SAYS.notPublic)
     expect(reached()).toEqual(tunnels(KMS, REGISTRY, STS))
   })
 
   test.each<[string, () => Promise<Record<string, string>>, RegExp]>([
-    ['no login', async () => envOf(proxy), /proxy \S+ answered 407 .* check the login/],
+    ['no login', async () => envOf(proxy), NETWORK_SAYS.proxyWantsLogin],
     [
       'a wrong login',
       async () => envOf(`bob:${PASSWORD}@${proxy}`),
-      /answered 40[17] .* the login/,
+      NETWORK_SAYS.proxyRefusesLogin,
     ],
     [
       'a proxy that is down',
       async () => envOf(`alice:${PASSWORD}@127.0.0.1:${await closedPort()}`),
-      /proxy \S+ failed: ECONNREFUSED/,
+      NETWORK_SAYS.proxyDown,
     ],
-    ['an invalid address', async () => envOf(`a:${PASSWORD}@:x`), /HTTPS_PROXY is not a valid/],
+    [
+      'an invalid address',
+      async () => envOf(`a:${PASSWORD}@:x`),
+      new RegExp(`HTTPS_PROXY ${NETWORK_SAYS.invalidProxy}`),
+    ],
     ['NO_PROXY', async () => ({ ...envOf(), NO_PROXY: '.example.test' }), /EFIREWALL/],
   ])('with %s, a signed image is denied with the reason', async (_, env, reason) => {
     const keys = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }
@@ -251,7 +257,7 @@ describeSigning('a network whose only way out is tinyproxy', ['tinyproxy'], () =
   test('doctor reports the proxy in the place of DNS, and its refusal', async () => {
     const line = 'doctor --config countersign.yaml --cluster prod --token-file'
     const { stdout } = await run(`${line} ${workspace.write('url-token', TOKEN)}`)
-    expect(stdout).toContain(`resolved by the proxy ${proxy}`)
+    expect(stdout).toContain(DOCTOR_SAYS.resolvedByProxy(proxy))
     expect(stdout).toMatch(/answered\s+502\s+for\s+admission\.example\.test:443/)
   })
 
@@ -261,10 +267,7 @@ describeSigning('a network whose only way out is tinyproxy', ['tinyproxy'], () =
       'serve --config countersign.yaml --plain-http --port 0',
       env,
     )
-    expect([code, stdout + stderr]).toEqual([
-      2,
-      expect.stringContaining('not a valid proxy address'),
-    ])
+    expect([code, stdout + stderr]).toEqual([2, expect.stringContaining(NETWORK_SAYS.invalidProxy)])
     expect(stdout + stderr).not.toContain(PASSWORD)
   })
 })

@@ -19,6 +19,7 @@ import {
 } from '#test/fakes/constraints.ts'
 import { type Attributes, extension, pemOf, VALID } from '#test/fakes/pki.ts'
 import { SEED, scale } from '#test/runner/random.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { verifyChain } from '#test/shared/signature/x509/setup.ts'
 
 const OPENSSL = findProgram('openssl')
@@ -130,7 +131,7 @@ describe.skipIf(OPENSSL === undefined)('OpenSSL accepts the same random chains',
       const ours = await verifyChain(chain)
       statuses.add(status)
       // Go accepts a subdomain that OpenSSL refuses, so that is neither valid nor certainly wrong.
-      const refusal = /^(refused|unsupported.* is on a subdomain of )/
+      const refusal = new RegExp(`^(refused|unsupported.* ${SIGNATURE_SAYS.onSubdomain} )`)
       if ((status === 0 ? /^found/ : refusal).test(ours)) continue
       const pem = [chain.root, ...chain.intermediates, chain.leaf].map(pemOf).join('')
       differences.push({ ours, openssl: stderr, pem })

@@ -13,6 +13,7 @@ import { signatureTag } from '#shared/signature/layouts/cosign.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
+import { NETWORK_SAYS } from '#test/sentences/network.ts'
 import { admit, startDev, writeProject } from './parts/judges.ts'
 import { LOCKED_REGISTRIES, LOGIN, type LockedRegistry } from './parts/locked-registries.ts'
 import { serveProxy } from './parts/proxy.ts'
@@ -105,7 +106,7 @@ describe.skipIf(isSkipped).each(REGISTRIES)('the registry client on %s', (progra
         fetch: (url, init) => nodeFetch(url, { ...init, headers: {} }),
       })
       const read = session.manifest({ host, repository: 'image' }, '1')
-      await expect(read).rejects.toThrow('did not get the Accept header')
+      await expect(read).rejects.toThrow(NETWORK_SAYS.noAccept)
     })
 
   test('verify never pulls the manifest of an image that cosign signed', async () => {

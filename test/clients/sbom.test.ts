@@ -1,9 +1,11 @@
 // @module-tag full
+
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { startLambda } from '#test/contract/runtimes/lambda.ts'
 import { startWorker } from '#test/contract/runtimes/workerd.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   COSIGN_2,
   COSIGN_3_CONFIGURED,
@@ -124,9 +126,7 @@ describe.skipIf(LACKS_SIGNERS)('a large SBOM', () => {
     test('of 20 MB is refused on Workers, which names the bound', async () => {
       expect(await admit(worker, large)).toEqual({
         allowed: false,
-        said: expect.stringMatching(
-          /^Policy sbom error: .*the attestation has \d+ bytes, over the limit of 8 MiB/,
-        ),
+        said: expect.stringMatching(`^Policy sbom error: .*${SIGNATURE_SAYS.tooLarge(8)}`),
       })
     })
 

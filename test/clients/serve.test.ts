@@ -1,4 +1,5 @@
 // @module-tag full
+
 import { once } from 'node:events'
 import { readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -18,6 +19,7 @@ import { blocksOf, readPage } from '#test/docs/pages.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
 import { call, mountSecret, total } from '#test/fakes/served.ts'
 import { forbids, SEAL, TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { SERVE_SAYS } from '#test/sentences/deploy.ts'
 
 const hosts = ['127.0.0.1']
 const [TLS, NEXT] = [await createDevCertificates({ hosts }), await createDevCertificates({ hosts })]
@@ -360,7 +362,7 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
     expect(await workspace.run('env', [`SEAL=${SEAL}`, ...args])).toEqual({
       code: 2,
       stdout: '',
-      stderr: expect.stringMatching(`^countersign serve: .*${port}.* in use.*--port.*\n$`),
+      stderr: expect.stringMatching(SERVE_SAYS.portInUse(port, '--port')),
     })
   })
 

@@ -13,6 +13,7 @@ import { fetchAt, startRelay } from '#test/built/relay.ts'
 import { reroutedTo } from '#test/docs/terminal.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import { SIGN_SAYS } from '#test/sentences/signatures.ts'
 import { serveMoto } from './parts/moto.ts'
 import {
   CLI,
@@ -106,9 +107,9 @@ describeSigning('signing with AWS, as moto has it', ['moto_server'], () => {
 
   test('a key that does not exist, or has no region, is named', async () => {
     const line = `sign ${await newImage()} --key awskms:///alias/none`
-    expect((await countersign(line, { env })).stderr).toContain('no such key or alias')
+    expect((await countersign(line, { env })).stderr).toContain(SIGN_SAYS.noSuchKey)
     const nowhere = await countersign(line, { env: { ...env, AWS_REGION: '' } })
-    expect(nowhere).toMatchObject({ code: 2, stderr: expect.stringContaining('has no region') })
+    expect(nowhere).toMatchObject({ code: 2, stderr: expect.stringContaining(SIGN_SAYS.noRegion) })
   })
 
   test('ECR needs no docker login', async () => {

@@ -16,6 +16,7 @@ import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
 import { policyText } from '#test/fakes/world.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import { SIGN_SAYS } from '#test/sentences/signatures.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { ATTESTED } from './parts/judges.ts'
 import { REGISTRIES } from './parts/registries.ts'
@@ -122,7 +123,7 @@ describeSigning(
       const line = `sign ${await newImage()} --signing-config services.json`
       expect(await countersign(line, { env })).toMatchObject({
         code: 2,
-        stderr: expect.stringMatching(/Fulcio .*answered 400.*is not verified/),
+        stderr: expect.stringMatching(SIGN_SAYS.emailNotVerified),
       })
     })
 
@@ -227,8 +228,13 @@ describeSigning(
         const before = pasteAttestor(
           `spec.attestors:\n\n    - name: other\n      cosign: ${JSON.stringify(other)}\n`,
         )
-        const printed = await passes(audit([images[0]!, await newImage()], before, '--signers'))
-        expect(printed).toContain('2 Pods in 1 cluster: 1 signed keyless, 1 unsigned.')
+        const running = [images[0]!, await newImage()]
+        const listed = await passes(audit(running, before, '--signers', '--output=json'))
+        const { clusters, owners }: SignersReport = JSON.parse(listed)
+        const found = owners.flatMap((owner) => owner.images)
+        const counts = found.map(({ pods, status }) => `${pods} ${status}`).sort()
+        expect([clusters.length, ...counts]).toEqual([1, '1 keyless', '1 unsigned'])
+        const printed = await passes(audit(running, before, '--signers'))
         expect(await judge(images, pasteAttestor(printed))).toBe('pass pass fail fail fail')
       },
     )
@@ -295,12 +301,12 @@ describeSigning(
       const refused = await countersign(`sign ${image} --signing-config services.json`, { env })
       expect(refused).toMatchObject({
         code: 2,
-        stderr: expect.stringMatching(/Fulcio .*answered 400/),
+        stderr: expect.stringMatching(SIGN_SAYS.fulcioRefuses),
       })
       expect(refused.stderr).not.toContain(token)
       writeKey('key')
       const older = await countersign(`sign ${image} --key key.key --rekor-url ${services.rekor}`)
-      expect(older.stderr).toContain('Rekor v2 needs --rekor-version 2')
+      expect(older.stderr).toContain(SIGN_SAYS.needsRekorV2)
     })
   },
 )
@@ -358,7 +364,7 @@ describeSigning('signing with public logs, all rerouted to this machine', ['scri
     const { code, stderr } = await countersign(`sign ${await newImage()} ${flags}`, { env })
     expect({ code, calls }).toEqual({ code: 2, calls: [] })
     expect(stderr.match(/\S+\.sigstore\.dev/g)).toEqual(named)
-    expect(stderr).toContain('use --yes')
+    expect(stderr).toContain(SIGN_SAYS.needsYes)
   })
 
   test.each([
@@ -379,7 +385,10 @@ describeSigning('signing with public logs, all rerouted to this machine', ['scri
   test('the root that comes with the package refuses another repository', async () => {
     const line = `sign ${await newImage()} --yes`
     const { code, stderr } = await countersign(line, { env: { ...env, TUF_ROOT_JSON: '' } })
-    expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining('is refused') })
+    expect({ code, stderr }).toEqual({
+      code: 2,
+      stderr: expect.stringContaining(SIGN_SAYS.repositoryRefused),
+    })
   })
 
   testVariants(['bundle', 'tag'])('with --yes, cosign verifies a logged %s', async (layout) => {

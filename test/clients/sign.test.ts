@@ -6,6 +6,7 @@ import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, testVariants } from '#test/runner/variants.ts'
+import { SIGN_SAYS } from '#test/sentences/signatures.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
   cosign,
@@ -186,7 +187,10 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     const wrong = await countersign(`sign ${image} --key v${version}.key`, {
       env: { COSIGN_PASSWORD: '' },
     })
-    expect(wrong).toMatchObject({ code: 2, stderr: expect.stringContaining('wrong password for') })
+    expect(wrong).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(SIGN_SAYS.wrongPassword),
+    })
     await passes(countersign(`sign ${image} --key v${version}.key`, { env }))
     await expectVerdict(image, `v${version}.pub`, 'bundle')
   })
@@ -221,7 +225,7 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     const left = await inTerminal(line, 'Password', 'open\\003')
     expect(left).toMatchObject({ code: 2, stdout: expect.stringContaining('interrupted') })
     const screen = await passes(inTerminal(line, 'Password', 'open-sesame\\r'))
-    expect(screen).toContain(`Password of typed.key: \r\nsigned ${image}`)
+    expect(screen).toContain(`${SIGN_SAYS.askPassword('typed.key')}\r\nsigned ${image}`)
     await expectVerdict(image, 'typed.pub', 'bundle')
   })
 })

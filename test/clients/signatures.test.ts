@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, test } from 'vitest'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { describeVariants, pairWith } from '#test/runner/variants.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   COSIGN_2,
   COSIGN_2_BUNDLES,
@@ -15,7 +16,6 @@ import {
   type Writer,
 } from './parts/evidence.ts'
 import { type Expected, type Judge, type Rule, startJudges } from './parts/judges.ts'
-import { UNSIGNED, WRONG_KEY } from './parts/reasons.ts'
 import { ORAS_COPY, REGISTRIES } from './parts/registries.ts'
 import { ONE_BIT, ONE_MORE_MEMBER, transplant, UNCHANGED } from './parts/tamper.ts'
 
@@ -26,7 +26,7 @@ const HASH_FLAGS: Record<string, string> = {
 }
 const DROPS_ANNOTATIONS: Expected = {
   good: false,
-  says: /annotation "stage" is nothing/,
+  says: SIGNATURE_SAYS.otherAnnotation('stage', 'nothing', 'prod'),
   cosignDiffers: 'with bundles, cosign 2.6 neither signs annotations nor checks them',
 }
 
@@ -82,13 +82,17 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
           test('counts', () => agree(writer, good, { good: true }, key))
 
           test.each([
-            { name: 'with one bit changed', change: ONE_BIT, says: WRONG_KEY },
-            { name: 'over a changed payload', change: ONE_MORE_MEMBER, says: WRONG_KEY },
+            { name: 'with one bit changed', change: ONE_BIT, says: SIGNATURE_SAYS.wrongKey('.*') },
+            {
+              name: 'over a changed payload',
+              change: ONE_MORE_MEMBER,
+              says: SIGNATURE_SAYS.wrongKey('.*'),
+            },
             {
               name: 'moved to another image',
               change: UNCHANGED,
               text: 'another',
-              says: /is for .*, expected/,
+              says: SIGNATURE_SAYS.otherImage('.*', ''),
             },
           ])('$name does not', async ({ change, text, says }) => {
             const bad = await signers.push(registry, key, text)
@@ -106,7 +110,7 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
 
       test('a signature by another key counts only beside ours', async () => {
         const image = await signed('p256', '--key=stranger.key')
-        await agree(writer, image, { good: false, says: WRONG_KEY })
+        await agree(writer, image, { good: false, says: SIGNATURE_SAYS.wrongKey('.*') })
         const both = await signed('p256', '--key=stranger.key')
         await signers.write(writer, 'sign --key=p256.key', both.reference)
         // Of OCI 1.1 signatures cosign reads only the last listed, which may be either key's.
@@ -125,7 +129,11 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
         await agree(
           writer,
           image,
-          { good: false, isUnsupported: true, says: /Ed25519ph.*; use an ECDSA or RSA key/ },
+          {
+            good: false,
+            isUnsupported: true,
+            says: `${SIGNATURE_SAYS.prehashed}.*; ${SIGNATURE_SAYS.useOtherKey}`,
+          },
           'ed25519',
         )
       })
@@ -135,9 +143,13 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
         {
           flags: '-a stage=test',
           good: false,
-          says: /annotation "stage" is "test", expected "prod"/,
+          says: SIGNATURE_SAYS.otherAnnotation('stage', '"test"', 'prod'),
         },
-        { flags: '', good: false, says: /annotation "stage" is nothing/ },
+        {
+          flags: '',
+          good: false,
+          says: SIGNATURE_SAYS.otherAnnotation('stage', 'nothing', 'prod'),
+        },
       ])('signed with "$flags", the annotation is there: $good', async ({ flags, ...usual }) => {
         const expected = writer === COSIGN_2_BUNDLES ? DROPS_ANNOTATIONS : usual
         await agree(
@@ -154,11 +166,14 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
       'with $name',
       (writer) => {
         test('an unsigned image has no signature', async () => {
-          await agree(writer, await signers.push(registry, 'p256'), { good: false, says: UNSIGNED })
+          await agree(writer, await signers.push(registry, 'p256'), {
+            good: false,
+            says: SIGNATURE_SAYS.unsigned,
+          })
         })
 
         test.each([
-          { flags: '', platform: { good: false, says: UNSIGNED } },
+          { flags: '', platform: { good: false, says: SIGNATURE_SAYS.unsigned } },
           { flags: '--recursive', platform: { good: true } },
         ])(
           'an index signed with "$flags" counts, and its platforms: $platform.good',

@@ -5,6 +5,7 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pem, type Workload } from '#test/cli/commands/migrate/world.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { LACKS_SIGNERS, startSigners } from './parts/evidence.ts'
 import { applyKyverno, type KyvernoVerdict } from './parts/kyverno.ts'
 
@@ -49,7 +50,9 @@ describe.skipIf(LACKS_SIGNERS || isMissing('kyverno'))("init's policy in Kyverno
   test.each(ROWS.map((row, index) => ({ ...row, index })))(
     'a $kind with a $container container and the volume $volume is admitted: $isAdmitted',
     ({ index, isAdmitted }) => {
-      const said = expect.stringContaining(isAdmitted ? 'success' : 'not signed by the key')
+      const said = expect.stringContaining(
+        isAdmitted ? 'success' : ADMISSION_SAYS.notSignedBy('the key'),
+      )
       expect(verdicts[index]).toEqual({ isAdmitted, said })
     },
   )

@@ -18,6 +18,7 @@ import { call, recordsOf } from '#test/fakes/served.ts'
 import { checkSignature } from '#test/fakes/sigv4-check.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { VAULT_SAYS } from '#test/sentences/logins.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { type RealVault, serveVault } from './parts/vault.ts'
 
@@ -196,15 +197,15 @@ describe.skipIf(['vault', 'etcd', 'kube-apiserver', 'kubectl'].some(isMissing))(
     )
 
     test.each([
+      [{ ttl: '1h', renewable: false }, 'vault-token-ends', VAULT_SAYS.notRenewable],
+      [{ ttl: '1h', type: 'batch' }, 'vault-token-ends', VAULT_SAYS.notRenewable],
+      [{ ttl: '1h' }, 'vault-token-ends', VAULT_SAYS.notPeriodic],
+      [{ period: '1h', explicit_max_ttl: '48h' }, 'vault-token-ends', VAULT_SAYS.hasMaximum],
       [
-        { ttl: '1h', renewable: false },
-        'vault-token-ends',
-        /expires at .+ is not renewable; replace it/,
+        { period: '1h', no_default_policy: true },
+        'vault-token-not-renewed',
+        VAULT_SAYS.noDefaultPolicy,
       ],
-      [{ ttl: '1h', type: 'batch' }, 'vault-token-ends', /is not renewable/],
-      [{ ttl: '1h' }, 'vault-token-ends', /may expire at .+ periodic/],
-      [{ period: '1h', explicit_max_ttl: '48h' }, 'vault-token-ends', /explicit maximum TTL/],
-      [{ period: '1h', no_default_policy: true }, 'vault-token-not-renewed', /default policy/],
     ])('a server says that it cannot keep a token with %j', async (options, event, reason) => {
       const { logged } = await start(
         SERVE,
@@ -230,7 +231,7 @@ describe.skipIf(['vault', 'etcd', 'kube-apiserver', 'kubectl'].some(isMissing))(
       await writeAccountToken('stranger --audience=vault', 'projected')
       await outlive('4s')
       expect(await admit()).toMatch(
-        /login to role brief at auth\/kubernetes: the login was refused/,
+        `${VAULT_SAYS.loginTo('brief', 'kubernetes')}: ${VAULT_SAYS.loginRefused}`,
       )
     })
 
@@ -277,7 +278,7 @@ describe.skipIf(['vault', 'etcd', 'kube-apiserver', 'kubectl'].some(isMissing))(
       return verdict === 'verified' ? verdict : `${verdict} ${attestors[0].detail}`
     }
 
-    const REFUSED = /^inconclusive KMS_REFUSED: .+ the login was refused/
+    const REFUSED = new RegExp(`^inconclusive KMS_REFUSED: .+ ${VAULT_SAYS.loginRefused}`)
 
     test.each([
       ['a regional STS', { region: 'eu-west-1' }, {}, /^verified/],
@@ -302,12 +303,12 @@ describe.skipIf(['vault', 'etcd', 'kube-apiserver', 'kubectl'].some(isMissing))(
       [
         'no file',
         async () => `${workspace.folder}/none`,
-        /^inconclusive .+ cannot be read \(ENOENT\)/,
+        new RegExp(`^inconclusive .+ ${VAULT_SAYS.noTokenFile.source}`),
       ],
       [
         'another file',
         async () => workspace.write('other', 'a secret'),
-        /^inconclusive .+ holds no JSON Web Token/,
+        new RegExp(`^inconclusive .+ ${VAULT_SAYS.noToken.source}`),
       ],
     ])('verify logs in by Kubernetes with %s', async (_, write, says) => {
       expect(await verify({ kubernetes: { role: 'long', tokenFile: await write() } }, {})).toMatch(

@@ -2,6 +2,7 @@ import { beforeAll, expect, test } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { cosign, describeSigning, hosts, newImage, passes, workspace } from './parts/signing.ts'
 import { type RealVault, serveVault } from './parts/vault.ts'
@@ -66,13 +67,13 @@ describeSigning('rotating a key in Vault', ['vault'], () => {
 
     expect(await audit(key, images, false)).toEqual({
       versions: { 2: 2 },
-      findings: [expect.stringMatching(/^fail web-0: .+ by version 1 .+all-key-versions/)],
+      findings: [expect.stringMatching(`^fail web-0: .+ ${SIGNATURE_SAYS.olderVersion(1)}`)],
     })
     expect(await audit(key, images, true)).toEqual({ versions: { 1: 1, 2: 2 }, findings: [] })
     await post(`transit/keys/${type}/config`, { min_decryption_version: 2 })
     expect(await audit(key, images, true)).toEqual({
       versions: { 2: 2 },
-      findings: [expect.stringMatching(/^fail web-0: .+ matches no enabled version/)],
+      findings: [expect.stringMatching(`^fail web-0: .+ ${SIGNATURE_SAYS.noEnabledVersion}`)],
     })
   })
 })

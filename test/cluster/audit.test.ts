@@ -11,6 +11,8 @@ import { requireTeam } from '#test/fakes/validating.ts'
 import { Random } from '#test/generator/random.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { SEED } from '#test/runner/random.ts'
+import { KUBECONFIG_SAYS } from '#test/sentences/logins.ts'
+import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { openGuide } from './parts/guide.ts'
 import { Namespace } from './parts/namespace.ts'
@@ -141,8 +143,8 @@ describeCluster('audit', () => {
       undefined,
       expect.stringMatching(/cannot list resource "pods".*403/),
       expect.stringContaining('ECONNREFUSED'),
-      expect.stringContaining('kubeconfig context absent'),
-      expect.stringContaining('belong to cluster prod-eu'),
+      expect.stringMatching(KUBECONFIG_SAYS.noContext('absent')),
+      expect.stringContaining(SYNC_SAYS.otherWebhooks('prod-eu')),
     ])
     expect(code).toBe(2)
 
@@ -478,9 +480,14 @@ describeCluster('audit', () => {
       await run('Sign them with the new key', { image: findImage(found) })
       await run('Stop trusting the old key')
       propose(accepting('old', 'new'))
-      expect((await stage.project.countersign('audit')).stdout).toMatch(
-        /signed +old +1 +0\n +signed +new +1 +0\n/,
-      )
+      const { code, report } = await audit('countersign audit')
+      expect([code, report.attestors]).toMatchObject([
+        0,
+        [
+          { policy: 'signed', attestor: 'old', images: 1, alone: 0 },
+          { policy: 'signed', attestor: 'new', images: 1, alone: 0 },
+        ],
+      ])
 
       await stage.install({ policies: [accepting('new')] })
       await replacePod()

@@ -1,7 +1,11 @@
 // @module-tag full
+
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { tracing } from '#test/fakes/pod-mutations.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
+import { DOCTOR_SAYS } from '#test/sentences/status.ts'
+import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
 import {
   buildRelease,
   commitGood,
@@ -166,7 +170,7 @@ describeCluster('changes to a running installation', () => {
     await stage.install({ policies: before })
     // The deployed functions still say deny, whatever the files say.
     await write(moved)()
-    await expect(sync()).rejects.toThrow('deploy first')
+    await expect(sync()).rejects.toThrow(DRY_RUN_SAYS.deployFirst)
     await underLoad(write(before), project.deploy, isStale, sync, isCurrent)
     for (const policies of [split, before])
       await underLoad(write(policies), project.deploy, isStale, sync, isCurrent)
@@ -215,7 +219,7 @@ describeCluster('changes to a running installation', () => {
     expect(await check()).toBeOneOf(['warn', 'FAIL'])
     await stage.project.deploy()
     expect(await ns.refusal('create -f -', pod(images.signed.tag))).toMatch(
-      /names "old".*countersign sync/,
+      ADMISSION_SAYS.staleWebhook('old'),
     )
     await apply()
     await ns.create(pod(images.signed.tag))
@@ -240,7 +244,9 @@ describeCluster('changes to a running installation', () => {
     await deploy()
     await ns.kubectl('create --dry-run=server -f -', pod(images.unsigned.tag))
     expect(await coverage()).toMatch(
-      /^FAIL .*"signed".* namespaceSelector requires env in \(prod\)$/,
+      new RegExp(
+        `^FAIL .*"signed".* ${DOCTOR_SAYS.requires('namespaceSelector', 'env')} \\(prod\\)$`,
+      ),
     )
     await apply()
     expect(await coverage()).toMatch(/^ok [^\n]*$/)
@@ -260,7 +266,10 @@ describeCluster('changes to a running installation', () => {
     )
     await apply()
     expect((await follow('Check the applied webhooks')).stdout).toMatch(
-      /^FAIL +coverage .* objectSelector requires app in \(one\)\n.*`kubectl replace -f -`/m,
+      new RegExp(
+        `^FAIL +coverage .* ${DOCTOR_SAYS.requires('objectSelector', 'app')} \\(one\\)\n.*\`kubectl replace -f -\``,
+        'm',
+      ),
     )
     succeeded(await stage.plane.kubectl('replace -f -', await stage.project.webhooks()))
     expect(await coverage()).toMatch(/^ok [^\n]*$/)

@@ -1,4 +1,5 @@
 // @module-tag full
+
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -6,6 +7,7 @@ import { parse } from 'yaml'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { call } from '#test/fakes/served.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { ALL_OPTIONS, CHART, type ChartPod, prepareContainer, standInCrd } from './parts/chart.ts'
 import { pod } from './parts/objects.ts'
 import { UNSIGNED } from './parts/policies.ts'
@@ -144,7 +146,7 @@ describeCluster('the chart in a cluster', () => {
       await kubectl('wait --for=condition=Established crd --all')
       workspace.write('all.json', ALL_OPTIONS)
       expect((await shell(`${UPGRADE} --create-namespace`)).stderr).toMatch(
-        /^Helm, Argo CD and Flux do not check .*\n$/,
+        new RegExp(`^${HELM_SAYS.unchecked} .*\n$`),
       )
       await kubectl('apply -f -', (await project.countersign('rbac --cluster prod-eu')).stdout)
       const token = await kubectl('create token -n countersign-system countersign-controller')

@@ -1,4 +1,5 @@
 // @module-tag full
+
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
@@ -7,6 +8,7 @@ import { hashToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { serveMoto } from '#test/clients/parts/moto.ts'
+import { CLUSTERS_SAYS } from '#test/sentences/clusters.ts'
 import { apiSender } from './parts/api.ts'
 import { type ControlPlane, startApiServer, startControlPlane } from './parts/control-plane.ts'
 import { workload } from './parts/objects.ts'
@@ -157,13 +159,15 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
   })
 
   test.each([
-    ['without a terminal', 'clusters add --all', undefined, 'confirm with --yes'],
-    ['on any answer but yes', 'clusters add --all', 'n', 'nothing was changed'],
+    ['without a terminal', 'clusters add --all', undefined, CLUSTERS_SAYS.needsYes],
+    ['on any answer but yes', 'clusters add --all', 'n', CLUSTERS_SAYS.nothingChanged],
     ['under --dry-run', 'clusters add --all --dry-run --with api', undefined, ''],
   ])('--all lists the contexts and changes nothing %s', async (_, line, answer, message) => {
     const before = snapshot()
     const { code, out, err } = await run(line, answer)
-    expect(out).toMatch(/^shop-eu: context arn:.*the same cluster as eu$/m)
+    expect(out).toMatch(
+      new RegExp(`^shop-eu: context arn:.*${CLUSTERS_SAYS.sameCluster('eu')}$`, 'm'),
+    )
     expect([code, snapshot(), await listOurs()]).toEqual([2, before, []])
     expect(err).toContain(message)
   })
@@ -173,7 +177,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     const comments = read('countersign.yaml').match(/#.*/g)
     const { code, out } = await run('clusters add --all', 'y')
     expect(out).toMatch(/gone: failed\n {2}error: .*ECONNREFUSED/)
-    expect(out).toContain('warning: the webhooks cover namespace cilium')
+    expect(out).toContain(`warning: ${CLUSTERS_SAYS.covers('cilium')}`)
     const hashOf = async (name: string) => [await hashToken(read(`tokens/${name}.token`).trim())]
     const common = {
       kubernetes: SERVER_VERSION,
@@ -251,18 +255,16 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     })
     onTestFinished(async () => void (await us.send('DELETE', `${where}/others`)))
     const listNamed = async (flags: string) =>
-      (await succeeds(`clusters add shop-us ${flags}`)).match(
-        /\w+ namespace \S+(?=, whose webhook)/g,
-      )
+      (await succeeds(`clusters add shop-us ${flags}`)).match(CLUSTERS_SAYS.otherControllers)
     expect(await listNamed('--dry-run --no-exclusions')).toEqual([
-      'cover namespace default',
-      'cover namespace kyverno',
-      'cover namespace opt-in',
+      CLUSTERS_SAYS.coverController('default'),
+      CLUSTERS_SAYS.coverController('kyverno'),
+      CLUSTERS_SAYS.coverController('opt-in'),
     ])
     expect((await listNamed('--yes'))?.sort()).toEqual([
-      'cover namespace default',
-      'cover namespace opt-in',
-      'exclude namespace kyverno',
+      CLUSTERS_SAYS.coverController('default'),
+      CLUSTERS_SAYS.coverController('opt-in'),
+      CLUSTERS_SAYS.excludeController('kyverno'),
     ])
     expect(entries()[0].webhooks.namespaceSelector).toEqual(
       byName('NotIn', 'kube-flannel', 'kyverno'),
@@ -272,32 +274,30 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
   test('a placeholder that is in use stays, and an existing cluster loses no coverage', async () => {
     edit('    timeouts:', '    cidrs: [203.0.113.0/24]\n$&')
     await succeeds('clusters add shop-us --no-exclusions --yes')
-    expect(await succeeds('clusters add shop-us')).toContain(
-      'the webhooks cover namespace kube-flannel',
-    )
+    expect(await succeeds('clusters add shop-us')).toContain(CLUSTERS_SAYS.covers('kube-flannel'))
     expect(entries()).toMatchObject([{ name: 'my-cluster' }, { name: 'shop-us' }])
     expect(entries()[1]).not.toHaveProperty('webhooks')
   })
 
   test.each([
-    ['clusters add', 'name the clusters, or give --all'],
-    ['clusters add nowhere', 'the kubeconfig has no context nowhere'],
-    ['clusters add Eu --context eu', 'expected lower-case letters'],
-    [`clusters add again --context ${ARN}`, 'the cluster that the config has as shop-eu'],
+    ['clusters add', CLUSTERS_SAYS.noNames],
+    ['clusters add nowhere', CLUSTERS_SAYS.noContext('nowhere')],
+    ['clusters add Eu --context eu', CLUSTERS_SAYS.invalidName],
+    [`clusters add again --context ${ARN}`, CLUSTERS_SAYS.knownAs('shop-eu')],
     [
       'clusters add shop-eu --context gke_acme_us-east1_shop-us',
-      'the config has cluster shop-eu with context arn:',
+      CLUSTERS_SAYS.nameTaken('shop-eu', 'arn:'),
     ],
-    ['clusters add shop-eu --with pull-secrets', 'give --pull-secret-namespaces'],
+    ['clusters add shop-eu --with pull-secrets', CLUSTERS_SAYS.needsNamespaces],
     [
       'clusters add shop-eu --with pull-secrets --pull-secret-namespaces default',
-      'needs a second factor',
+      CLUSTERS_SAYS.needsSecondFactor,
     ],
     [
       'clusters add shop-eu --with controller --test-namespace absent',
-      'namespace absent does not exist',
+      CLUSTERS_SAYS.noNamespace('absent'),
     ],
-    ['clusters remove nowhere', 'has no cluster nowhere'],
+    ['clusters remove nowhere', CLUSTERS_SAYS.noCluster('nowhere')],
   ])('%s is refused', async (line, message) => {
     await succeeds('clusters add shop-eu --yes')
     const before = snapshot()
@@ -309,7 +309,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
   test("no token is put into somebody else's namespace of our name", async () => {
     await kubectl('create namespace countersign-system')
     const { code, out } = await run('clusters add shop-eu --with controller --yes')
-    expect(out).toContain('was not made by Countersign')
+    expect(out).toContain(CLUSTERS_SAYS.notOurs)
     expect([code, await listOurs()]).toEqual([2, []])
     await kubectl('delete namespace countersign-system --wait=false')
     await finishNamespace()
@@ -400,7 +400,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     await succeeds('clusters add shop-eu --yes')
     const line = 'clusters add shop-eu --with controller,replacements'
     const tryIt = async () => (await run(`${line} --dry-run`)).out
-    await expect.poll(tryIt).toContain('the cluster has GP-11 of an earlier release')
+    await expect.poll(tryIt).toContain(CLUSTERS_SAYS.earlierLibrary)
     const before = snapshot()
     expect([(await run(`${line} --yes`)).code, snapshot(), await listOurs()]).toEqual([
       2,
@@ -408,8 +408,8 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
       [],
     ])
     await kubectl('apply -f -', libraries)
-    await expect.poll(tryIt).toContain('create ClusterRoleBinding countersign-verified')
-    expect(await tryIt()).toContain('under pin: pods, a workload that names a tag')
+    await expect.poll(tryIt).toContain(CLUSTERS_SAYS.createsList)
+    expect(await tryIt()).toContain(CLUSTERS_SAYS.tagsDoNotComeBack)
     edit(/^pin: pods$/m, 'pin: workloads')
     expect(await tryIt()).not.toContain('pin: pods')
     await succeeds('clusters add shop-eu --with controller --yes')
@@ -442,7 +442,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     expect((await send('POST', `${rbac}/clusterrolebindings`, again)).code).toBe(403)
     const printed = await succeeds('clusters add shop-eu --with controller,events --yes')
     expect((await eu.send('GET', binding)).code).toBe(404)
-    await succeeds(`${/to restore it, run `countersign (.*)`/.exec(printed)?.[1]} --yes`)
+    await succeeds(`${CLUSTERS_SAYS.restoreList.exec(printed)?.[1]} --yes`)
     await kubectl('apply -f -', await succeeds('rbac --cluster shop-eu'))
     expect([await stored(binding), await stored(role)]).toMatchObject([
       { subjects },
@@ -476,7 +476,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     const where = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations'
     await eu.api('POST', where, { metadata, webhooks: [webhook] })
     const { code, out } = await run('clusters add shop-eu --with replacements --yes')
-    expect([code, out]).toEqual([2, expect.stringContaining('a cluster can hold only one')])
+    expect([code, out]).toEqual([2, expect.stringContaining(CLUSTERS_SAYS.oneList)])
     edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
     await succeeds('clusters add shop-eu --with controller --yes')
     expect((await listOurs()).filter((name) => name.endsWith('-verified'))).toHaveLength(2)
@@ -487,7 +487,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
 
   test('the advice to deploy is left out if neither the functions nor a controller change', async () => {
     const getNext = async (flags: string) =>
-      /^Next: (\w+)/m.exec(await succeeds(`clusters add shop-eu ${flags}--yes`))?.[1]
+      CLUSTERS_SAYS.next.exec(await succeeds(`clusters add shop-eu ${flags}--yes`))?.[1]
     const dropKey = () => edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
     expect(await getNext('')).toBe('deploy')
     expect(await getNext('--with replacements ')).toBe('deploy')
@@ -570,18 +570,18 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
       expect([code, entries()[0].name, (await listOurs()).length]).toEqual([2, 'shop-eu', 2])
     }
     await kubectl(`${label}=webhooks`)
-    await expectKept('Flux manages')
+    await expectKept(CLUSTERS_SAYS.managedByFlux)
     await kubectl(`${label}-`)
     const before = read('countersign.yaml')
     // The policy of init checks image volumes, so it cannot serve image reviews.
     const attestors = trusting({ data: read('image-signing.pub') })
     home.write('project/policies/signed-images.yaml', signedPolicy('signed-images', { attestors }))
     edit('    timeouts:', '    imageReview: true\n$&')
-    await expectKept('image review')
+    await expectKept(CLUSTERS_SAYS.hasImageReviews)
     edit(/[\s\S]*/, before.replace(ARN, 'gone'))
-    await expectKept('add --config-only')
+    await expectKept(CLUSTERS_SAYS.configOnly)
     expect(await succeeds('clusters remove shop-eu --config-only --yes')).toContain(
-      'they block its Pods',
+      CLUSTERS_SAYS.blocksPods,
     )
     expect(entries()).toMatchObject([{ name: 'my-cluster' }])
   })

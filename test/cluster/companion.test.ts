@@ -1,5 +1,7 @@
 // @module-tag full
+
 import { describe, expect, test } from 'vitest'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { OUTCOMES, pod, SEAL, workload } from './parts/objects.ts'
 import { matching } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -20,7 +22,7 @@ describeCluster('companion policies', () => {
       await ns.create(pod(images.signed.tag))
       await expect
         .poll(() => said(`annotate --overwrite pod/web ${key}=forged`))
-        .toContain('written by image verification alone')
+        .toContain(ADMISSION_SAYS.annotationsAreOurs)
       await ns.kubectl(`annotate pod/web ${key}-`)
     })
 
@@ -36,7 +38,7 @@ describeCluster('companion policies', () => {
   })
 
   describe('where mutate fails open', () => {
-    const warning = 'the mutate webhook did not answer'
+    const warning = ADMISSION_SAYS.mutateFailedOpen
     installed(() => ({
       policies: [stage.policy('signed', { failurePolicy: 'Ignore' })],
       flags: '--companion',

@@ -9,6 +9,7 @@ import { hashOf } from '#test/fakes/review.ts'
 import { recordsOf } from '#test/fakes/served.ts'
 import { newKey } from '#test/functions/policy-bundle/setup.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import { openGuide, readBlocks } from './parts/guide.ts'
 import { pod, workload } from './parts/objects.ts'
 import { exception } from './parts/policies.ts'
@@ -284,7 +285,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     expect(stderr.match(/countersign answered/g)).toHaveLength(3)
     expect(stderr.match(/phase=\w+(?=.* sequence=2)/g)).toEqual(['phase=mutate', 'phase=validate'])
     await publish(1)
-    const refused = { code: 2, errors: [expect.stringContaining('run bundle 2')] }
+    const refused = { code: 2, errors: [expect.stringContaining(SYNC_SAYS.olderBundle(2))] }
     expect(await runOnce()).toMatchObject(refused)
     // With this, the controller can ask the functions only through the API server.
     await configure(tasks, { bearer: [hashOf('secret')] }, { policyBundle })

@@ -1,4 +1,5 @@
 // @module-tag full
+
 import { createHash } from 'node:crypto'
 import { chmodSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
@@ -7,6 +8,8 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { stringify } from 'yaml'
 import { newToken } from '#cli/common/logins/token.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
+import { STATUS_SAYS } from '#test/sentences/status.ts'
 import { type Account, ECR, openAccount, REGION } from './parts/aws/account.ts'
 import { type Access, isAllowed } from './parts/aws/iam.ts'
 import { runLambdas } from './parts/aws/lambda.ts'
@@ -284,7 +287,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
       const event = { countersign: 'trusted' }
       expect(await invoke(event)).toHaveProperty(
         'result.trusted.0.name',
-        'a token of cluster prod-eu',
+        DEPLOY_SAYS.token('prod-eu'),
       )
       expect(await invoke({ ...event, requestContext: {} })).toHaveProperty(
         'result.statusCode',
@@ -335,8 +338,14 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         write('signed/mistakes.yaml', stringify(stage.policy('wrong-key')))
         write('countersign.yaml', stringify({ ...config, policyBundle: undefined }))
         const { code, stderr } = await deploy()
-        expect(stderr).toMatch(/^error: .*policy wrong-key denies .*shop\/local/m)
-        expect(stderr).toMatch(/Nothing was deployed. Serving now: .*mutate:1, .*validate:1\)/)
+        expect(stderr).toMatch(
+          new RegExp(`^error: .*${DEPLOY_SAYS.denies('wrong-key')} .*shop/local`, 'm'),
+        )
+        expect(stderr).toMatch(
+          new RegExp(
+            `${DEPLOY_SAYS.nothingDeployed}. ${DEPLOY_SAYS.serving} .*mutate:1, .*validate:1\\)`,
+          ),
+        )
         expect(code).toBe(1)
       })
 
@@ -363,14 +372,16 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         await whileFlowing(async () => {
           const { code, stderr } = await deploy()
           expect(stderr.match(/^error.*/gm)?.sort(), stderr).toEqual([
-            expect.stringMatching(
-              /policy forbidden cannot verify.* key of attestor team.*AccessDenied/,
-            ),
-            expect.stringMatching(`policy signed cannot verify Pod shop/ecr.* read from ${ECR}`),
-            expect.stringMatching(/policy typo ends in an error .*contaners/),
+            expect.stringMatching(`${STATUS_SAYS.keyFails('forbidden', 'team')}.*AccessDenied`),
+            expect.stringMatching(STATUS_SAYS.registryFails('signed', 'Pod shop/ecr', ECR)),
+            expect.stringMatching(`${STATUS_SAYS.endsInError('policy typo')} .*contaners`),
           ])
-          expect(stderr).toMatch(/Serving now: the previous version .*mutate:1, .*validate:1\)/)
-          expect(stderr).toMatch(/stay valid .*\n {2}the key of policy bundles/)
+          expect(stderr).toMatch(
+            new RegExp(`${DEPLOY_SAYS.servingPrevious} .*mutate:1, .*validate:1\\)`),
+          )
+          expect(stderr).toMatch(
+            new RegExp(`${DEPLOY_SAYS.stayValid}\n {2}${DEPLOY_SAYS.bundleKey}`),
+          )
           expect(code).toBe(1)
           // Instances that start now have nothing in their caches.
           await startFunctions()
@@ -407,9 +418,9 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         expect(await readRole()).toContain('s3:GetObject')
         await whileFlowing(async () => {
           const { stdout } = succeeded(await deploy())
-          expect(stdout).toMatch(/2 keys, 1 stored secret, 2 registries, and \d running Pods/)
+          expect(stdout).toMatch(new RegExp(DEPLOY_SAYS.tried(2, 1, 2, '\\d')))
           expect(stdout).toContain(
-            `Serving now: the new version (countersign-prod-mutate:${await readAlias('mutate')},`,
+            `${DEPLOY_SAYS.servingNew} (countersign-prod-mutate:${await readAlias('mutate')},`,
           )
         })
         expect(await readAlias('validate')).not.toBe('1')

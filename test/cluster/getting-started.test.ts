@@ -4,6 +4,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { openTerminal, reroutedTo } from '#test/docs/terminal.ts'
+import { DEV_SAYS } from '#test/sentences/status.ts'
 import { freePort } from './parts/ports.ts'
 import { describeCluster, stage } from './parts/suite.ts'
 
@@ -43,7 +44,7 @@ describeCluster('the page on getting started', () => {
     await registry.push('shop/api')
     const seen = printed().length
     await paste(step('Sign an image'))
-    await expect.poll(() => printed().slice(seen)).toContain('reloaded: signed-images')
+    await expect.poll(() => printed().slice(seen)).toContain(DEV_SAYS.reloaded('signed-images'))
     await paste(step('Sign an image', 1))
     await paste(step('Sign an image', 3))
     await paste(step('Sign an image', 2))

@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { readBreakGlassCommand, readBreakGlassException } from './parts/guide.ts'
 import { pod, workload } from './parts/objects.ts'
 import type { Outside } from './parts/outside.ts'
@@ -32,7 +33,7 @@ function scenarios(): void {
     expect(await ns.refusal('create -f -', pod(images.unsigned.pinned))).toContain(DENIED)
     await expect.poll(() => ns.audited()).toMatch(/\/image-policy-warnings=/)
     const [warnings] = /(?<=image-policy-warnings=).*/.exec(ns.audited()) ?? []
-    expect(warnings).toContain(`(attestor team, image ${images.unsigned.pinned})`)
+    expect(warnings).toContain(ADMISSION_SAYS.whose('team', images.unsigned.pinned))
     await ns.create(pod(images.signed.pinned))
   })
 

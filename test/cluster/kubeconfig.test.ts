@@ -7,6 +7,7 @@ import type { TLSSocket } from 'node:tls'
 import { afterAll, describe, expect, it } from 'vitest'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { KUBECONFIG_SAYS } from '#test/sentences/logins.ts'
 import { isMissing, SEARCH_PATH } from './parts/programs.ts'
 import { Workspace } from './parts/workspace.ts'
 
@@ -194,18 +195,30 @@ describe.skipIf(isMissing('kubectl'))('a kubeconfig', () => {
 
   const token = { token: 'secret' }
   it.each<[string, Given, RegExp]>([
-    ['kubectl is missing', { env: { PATH: workspace.folder } }, /kubectl.* is not on the PATH/],
-    ['the context is missing', { context: 'other' }, /other: not found; set clusters\[\].context/],
+    ['kubectl is missing', { env: { PATH: workspace.folder } }, KUBECONFIG_SAYS.noKubectl],
+    ['the context is missing', { context: 'other' }, KUBECONFIG_SAYS.noContext('other')],
     ['the file is invalid', { user: { token: ['secret'] } }, /error loading config file/],
-    ['the token file is missing', { user: { tokenFile: 'gone' } }, /gone is missing or empty/],
+    [
+      'the token file is missing',
+      { user: { tokenFile: 'gone' } },
+      KUBECONFIG_SAYS.noTokenFile('gone'),
+    ],
     [
       'the plugin is missing',
       { user: plugin(token, { command: 'no-such-plugin', installHint: 'ask Alice' }) },
-      /no-such-plugin was not found; ask Alice/,
+      KUBECONFIG_SAYS.noPlugin('no-such-plugin', 'ask Alice'),
     ],
-    ['the plugin fails', { user: plugin(token, { args: ['3'] }) }, /plugin failed \(3\)/],
-    ['the plugin prints something else', { user: plugin({ token: ['secret'] }) }, /no ExecCred/],
-    ['the plugin has to ask', { user: plugin(token, { interactiveMode: 'Always' }) }, /a terminal/],
+    ['the plugin fails', { user: plugin(token, { args: ['3'] }) }, KUBECONFIG_SAYS.pluginFailed(3)],
+    [
+      'the plugin prints something else',
+      { user: plugin({ token: ['secret'] }) },
+      KUBECONFIG_SAYS.noCredential,
+    ],
+    [
+      'the plugin has to ask',
+      { user: plugin(token, { interactiveMode: 'Always' }) },
+      KUBECONFIG_SAYS.needsTerminal,
+    ],
     ['the CA is another', { cluster: { 'certificate-authority-data': btoa(alice.ca) } }, /certif/],
   ])('fails without a secret in the message when %s', async (_name, given, message) => {
     const thrown = String(await ask(given).catch((error: Error) => error))

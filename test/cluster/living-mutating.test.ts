@@ -5,6 +5,9 @@ import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { PARSING_CASES, PARSING_POLICIES } from '#test/fakes/parsed-values.ts'
 import { applying, rewriting, tracing } from '#test/fakes/pod-mutations.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
+import { STATUS_SAYS } from '#test/sentences/status.ts'
+import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
 import { imagesOf, outcomesOf, ownedBy, pod, workload } from './parts/objects.ts'
 import { DENIED } from './parts/policies.ts'
 import type { Setup } from './parts/project.ts'
@@ -97,8 +100,7 @@ describeCluster('objects under MutatingPolicies', () => {
       await stage.neighbours.mutatePods(ns.name, () => [
         { op: 'replace', path: '/spec/containers/0/image', value },
       ])
-      const named =
-        /the webhook neighbour-\S+ of \S+ is called after .* to mirror.invalid\/app:1 in a dry run/
+      const named = STATUS_SAYS.laterWebhook('neighbour-\\S+', value)
       expect(await readStatus()).toMatchObject({
         status: 'protected',
         problems: expect.arrayContaining([
@@ -304,7 +306,9 @@ describeCluster('objects under MutatingPolicies', () => {
 
     test('audit mode changes nothing', async () => {
       await deploy(setUp(TRACING, { mode: 'audit' }))
-      expect((await ns.kubectl('create -f -', pod(IMAGE))).stderr).toContain('would be changed by')
+      expect((await ns.kubectl('create -f -', pod(IMAGE))).stderr).toContain(
+        ADMISSION_SAYS.wouldBeChanged,
+      )
       const { metadata, spec } = await ns.get('Pod')
       expect([metadata.labels, spec.imagePullSecrets, imagesOf({ spec })]).toEqual([
         undefined,
@@ -325,7 +329,7 @@ describeCluster('objects under MutatingPolicies', () => {
         const { stdout, stderr } = await stage.functions.while({ mutate: 'unrouted' }, () =>
           stage.project.shell(SYNC),
         )
-        expect(stdout + stderr).toContain('/mpol/mutate is not served')
+        expect(stdout + stderr).toMatch(new RegExp(DRY_RUN_SAYS.notServed('/mpol/mutate')))
         await sync()
         expect(await getTrail()).toBe('ba')
         expect(await readStatus()).toMatchObject({

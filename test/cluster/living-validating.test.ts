@@ -1,9 +1,11 @@
 // @module-tag full
+
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { describeVariants } from '#test/runner/variants.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { describeExport } from './parts/exported.ts'
 import { describeMigrated } from './parts/migrated.ts'
 import { type KubeObject, type Metadata, pod, type Workload, workload } from './parts/objects.ts'
@@ -195,7 +197,7 @@ describeCluster('objects under ValidatingPolicies', () => {
       expect(await ns.refusal('create -f -', mirror)).toContain(DENIED)
       const node = '--as=system:node:one --as-group=system:nodes --as-group=system:masters'
       expect((await ns.kubectl(`${node} create -f -`, mirror)).stderr).toContain(DENIED)
-      await expect.poll(() => ns.audited()).toContain('mirrors a static Pod')
+      await expect.poll(() => ns.audited()).toContain(ADMISSION_SAYS.staticPod)
     })
 
     test("no denial, audit log or function's log has a Secret's value", async () => {
@@ -207,7 +209,7 @@ describeCluster('objects under ValidatingPolicies', () => {
         stage.functions.get('validate').lines.join(),
       ]
       const withheld = (policy: string) =>
-        expect.stringMatching(`Policy ${policy} error: .{1,200} could quote a Secret`)
+        expect.stringMatching(`Policy ${policy} error: .{1,200} ${ADMISSION_SAYS.couldQuoteSecret}`)
       await expect
         .poll(listOutputs)
         .toEqual([withheld('fetches'), withheld('quotes'), withheld('fetches')])

@@ -13,6 +13,7 @@ import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { openTerminal } from '#test/docs/terminal.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { LOGIN_SAYS, VAULT_SAYS } from '#test/sentences/logins.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { closedPort, freePort } from './parts/ports.ts'
 import { isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
@@ -187,19 +188,19 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     [
       'a file that nothing replaces is announced',
       async () => [inFile(issue(DAY, 2 * DAY))],
-      /^0\nnote login-ends .*\bapi\b.*current token/,
+      new RegExp(`^0\nnote login-ends .*\\bapi\\b.*${LOGIN_SAYS.putCurrentToken}`),
       'warn api',
     ],
     [
       'an unknown token fails',
       async () => [{ api }, 'unknown'],
-      /^1\nfail login-fails .*refuses.*\bapi: /,
+      new RegExp(`^1\nfail login-fails .*${LOGIN_SAYS.refused('api')}: `),
       'FAIL api',
     ],
     [
       'a missing file fails',
       async () => [{ api: { tokenFile: inside('none') } }],
-      /^1\nfail login-fails .*no credential/,
+      new RegExp(`^1\nfail login-fails .*${LOGIN_SAYS.noCredential}`),
       'FAIL api',
     ],
     [
@@ -217,7 +218,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     [
       'a token that only the controller has is named as not tried',
       async () => [{ controller: { ...api, audit: true } }],
-      /^0\nnote .+ not tried .+ TOKEN is not set/,
+      new RegExp(`^0\nnote login-not-tried .+ ${LOGIN_SAYS.notSet('TOKEN')}`),
       'skip controller',
     ],
   ])('%s', async (_, prepare, inStatus, inDoctor) => {
@@ -246,9 +247,11 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
       await expect
         .poll(status, SLOWLY)
         .toMatch(
-          /^1\nfail .+ login api, whose token expired at .+\nfail .+ refuses the login vault: replace it/,
+          new RegExp(
+            `^1\nfail .+ ${LOGIN_SAYS.refused('api')}, ${LOGIN_SAYS.expired} .+\nfail .+ ${LOGIN_SAYS.refused('vault')}: ${LOGIN_SAYS.replaceVaultToken}`,
+          ),
         )
-      expect(ran.out).toMatch(/"login-failed".+"vault".+the token has expired/)
+      expect(ran.out).toMatch(new RegExp(`"login-failed".+"vault".+${VAULT_SAYS.tokenExpired}`))
       inFile(issue(3600))
       expect(await doctor()).toBe('ok api, FAIL vault')
     },
@@ -274,7 +277,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
       await deploy({ ...readSaved(), TOKEN: issue(DAY) })
       await terminal.paste(block('Check the logins'))
       await deploy({ ...before, TOKEN: issue(DAY) })
-      await expect.poll(status, SLOWLY).toContain('refuses the login events')
+      await expect.poll(status, SLOWLY).toContain(LOGIN_SAYS.refused('events'))
     },
   )
 
@@ -293,7 +296,8 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     const VAULT = await issueInVault({ period: '768h' })
     workspace.write('controller.env', `CONTROLLER=${ended}\n`)
     await deploy({ API: ended, EVENTS: ended, PULL: ended, VAULT })
-    const advised = [...(await status()).matchAll(/expired at .+`countersign (.+?)`/g)]
+    const advice = new RegExp(`${LOGIN_SAYS.expired} .+\`countersign (.+?)\``, 'g')
+    const advised = [...(await status()).matchAll(advice)]
     expect(advised).toHaveLength(4)
     for (const [, line] of advised)
       expect(await command(`${line} --yes`)).toMatchObject({ code: 0 })
@@ -304,7 +308,11 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
 
   test.each([
     ['works, and leaves no token behind', 'own', /^0$/],
-    ['fails for a role that is gone', 'gone', /^1\nfail .+ refuses the login vault/],
+    [
+      'fails for a role that is gone',
+      'gone',
+      new RegExp(`^1\nfail .+ ${LOGIN_SAYS.refused('vault')}`),
+    ],
   ])("Vault's Kubernetes login %s", async (_, role, expected) => {
     write({}, { kubernetes: { role, ...inFile(issue(3600)).api } })
     await deploy()

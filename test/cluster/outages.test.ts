@@ -3,6 +3,8 @@ import { REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import { ownRequestsCondition } from '#shared/tools/webhook/own-requests.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, testVariants } from '#test/runner/variants.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   readBlocks,
   readBreakGlassCommand,
@@ -295,7 +297,7 @@ describeCluster('outages', () => {
       await expect
         .poll(() => ns.events())
         .toContain(
-          `${DENIED} (image ${images.unsigned.pinned}: no signature found; sign the image as the policy requires)`,
+          `${DENIED} (image ${images.unsigned.pinned}: ${SIGNATURE_SAYS.unsigned}; ${ADMISSION_SAYS.signIt})`,
         )
       expect(await ns.events()).not.toContain(images.signed.tag)
       // Its controller would try again for ever, and so fill the cache of the next tests' functions.
@@ -354,7 +356,7 @@ describeCluster('outages', () => {
       const refusal = () => ns.refusal('create -f -', pod(images.signed.tag))
       stage.kms.fail({ kind: 'down' })
       expect(await refusal()).toContain(
-        'denied the request: Policy signed error: the key service is unavailable',
+        `denied the request: Policy signed error: ${ADMISSION_SAYS.keyServiceDown}`,
       )
       stage.kms.fail(undefined)
       // The image is signed with another key than that in KMS.

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants } from '#test/runner/variants.ts'
+import { ADMISSION_SAYS, PINNING_SAYS } from '#test/sentences/admission.ts'
 import {
   keepHotfix,
   releaseTwoBuilds,
@@ -118,9 +119,9 @@ describeCluster('pinning', () => {
       await apply()
       expect(await apply()).toBe('')
       const second = await stage.registry.push(ns.name, { key: 'team' })
-      await expect.poll(apply).toContain(`Warning: tag ${first.tag} has moved`)
+      await expect.poll(apply).toContain(`Warning: ${PINNING_SAYS.moved(first.tag)}`)
       await stage.registry.remove(first)
-      await expect.poll(apply).toContain('is no longer in the registry')
+      await expect.poll(apply).toContain(PINNING_SAYS.digestGone)
       await expect.poll(apply).toContain(second.pinned.slice(second.tag.length))
       expect(await stage.registry.while('silent', apply)).toBe('')
       expect(await ns.images('Deployment')).toEqual([first.pinned])
@@ -145,7 +146,9 @@ describeCluster('pinning', () => {
 
     test('a restored ReplicaSet without replicas gets in, and its Pods do not', async () => {
       const restored = workload('ReplicaSet', images.unsigned.tag, {}, { replicas: 0 })
-      expect((await ns.kubectl('create -f -', restored)).stderr).toContain('has no replicas')
+      expect((await ns.kubectl('create -f -', restored)).stderr).toContain(
+        ADMISSION_SAYS.noReplicas,
+      )
       expect(ns.patched()).toEqual([])
       await ns.kubectl('scale replicaset/web --replicas=1')
       await expect.poll(() => ns.events()).toContain(DENIED)

@@ -1,4 +1,5 @@
 // @module-tag full
+
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { loadDeployment } from '#cli/common/deployment.ts'
@@ -12,6 +13,7 @@ import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { PLATFORM_SAYS } from '#test/sentences/sync.ts'
 import { pod } from './parts/objects.ts'
 import { type Outside, startOutside } from './parts/outside.ts'
 import { type Played, startPlatform } from './parts/platform.ts'
@@ -208,8 +210,7 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     await cluster.play(PLAYED.openshift)
     await expect.poll(() => recognizeCluster(client)).toHaveProperty('platform')
     write()
-    const advice =
-      "the cluster runs on OpenShift, but its config names no platform: set the cluster's platform to openshift, which takes the platform's own namespaces out of the webhooks"
+    const advice = PLATFORM_SAYS.openShiftNotNamed
     expect(await sync()).toMatchObject({ status: 'synced', warnings: [advice] })
     expect(await listUnchecked()).toEqual([])
     expect(await readStatus()).toMatchObject({
@@ -220,7 +221,7 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     })
 
     write({ platform: 'openshift' })
-    const warning = 'the change stops covering these namespaces: openshift-dns'
+    const warning = PLATFORM_SAYS.stopsCovering('openshift-dns')
     expect((await run('sync --dry-run')).stdout).toMatch(
       new RegExp(`${warning}\\n.*^\\+ +- key: openshift.io/run-level`, 'ms'),
     )
@@ -259,7 +260,7 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     await label('aks')
     const { problems } = await readStatus().finally(() => label(null))
     expect(problems.filter(({ type }) => type === 'platform-excludes')).toMatchObject([
-      { message: expect.stringMatching(/are not among the platform's known namespaces: shop$/) },
+      { message: expect.stringMatching(PLATFORM_SAYS.strayLabel('shop')) },
     ])
   })
 
@@ -269,8 +270,8 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     await sync()
     const { problems } = await readStatus()
     expect(problems.filter(({ type }) => type.startsWith('platform'))).toMatchObject([
-      { message: 'the cluster runs on GKE Autopilot, but its config names platform gke' },
-      { message: expect.stringMatching(/without being pinned: gke-gmp-system$/) },
+      { message: PLATFORM_SAYS.autopilotNamedGke },
+      { message: expect.stringMatching(PLATFORM_SAYS.unpinned('gke-gmp-system')) },
     ])
   })
 
@@ -280,7 +281,7 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
       validatingPolicy({ name: 'all' }, ['true', 'never'], {}, { resources: ['*'] }),
     ]
     write({ platform: 'gke-autopilot' }, policies)
-    expect((await sync()).error).toMatch(/^policy all .*rejects webhooks whose rules match nodes/)
+    expect((await sync()).error).toMatch(PLATFORM_SAYS.rejectsNodes('all'))
     expect(cluster.writes).toEqual([])
     write({}, policies)
     expect((await sync()).error).toContain('rejected (403)')
@@ -293,7 +294,7 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
     })
     const older = { platform: 'aks-automatic', kubernetes: '1.35' }
     write(older)
-    expect((await sync()).error).toContain('set validationConfigurations.mutateDigest: false')
+    expect((await sync()).error).toContain(PLATFORM_SAYS.stopPinning)
     expect(cluster.writes).toEqual([])
     const validationConfigurations = { mutateDigest: false }
     write(older, [outside.policy('signed', { validationConfigurations })])

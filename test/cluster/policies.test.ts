@@ -5,6 +5,8 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { ordinaryIngress, UNIQUE_HOSTS } from '#test/fakes/listed-objects.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
+import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { followAdvice } from '#test/shared/policy/compile/load/advice.ts'
 import { load } from '#test/shared/policy/documents.ts'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
@@ -183,7 +185,9 @@ describeCluster('policies', () => {
     test('an exception that has expired excuses nothing, and the denial names it', async () => {
       const refusal = await ns.refusal('create -f -', pod(images.alsoUnsigned.tag))
       expect(refusal).toContain(DENIED)
-      expect(refusal).toContain('exception default/expired expired at 2020-01-01T00:00:00Z')
+      expect(refusal).toContain(
+        ADMISSION_SAYS.exceptionExpired('default/expired', '2020-01-01T00:00:00Z'),
+      )
     })
 
     test('an excused namespace takes an image as it is written', async () => {
@@ -285,7 +289,7 @@ describeCluster('policies', () => {
 
     test('the denial and one warning say the same, and nothing more is said', async () => {
       const { stderr } = await ns.attempt('create -f -', pod(images.unsigned.tag))
-      for (const part of [UNSIGNED, 'no signature', 'sha256:'])
+      for (const part of [UNSIGNED, SIGNATURE_SAYS.unsigned, 'sha256:'])
         expect(stderr.split(part).length - 1, stderr).toBe(2)
     })
   })

@@ -5,6 +5,8 @@ import { parse } from 'yaml'
 import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { LOGIN, writeHtpasswd } from '#test/clients/parts/locked-registries.ts'
 import { serveRegistry } from '#test/clients/parts/registries.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
+import { NETWORK_SAYS } from '#test/sentences/network.ts'
 import type { Namespace } from './parts/namespace.ts'
 import { imagesOf, pod, workload } from './parts/objects.ts'
 import { DENIED } from './parts/policies.ts'
@@ -67,11 +69,11 @@ describeCluster('pull secrets, under the rights that rbac prints', () => {
     expect(await shop.refusal('create -f -', unsigned)).toContain(DENIED)
     const pinned = pod(locked(images.signed.pinned), {}, NAMED)
     expect(await rival.refusal('create -f -', pinned)).toContain('tried: rival/regcred')
-    expect(await unlisted.refusal('create -f -', pinned)).toContain('the registry requires a login')
+    expect(await unlisted.refusal('create -f -', pinned)).toContain(NETWORK_SAYS.needsLogin)
     const gone = { imagePullSecrets: [{ name: 'gone' }] }
     expect(
       await shop.refusal('create -f -', pod(locked(images.signed.tag), { name: 'gone' }, gone)),
-    ).toContain('pull secret shop/gone does not exist')
+    ).toContain(ADMISSION_SAYS.noPullSecret('shop/gone'))
   })
 
   test("a service account's secret serves a Deployment and its Pods", async () => {

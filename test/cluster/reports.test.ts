@@ -11,6 +11,7 @@ import {
 } from '#shared/tools/fleet/reports/rights.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { pod, workload } from './parts/objects.ts'
 import { UNSIGNED } from './parts/policies.ts'
 import { createLogin, installReportCrd } from './parts/reports.ts'
@@ -129,7 +130,7 @@ describeCluster('reports and Events', () => {
         {
           regarding: { kind: 'Pod', name: 'web' },
           action: 'Resource Blocked',
-          note: expect.stringContaining(`policy strict fail (blocked): ${UNSIGNED}`),
+          note: expect.stringContaining(`${ADMISSION_SAYS.blocked('strict')}: ${UNSIGNED}`),
         },
       ])
       // The webhook of `signed` does not know that another one denies.
@@ -320,7 +321,9 @@ describeCluster('reports and Events', () => {
           )
           return (await ns.kubectl(`describe ${parent}/web`)).stdout
         }
-        await expect.poll(describeAfterRefusal).toContain(`${via}: policy frozen fail (blocked)`)
+        await expect
+          .poll(describeAfterRefusal)
+          .toContain(`${via}: ${ADMISSION_SAYS.blocked('frozen')}`)
       }
     })
   })

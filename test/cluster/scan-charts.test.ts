@@ -1,4 +1,5 @@
 // @module-tag full
+
 import { existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -9,6 +10,7 @@ import { formatPlace } from '#shared/tools/scan/reports/common/format.ts'
 import { chartIn, chartYaml, dependsOn, packed, TEMPLATE } from '#test/cli/commands/scan/charts.ts'
 import { bad, POLICY, policyOf } from '#test/cli/commands/scan/samples.ts'
 import { ROOT } from '#test/docs/pages.ts'
+import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { isMissing, SEARCH_PATH } from './parts/programs.ts'
 import { Workspace } from './parts/workspace.ts'
 
@@ -110,7 +112,7 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
     workspace.write('web/templates/map.yaml', `# Lines move.\n${TEMPLATE}`)
     const known = await scan('web/values.yaml --baseline known.json')
     expect(known).toMatchObject({ code: 0, faults: [] })
-    expect(known.said).not.toContain('no longer has')
+    expect(known.said).not.toContain(SCAN_SAYS.noLongerHas)
     workspace.write('web/templates/twice.yaml', `${bad('twice')}items: true\n`)
     const { findings, faults } = await scan('. --exclude tests --exclude charts')
     expect(faults).toMatchObject([{ place: { file: 'web/templates/twice.yaml', line: 6 } }])
@@ -148,8 +150,8 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
     expect(result.objects).toContainEqual(
       expect.objectContaining({ name: 'blue-web', namespace: 'sales', verdict: 'pass' }),
     )
-    expect(result.said).toMatch(/set the domain.*add --values shop=FILE/)
-    expect(result.said).toContain('web is rendered without values-dev.yaml')
+    expect(result.said).toMatch(new RegExp(`set the domain.*${SCAN_SAYS.needsValues('shop')}`))
+    expect(result.said).toContain(SCAN_SAYS.withoutValues('web', 'values-dev.yaml'))
   })
 
   test('a chart is told which versions the cluster serves', async () => {
@@ -174,7 +176,7 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
     const { objects, faults, said } = await scan('.')
     expect(objects.map(({ name }) => name).sort()).toEqual([...'abcdefg'])
     expect(faults).toMatchObject([{ place: { file: 'web/templates/always.yaml' } }])
-    expect(said).toContain('does not serve policy/v1beta1')
+    expect(said).toContain(SCAN_SAYS.notServed('policy/v1beta1'))
   })
 
   test('no schema, repository, cluster or name server is asked', async () => {
@@ -204,7 +206,7 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
       'remote/Chart.yaml remote unknown',
       'web/templates/map.yaml:8:1 web-web fail',
     ])
-    expect(result.said).toContain('web/templates/asks.yaml depends on the cluster')
+    expect(result.said).toContain(SCAN_SAYS.asksCluster('web/templates/asks.yaml'))
     expect(listener.calls).toBe(0)
     // Helm on its own does call, so the listener would have noticed.
     await workspace.run(helm, ['template', './packed'])

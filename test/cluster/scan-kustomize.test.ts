@@ -14,6 +14,7 @@ import { bad, good, policyOf } from '#test/cli/commands/scan/samples.ts'
 import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { blocksOf, isProjectFile, readPage } from '#test/docs/pages.ts'
 import { openTerminal } from '#test/docs/terminal.ts'
+import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { isMissing, SEARCH_PATH } from './parts/programs.ts'
 import { Workspace } from './parts/workspace.ts'
 
@@ -250,7 +251,7 @@ describe.skipIf(['kustomize', 'kubectl'].some(isMissing))('scan --render', () =>
     const { code, said } = await repository.judge('. --render --fix')
     expect([code, repository.read('plain/map.yaml')]).toEqual([1, good()])
     for (const [name, text] of Object.entries(OVERLAYS)) expect(repository.read(name)).toBe(text)
-    expect(said).toContain('it is rendered by the kustomization prod')
+    expect(said).toContain(SCAN_SAYS.renderedBy('prod'))
   })
 
   test('no field makes kustomize call a server, as it would without the guard', async () => {

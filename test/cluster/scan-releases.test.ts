@@ -1,4 +1,5 @@
 // @module-tag full
+
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { chartIn, chartYaml, dependsOn, packed, TEMPLATE } from '#test/cli/commands/scan/charts.ts'
 import { fluxKustomization, repositoryWith } from '#test/cli/commands/scan/kustomizations.ts'
@@ -15,6 +16,7 @@ import {
 import { bad, good, policyOf } from '#test/cli/commands/scan/samples.ts'
 import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { ChartRepository } from '#test/fakes/chart-repository.ts'
+import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { isMissing, SEARCH_PATH } from './parts/programs.ts'
 
 const MAP = 'web/templates/map.yaml'
@@ -446,19 +448,19 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
       'cannot write outside its folder',
       { 'web/../../a': '' },
       ['not-rendered'],
-      'not a plain file',
+      SCAN_SAYS.notPlain,
     ],
     [
       'cannot make Helm load a schema',
       { 'web/values.schema.json': '{"$ref":"file:///a"}' },
       ['not-rendered'],
-      'which helm would load',
+      SCAN_SAYS.loadsSchema,
     ],
     [
       'cannot fill the disk',
       { 'web/a': ' '.repeat(101 * 2 ** 20) },
       ['not-rendered'],
-      'larger than 100 MiB',
+      SCAN_SAYS.tooLarge,
     ],
   ])('a fetched chart %s', async (_, files, expected, message) => {
     const server = await ChartRepository.start()

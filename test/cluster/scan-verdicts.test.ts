@@ -1,8 +1,10 @@
 // @module-tag full
+
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fixFiles } from '#shared/tools/scan/fix/files.ts'
+import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { app, pod, quota } from '#test/shared/tools/apiserver/input/quota-rows.ts'
 import { fleetManifests, fleetPolicies } from '#test/shared/tools/scan/fleet.ts'
 import { SERVER_MADE } from '#test/shared/tools/scan/judge/rows.ts'
@@ -205,10 +207,10 @@ describe.skipIf(MISSING.length > 0)('a scan and the API server', () => {
       object('Namespace', namespace, {}, { labels }),
       host,
     ])
-    expect([failures.length, /loses the labels.*enforce/.test(notices)]).toEqual([
-      isLost ? 0 : 1,
-      isLost,
-    ])
+    expect([
+      failures.length,
+      new RegExp(`${SCAN_SAYS.losesLabels}.*enforce`).test(notices),
+    ]).toEqual([isLost ? 0 : 1, isLost])
     // Pod Security reads the Namespace from a cache.
     await vi.waitFor(
       async () =>
@@ -223,7 +225,7 @@ describe.skipIf(MISSING.length > 0)('a scan and the API server', () => {
       scanAndApply(namespace, [
         object('ConfigMap', 'a', { data: { a: `<é${'x'.repeat(length)}` } }),
       ])
-    const size = Number(/annotations to (\d+) bytes/.exec((await apply(300_000)).notices)?.[1])
+    const size = Number(SCAN_SAYS.annotationsSize.exec((await apply(300_000)).notices)?.[1])
     const largest = 300_000 - (size - 256 * 1024)
     const [above, within] = [await apply(largest + 1), await apply(largest)]
     expect([above.notices, above.applied.stderr]).toEqual([

@@ -1,4 +1,5 @@
 // @module-tag full
+
 import { appendFileSync, chmodSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -7,6 +8,7 @@ import { LOGIN, writeHtpasswd } from '#test/clients/parts/locked-registries.ts'
 import { type Block, blockUnder, readPage } from '#test/docs/pages.ts'
 import { call } from '#test/fakes/served.ts'
 import { Scratch } from '#test/package/scratch.ts'
+import { VERIFY_SAYS } from '#test/sentences/signatures.ts'
 import { startCloud } from './parts/aws/cloud.ts'
 import { startApiServer } from './parts/control-plane.ts'
 import { pod } from './parts/objects.ts'
@@ -126,7 +128,7 @@ describe.skipIf(LACKS_PROGRAMS)('the page from an empty folder to Deny', () => {
     const outside = new Scratch(workspace.folder, 'npm-')
     succeeded(await outside.start('sh', ['-c', `cd '${terminal.folder}' && npm install`], {}))
     expect(await terminal.run(`countersign verify ${reader.nameImage('api')}`, 1)).toContain(
-      'could not tell',
+      VERIFY_SAYS.inconclusive,
     )
     await follow("Store the registry's login")
     await follow('Verify one image')

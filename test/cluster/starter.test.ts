@@ -1,13 +1,15 @@
 // @module-tag full
+
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { type KubeObject, pod, type Spec, type Workload, workload } from './parts/objects.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
 
-const DENIED = 'denied the request: Policy signed-images failed: not signed by the key'
+const DENIED = `denied the request: Policy signed-images failed: ${ADMISSION_SAYS.notSignedBy('the key')}`
 const OUTAGE = { mutate: 'down', validate: 'down' } as const
 const KINDS: Workload[] = [
   'Pod',

@@ -10,6 +10,8 @@ import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import { STATUS_SAYS } from '#test/sentences/status.ts'
+import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
 import type { Outage } from './parts/functions.ts'
 import { ownedBy, pod, workload } from './parts/objects.ts'
 import { exception, trusting } from './parts/policies.ts'
@@ -393,18 +395,17 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       const said = problems.filter(({ type }) => /^(unused|exception)-/.test(type))
       return [code, ...said.map(({ message }) => message)]
     }
-    const unused = (workloads: string) =>
-      `policy mistyped covers nothing in the ${workloads} that the webhooks cover`
+    const unused = (workloads: string) => STATUS_SAYS.coversNothing('mistyped', workloads)
     expect(await Promise.all([look(), look('sync')])).toEqual([
       [
         0,
         unused('2 workloads'),
-        'exception default/needed expired at 2020-01-01T00:00:00.000Z, so it no longer exempts the running Pod default/legacy',
+        STATUS_SAYS.exceptionEnded('default/needed', '2020-01-01T00:00:00.000Z', 'default/legacy'),
       ],
       [
         0,
-        expect.stringMatching(/^exception default\/needed .* not all Pods were read/),
-        expect.stringMatching(/^exception default\/needless .* not all Pods were read/),
+        expect.stringMatching(STATUS_SAYS.exceptionMayBeNeeded('default/needed')),
+        expect.stringMatching(STATUS_SAYS.exceptionMayBeNeeded('default/needless')),
       ],
     ])
     await one.send('DELETE', `${RUNNING}/legacy`)
@@ -450,32 +451,27 @@ describe.skipIf(MISSING.length > 0)('status', () => {
   )
 
   test.each<[string, Files, Outage, RegExp]>([
-    ['are down', {}, { validate: 'down' }, /warning: the validate function .* does not answer/],
-    [
-      'are in another mode',
-      { one: { mode: 'audit' } },
-      {},
-      /warning: the functions have mode: enforce/,
-    ],
+    ['are down', {}, { validate: 'down' }, DRY_RUN_SAYS.validateDown],
+    ['are in another mode', { one: { mode: 'audit' } }, {}, DRY_RUN_SAYS.enforcing],
     [
       'are down, and answer only the API server',
       { one: { bearer: [hashOf('b')] } },
       { validate: 'down' },
-      /warning: a dry-run Pod .* failed calling webhook/,
+      DRY_RUN_SAYS.callFailed,
     ],
   ])('sync --check warns if the functions %s', async (_, files, outage, warning) => {
     await install(files)
     const { code, stdout } = await fleet.functions.while(outage, () =>
       shell('countersign sync --check --cluster one'),
     )
-    expect([code, stdout]).toEqual([0, expect.stringMatching(warning)])
+    expect([code, stdout]).toEqual([0, expect.stringMatching(`warning: ${warning.source}`)])
   })
 
   testVariants<[string, Files, 403 | 429, RegExp]>(
     [
-      ['throttling', {}, 429, /throttles calls \(HTTP 429\).*reserved concurrency/],
-      ['a firewall', {}, 403, /forbids the call .*\(HTTP 403\).*firewall/],
-      ['throttling behind webhooks that fail open', OPEN, 429, /throttles calls/],
+      ['throttling', {}, 429, DRY_RUN_SAYS.throttled],
+      ['a firewall', {}, 403, DRY_RUN_SAYS.forbidden],
+      ['throttling behind webhooks that fail open', OPEN, 429, DRY_RUN_SAYS.throttledAtAll],
     ],
     ([, files]) => files !== OPEN,
   )('status and sync name %s', async (_, files, validate, cause) => {
@@ -488,7 +484,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       expect(found.code).toBe(1)
       expect(JSON.stringify(found.problems)).toMatch(cause)
       expect(synced.stdout).toMatch(cause)
-      expect(synced.stdout).not.toContain('deploy this config')
+      expect(synced.stdout).not.toContain(DRY_RUN_SAYS.deployThis)
     })
   })
 
@@ -685,7 +681,10 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       expect(await Promise.all([look(), look(ci), look('sync')])).toMatchObject([
         healthy,
         healthy,
-        { code: 0, said: [expect.stringMatching(/could not list Pods.*: in-kms, locked, signed/)] },
+        {
+          code: 0,
+          said: [expect.stringMatching(STATUS_SAYS.podsNotListed('in-kms, locked, signed'))],
+        },
       ])
 
       kms.fail({ kind: 'error', type: 'AccessDeniedException', times: 1000 })
@@ -694,10 +693,10 @@ describe.skipIf(MISSING.length > 0)('status', () => {
         attestors: trusting({ data: await registry.newKey('wrong') }),
       })
       const named = [
-        /^fail policy in-kms cannot verify.* attestor team: .*access denied.*kms:GetPublicKey/,
-        /^fail policy locked cannot verify Pod shop\/locked.*401.*correct its password/,
-        /^fail policy signed rejects all 2 workloads.*correct the attestors/,
-        /^fail ValidatingPolicy few ends in an error for all 3 workloads.*no such key: container/,
+        `^fail ${STATUS_SAYS.keyFails('in-kms', 'team')}: .*${STATUS_SAYS.accessDenied}.*kms:GetPublicKey`,
+        `^fail ${STATUS_SAYS.registryFails('locked', 'Pod shop/locked', locked)}.*401.*${STATUS_SAYS.correctPassword}`,
+        `^fail ${STATUS_SAYS.rejectsAll('signed', 2)}`,
+        `^fail ${STATUS_SAYS.endsInError('ValidatingPolicy few')} ${STATUS_SAYS.errorForAll(3)}.*no such key: container`,
       ].map((pattern) => expect.stringMatching(pattern))
       for (const found of await Promise.all([look(), look(ci)]))
         expect([found.code, found.said.length, found.said]).toEqual([

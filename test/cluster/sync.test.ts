@@ -9,6 +9,8 @@ import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { VERIFIED_ROLE } from '#shared/tools/webhook/replacements/names.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import { DRY_RUN_SAYS, SYNC_SAYS } from '#test/sentences/sync.ts'
+import { TOKEN_SAYS } from '#test/sentences/tokens.ts'
 import {
   CREATIONS,
   listingBinding,
@@ -117,8 +119,11 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     await install()
     const before = await webhooks()
     fleet.write({ webhooks: BROKEN })
-    const { code, stdout } = await command('--token-dir tokens')
-    expect(stdout).toMatch(/failed calling webhook.*rolled back\nthe rollout stopped before two/)
+    const { code, stdout } = await command('--token-dir tokens -o json')
+    expect(JSON.parse(stdout)).toMatchObject({
+      clusters: [{ error: expect.stringContaining('failed calling webhook'), rollback: 'done' }],
+      skipped: ['two'],
+    })
     expect([code, await webhooks(), await fleet.two.objects()]).toEqual([2, before, []])
     await expect.poll(fleet.one.verdicts).toEqual(RIGHT)
   })
@@ -126,7 +131,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
   test.each([
     ['is down', 'down', /ECONNREFUSED/],
     ['forbids it', 'guest', /User "guest" cannot list.*\(403\)/],
-    ['is another one', 'second', /belongs to cluster two, so the kubeconfig context points at/],
+    ['is another one', 'second', SYNC_SAYS.otherCluster('two')],
   ])('a cluster that %s fails, and the next is still compared', async (_, context, error) => {
     const labels = { 'countersign.dev/cluster': 'two' }
     await fleet.two.api('POST', `${ADMISSION}/validatingwebhookconfigurations`, {
@@ -142,7 +147,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
   })
 
   test.each([
-    ['Ignore', { ...BROKEN, forceIgnore: true }, {}, /admitted without an answer/],
+    ['Ignore', { ...BROKEN, forceIgnore: true }, {}, DRY_RUN_SAYS.notAnswered],
     [
       'Ignore and a match condition',
       { ...BROKEN, forceIgnore: true },
@@ -151,7 +156,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
           { name: 'user', expression: "request.?userInfo.username.orValue('') == 'sync'" },
         ],
       },
-      /admitted without an answer/,
+      DRY_RUN_SAYS.notAnswered,
     ],
   ])(
     'webhooks that cannot be called are taken out again under %s',
@@ -181,9 +186,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     expect(await fleet.sync()).toMatchObject({
       status: 'synced',
       tested: false,
-      warnings: Array(2).fill(
-        expect.stringMatching(/not tested: they cover none of the namespaces/),
-      ),
+      warnings: Array(2).fill(expect.stringMatching(DRY_RUN_SAYS.notSent)),
     })
     const labels = { checked: 'yes', 'pod-security.kubernetes.io/enforce': 'restricted' }
     await fleet.one.api('POST', '/api/v1/namespaces', { metadata: { name: 'shop', labels } })
@@ -218,7 +221,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const only = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ['default'] }
     fleet.write({ webhooks: { namespaceSelector: { matchExpressions: [only] } } })
     expect((await fleet.sync()).error).toMatch(
-      /^the validate .* before it reached the functions.*minimum cpu.*was rolled back/,
+      DRY_RUN_SAYS.refusedEarlier('validate', 'minimum cpu'),
     )
   })
 
@@ -244,9 +247,10 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
 
     // As `clusters add` proposes it.
     fleet.write({ webhooks: { namespaceSelector: leaveOut(['verifier']) } })
-    expect((await fleet.sync()).error).toMatch(
-      /neighbour-0.example.com.*pass in one namespace that Countersign's webhooks cover.*was rolled back/,
-    )
+    expect(await fleet.sync()).toMatchObject({
+      error: expect.stringMatching(DRY_RUN_SAYS.letItPass('neighbour-0.example.com')),
+      rollback: 'done',
+    })
     const created = JSON.parse(await api('POST', '/api/v1/namespaces/f/pods', pod(running)))
     const path = `/api/v1/namespaces/f/pods/${created.metadata.name}`
     onTestFinished(async () => void (await send('DELETE', `${path}?gracePeriodSeconds=0`)))
@@ -269,7 +273,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const neighbours = await startNeighbours(workspace, fleet.tls, api)
     await neighbours.denyPods({}, ({ metadata }) => metadata.namespace !== open)
     fleet.write()
-    expect((await fleet.sync()).error).toMatch(/pass in one namespace .* such as default/)
+    expect((await fleet.sync()).error).toMatch(DRY_RUN_SAYS.letItPassInDefault)
 
     open = 'team-37'
     await install()
@@ -326,7 +330,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       'Ignore',
       'Ignore',
     ])
-    expect((await fleet.sync()).error).toMatch(/set the cluster's webhooks.forceIgnore to true/)
+    expect((await fleet.sync()).error).toContain(SYNC_SAYS.keepChoice('forceIgnore', 'true'))
   })
 
   test('choices of flags stop a sync until the config keeps or undoes them', async () => {
@@ -335,11 +339,11 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     )
     const before = await fleet.one.objects()
     const { error } = await fleet.sync()
-    expect(error?.match(/webhooks\.\w+ to \S+/g)).toEqual([
-      'webhooks.baseName to kyverno.svc',
-      'webhooks.forceIgnore to true',
-      'webhooks.companion to true',
-      'webhooks.safeSelectors to false',
+    expect(error?.match(new RegExp(SYNC_SAYS.keepChoice('\\w+', '\\S+'), 'g'))).toEqual([
+      SYNC_SAYS.keepChoice('baseName', 'kyverno.svc'),
+      SYNC_SAYS.keepChoice('forceIgnore', 'true'),
+      SYNC_SAYS.keepChoice('companion', 'true'),
+      SYNC_SAYS.keepChoice('safeSelectors', 'false'),
     ])
     fleet.write({
       webhooks: {
@@ -400,7 +404,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       )
       expect(await fleet.sync({}, other)).toMatchObject({
         rollback: 'skipped',
-        error: expect.stringContaining('perhaps by another sync'),
+        error: expect.stringContaining(SYNC_SAYS.otherSync),
       })
       expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
     },
@@ -422,14 +426,14 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       metadata: { name: 'validate.countersign.dev' },
     })
     const before = await fleet.one.objects()
-    expect((await fleet.sync()).error).toMatch(/was not made by Countersign/)
+    expect((await fleet.sync()).error).toMatch(SYNC_SAYS.notOurs)
     const removal = await fleet.project.shell('countersign sync --cluster one --remove')
-    expect(removal.stdout).toMatch(/was not made by Countersign/)
+    expect(removal.stdout).toMatch(SYNC_SAYS.notOurs)
     expect(await fleet.one.objects()).toEqual(before)
   })
 
   test('a token is needed at first, drifts once superseded, and is not taken back by the controller', async () => {
-    expect((await fleet.sync({ token: undefined })).error).toMatch(/no webhooks.*--token-file/)
+    expect((await fleet.sync({ token: undefined })).error).toMatch(TOKEN_SAYS.needed)
     await install()
     fleet.write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) } })
     expect(await fleet.sync({ token: undefined, mode: 'check' })).toMatchObject({ status: 'drift' })
@@ -439,7 +443,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const lagging = { token: TOKENS.one, isController: true }
     expect(await fleet.sync(lagging)).toMatchObject({ status: 'unchanged' })
     fleet.write()
-    expect((await fleet.sync({ token: undefined })).error).toMatch(/the applied token is revoked/)
+    expect((await fleet.sync({ token: undefined })).error).toMatch(TOKEN_SAYS.appliedIsRevoked)
   })
 
   test('a token from applied webhooks is sent to the configured endpoint, not to theirs', async () => {
@@ -537,7 +541,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
           },
         ],
       })
-      const why = expect.stringContaining('would stay unpinned: inject.example.com of zzzz')
+      const why = expect.stringContaining(SYNC_SAYS.staysUnpinned('inject.example.com', 'zzzz'))
       expect((await fleet.sync()).warnings).toContainEqual(why)
       expect(JSON.stringify(await webhooks())).not.toContain('not-listed')
       const { stdout } = await fleet.project.shell('countersign status --cluster one -o json')
@@ -681,11 +685,11 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     })
 
     test.each([
-      ['before it writes', {}, /^\/vpol\/validate is not served \(HTTP 404\)/],
+      ['before it writes', {}, `^${DRY_RUN_SAYS.notServed('/vpol/validate')}`],
       [
         'by the Pod, if only the API server may call',
         { bearer: [hashOf(TOKENS.two)], webhooks: { caFile: 'ca.pem', forceIgnore: true } },
-        /^the ValidatingPolicy webhooks gave no answer.*was rolled back/,
+        DRY_RUN_SAYS.validatingUnanswered,
       ],
     ])('a gateway without their routes is noticed %s', async (_, one, error) => {
       writeAll(one)
@@ -706,7 +710,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       expect(await fleet.sync()).toMatchObject({
         status: 'synced',
         tested: true,
-        warnings: expect.arrayContaining([expect.stringMatching(/spaces .*lock the cluster out/)]),
+        warnings: expect.arrayContaining([expect.stringMatching(SYNC_SAYS.locksOut('spaces'))]),
       })
       expect(await names()).toEqual(['validate.countersign.dev'])
       expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
@@ -758,20 +762,21 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
         },
       },
     })
-    expect(replacements?.errors).toEqual([
-      expect.stringContaining('countersign-verified is missing'),
-    ])
+    expect(replacements?.errors).toEqual([expect.stringContaining(SYNC_SAYS.listMissing)])
     expect((await one.send('GET', role)).code).toBe(404)
 
     await setUp()
     await one.api('PATCH', role, { aggregationRule: { clusterRoleSelectors: [{}] } })
-    const first = await command('--refresh-only')
-    expect(first).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(
-        /^one: synced\n +verified list: 1 entry, valid until .*aggregationRule/s,
-      ),
-    })
+    const first = await command('--refresh-only -o json')
+    const warnings = expect.arrayContaining([expect.stringContaining('aggregationRule')])
+    expect([first.code, JSON.parse(first.stdout).clusters[0]]).toMatchObject([
+      0,
+      {
+        cluster: 'one',
+        status: 'synced',
+        replacements: { entries: 1, until: expect.any(String), warnings },
+      },
+    ])
     const stored = await read()
     expect(stored.aggregationRule).toBeUndefined()
     expect(stored.rules).toMatchObject([{ resourceNames: [`default 1=${image} 0= 0=`] }])
@@ -782,9 +787,12 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       isSameHour,
     )
 
-    expect((await command('--cluster one --remove')).stdout).toMatch(
-      /delete ClusterRoleBinding countersign-verified\n +delete ClusterRole countersign-verified/,
-    )
+    const [removal] = JSON.parse((await command('--cluster one --remove -o json')).stdout).clusters
+    expect([removal.status, ...removal.changes.slice(-2)]).toEqual([
+      'synced',
+      { action: 'delete', kind: 'ClusterRoleBinding', name: 'countersign-verified' },
+      { action: 'delete', kind: 'ClusterRole', name: 'countersign-verified' },
+    ])
     expect((await one.send('GET', role)).code).toBe(404)
   })
 })

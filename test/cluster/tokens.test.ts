@@ -1,4 +1,5 @@
 // @module-tag full
+
 import { readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
@@ -7,6 +8,8 @@ import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
+import { TOKEN_SAYS } from '#test/sentences/tokens.ts'
 import { openGuide } from './parts/guide.ts'
 import { MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { type Fleet, startFleet, TOKENS } from './parts/sync.ts'
@@ -15,7 +18,7 @@ import { Workspace } from './parts/workspace.ts'
 const { one: OLD, rotated: NEW } = TOKENS
 const RIGHT = { signed: 'admitted', unsigned: 'denied' }
 const WAYS_OUT = ['sync', 'tokens revoke', '--yes']
-const NOT_DEPLOYED = /one\.token.* another config/
+const NOT_DEPLOYED = TOKEN_SAYS.savedIsNotDeployed('one')
 
 const warningOf = (words: RegExp) => expect.arrayContaining([expect.stringMatching(words)])
 
@@ -83,7 +86,7 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
       expect(await sync('sync --token-file @given')).toMatchObject({
         code: 0,
         status: 'synced',
-        warnings: warningOf(/given token.* older/),
+        warnings: warningOf(TOKEN_SAYS.givenIsOlder),
       })
       await run('sync')
       expect([await applied(), await fleet.one.verdicts()]).toEqual([[given], RIGHT])
@@ -92,14 +95,21 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
 
   test.each([
     ['is newer', OLD, [OLD, NEW], NEW, NEW, { code: 0, status: 'synced' }],
-    ['is older', NEW, [OLD, NEW], OLD, NEW, { code: 0, warnings: warningOf(/one\.token.* newer/) }],
+    [
+      'is older',
+      NEW,
+      [OLD, NEW],
+      OLD,
+      NEW,
+      { code: 0, warnings: warningOf(TOKEN_SAYS.savedIsOlder('one')) },
+    ],
     [
       'is revoked',
       NEW,
       [NEW],
       OLD,
       NEW,
-      { code: 0, warnings: warningOf(/one\.token.* not in the config/) },
+      { code: 0, warnings: warningOf(TOKEN_SAYS.savedIsRevoked('one')) },
     ],
     [
       'belongs to outdated files',
@@ -135,8 +145,8 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
   })
 
   test.each([
-    ['itself', {}, /not trusted.*name that CA's file in webhooks\.caFile/],
-    ['from the API server', { bearer: [hashOf('bearer')] }, /unknown authority.*webhooks\.caFile/],
+    ['itself', {}, DRY_RUN_SAYS.caNotTrusted],
+    ['from the API server', { bearer: [hashOf('bearer')] }, DRY_RUN_SAYS.caUnknownToCluster],
   ])('sync names a private CA that it learns of %s', async (_, more, says) => {
     list([OLD], { webhooks: {}, ...more })
     save(OLD)
@@ -145,15 +155,29 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
   })
 
   test.each([
-    ['takes the applied token before an outdated file', NEW, {}, OLD, 0, /one\.token is outdated/],
-    ['takes the saved token of a cluster that is down', NEW, { context: 'down' }, NEW, 0, /using /],
+    [
+      'takes the applied token before an outdated file',
+      NEW,
+      {},
+      OLD,
+      0,
+      TOKEN_SAYS.savedIsOutdated('one'),
+    ],
+    [
+      'takes the saved token of a cluster that is down',
+      NEW,
+      { context: 'down' },
+      NEW,
+      0,
+      TOKEN_SAYS.usingSaved,
+    ],
     [
       'is not green while the applied token is revoked',
       OLD,
       {},
       NEW,
       2,
-      /webhooks of one is revoked/,
+      TOKEN_SAYS.webhooksAreRevoked('one'),
     ],
   ])('doctor %s', async (_, before, more, saved, code, says) => {
     await apply(before)
@@ -183,10 +207,10 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
   })
 
   test.each([
-    ['is down', { context: 'down' }, /could not be read/],
-    ['does not let the user list webhooks', { context: 'guest' }, /could not be read/],
-    ['has no webhooks', {}, /has no Countersign webhook/],
-    ['has image reviews', { imageReview: true }, /in a file of the API server/],
+    ['is down', { context: 'down' }, TOKEN_SAYS.webhooksUnread],
+    ['does not let the user list webhooks', { context: 'guest' }, TOKEN_SAYS.webhooksUnread],
+    ['has no webhooks', {}, TOKEN_SAYS.noWebhooks],
+    ['has image reviews', { imageReview: true }, TOKEN_SAYS.inApiServerFile],
   ])(
     'revoke warns and revokes for a cluster that %s, and --unused refuses',
     async (_, more, why) => {

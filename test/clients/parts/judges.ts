@@ -4,6 +4,7 @@ import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
+import type { ImageReport } from '#cli/commands/verify/report.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { countersign } from '#test/cli/harness.ts'
@@ -111,7 +112,7 @@ export interface Expected {
   /** Set for a signature by the attestor in a form that is not supported. */
   isUnsupported?: true
   /** In the report of `verify` and in the denial alike. */
-  says?: RegExp | undefined
+  says?: RegExp | string | undefined
   /** Why cosign comes to the opposite verdict, where it does. */
   cosignDiffers?: string | undefined
 }
@@ -160,21 +161,27 @@ export async function startJudges(
   ) => {
     const [cosign, verify, dev] = await Promise.all([
       byCosign,
-      countersign(['verify', image, `--config=${config}`], { env: { HOME: workspace.folder } }),
+      countersign(['verify', image, `--config=${config}`, '--output=json'], {
+        env: { HOME: workspace.folder },
+      }),
       admit(post, image),
     ])
+    expect(verify.out, verify.err).not.toBe('')
+    const report: ImageReport = JSON.parse(verify.out)
     const verdicts = {
-      verify: verify.out.split(':')[0],
+      verify: report.verdict,
       dev: /^Policy \S+ (\w+)/.exec(dev.said)?.[1] ?? dev.allowed,
       cosign: cosign.code === 0,
     }
     expect(verdicts, [verify.out, verify.err, dev.said, cosign.stderr].join('\n')).toEqual({
-      verify: good ? 'verified' : isUnsupported ? 'could not tell' : 'rejected',
+      verify: good ? 'verified' : isUnsupported ? 'inconclusive' : 'rejected',
       dev: good || (isUnsupported ? 'error' : 'failed'),
       cosign: cosignDiffers === undefined ? good : !good,
     })
+    const { attestors, attestations = [], validations = [] } = report
+    const details = [...attestors, ...attestations, ...validations].map(({ detail }) => detail)
     if (says !== undefined)
-      expect([verify.out, dev.said]).toEqual(Array(2).fill(expect.stringMatching(says)))
-    return { report: verify.out + verify.err }
+      expect([details.join('\n'), dev.said]).toEqual(Array(2).fill(expect.stringMatching(says)))
+    return { warnings: verify.err }
   }
 }

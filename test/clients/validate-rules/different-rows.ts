@@ -1,3 +1,4 @@
+import { MIGRATE_SAYS } from '#test/sentences/scan.ts'
 import { type Manifest, toWorkload } from './objects.ts'
 import { matching } from './policies.ts'
 import { deny, template, toTable } from './table.ts'
@@ -15,8 +16,8 @@ interface Difference {
 const STRICTER = { kyverno: 'admitted', policy: 'denied' }
 const HOST = "request.object.metadata.annotations.host || ''"
 const OTHER = "request.object.metadata.annotations.other || ''"
-const NOT_WILDCARDS = "* and ? in the object's value are not wildcards"
-const ANY_WILDCARD = 'every value with * or ? counts as a match'
+const NOT_WILDCARDS = MIGRATE_SAYS.notWildcards
+const ANY_WILDCARD = MIGRATE_SAYS.anyWildcard
 
 const annotated = (annotations: object) => toWorkload('Pod', 'web', template('1', { annotations }))
 const widget = (spec: object) => ({ apiVersion: 'example.com/v1', kind: 'Widget', spec })
@@ -70,7 +71,7 @@ export const DIFFERENCES: readonly Difference[] = [
     rule: { validate: deny(HOST, 'NotEquals', `{{ ${OTHER} }}`) },
     object: annotated({ host: '60s', other: '1m' }),
     verdicts: STRICTER,
-    note: 'compared as text',
+    note: MIGRATE_SAYS.asText,
   },
   {
     name: 'a role may have a wildcard that RBAC does not read',
@@ -84,14 +85,14 @@ export const DIFFERENCES: readonly Difference[] = [
       rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['g?t'] }],
     },
     verdicts: { kyverno: 'denied', policy: 'admitted' },
-    note: 'only the wildcards of RBAC',
+    note: MIGRATE_SAYS.rbacWildcards,
   },
   {
     name: 'a field without a schema or a plural name is no list',
     rule: ofWidgets({ pattern: { spec: { size: 'small' } } }),
     object: widget({ size: ['small'] }),
     verdicts: STRICTER,
-    note: 'denies a list in spec.size',
+    note: MIGRATE_SAYS.deniesList('spec.size'),
   },
   {
     name: 'a field without a schema has the type that the rule expects',

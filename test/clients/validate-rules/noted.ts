@@ -1,15 +1,16 @@
 import { parseQuantity, Quantity } from '#shared/cel/library/quantity.ts'
 import { isRecord } from '#shared/json.ts'
+import { MIGRATE_SAYS } from '#test/sentences/scan.ts'
 
 /** A value of an object, with a path such as `spec.hosts[]`. */
 type Part = [path: string, value: unknown]
 
 /** Each kind of note, and the objects that it is about. The second argument is the note's subject. */
 const NOTES: [note: RegExp, isAbout: (parts: Part[], subject: string) => boolean][] = [
-  [/^the policy is stricter than Kyverno.*\* (?:and|or) \?/, hasWildcard],
-  [/stricter than Kyverno, because the values are compared as text/, hasEqualAmounts],
-  [/^the policy denies a list in (.+), because no/, hasList],
-  [/they have types other than these: (.+)/, hasOtherType],
+  [new RegExp(`^${MIGRATE_SAYS.stricter}.*\\* (?:and|or) \\?`), hasWildcard],
+  [new RegExp(`${MIGRATE_SAYS.stricter}, ${MIGRATE_SAYS.asText}`), hasEqualAmounts],
+  [new RegExp(`^${MIGRATE_SAYS.deniesList('(.+)')}`), hasList],
+  [new RegExp(`${MIGRATE_SAYS.otherTypes}: (.+)`), hasOtherType],
 ]
 
 /** True if one of the notes says that the policy may deny this object although Kyverno admits it. */

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
+import { PINNING_SAYS } from '#test/sentences/admission.ts'
 import { workload } from './objects.ts'
 import { UNSIGNED } from './policies.ts'
 import { ns, stage } from './suite.ts'
@@ -66,9 +67,9 @@ export async function releaseTwoBuilds(program: string): Promise<void> {
     [second.pinned],
     [first.pinned],
   ])
-  expect(stderr).toContain('this rollout does not run what the tag points to')
-  expect(stderr).toContain('the release runs two builds of it')
-  expect(stderr).toContain(`set the image to ${second.pinned}`)
+  expect(stderr).toContain(PINNING_SAYS.runsOldDigest)
+  expect(stderr).toContain(PINNING_SAYS.twoBuilds)
+  expect(stderr).toContain(PINNING_SAYS.setImage(second.pinned))
 }
 
 export async function restartAndEdit(): Promise<void> {
@@ -77,7 +78,7 @@ export async function restartAndEdit(): Promise<void> {
   const second = await release()
   const restart = await ns.kubectl('rollout restart deployment/web')
   expect(restart.stderr).toMatch(
-    /^Warning: tag \S+ has moved.*this rollout does not run what the tag points to.*\n$/,
+    new RegExp(`^Warning: ${PINNING_SAYS.moved('\\S+')}.*${PINNING_SAYS.runsOldDigest}.*\n$`),
   )
   expect(restart.stderr).toContain(second.pinned)
 
@@ -85,7 +86,7 @@ export async function restartAndEdit(): Promise<void> {
   const { digest } = await pushImage(target, { text: 'next version', tag: '2' })
   const edited = first.pinned.replace(':1@', ':2@')
   const { stderr } = await ns.kubectl(`set image deployment/web app=${edited}`)
-  expect(stderr).toContain(`still has the digest of ${first.tag}`)
+  expect(stderr).toContain(PINNING_SAYS.keepsDigestOf(first.tag))
   expect(stderr).toContain(`:2@${digest}`)
 }
 

@@ -1,6 +1,7 @@
 import { expect } from 'vitest'
 import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
+import { PINNING_SAYS } from '#test/sentences/admission.ts'
 import { workload } from './objects.ts'
 import { images, ns, stage } from './suite.ts'
 import { succeeded } from './workspace.ts'
@@ -147,7 +148,9 @@ export async function applySharedImage(): Promise<void> {
   const manifest = workload('Deployment', tag)
   const apply = () => ns.kubectl('apply --server-side --field-manager=gitops -f -', manifest)
   await apply()
-  expect((await ns.kubectl('rollout restart deployment/web')).stderr).toContain('share the image')
+  expect((await ns.kubectl('rollout restart deployment/web')).stderr).toContain(
+    PINNING_SAYS.sharedField,
+  )
   await apply()
   expect(await ns.images('Deployment')).toEqual([tag])
 }

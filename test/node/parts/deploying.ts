@@ -5,6 +5,8 @@ import { LOGIN } from '#test/clients/parts/locked-registries.ts'
 import { commitGood, listRunbookSteps, TO_POLICIES } from '#test/cluster/parts/going-back.ts'
 import { trusting } from '#test/cluster/parts/policies.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { DEPLOY_SAYS, HELM_SAYS, SERVE_SAYS } from '#test/sentences/deploy.ts'
+import { STATUS_SAYS } from '#test/sentences/status.ts'
 import { type Lab, podOf } from './lab.ts'
 import { IMAGES, openProject, type Project } from './project.ts'
 
@@ -18,6 +20,8 @@ const UNREADABLE_KEY = { attestors: trusting({ kms: 'hashivault://release' }) }
 
 /** A change that no Pod can have before the upgrade. */
 const toNewRole = (role: string) => ({ serviceAccount: { annotations: { role } } })
+
+const toError = (pattern: string) => new RegExp(`^error: lab: ${pattern}`, 'm')
 
 /** The arguments of Helm's upgrade, and not of its dry run. */
 const UPGRADE = "upgrade*'--values -'"
@@ -45,9 +49,12 @@ export function testDeploying(getLab: () => Lab): void {
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(0)
     expect(text).toMatch(
-      /checking the new version in Pod.*Checked the new version.*deployed revision/s,
+      new RegExp(
+        `${HELM_SAYS.checkingInPod}.*${DEPLOY_SAYS.checked}.*${HELM_SAYS.deployedRevision}`,
+        's',
+      ),
     )
-    expect(text).toMatch(/Serving now: the new version \(ReplicaSet countersign-\w+\)/)
+    expect(text).toMatch(new RegExp(`${DEPLOY_SAYS.servingNew} \\(ReplicaSet countersign-\\w+\\)`))
     await project.startPods()
     expect(await listObjects()).not.toContain('-check-')
   })
@@ -56,8 +63,8 @@ export function testDeploying(getLab: () => Lab): void {
     project.write({ policies: { signed: WRONG_KEY } })
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(1)
-    expect(text).toMatch(/^error: lab: policy signed .*default\/shop-signed/m)
-    expect(text).not.toContain('checking the new version in Pod')
+    expect(text).toMatch(toError('policy signed .*default/shop-signed'))
+    expect(text).not.toContain(HELM_SAYS.checkingInPod)
   })
 
   test('a wrong password, a key that may not be read and a typo are named, and nothing changes', async () => {
@@ -72,14 +79,15 @@ export function testDeploying(getLab: () => Lab): void {
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(1)
     for (const line of [
-      /^error: lab: policy typo .*contaners/m,
-      /^error: lab: policy private cannot verify .* cannot read from 127.0.0.1:5002/m,
-      /^error: lab: policy vault cannot verify, .* cannot use the key of attestor team/m,
-      /stay valid until a deployment succeeds:\n.*attestor team in policy vault/,
+      toError('policy typo .*contaners'),
+      toError(STATUS_SAYS.registryFails('private', '', '127.0.0.1:5002')),
+      toError(STATUS_SAYS.keyFails('vault', 'team')),
+      new RegExp(`${DEPLOY_SAYS.stayValid}\n.*${DEPLOY_SAYS.signer('team', 'vault')}`),
     ])
       expect(text).toMatch(line)
     expect(text).not.toContain('mistyped')
-    const [, serving] = /Serving now: the previous version \(ReplicaSet (\S+)\)/.exec(text) ?? []
+    const [, serving] =
+      new RegExp(`${DEPLOY_SAYS.servingPrevious} \\(ReplicaSet (\\S+)\\)`).exec(text) ?? []
     expect(before).toContain(`pod/${serving}-`)
     await expect.poll(listObjects, { timeout: 60_000 }).toBe(before)
     expect([await readPassword(), await admitsAll()]).toEqual([LOGIN.password, true])
@@ -94,8 +102,8 @@ export function testDeploying(getLab: () => Lab): void {
     const { code, text } = await project.shell('npm run deploy')
     await lab.run('cp tls.crt tls.key shop')
     expect([code, await listObjects()], text).toEqual([1, before])
-    expect(text).toMatch(/^error: lab: the webhooks would not trust the new certificate/m)
-    expect(text).toMatch(/^error: lab: .*from port 443 to 444/m)
+    expect(text).toMatch(toError(HELM_SAYS.untrustedCertificate))
+    expect(text).toMatch(toError(`.*${HELM_SAYS.otherPort(443, 444)}`))
   })
 
   test(
@@ -109,9 +117,9 @@ export function testDeploying(getLab: () => Lab): void {
         'npm run deploy </dev/null >second 2>&1',
       )
       const { code, text } = await project.shell('npm run deploy')
-      expect(await lab.run('cat shop/second')).toContain('Serving now: the new version')
+      expect(await lab.run('cat shop/second')).toContain(DEPLOY_SAYS.servingNew)
       expect(code, text).toBe(2)
-      expect(text).toMatch(/Checked the new version.*was not created by this deployment/s)
+      expect(text).toMatch(new RegExp(`${DEPLOY_SAYS.checked}.*${HELM_SAYS.otherRevision}`, 's'))
     },
   )
 
@@ -120,7 +128,7 @@ export function testDeploying(getLab: () => Lab): void {
     project.before('helm', UPGRADE, second)
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(0)
-    expect(await lab.run('cat shop/second')).toContain('another deployment is upgrading')
+    expect(await lab.run('cat shop/second')).toContain(HELM_SAYS.locked)
     expect(await read('secret countersign -o yaml')).not.toContain('UNUSED')
     expect(await listObjects()).not.toContain('-lock')
   })
@@ -151,12 +159,17 @@ export function testDeploying(getLab: () => Lab): void {
       project.write({ secrets: { SEAL: 'c2hvcnQ=' } })
       expect(await project.shell('npm run deploy')).toMatchObject({
         code: 1,
-        text: expect.stringMatching(/error: the server fails: not started: SEAL.*previous SEAL/s),
+        text: expect.stringMatching(
+          new RegExp(
+            `error: ${HELM_SAYS.serverFails} ${SERVE_SAYS.notStarted}: SEAL.*${HELM_SAYS.previous('SEAL')}`,
+            's',
+          ),
+        ),
       })
       project.write()
       expect(await project.shell('npm run deploy -- --set image.tag=absent')).toMatchObject({
         code: 1,
-        text: expect.stringContaining('cannot start: ImagePullBackOff'),
+        text: expect.stringContaining(`${HELM_SAYS.cannotStart} ImagePullBackOff`),
       })
     },
   )
@@ -168,8 +181,10 @@ export function testDeploying(getLab: () => Lab): void {
       project.write({ secrets: { PASSWORD: 'mistyped' }, values: toNewRole('a') })
       const { code, text } = await project.shell('npm run deploy')
       expect(code, text).toBe(1)
-      expect(text).toMatch(/gets traffic before it is checked.*Serving now: the previous version/s)
-      expect(text).not.toContain('now fails too')
+      expect(text).toMatch(
+        new RegExp(`${HELM_SAYS.trafficFirst}.*${DEPLOY_SAYS.servingPrevious}`, 's'),
+      )
+      expect(text).not.toContain(DEPLOY_SAYS.failsToo)
       expect(await read('serviceaccount countersign -o yaml')).not.toContain('role:')
       expect([await readPassword(), await admitsAll()]).toEqual([LOGIN.password, true])
     },
@@ -183,7 +198,9 @@ export function testDeploying(getLab: () => Lab): void {
     const { code, text } = await project.shell('npm run deploy')
     expect(code, text).toBe(1)
     expect(text).toMatch(
-      /Serving now: the new version.* would bring back .*policy vault, the previous SEAL/,
+      new RegExp(
+        `${DEPLOY_SAYS.servingNew}.* ${DEPLOY_SAYS.wouldBringBack} .*policy vault, ${HELM_SAYS.previous('SEAL')}`,
+      ),
     )
     expect(await tryPod(IMAGES.vault)).toBe(false)
     for (const step of listRunbookSteps(TO_POLICIES)) {

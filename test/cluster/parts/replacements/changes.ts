@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/replacements/filter/plan.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import type { KubeObject, Metadata } from '../objects.ts'
 import { exception, matching, trusting } from '../policies.ts'
 import type { Setup } from '../project.ts'
@@ -105,7 +106,7 @@ export function testChanges(): void {
     await close()
     await expect
       .poll(() => shop.tryPod(owned(pushed.unsigned.pinned)))
-      .toContain('failed: not signed')
+      .toContain(`failed: ${ADMISSION_SAYS.notSignedBy('')}`)
     expect(await shop.readEntries()).not.toContain(pushed.unsigned.pinned)
   })
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect } from 'vitest'
 import { call } from '#test/fakes/served.ts'
+import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import { freePort } from '../ports.ts'
 import { openTerraformProject } from '../terraform.ts'
 import { listDeployed } from '../terraform-plans.ts'
@@ -32,7 +33,9 @@ export async function openTerraform(world: World, terminal: Terminal): Promise<T
     initFlags: '--target terraform',
     deployment: /^npm run deploy$/,
     async deploy(command) {
-      expect(await terminal.run(command)).toMatch(/Serving now: the new version.*Deployed\./s)
+      expect(await terminal.run(command)).toMatch(
+        new RegExp(`${DEPLOY_SAYS.servingNew}.*${DEPLOY_SAYS.deployed}\\.`, 's'),
+      )
       for (const { function_url } of listDeployed(project, 'aws_lambda_function_url'))
         world.route(function_url)
     },

@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { vi } from 'vitest'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { pod } from '../objects.ts'
 import type { Cluster } from './world.ts'
 
 export const PODS = '/api/v1/namespaces/default/pods'
 /** How the policy of `init` denies. */
-export const NOT_SIGNED = 'not signed by the key of this project'
+export const NOT_SIGNED = ADMISSION_SAYS.notSignedBy(ADMISSION_SAYS.projectKey)
 
 /** Between two rounds. It leaves the processor to the steps. */
 const PAUSE_MS = 250

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import { type Result, succeeded } from '../workspace.ts'
 import { sortNames, tryNextPods } from './invariants.ts'
 import type { Intent, Story } from './story.ts'
@@ -77,7 +78,7 @@ async function observe(story: Story): Promise<Observed> {
 }
 
 function expectServing({ stdout, stderr }: Result, aliases: readonly string[]): void {
-  const line = (stdout + stderr).match(/Serving now: .*/g)?.at(-1)
+  const line = (stdout + stderr).match(new RegExp(`${DEPLOY_SAYS.serving} .*`, 'g'))?.at(-1)
   expect.soft(line, 'invariant 5: what deploy says serves').toContain(aliases.join(', '))
 }
 
@@ -88,7 +89,7 @@ function expectNamed({ workloads }: Story, result: Result, expected: readonly st
   const named = sortNames(
     workloads.filter(({ kind, namespace, name }) => mentioned.has(`${kind} ${namespace}/${name}`)),
   )
-  const counted = Number(/ and (\d+) more workloads/.exec(shown)?.[1] ?? 0)
+  const counted = Number(new RegExp(DEPLOY_SAYS.moreWorkloads('(\\d+)')).exec(shown)?.[1] ?? 0)
   const others = named.filter((name) => !expected.includes(name))
   expect
     .soft({ others, total: named.length + counted }, `invariant 5: what deploy names\n${shown}`)

@@ -5,6 +5,7 @@ import { expect, vi } from 'vitest'
 import { type Document, parse, parseDocument, stringify } from 'yaml'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { ROOT } from '#test/docs/pages.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import type { Cloud } from '../aws/cloud.ts'
 import type { Deployed } from '../functions.ts'
 import { workload } from '../objects.ts'
@@ -19,7 +20,7 @@ import { locateKind, OWN } from './workloads.ts'
 export const POLICY = 'policies/signed-images.yaml'
 
 /** The message of the policy that `init` writes. A denial has no code that tells its cause. */
-export const NOT_SIGNED = 'not signed by the key of this project'
+export const NOT_SIGNED = ADMISSION_SAYS.notSignedBy(ADMISSION_SAYS.projectKey)
 
 /** With a pin by URL, `init` spends no time on packing. This checkout is linked in as the package. */
 const PIN = 'https://packages.example.com/countersign.tgz'

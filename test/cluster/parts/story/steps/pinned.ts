@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+import { PINNING_SAYS } from '#test/sentences/admission.ts'
 import { imagesOf } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
 import type { Story } from '../story.ts'
@@ -30,7 +31,7 @@ export async function releaseTwoBuilds(story: Story): Promise<void> {
 
   expect(story.listStarted(web.name)).toEqual([story.builds.find(stored)])
   expect(story.listStarted(nameMigration(web))).toEqual([build])
-  expect(stderr).toMatch(/has moved.*two builds/)
+  expect(stderr).toMatch(new RegExp(`${PINNING_SAYS.moved('\\S+')}.*${PINNING_SAYS.twoBuilds}`))
   expect(stderr).toContain(build.digest)
 }
 
