@@ -4,6 +4,7 @@ import type { CompiledPolicy } from '../types.ts'
 import { pathsIn, readByExceptions } from '../update/affected.ts'
 import { isDecidedByCreation } from './creation.ts'
 import { listsImageVolumes } from './image-volumes.ts'
+import type { ListedPolicy } from './members.ts'
 import { Monotonicity } from './monotonicity.ts'
 import { CREATION_INPUT, exceptionsInput, imagesInput } from './review-input.ts'
 import { FAILS, isMonotone, opaque, type Summary } from './summary.ts'
@@ -37,7 +38,7 @@ const ABOUT_IMAGES: ReadonlySet<string> = new Set([
  * taken to be without exceptions and match conditions. Message expressions are ignored, since they
  * run only on a failure.
  */
-export function listNeeds(policy: CompiledPolicy): ListNeed[] {
+export function listNeeds(policy: ListedPolicy): ListNeed[] {
   const found = new Map<string, ListNeed>()
   const add = (kind: ListNeed['kind'], path: string, all: readonly string[]) => {
     for (const what of all) found.set(`${path}: ${what}`, { kind, path, what })

@@ -4,6 +4,7 @@ import { selectsAll } from '../selector.ts'
 import type { CompiledCondition, CompiledPolicy, MatchConstraints, ResourceRule } from '../types.ts'
 import { presenceOf } from './fields.ts'
 import { type Group, isSingle } from './groups.ts'
+import type { ReviewedPolicy } from './members.ts'
 import { Monotonicity } from './monotonicity.ts'
 import { imagesInput, REVIEW_INPUT } from './review-input.ts'
 import { CONSTANT, type Direction, FAILS, isMonotone, opaque, type Summary } from './summary.ts'
@@ -48,7 +49,7 @@ const UPDATES: readonly Reviewed[] = [
  *
  * @param enabled the names of the cluster's exceptions; all of them when absent
  */
-export function reviewNeeds(policy: CompiledPolicy, enabled?: ReadonlySet<string>): ReviewNeeds {
+export function reviewNeeds(policy: ReviewedPolicy, enabled?: ReadonlySet<string>): ReviewNeeds {
   const ofConstraints = constraintNeeds(policy.matchConstraints)
   if (ofConstraints === undefined) return { isAsked: false, needs: [] }
   const needs = new ExpressionNeeds(policy)

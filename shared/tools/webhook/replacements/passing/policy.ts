@@ -1,6 +1,7 @@
 import type { Node } from '../../../../cel/ast.ts'
 import { compile } from '../../../../cel/compile/compile.ts'
 import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
+import type { CopyablePolicy } from '../../../../policy/analysis/members.ts'
 import { selectsAll } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { getAdmissionEnvironment, getPlanner } from '../../../apiserver/expressions/compile.ts'
@@ -37,7 +38,7 @@ export function listOwnedForms(source: PolicySource): CompiledPolicy[] {
 }
 
 /** Copies the forms of one policy for an API server of this version. Throws `NotCopied`. */
-export function copyPolicy(forms: readonly CompiledPolicy[], minor: number): CopiedPolicy {
+export function copyPolicy(forms: readonly CopyablePolicy[], minor: number): CopiedPolicy {
   const copies = forms.map((form) => copyForm(form, minor))
   const verdicts = copies.map(({ verdict }) => ({ text: verdict, ast: compileFor(minor, verdict) }))
   return {
@@ -53,7 +54,7 @@ function getKey([form]: readonly CompiledPolicy[]): string {
   return form ? policyKey(form) : ''
 }
 
-function copyForm(form: CompiledPolicy, minor: number) {
+function copyForm(form: CopyablePolicy, minor: number) {
   const { namespace, matchConstraints, validationActions } = form
   if (!validationActions.includes('Deny')) throw causes.onlyAudits()
   if (namespace !== undefined && !selectsAll(matchConstraints.namespaceSelector))
