@@ -16,10 +16,10 @@ import {
 } from '#shared/tools/fleet/inspect/cluster/other-cluster.ts'
 import { findLoginProblem } from '#shared/tools/fleet/inspect/functions/logins.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
-import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
-import type { ListResult } from '#shared/tools/fleet/replacements/result.ts'
 import { writeReports } from '#shared/tools/fleet/reports/write.ts'
 import { refreshCluster, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
+import type { RefreshPorts } from '#shared/tools/fleet/verified-list/refresh.ts'
+import type { ListResult } from '#shared/tools/fleet/verified-list/result.ts'
 import manifest from '../package.json' with { type: 'json' }
 import { BUILD } from './adapters/build.ts'
 import { connectLogin } from './adapters/cluster-login/connect.ts'

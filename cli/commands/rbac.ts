@@ -10,14 +10,14 @@ import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Account } from '#shared/tools/fleet/rbac/account.ts'
-import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
 import { CONTROLLER_TASKS } from '#shared/tools/fleet/rbac/tasks.ts'
+import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import {
   VERIFIED_ACCOUNT,
   VERIFIED_BINDING,
   VERIFIED_ROLE,
-} from '#shared/tools/webhook/replacements/names.ts'
+} from '#shared/tools/webhook/verified-list/names.ts'
 
 interface Flags {
   config: string

@@ -18,10 +18,10 @@ import { toSource } from './registry-credentials.ts'
 import { checkControllerSecrets } from './schema/controller.ts'
 import { applyDefaults } from './schema/defaults.ts'
 import { checkPullSecrets } from './schema/pull-secrets.ts'
-import { checkReplacements } from './schema/replacements.ts'
 import { CONFIG, type ConfigDocument } from './schema/root.ts'
 import { checkStoredVariables } from './schema/secrets.ts'
 import { checkFields, type Issue } from './schema/values.ts'
+import { checkVerifiedList } from './schema/verified-list.ts'
 import { describeIssue, listErrors } from './schema-errors.ts'
 
 /** The schema, with the checks that span its sections. */
@@ -31,7 +31,7 @@ const CHECKED_CONFIG = CONFIG.check(
   checkFields(checkKubernetesSink),
   checkFields(checkControllerSecrets),
   checkFields(checkPullSecrets),
-  checkFields(checkReplacements),
+  checkFields(checkVerifiedList),
   checkFields(checkStoredVariables),
 )
 

@@ -16,8 +16,8 @@ import {
 import { createNewPodLister } from '#shared/tools/fleet/audit/new-pods.ts'
 import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { createEntryVerifier } from '#shared/tools/fleet/replacements/entries.ts'
-import type { EntryVerifier } from '#shared/tools/fleet/replacements/verdicts.ts'
+import { createEntryVerifier } from '#shared/tools/fleet/verified-list/entries.ts'
+import type { EntryVerifier } from '#shared/tools/fleet/verified-list/verdicts.ts'
 
 interface Options extends Omit<AuditOptions, 'live' | 'context' | 'now'> {
   platform: Platform

@@ -1,7 +1,7 @@
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { onAbort } from '#shared/timeout.ts'
-import { describeEntries, type ListResult } from '#shared/tools/fleet/replacements/result.ts'
-import { HOUR_MS } from '#shared/tools/fleet/replacements/role.ts'
+import { describeEntries, type ListResult } from '#shared/tools/fleet/verified-list/result.ts'
+import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import type { ControllerRun } from './run-record.ts'
 
 /**

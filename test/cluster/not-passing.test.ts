@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findController } from '#shared/admission/owner.ts'
-import { findMaxItems } from '#shared/tools/webhook/replacements/passing/condition.ts'
+import { findMaxItems } from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { Random } from '#test/generator/random.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { SEED, scale } from '#test/runner/random.ts'
@@ -9,7 +9,7 @@ import {
   exception,
   named,
   rule,
-} from '#test/shared/tools/webhook/replacements/passing/documents.ts'
+} from '#test/shared/tools/webhook/verified-list/passing/documents.ts'
 import { createContainer } from './parts/generated-pods.ts'
 import type { KubeObject } from './parts/objects.ts'
 import {

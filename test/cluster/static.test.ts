@@ -10,7 +10,6 @@ import { readBlocks } from './parts/guide.ts'
 import { pod } from './parts/objects.ts'
 import { MISSING } from './parts/programs.ts'
 import { waitForRbac } from './parts/rbac.ts'
-import { owned } from './parts/replacements/objects.ts'
 import {
   addWorkspace,
   GUARD,
@@ -20,6 +19,7 @@ import {
   tryCreating,
 } from './parts/static.ts'
 import { ADMISSION } from './parts/sync.ts'
+import { owned } from './parts/verified-list/objects.ts'
 import { SERVER_MINOR } from './parts/version.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
 

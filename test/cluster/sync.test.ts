@@ -5,8 +5,8 @@ import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SYNC_RULES } from '#shared/tools/fleet/inspect/cluster/objects.ts'
-import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
-import { VERIFIED_ROLE } from '#shared/tools/webhook/replacements/names.ts'
+import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
+import { VERIFIED_ROLE } from '#shared/tools/webhook/verified-list/names.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { DRY_RUN_SAYS, SYNC_SAYS } from '#test/sentences/sync.ts'
@@ -20,7 +20,7 @@ import {
   RBAC_WRITES,
   STORED,
   UPDATES,
-} from '#test/shared/tools/webhook/replacements/requests.ts'
+} from '#test/shared/tools/webhook/verified-list/requests.ts'
 import { openGuide } from './parts/guide.ts'
 import { startNeighbours } from './parts/neighbours.ts'
 import { type KubeObject, pod } from './parts/objects.ts'

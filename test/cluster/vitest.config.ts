@@ -20,7 +20,7 @@ export default suiteConfig('test/cluster', {
     'changes',
     'terraform-api',
     'deployed',
-    'replacements',
+    'verified-list',
     'scan-validation',
   ]),
   // Bounds for what hangs, far above what a busy machine takes.

@@ -8,8 +8,8 @@ import { testDeploying } from './parts/deploying.ts'
 import { createEarlierPod, type EarlierPod, FORMS } from './parts/earlier-pods.ts'
 import { REGISTRY } from './parts/images.ts'
 import { type Lab, podOf, startLab, WAIT } from './parts/lab.ts'
-import { testReplacements } from './parts/replacements.ts'
 import { HAS_CGROUP_V2, openSandbox, type Sandbox } from './parts/sandbox.ts'
+import { testVerifiedList } from './parts/verified-list.ts'
 
 if (HAS_CGROUP_V2)
   process.stderr.write('SKIPPED: the node suite needs cgroup v1, and this host has cgroup v2.\n')
@@ -222,7 +222,7 @@ describe.skipIf(HAS_CGROUP_V2)('on a real node', () => {
     })
   })
 
-  describe('with replacements', () => testReplacements(() => lab))
+  describe('with replacements', () => testVerifiedList(() => lab))
 
   describe('deploy, with the chart', () => testDeploying(() => lab))
 })

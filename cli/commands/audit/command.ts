@@ -22,8 +22,8 @@ import type { AuditOptions } from '#shared/tools/fleet/audit/fleet.ts'
 import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import type { AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
-import { countReplacements } from '#shared/tools/fleet/replacements/forecast/count.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
+import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
@@ -93,14 +93,14 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
   // The verified lists belong to the project's own policies, so a what-if does not count them.
-  const count: AuditOptions['countReplacements'] = ports.proposed
+  const count: AuditOptions['forecastOutage'] = ports.proposed
     ? undefined
     : (cluster, ...rest) =>
-        countReplacements({ deployment, cluster, hash: ports.platform.hash }, ...rest)
+        forecastOutage({ deployment, cluster, hash: ports.platform.hash }, ...rest)
   const report = await auditClusters(deployment, targets, {
     ...ports,
     onProgress,
-    countReplacements: count,
+    forecastOutage: count,
   }).finally(() => io.status?.(''))
   const hasStatus = (html !== undefined || output === 'html') && filename.length === 0
   const asked = targets.map(({ cluster }) => cluster)

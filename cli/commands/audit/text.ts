@@ -12,12 +12,12 @@ import type {
   AuditFindingType,
   AuditReport,
   ClusterAudit,
-  ReplacementCount,
+  OutageForecast,
 } from '#shared/tools/fleet/audit/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
-import { describeCount, describeRisk } from './replacements.ts'
+import { describeCount, describeRisk } from './verified-list.ts'
 
 /**
  * The most reasons shown for a cluster without `--verbose`. With their workloads they fill a
@@ -41,7 +41,7 @@ export function renderText(report: AuditReport, io: Io, isVerbose: boolean): str
   const out = new Printer({ hasColor: io.colors.isColorSupported, columns: io.columns, isVerbose })
   for (const cluster of report.clusters) {
     printCluster(out, cluster)
-    if (cluster.replacements) printReplacements(out, cluster.replacements)
+    if (cluster.replacements) printOutageForecast(out, cluster.replacements)
   }
   if (report.attestors.length > 0) {
     out.heading('Attestors', '(ALONE counts the images that no other attestor verifies)')
@@ -106,7 +106,7 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
   }
 }
 
-function printReplacements(out: Printer, count: ReplacementCount): void {
+function printOutageForecast(out: Printer, count: OutageForecast): void {
   const [first = '', ...notes] = describeCount(count)
   out.line('  ', ['bold', first])
   for (const note of notes) out.line(['dim', `    ${note}`])

@@ -11,7 +11,7 @@ import {
 } from '#shared/tools/fleet/inspect/dry-run/later-webhooks.ts'
 import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
 import { lastConfigurationName } from '#shared/tools/webhook/names.ts'
-import { findNotListed } from '#shared/tools/webhook/replacements/conditions.ts'
+import { findNotListed } from '#shared/tools/webhook/verified-list/conditions.ts'
 import type { ProbeTarget } from './types.ts'
 
 const CHECK = 'other webhooks'

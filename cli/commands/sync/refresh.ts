@@ -13,9 +13,9 @@ import { openAudit } from '#functions/fleet/audit.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { keepWithoutLogin } from '#shared/tools/fleet/replacements/missing-logins.ts'
-import type { RefreshPorts } from '#shared/tools/fleet/replacements/refresh.ts'
-import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
+import { keepWithoutLogin } from '#shared/tools/fleet/verified-list/missing-logins.ts'
+import type { RefreshPorts } from '#shared/tools/fleet/verified-list/refresh.ts'
+import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 
 /**
  * Selects the clusters with a verified list, for `--refresh-only`. Throws if a cluster named by
@@ -50,7 +50,7 @@ export function createRefresher(
     now: Date.now,
     isOptional,
     async fetchKeys() {
-      const { lists } = await findReplacementLists({ deployment, cluster, hash: nodeHash })
+      const { lists } = await findVerifiedLists({ deployment, cluster, hash: nodeHash })
       const { config } = deployment
       const { env } = io
       return fetchKeys(

@@ -1,8 +1,8 @@
 import type { Io } from '#cli/common/io.ts'
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import type { Change } from '#shared/tools/fleet/inspect/cluster/applied.ts'
-import { describeEntries, describeList } from '#shared/tools/fleet/replacements/result.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
+import { describeEntries, describeList } from '#shared/tools/fleet/verified-list/result.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { formatUnifiedDiff } from '#shared/tools/scan/fix/diff.ts'
 

@@ -11,7 +11,6 @@ import { PLATFORM_NAMES } from '#shared/tools/webhook/platforms.ts'
 import { CONTROLLER } from './controller.ts'
 import { ENDPOINT } from './endpoint.ts'
 import { checkAddresses, EKS_CLUSTER, login } from './login.ts'
-import { REPLACEMENTS } from './replacements.ts'
 import { checkStaticWebhooks } from './static-webhooks.ts'
 import {
   API_SERVER,
@@ -24,6 +23,7 @@ import {
   set,
   text,
 } from './values.ts'
+import { VERIFIED_LIST } from './verified-list.ts'
 
 const LABEL_KEY = text(/^[A-Za-z0-9]([A-Za-z0-9._/-]*[A-Za-z0-9])?$/, 'expected the key of a label')
 const LABEL_VALUE = text(
@@ -292,7 +292,7 @@ const CLUSTER_FIELDS = z.strictObject({
   webhooks: WEBHOOKS.exactOptional().describe(
     'Settings for the webhook configurations that `countersign sync` applies and `countersign webhooks` prints.',
   ),
-  replacements: REPLACEMENTS.exactOptional().describe(
+  replacements: VERIFIED_LIST.exactOptional().describe(
     'Turns on the verified list. The API server then admits the replacement Pods of recently verified workloads without calling the functions, so they also start during an outage.',
   ),
   imageReview: z

@@ -1,5 +1,5 @@
 import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
-import { VERIFIED_GROUP } from '#shared/tools/webhook/replacements/names.ts'
+import { VERIFIED_GROUP } from '#shared/tools/webhook/verified-list/names.ts'
 import type { Control, ControlTarget } from './control.ts'
 import { LINUX_ONLY, PODS, PODS_AND_DEBUGGING, requireOfContainers, SERVERS } from './pods.ts'
 

@@ -5,14 +5,14 @@ import { keepsDigestsOnly } from './keep-digests.ts'
 import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { ownedWorkloads } from './owned.ts'
 import type { WebhookReach } from './reach.ts'
+import type { Webhook } from './types.ts'
 import {
   differOnlyInHash,
   matchesTheList,
   NOT_THE_LIST_CONDITION,
-} from './replacements/conditions.ts'
-import { findPassingHash } from './replacements/passing/condition.ts'
-import { matchesOwnedWorkloads } from './replacements/passing/requests.ts'
-import type { Webhook } from './types.ts'
+} from './verified-list/conditions.ts'
+import { findPassingHash } from './verified-list/passing/condition.ts'
+import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
 

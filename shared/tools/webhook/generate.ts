@@ -11,10 +11,6 @@ import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
-import { planLists } from './replacements/lists.ts'
-import { noteObstacle } from './replacements/obstacles.ts'
-import { type PassingList, planPassing, splitByLists } from './replacements/passing/plan.ts'
-import { splitOffPinning } from './replacements/pinning.ts'
 import {
   checksImages,
   getForms,
@@ -32,6 +28,10 @@ import type {
 } from './types.ts'
 import { createUrlSegments } from './url-segment.ts'
 import { validateWebhookConfiguration } from './validate.ts'
+import { planLists } from './verified-list/lists.ts'
+import { noteObstacle } from './verified-list/obstacles.ts'
+import { type PassingList, planPassing, splitByLists } from './verified-list/passing/plan.ts'
+import { splitOffPinning } from './verified-list/pinning.ts'
 import { buildWebhook, type Run } from './webhook.ts'
 
 /**
@@ -124,7 +124,7 @@ export async function listEntries(
  * Returns the verified lists that these policies' webhooks look up, and the policies that would
  * still stop Pods during an outage.
  */
-export async function planReplacements(
+export async function planVerifiedLists(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<Awaited<ReturnType<typeof planLists>> & { passing: PassingList[] }> {

@@ -2,8 +2,8 @@ import { CONTROLLERS } from '../../admission/workloads.ts'
 import { keepDigestsName } from './names.ts'
 import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { notOwned } from './owned.ts'
-import { NOT_LISTED } from './replacements/conditions.ts'
 import type { Webhook } from './types.ts'
+import { NOT_LISTED } from './verified-list/conditions.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
 
 function getPodSpec(root: string): string {

@@ -3,9 +3,9 @@ import { mayTakeEvidence } from '../../policy/analysis/own-evidence.ts'
 import { selectorKey } from '../../policy/selector.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../policy/types.ts'
-import { seesEveryImage } from './replacements/filter/plan.ts'
 import { checksImages, getForms, type PolicySource } from './sources.ts'
 import type { WebhookOptions } from './types.ts'
+import { seesEveryImage } from './verified-list/filter/plan.ts'
 
 // Sharing a webhook saves calls, and must change no verdict. These functions say what keeps
 // policies apart although their webhooks would have the same selectors and match conditions.

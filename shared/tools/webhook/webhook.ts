@@ -4,10 +4,6 @@ import { bootstrapCondition } from './bootstrap.ts'
 import type { Entry } from './entries.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
-import { notListedCondition, notTheListCondition } from './replacements/conditions.ts'
-import { findList, type PlannedList } from './replacements/lists.ts'
-import { findPassingList, type PassingList } from './replacements/passing/plan.ts'
-import { matchesOwnedWorkloads } from './replacements/passing/requests.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import type { PolicySource } from './sources.ts'
 import type {
@@ -18,6 +14,10 @@ import type {
   WebhookOptions,
   WebhookPhase,
 } from './types.ts'
+import { notListedCondition, notTheListCondition } from './verified-list/conditions.ts'
+import { findList, type PlannedList } from './verified-list/lists.ts'
+import { findPassingList, type PassingList } from './verified-list/passing/plan.ts'
+import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
 
 /** What all webhooks of a cluster are built from. */

@@ -7,7 +7,7 @@ import { readConfig } from '#cli/config/files.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
-import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
+import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { ownedPod, serveObjects } from '#test/fakes/workloads.ts'
 import { createWorld, policyText } from '#test/fakes/world.ts'
@@ -219,7 +219,7 @@ describe('a refresh', () => {
     const { io } = recorder({ env })
     const pods = images.map((image, at) => ownedPod(`db-${at}`, [image]))
     const client = new KubeClient(serveObjects([storedNamespace('shop'), ...pods]), io.signal)
-    const { lists } = await findReplacementLists({ deployment, cluster, hash: nodeHash })
+    const { lists } = await findVerifiedLists({ deployment, cluster, hash: nodeHash })
     const { verify } = createRefresher(io, { deployment, file, cluster, client }, false)
     return (await verify(lists)).entries.map(({ verdict }) => verdict)
   }

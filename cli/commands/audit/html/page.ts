@@ -23,8 +23,8 @@ import {
 } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { KINDS, listFindings } from './findings.ts'
-import { renderReplacements } from './replacements.ts'
 import { renderStatus, STATUS_STYLE } from './status.ts'
+import { renderOutageForecast } from './verified-list.ts'
 
 type Findings = readonly WorkloadFinding[]
 
@@ -54,7 +54,7 @@ export function renderPage(report: AuditReport, status?: StatusReport): Iterable
       ${drillDown}
       ${renderClusters(report, findings)}
       ${renderAttestors(report)}
-      ${renderExceptions(report)}${renderReplacements(report)}
+      ${renderExceptions(report)}${renderOutageForecast(report)}
     </main>`
   const head = { title, version: packageVersion(), style: `${STYLE} ${STATUS_STYLE}` }
   return renderFindingsPage(head, statuses, findings, renderBody)

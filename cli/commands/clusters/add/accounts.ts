@@ -23,8 +23,8 @@ import {
 import type { Plan } from '../carry-out.ts'
 import { findPlace } from '../credentials.ts'
 import type { Inspected } from './inspect.ts'
-import { tryWildcardRole } from './replacements.ts'
 import type { AddFlags } from './types.ts'
+import { tryWildcardRole } from './verified-list.ts'
 
 /** For trying a new token, milliseconds. */
 const LOGIN_TIMEOUT_MS = 10_000

@@ -23,9 +23,9 @@ import { planLogin } from './accounts.ts'
 import { describeCluster, describeExclusions } from './describe.ts'
 import { inheritSettings, listChanges, type Wanted } from './entry.ts'
 import { describeLogins } from './logins.ts'
-import { describeReplacements, planList } from './replacements.ts'
 import { type Selected, selectClusters } from './select.ts'
 import { type AddFlags, listWantedLogins } from './types.ts'
+import { describeVerifiedList, planList } from './verified-list.ts'
 
 interface Run {
   io: Io
@@ -125,7 +125,7 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
       entry === undefined && flags.exclusions,
     ),
   )
-  const { keys: ofList, addsTask } = describeReplacements(plan, { ...entry, ...keys }, flags)
+  const { keys: ofList, addsTask } = describeVerifiedList(plan, { ...entry, ...keys }, flags)
   Object.assign(keys, ofList)
   const logins = await describeLogins(plan, found, { ...entry, ...keys }, flags)
   const before = checkConfig(run.planned)

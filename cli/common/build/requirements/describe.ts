@@ -6,7 +6,7 @@ import { toImageReviewCluster } from '#shared/deployment/image-review-policies.t
 import { hasVerifyingController, listLogins } from '#shared/deployment/logins.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import { getAlarmSeconds } from '#shared/tools/fleet/replacements/remaining.ts'
+import { getAlarmSeconds } from '#shared/tools/fleet/verified-list/remaining.ts'
 import { sortDistinct } from './arns.ts'
 import { allowAzureLogins } from './azure.ts'
 import { findBundleLogins } from './keys.ts'

@@ -44,7 +44,7 @@ export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> 
    * Counts the workloads whose Pods could be replaced during an outage. Only the command line
    * passes this function, because it has to load the model of the API server.
    */
-  countReplacements?:
+  forecastOutage?:
     | ((
         cluster: ClusterConfig,
         listing: Listing,
@@ -162,11 +162,11 @@ export async function listTarget(
 async function auditTarget(
   { cluster }: AuditTarget,
   list: () => Promise<TargetListing>,
-  options: ClusterOptions & Pick<AuditOptions, 'countReplacements'>,
+  options: ClusterOptions & Pick<AuditOptions, 'forecastOutage'>,
 ): Promise<ClusterAudit> {
   try {
     const listing = await list()
-    const replacements = await options.countReplacements?.(cluster, listing, options)
+    const replacements = await options.forecastOutage?.(cluster, listing, options)
     const audited = await auditCluster(listing, options)
     return {
       ...audited,

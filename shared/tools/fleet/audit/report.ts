@@ -42,14 +42,14 @@ export interface ClusterAudit {
   /** The audited image policies and ValidatingPolicies that matched nothing. */
   unusedPolicies?: readonly UnusedPolicy[]
   /** Set if the cluster has `replacements`, except under `--policies`. */
-  replacements?: ReplacementCount
+  replacements?: OutageForecast
 }
 
 /**
  * Counts the workloads whose controllers could replace their Pods while the functions, a registry
  * or a key service are down.
  */
-export interface ReplacementCount {
+export interface OutageForecast {
   /** The top owners of Pods and templates. Pods without a controller are not counted. */
   workloads: number
   comeBack: number

@@ -20,7 +20,7 @@ import {
   WRITE_REPORTS_RULES,
 } from '../reports/rights.ts'
 import type { Grant, Rights, Rule } from './account.ts'
-import { ENTRIES_RULE, LIST_RULES, REPLACEMENTS_SUFFIX } from './replacements.ts'
+import { ENTRIES_RULE, LIST_RULES, VERIFIED_LIST_SUFFIX } from './verified-list.ts'
 
 export const CONTROLLER_TASKS = ['sync', 'audit', 'reports', 'replacements'] as const
 
@@ -87,7 +87,7 @@ function getVerifiedListRole({ tasks, hasList, webhooks }: RbacOptions): Grant[]
     ...(tasks.includes('sync') ? [deleteLast] : []),
   ]
   // The role is written even without rules, so that applying it removes earlier rules.
-  return [{ suffix: REPLACEMENTS_SUFFIX, rules }]
+  return [{ suffix: VERIFIED_LIST_SUFFIX, rules }]
 }
 
 /** A sentence for each policy that matches something to which no right is given. */

@@ -31,9 +31,9 @@ import { describeEndedTrial, noteUnstatedFlavour } from '../inspect/static-probl
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import { listSettingsProblems } from './differences.ts'
-import { examineVerifiedList, STATIC_WEBHOOKS_IGNORE_LIST } from './replacements.ts'
 import type { ClusterStatus, ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
+import { examineVerifiedList, STATIC_WEBHOOKS_IGNORE_LIST } from './verified-list.ts'
 import { examineWebhooks } from './webhooks.ts'
 
 /** The time for a direct call that only explains a failure, in milliseconds. */

@@ -1,6 +1,6 @@
 import type { LoginResult } from '../../../admission/dry-run/logins.ts'
 import type { FunctionReport } from '../../../admission/dry-run/report.ts'
-import type { ObstacleReason } from '../../webhook/replacements/obstacles.ts'
+import type { ObstacleReason } from '../../webhook/verified-list/obstacles.ts'
 import type { CheckFinding } from '../inspect/check/findings.ts'
 import type { Problem } from '../inspect/problems.ts'
 

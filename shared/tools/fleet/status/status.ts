@@ -7,8 +7,8 @@ import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
 import { examine, type Findings, type StatusOptions } from './examine.ts'
 import { listActions, listEndingExceptions, listFileProblems, noteRewrites } from './files.ts'
 import { noteGaps } from './gaps.ts'
-import { listObstacles } from './replacements.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
+import { listObstacles } from './verified-list.ts'
 
 /** Tells whether a cluster is protected and up to date. It writes nothing, and never throws. */
 export async function readStatus(options: StatusOptions): Promise<ClusterStatus> {

@@ -1,17 +1,17 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { getName } from '../../../json/fields.ts'
-import { findReplacementLists } from '../../webhook/replacements/cluster.ts'
-import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/replacements/names.ts'
+import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
+import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/verified-list/names.ts'
 import type { Applied, Change } from '../inspect/cluster/applied.ts'
 import type { Deployed } from '../inspect/functions/compare.ts'
 import { chooseToken } from '../inspect/wanted.ts'
-import { asksFor, listVerifiedListConditions } from '../replacements/conditions.ts'
-import { confirmAnswer } from '../replacements/confirm.ts'
-import { isUsable, listHashes } from '../replacements/hashes.ts'
-import { type RefreshOptions, refreshList } from '../replacements/refresh.ts'
-import type { ListResult } from '../replacements/result.ts'
-import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../replacements/role.ts'
-import { isOwn, ListStore, THE_ROLE } from '../replacements/store.ts'
+import { asksFor, listVerifiedListConditions } from '../verified-list/conditions.ts'
+import { confirmAnswer } from '../verified-list/confirm.ts'
+import { isUsable, listHashes } from '../verified-list/hashes.ts'
+import { type RefreshOptions, refreshList } from '../verified-list/refresh.ts'
+import type { ListResult } from '../verified-list/result.ts'
+import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../verified-list/role.ts'
+import { isOwn, ListStore, THE_ROLE } from '../verified-list/store.ts'
 import type { Findings, Run, SyncResult, SyncRun } from './types.ts'
 
 // These are the steps of a sync and a removal that change the verified list.
@@ -64,7 +64,7 @@ export async function prepareList(
     { reports: [...reports], problems: [] },
     { ...run, ...refresher },
   )
-  const hashes = listHashes(await findReplacementLists(run))
+  const hashes = listHashes(await findVerifiedLists(run))
   const isNew = hashes.some((hash) => !asksFor(applied.own, hash))
   return isNew && refusal === undefined ? refresh(run, 'apply', applied) : {}
 }
@@ -75,7 +75,7 @@ export async function dropOlderHashes(
   prepared: ListResult | undefined,
 ): Promise<Findings> {
   if (run.refresher === undefined || prepared?.functions !== 'current') return {}
-  const files = await findReplacementLists(run)
+  const files = await findVerifiedLists(run)
   const own = listHashes(files)
   const store = new ListStore({ ...run, ...run.refresher })
   // The older entries admit nothing that the new ones do not, so a failure is ignored, and the next

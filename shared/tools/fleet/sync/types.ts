@@ -6,8 +6,8 @@ import type { Caller } from '../inspect/functions/direct.ts'
 import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import type { TokenMask } from '../inspect/mask.ts'
 import type { Subject } from '../inspect/wanted.ts'
-import type { RefreshPorts } from '../replacements/refresh.ts'
-import type { ListResult } from '../replacements/result.ts'
+import type { RefreshPorts } from '../verified-list/refresh.ts'
+import type { ListResult } from '../verified-list/result.ts'
 import type { Rollback } from './roll-out.ts'
 
 export interface RemovalOptions {

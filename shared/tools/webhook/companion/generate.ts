@@ -8,7 +8,6 @@ import { appliesMutations } from '../mutating.ts'
 import { failedOpenName, withStaticSuffix } from '../names.ts'
 import { NOT_API_SERVER } from '../own-requests.ts'
 import { HAS_CONTROLLER, NOT_OWNED } from '../owned.ts'
-import { NOT_LISTED, NOT_THE_LIST } from '../replacements/conditions.ts'
 import { hasUpdate, mainResources } from '../rules.ts'
 import type {
   Webhook,
@@ -17,6 +16,7 @@ import type {
   WebhookOptions,
   WebhookRule,
 } from '../types.ts'
+import { NOT_LISTED, NOT_THE_LIST } from '../verified-list/conditions.ts'
 import { annotationGuard, findUncoveredUpdates } from './annotations.ts'
 import { type CompanionBinding, type CompanionPolicy, withBinding } from './objects.ts'
 

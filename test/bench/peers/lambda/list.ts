@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
+import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import {
   PINNED_VERB,
   toEntryName,
   VERIFIED_ACCOUNT,
   VERIFIED_GROUP,
   VERIFIED_ROLE,
-} from '#shared/tools/webhook/replacements/names.ts'
+} from '#shared/tools/webhook/verified-list/names.ts'
 import type { Api } from '#test/cluster/parts/api.ts'
 import { succeeded, type Workspace } from '#test/cluster/parts/workspace.ts'
 import type { AwsServices } from '../../aws-project/services.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { HOUR_MS } from '#shared/tools/fleet/replacements/role.ts'
+import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
@@ -12,7 +12,7 @@ import {
   startForecasts,
   summarize,
   web,
-} from './replacements-setup.ts'
+} from './verified-list-setup.ts'
 
 const { forecast, host, policy, signed, unsigned, world } = await startForecasts()
 

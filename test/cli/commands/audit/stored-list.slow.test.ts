@@ -5,15 +5,15 @@ import { KubeClient, type KubeTransport } from '#shared/cluster/kube-client.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { checkWebhooks } from '#shared/tools/fleet/inspect/cluster/other-cluster.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
-import { createList } from '#shared/tools/fleet/rbac/replacements.ts'
-import { countReplacements } from '#shared/tools/fleet/replacements/forecast/count.ts'
-import { formatRules, getValidity, HOUR_MS } from '#shared/tools/fleet/replacements/role.ts'
-import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
-import { CURRENT_NAME, GRANT_REASON } from '#shared/tools/webhook/replacements/names.ts'
+import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
+import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count.ts'
+import { formatRules, getValidity, HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
+import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { CURRENT_NAME, GRANT_REASON } from '#shared/tools/webhook/verified-list/names.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { serveObjects } from '#test/fakes/workloads.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
-import { cluster, exception, startForecasts, summarize, web } from './replacements-setup.ts'
+import { cluster, exception, startForecasts, summarize, web } from './verified-list-setup.ts'
 
 const { host, policy, signed, unsigned, world } = await startForecasts()
 
@@ -50,7 +50,7 @@ async function toSubject(documents: object[], { kubernetes }: Row, settings: obj
 /** An API server with a workload, and with the webhooks and the list of `synced`. */
 async function serveCluster(row: Row): Promise<KubeTransport> {
   const { documents = [policy()], synced = documents, image = signed.pinned, hours = 0 } = row
-  const { lists, passing } = await findReplacementLists(await toSubject(synced, row))
+  const { lists, passing } = await findVerifiedLists(await toSubject(synced, row))
   const validity = getValidity({ validHours: 24, now: Date.now() + hours * HOUR_MS })
   const entries = [
     { hash: row.hash ?? lists[0]!.hash, name: `shop 1=${image} 0= 0=` },
@@ -159,7 +159,7 @@ test.each<[string, Row, string]>([
   const { clusters } = await auditClusters(files.deployment, [target], {
     platform: { env: ENV, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES },
     signal,
-    countReplacements: (_, ...rest) => countReplacements(files, ...rest),
+    forecastOutage: (_, ...rest) => forecastOutage(files, ...rest),
   }).finally(world.reset)
   expect(clusters[0]?.error).toBeUndefined()
   const count = clusters[0]?.replacements

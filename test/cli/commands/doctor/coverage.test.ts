@@ -13,7 +13,7 @@ import {
   exception,
   matching,
   rule,
-} from '#test/shared/tools/webhook/replacements/passing/documents.ts'
+} from '#test/shared/tools/webhook/verified-list/passing/documents.ts'
 import {
   CONFIG,
   constraint,

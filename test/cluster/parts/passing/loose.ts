@@ -3,7 +3,7 @@ import {
   exception,
   named,
   rule,
-} from '#test/shared/tools/webhook/replacements/passing/documents.ts'
+} from '#test/shared/tools/webhook/verified-list/passing/documents.ts'
 import type { KubeObject } from '../objects.ts'
 import type { Sample } from './samples.ts'
 

@@ -6,13 +6,13 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
-import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
-import { CURRENT_NAME, VERIFIED_BINDING } from '#shared/tools/webhook/replacements/names.ts'
-import { findNotPassing } from '#shared/tools/webhook/replacements/passing/condition.ts'
-import { createPassingTest } from '#shared/tools/webhook/replacements/passing/explain.ts'
-import { createFunctions } from '#test/shared/tools/webhook/replacements/passing/documents.ts'
-import { listingBinding, listingRole } from '#test/shared/tools/webhook/replacements/requests.ts'
-import { subjectOf } from '#test/shared/tools/webhook/replacements/setup.ts'
+import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { CURRENT_NAME, VERIFIED_BINDING } from '#shared/tools/webhook/verified-list/names.ts'
+import { findNotPassing } from '#shared/tools/webhook/verified-list/passing/condition.ts'
+import { createPassingTest } from '#shared/tools/webhook/verified-list/passing/explain.ts'
+import { createFunctions } from '#test/shared/tools/webhook/verified-list/passing/documents.ts'
+import { listingBinding, listingRole } from '#test/shared/tools/webhook/verified-list/requests.ts'
+import { subjectOf } from '#test/shared/tools/webhook/verified-list/setup.ts'
 import type { Api } from '../api.ts'
 import { ADMISSION } from '../sync.ts'
 import { SERVER_MINOR, SERVER_VERSION } from '../version.ts'
@@ -47,7 +47,7 @@ export async function planSample(sample: Sample) {
   })
   const policies = selectPolicies(deployment, subject.cluster, hash)
   const { webhooks } = (await generateWebhooks(policies, options)).validating
-  const { passing, obstacles } = await findReplacementLists(subject)
+  const { passing, obstacles } = await findVerifiedLists(subject)
   const functions = createFunctions(subject, Date.now)
   const hooks = passing.map((list) => ({
     list,

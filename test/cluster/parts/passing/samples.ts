@@ -10,7 +10,7 @@ import {
   named,
   PODS,
   rule,
-} from '#test/shared/tools/webhook/replacements/passing/documents.ts'
+} from '#test/shared/tools/webhook/verified-list/passing/documents.ts'
 import type { KubeObject } from '../objects.ts'
 
 /** The documents of one project. */

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
+import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { constraint, generate } from './generate-setup.ts'
-import { exception, named, rule } from './replacements/passing/documents.ts'
-import { subjectOf } from './replacements/setup.ts'
+import { exception, named, rule } from './verified-list/passing/documents.ts'
+import { subjectOf } from './verified-list/setup.ts'
 
 const FIRST = 'object.spec.containers[0]'
 const AFFINITY = "object.spec.?affinity.orValue('')"
@@ -10,7 +10,7 @@ const NO_AUTOGEN = { autogen: { podControllers: { controllers: [] } } }
 
 async function plan(documents: object[], kubernetes = '1.38') {
   const cluster = { kubernetes, api: { server: 'https://127.0.0.1', tokenEnv: 'A' } }
-  const { passing, obstacles } = await findReplacementLists(await subjectOf(documents, { cluster }))
+  const { passing, obstacles } = await findVerifiedLists(await subjectOf(documents, { cluster }))
   return {
     text: passing[0]?.condition.expression ?? '',
     said: obstacles.map(({ message, fix }) => `${message}: ${fix}`),

@@ -8,14 +8,14 @@ import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-
 import { findGaps } from '#shared/tools/webhook/gaps.ts'
 import { generateWebhooks, listNeededWebhooks } from '#shared/tools/webhook/generate.ts'
 import { readReach } from '#shared/tools/webhook/reach.ts'
-import { findReplacementLists } from '#shared/tools/webhook/replacements/cluster.ts'
 import type { WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import { getRoute } from '#shared/tools/webhook/url.ts'
+import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { keyAttestor, PEM } from '#test/shared/policy/documents.ts'
 import { OPTIONS } from './generate-setup.ts'
 import { POD_RULE, policyDocument } from './policies.ts'
-import { type Settings, subjectOf, withCondition } from './replacements/setup.ts'
+import { type Settings, subjectOf, withCondition } from './verified-list/setup.ts'
 
 const RAISED = { defaults: '0.7' }
 const KEYS = { staleWebhooks: 'evaluate', trialUntilDeny: true, deployCheck: 'stop' }
@@ -246,7 +246,7 @@ describe('with the verified list', () => {
   ])('a policy that %s leaves the others their own list', async (_, spec, expected) => {
     const config = { ...RAISED, trialUntilDeny: false }
     const subject = await subjectOf([starter('a'), starter('b'), starter('c', spec)], { config })
-    const { lists } = await findReplacementLists(subject)
+    const { lists } = await findVerifiedLists(subject)
     const names = lists.map(({ policies }) => policies.map(({ name }) => name).join('+'))
     expect(names.sort()).toEqual(expected)
   })

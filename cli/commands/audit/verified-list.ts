@@ -1,0 +1,21 @@
+import { counted, numberText } from '#shared/numbers.ts'
+import type { OutageForecast, WorkloadGroup } from '#shared/tools/fleet/audit/report.ts'
+
+/** Says how many workloads would get new Pods in an outage, and whether the list was unreadable. */
+export function describeCount({ workloads, comeBack, listUnread }: OutageForecast): string[] {
+  const count = `${numberText(comeBack)} of ${counted(workloads, 'workload')} would come back in an outage`
+  return listUnread === undefined
+    ? [count]
+    : [
+        `${count}, once a refresh has put them on the verified list`,
+        `the verified list was not read: ${listUnread}`,
+      ]
+}
+
+/**
+ * Risks are listed together with the workloads that would not come back, so the text says that
+ * these still would.
+ */
+export function describeRisk({ message }: WorkloadGroup): string {
+  return `would come back in an outage today, but ${message}`
+}

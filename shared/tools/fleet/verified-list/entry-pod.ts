@@ -1,0 +1,48 @@
+import type { CompiledPolicy } from '../../../policy/types.ts'
+import { toEntryName } from '../../webhook/verified-list/names.ts'
+import { type RunningPod, readPod } from '../audit/pod.ts'
+
+/** A Pod that is built from an entry's name alone, so that its verdict depends on nothing else. */
+export interface EntryPod extends RunningPod {
+  /** The images of its containers and volumes. */
+  images: readonly string[]
+}
+
+/** Builds the Pod of an entry. Returns undefined if no Pod could have an entry with this name. */
+export function readEntryPod(name: string): EntryPod | undefined {
+  const [namespace = '', ...parts] = name.split(' ')
+  const lists = parts.map((part) => part.replace(/^\d+=/, '').split(',').filter(Boolean))
+  const [containers = [], initContainers = [], volumes = []] = lists
+  const toContainers = (images: readonly string[], prefix: string) =>
+    images.map((image, at) => ({ name: `${prefix}-${at}`, image }))
+  const spec = {
+    containers: toContainers(containers, 'container'),
+    // The spec has a real Pod's shape, because an expression may fail on an absent list, or on a
+    // volume that is not an image.
+    ...(initContainers.length > 0 && { initContainers: toContainers(initContainers, 'init') }),
+    ...(volumes.length > 0 && {
+      volumes: [
+        ...volumes.map((reference, at) => ({ name: `image-${at}`, image: { reference } })),
+        { name: 'other', emptyDir: {} },
+      ],
+    }),
+  }
+  if (toEntryName(namespace, spec) !== name) return undefined
+  const pod = readPod({ metadata: { name: 'replacement', namespace }, spec })
+  return pod && { ...pod, images: lists.flat() }
+}
+
+const EVERY_POD = {
+  resourceRules: [
+    { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
+  ],
+  excludeResourceRules: [],
+}
+
+/**
+ * An entry admits a Pod with any name, labels and creator. So the policy is evaluated without its
+ * selectors, conditions and exceptions.
+ */
+export function applyToEveryPod(policy: CompiledPolicy): CompiledPolicy {
+  return { ...policy, matchConstraints: EVERY_POD, matchConditions: [], exceptions: [] }
+}

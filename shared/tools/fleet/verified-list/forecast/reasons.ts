@@ -1,0 +1,177 @@
+import { PIN_ANNOTATION } from '../../../../policy/pin-scope.ts'
+import { policyKey } from '../../../../policy/types.ts'
+import { MAX_LISTED_ITEMS } from '../../../webhook/verified-list/names.ts'
+import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
+import type { BlockReason, RiskReason, WorkloadGroup } from '../../audit/report.ts'
+import { formatSetupCommand } from '../../rbac/verified-list.ts'
+import type { ReplacedWorkload } from '../workloads.ts'
+
+export type Reason<Name> = Omit<WorkloadGroup<Name>, 'workloads'> & { detail?: string | undefined }
+
+/** Why a workload's Pods could not be replaced during an outage. */
+export type Block = Reason<BlockReason>
+
+/** Why a workload's Pods could be replaced during an outage now, but perhaps not later. */
+export type Risk = Reason<RiskReason>
+
+interface ReasonDetails {
+  /**
+   * True if an exception would help, because the webhook's match condition would ignore the images
+   * that the exception names.
+   */
+  mayExempt?: boolean
+  maxItems?: number | undefined
+}
+
+type Texts = (
+  about: ReasonDetails & { policy: string; cluster: string },
+) => [message: string, fix: string]
+
+const DEPLOY_AND_SYNC = 'and then deploy and sync'
+
+const TEXTS: Record<
+  Exclude<BlockReason, 'blocking-policy' | 'exception' | 'tag' | 'pin-pods'>,
+  Texts
+> = {
+  'shared-webhook': ({ policy }) => [
+    `policy ${policy} shares its webhook with a policy that cannot use the verified list`,
+    'set webhookConfiguration.timeoutSeconds in this policy, which gives it a webhook of its own',
+  ],
+  'match-condition': ({ policy }) => [
+    `a match condition of policy ${policy} ends in an error for the Pod, so the API server denies the Pod even if it is on the verified list`,
+    "let the condition handle a missing field, as in object.metadata.?labels.?tier.orValue('')",
+  ],
+  job: ({ policy }) => [
+    `policy ${policy} is evaluated for each new Job, and the API server cannot do that by itself`,
+    'remove jobs from its resourceRules, or under autogen from podControllers. Only the Pods of a Job are then checked, and only if the policy matches Pods',
+  ],
+  'foreign-tag': ({ policy }) => [
+    `another webhook or an operator sets an image that policy ${policy} covers, and may set it without a digest`,
+    "configure that webhook or operator with the image's digest, and restart the Pods. After the next refresh, restart one Pod again, so that the audit can see that the Pod arrives with the digest",
+  ],
+  'too-large': ({ maxItems }) => [
+    maxItems === undefined
+      ? `the Pod has more than ${MAX_LISTED_ITEMS} containers and volumes, or an invalid image reference`
+      : `the Pod has more than ${maxItems} containers, volumes and other items, which is more than the API server evaluates`,
+    maxItems === undefined ? 'correct the image, or split the Pod' : 'split the Pod',
+  ],
+  rejected: ({ policy, mayExempt }) => [
+    policy === ''
+      ? 'the images do not pass'
+      : `the images do not pass policy ${policy}, so they cannot be put on the verified list`,
+    mayExempt
+      ? `sign the images, or add an exception whose spec.images matches them and whose match condition is request.namespace in ['NAME'], ${DEPLOY_AND_SYNC}`
+      : 'use images that pass the policy. With these policies, an exception does not help during an outage',
+  ],
+  rewritten: ({ policy }) => [
+    `MutatingPolicy ${policy} fails open, so during an outage it does not rewrite the Pod's image`,
+    'write the rewritten image into the template, with its digest',
+  ],
+  violation: ({ policy }) => [
+    `the workload's next Pod or Job does not pass policy ${policy}`,
+    `correct the workload, or add an exception whose match conditions name its namespace and select its Pods, ${DEPLOY_AND_SYNC}`,
+  ],
+  'skipped-mutation': ({ policy }) => [
+    `the Pod passes policy ${policy} only after a MutatingPolicy has changed it, and MutatingPolicies do not run during an outage`,
+    'write what the MutatingPolicy adds into the template',
+  ],
+  unavailable: () => [
+    'a registry or key service did not answer or needs a login, so the images could not be verified',
+    'run the audit again when that service is available, with a login that it accepts',
+  ],
+  'not-listed': ({ cluster }) => [
+    "the workload passes, but it is not on the cluster's verified list",
+    `wait for the next refresh, or run \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+  'not-asked': ({ cluster }) => [
+    "the workload passes, but the cluster's webhooks do not use the verified list: they are outdated or static, or another Pod webhook runs after them",
+    `run \`countersign status --cluster ${cluster}\`, which says what to change`,
+  ],
+  'not-synced': ({ cluster }) => [
+    "the workload passes, but the cluster's webhooks lack a newer exception, or were written by an earlier release of Countersign",
+    `deploy these files, and run \`countersign sync --cluster ${cluster}\``,
+  ],
+  'not-granted': ({ cluster }) => [
+    'the workload passes, but the API server ignores the verified list, because another role binding or authorizer answers first',
+    `run \`countersign status --cluster ${cluster}\`, which says what to change`,
+  ],
+  'no-list': ({ cluster }) => [
+    'the workload passes, but the cluster lacks the ClusterRole of the verified list, or its binding',
+    `unless you deleted it on purpose, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+}
+
+const RISKS: Record<RiskReason, Texts> = {
+  'exception-ends': () => [
+    'it depends on an exception that expires within replacements.validHours',
+    `make the workload pass without the exception, or extend the exception's expiresAt, ${DEPLOY_AND_SYNC}`,
+  ],
+  'stored-mutation': () => [
+    'its running Pod may pass the ValidatingPolicies only because of a MutatingPolicy, which does not run during an outage',
+    'configure the operator to set the fields that the ValidatingPolicies require',
+  ],
+  'injected-image': ({ cluster }) => [
+    'its entry in the verified list names an injected image, and will stop matching when the injector is upgraded',
+    `restart one Pod in the namespace after each upgrade of the injector, and run \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+}
+
+export function toBlock(
+  reason: keyof typeof TEXTS,
+  cluster: string,
+  { policy, detail, ...more }: Pick<Block, 'policy' | 'detail'> & ReasonDetails = {},
+): Block {
+  const [message, fix] = TEXTS[reason]({ policy: policy ?? '', cluster, ...more })
+  return { reason, ...(policy && { policy }), message, fix, detail }
+}
+
+export function toRisk(reason: RiskReason, cluster: string, detail: string): Risk {
+  const [message, fix] = RISKS[reason]({ policy: '', cluster })
+  return { reason, message, fix, detail }
+}
+
+export function fromObstacle({
+  policy: compiled,
+  message,
+  fix,
+}: Omit<Obstacle, 'selectors'>): Block {
+  const policy = policyKey(compiled)
+  return { reason: 'blocking-policy', policy, message: `policy ${policy} ${message}`, fix }
+}
+
+const WRITE_DIGEST = 'write the digest into the template, as IMAGE:TAG@sha256:…'
+
+/** The kinds that `kubectl rollout restart` knows. */
+const RESTARTED_KINDS = ['Deployment', 'StatefulSet', 'DaemonSet']
+
+/**
+ * Advises how to get a digest into a workload's template, which depends on the workload's owner.
+ * `isPinning` means that mutate pins the image, so that a rollout restart may be enough.
+ */
+export function adviseOnTag(
+  { policy, detail }: Pick<Block, 'policy' | 'detail'>,
+  { owner, hasOwnedTemplate, pinsOnlyPods }: ReplacedWorkload,
+  isPinning: boolean,
+): Block {
+  const message = `the template has no digest for an image that policy ${policy} covers`
+  const advise = (fix: string): Block => ({ reason: 'tag', policy, message, fix, detail })
+  if (hasOwnedTemplate)
+    return advise(
+      'write the digest into the resource that owns the template, as IMAGE:TAG@sha256:…',
+    )
+  if (owner.kind === 'Job') return advise('create the Job again, with IMAGE:TAG@sha256:…')
+  if (!isPinning) return advise(WRITE_DIGEST)
+  if (pinsOnlyPods)
+    return {
+      ...advise(
+        `write the digest into the template, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that the next change of its template pins it`,
+      ),
+      reason: 'pin-pods',
+      message: `only Pods are pinned (pin: pods), so the template has no digest for an image that policy ${policy} covers`,
+    }
+  return RESTARTED_KINDS.includes(owner.kind)
+    ? advise(
+        `${WRITE_DIGEST}; unless Terraform manages the workload, \`kubectl rollout restart\` does that for you`,
+      )
+    : advise(WRITE_DIGEST)
+}

@@ -1,0 +1,85 @@
+import { objectAt } from '../../../json/fields.ts'
+import { groupsOf } from '../../grouped.ts'
+import type { VerifiedLists } from '../../webhook/verified-list/cluster.ts'
+import { listNames } from '../../webhook/verified-list/filter/apply.ts'
+import { narrowFilter } from '../../webhook/verified-list/filter/plan.ts'
+import { haveSamePolicies, isWithin } from '../../webhook/verified-list/list-hash.ts'
+import type { ImageList, VerifiedList } from '../../webhook/verified-list/lists.ts'
+import { readEntryPod } from './entry-pod.ts'
+import { type Entry, getEntryKey } from './role.ts'
+
+// Entries are stored under a hash of a webhook's policies and exceptions. Between a deployment and
+// the next sync, the cluster's webhooks still look up the old hashes. These functions decide which
+// old hashes a refresh may keep, and copy their entries to the new hashes.
+
+export type Lists = Pick<VerifiedLists, 'lists' | 'passing'>
+
+/**
+ * How many older hashes of one list a refresh renews if it does not know the webhooks. Each has its
+ * own copy of the entries.
+ */
+const MAX_OLDER_HASHES = 3
+
+export function listHashes({ lists, passing }: Lists): string[] {
+  return [...lists, ...passing].map(({ hash }) => hash)
+}
+
+/** True if this hash is compatible with one of the lists that the project's files describe. */
+export function isUsable(hash: string, { lists, passing }: Lists): boolean {
+  return [...lists, ...passing].some((list) => isHashCompatible(hash, list))
+}
+
+/**
+ * True if a webhook that looks up this hash skips no request that the list's own webhook would not
+ * skip.
+ */
+export function isHashCompatible(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
+  return isWithin(hash, list.widestHash ?? list.hash) || hash === list.formerHash
+}
+
+/**
+ * Appends a copy of each list for the older, compatible hashes in `stored`, so that their entries
+ * are renewed too.
+ */
+export async function addOlderLists(files: Lists, stored: readonly string[]): Promise<Lists> {
+  // A longer hash has more exceptions, and so is the newer one.
+  const newestFirst = stored.toSorted((a, b) => b.length - a.length)
+  const findOlder = <List extends VerifiedList>(list: List) =>
+    newestFirst
+      .filter((hash) => hash !== list.hash && isHashCompatible(hash, list))
+      .slice(0, MAX_OLDER_HASHES)
+      .map((hash) => ({ ...list, hash }))
+  const older = files.lists
+    .flatMap(findOlder)
+    .map(async (list) => ({ ...list, filter: await narrowFilter(list.filter, list.hash) }))
+  return {
+    lists: [...files.lists, ...(await Promise.all(older))],
+    passing: [...files.passing, ...files.passing.flatMap(findOlder)],
+  }
+}
+
+/**
+ * Copies the stored entries of the same policies to each list's current hash, without extending
+ * their validity. An entry's images have passed without exceptions, so they need not be verified
+ * again. This keeps the verified list working when an exception is deployed during an outage.
+ */
+export function carryOver(
+  stored: readonly Entry[],
+  lists: readonly ImageList[],
+  now: number,
+): Entry[] {
+  const copies = lists.flatMap((list) =>
+    stored
+      .filter(({ hash }) => hash !== list.hash)
+      .filter(({ hash }) => haveSamePolicies(hash, list.hash) || hash === list.formerHash)
+      .flatMap((entry) => {
+        const pod = readEntryPod(entry.name)
+        if (pod === undefined) return []
+        const span = { from: now, until: entry.until }
+        const names = listNames(list, pod.namespace, objectAt(pod.object, 'spec'), span)
+        return names.map((name) => ({ ...entry, hash: list.hash, name }))
+      }),
+  )
+  const longestFirst = [...stored, ...copies].sort((a, b) => b.until - a.until)
+  return groupsOf(longestFirst, getEntryKey).map(([first]) => first)
+}

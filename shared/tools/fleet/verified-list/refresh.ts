@@ -1,0 +1,292 @@
+import { toAdmissionError } from '../../../errors.ts'
+import { counted } from '../../../numbers.ts'
+import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
+import { CURRENT_NAME, VERIFIED_BINDING } from '../../webhook/verified-list/names.ts'
+import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
+import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
+import { isUnverified, type ListResult, listChanges } from './result.ts'
+import {
+  type Entry,
+  findFirstEnd,
+  formatEnd,
+  getEntryKey,
+  getValidity,
+  isListBound,
+  type StoredList,
+} from './role.ts'
+import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from './store.ts'
+import { dropRejected, findNeededUntil, listUnused, updateEntries } from './update.ts'
+import type { EntryResult, EntryResults, EntryVerifier } from './verdicts.ts'
+
+/** How many times a refresh is attempted if another refresh writes in the meantime. */
+const MAX_ROUNDS = 2
+
+/** What a refresh needs besides the files and the cluster. */
+export interface RefreshPorts extends Pick<ConfirmOptions, 'version' | 'build' | 'fetchKeys'> {
+  /** Each call must verify again, and must not use verdicts that were cached before the call. */
+  verify: EntryVerifier
+  /** Epoch milliseconds. */
+  now: () => number
+  /**
+   * Set for a sync from the command line, whose main job is the webhooks. Some failures are then
+   * only warnings: the sync may come before the deployment, its login may leave the verified list
+   * to the controller, or the binding may have been deleted on purpose.
+   */
+  isOptional?: boolean
+}
+
+export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
+  /**
+   * `dry-run` verifies the images, but writes nothing. `check` only reads the verified list.
+   * Defaults to `apply`.
+   */
+  mode?: 'apply' | 'dry-run' | 'check'
+  /**
+   * Whether one of the cluster's webhooks looks up this hash. If the function is absent, every
+   * stored hash is assumed to be in use.
+   */
+  isAsked?: ((hash: string) => boolean) | undefined
+}
+
+interface Run extends RefreshOptions {
+  store: ListStore
+}
+
+interface RefreshProblem {
+  /** An `excusable` problem is only a warning if `isOptional` is set, and otherwise an error. */
+  level: 'warning' | 'excusable' | 'error'
+  message: string
+}
+
+/** The entries of the verified list after the last attempt, and the problems of that attempt. */
+interface Outcome {
+  entries: readonly Entry[] | undefined
+  neededUntil?: number | undefined
+  summary?: Partial<ListResult>
+  problems: RefreshProblem[]
+}
+
+/** What one verification has found, and the entries that follow from it. */
+interface Round {
+  stored: StoredList
+  results: EntryResults
+  functions: Confirmation
+  /** Whether the functions still run the policies of a hash. */
+  isDeployedHash: (hash: string) => boolean
+  entries: Entry[]
+  leftOut: Entry[]
+  neededUntil: number | undefined
+  /** The list has entries, but at least one hash that the project's files need has none. */
+  lacksOwnHash: boolean
+}
+
+/**
+ * Verifies a cluster's workloads, and writes what has passed into its verified list. The rules are
+ * in docs/guides/outage.md. It reports failures and never throws.
+ */
+export async function refreshList(options: RefreshOptions): Promise<ListResult> {
+  const store = new ListStore(options)
+  const run = { ...options, store }
+  // These warnings are collected separately, so that they are reported even if a later step throws.
+  const early: RefreshProblem[] = []
+  const warn = (message: string) => early.push({ level: 'warning', message })
+  const { entries, neededUntil, summary, problems } = await refresh(run, warn).catch(
+    (thrown: unknown) => describeFailure(thrown, store),
+  )
+  const isBound = store.known ? await isListBound(run.client).catch(() => undefined) : undefined
+  const all = [...early, ...problems, ...(isBound === false ? [describeUnbound(run)] : [])]
+  const isWarning = ({ level }: RefreshProblem) =>
+    level === 'warning' || run.mode === 'check' || (level === 'excusable' && run.isOptional)
+  const errors = all.filter((each) => !isWarning(each)).map(({ message }) => message)
+  const end = findFirstEnd(entries ?? [], neededUntil)
+  return {
+    status: 'skipped',
+    written: store.hasWritten,
+    warnings: all.filter(isWarning).map(({ message }) => message),
+    errors,
+    ...summary,
+    ...(errors.length > 0 && { status: 'failed' }),
+    ...(isBound !== undefined && { isBound }),
+    ...(entries && { entries: entries.length }),
+    ...(end !== undefined && { until: formatEnd(end) }),
+  }
+}
+
+async function refresh(run: Run, warn: (message: string) => void): Promise<Outcome> {
+  const { store, mode } = run
+  const read = async () => {
+    const stored = await store.read()
+    if (stored.edited !== undefined)
+      warn(`${THE_ROLE} was found with ${stored.edited}, which a refresh removes`)
+    return stored
+  }
+  if (mode === 'check') return { ...(await read()), problems: [] }
+  const files = await findVerifiedLists(run)
+  if (files.lists.length + files.passing.length === 0)
+    warn(
+      "none of these policies' webhooks can use the verified list: `countersign status` says why",
+    )
+  for (let count = 1; ; count++) {
+    // The role is read before any image is verified. If another refresh then removes an entry, the
+    // write below fails with a conflict and cannot restore that entry.
+    const stored = await read()
+    if (mode !== 'dry-run') await store.checkRight()
+    const round = await verifyRound(run, files, stored)
+    const isConfirmed = round.functions.refusal === undefined
+    const running = isConfirmed ? describeRunning(run) : stored.running
+    if (mode === 'dry-run' || (await store.write(stored, { ...round, running })))
+      return describeRound(round, round.entries)
+    // Another refresh has written, and may have rejected what passed here. Only removals are safe.
+    const current = await store.remove((each) => dropRevoked(each, round))
+    const outcome = describeRound(round, current)
+    if (!isConfirmed || includesAllEntries(current, round.entries)) return outcome
+    if (count < MAX_ROUNDS) continue
+    const message = `nothing was added or renewed, because ${KEEPS_CHANGING}`
+    return { ...outcome, problems: [{ level: 'error', message }, ...outcome.problems] }
+  }
+}
+
+function describeFailure(thrown: unknown, { known }: ListStore): Outcome {
+  const { message } = toAdmissionError(thrown, 'refreshing the verified list')
+  const level = thrown instanceof NoRightError ? 'excusable' : 'error'
+  const entries = known === null ? [] : known?.entries
+  return { entries, neededUntil: known?.neededUntil, problems: [{ level, message }] }
+}
+
+async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<Round> {
+  const clock = run.store.clock()
+  const hashes = new Set(stored.entries.map(({ hash }) => hash))
+  const inUse = [...hashes].filter((hash) => run.isAsked?.(hash) ?? true)
+  const all = await addOlderLists(files, inUse)
+  const carried = carryOver(stored.entries, files.lists, clock.now)
+  const found = addValidatingPolicyEntries(
+    await run.verify(all.lists, carried).catch(toEmptyResults),
+    all,
+  )
+  // The functions are asked last, because a deployment may replace them while images are verified.
+  const functions = await confirmFiles(run)
+  // The command line may lack the functions' credentials, and an unconfirmed refresh could not add
+  // a removed entry again. In both cases, missing credentials remove nothing.
+  const results =
+    run.isOptional || functions.refusal !== undefined ? treatMissingLoginAsOutage(found) : found
+  const running = describeRunning(run)
+  const isDeployedHash = createHashFilter(functions, stored, { hashes: listHashes(all), running })
+  const isConfirmed = functions.refusal === undefined
+  const kept = (isConfirmed ? carried : stored.entries).filter(({ hash }) => isDeployedHash(hash))
+  const validity = isConfirmed ? getValidity(clock) : undefined
+  const updated = updateEntries(kept, { results, hashes: listHashes(files), validity })
+  const neededUntil = findNeededUntil(updated.entries, results, stored.neededUntil)
+  const served = new Set(updated.entries.map(({ hash }) => hash))
+  const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
+  return { ...updated, neededUntil, lacksOwnHash, stored, results, functions, isDeployedHash }
+}
+
+/**
+ * Adds a passing entry for each webhook of ValidatingPolicies. The API server evaluates those
+ * policies itself, so the entry only confirms that the functions still run them.
+ */
+function addValidatingPolicyEntries(results: EntryResults, { passing }: Lists): EntryResults {
+  const verdict = { status: 'pass', isUncovered: true } as const
+  const current = passing.map(({ hash }) => ({ hash, name: CURRENT_NAME, workloads: [], verdict }))
+  return { ...results, entries: [...results.entries, ...current] }
+}
+
+/** Treats missing credentials as an outage, which keeps an entry but does not renew it. */
+function treatMissingLoginAsOutage(results: EntryResults): EntryResults {
+  const entries = results.entries.map((entry): EntryResult => {
+    const { verdict } = entry
+    return verdict.status === 'rejected' && verdict.lacksLogin
+      ? { ...entry, verdict: { ...verdict, status: 'unavailable' } }
+      : entry
+  })
+  return { ...results, entries }
+}
+
+/**
+ * Turns a failure into an empty result, because entries of replaced policies must still be removed.
+ */
+function toEmptyResults(thrown: unknown): EntryResults {
+  const { message } = toAdmissionError(thrown, 'verifying')
+  return { entries: [], isComplete: false, gaps: [message] }
+}
+
+/**
+ * Returns a test of whether the functions still run the policies of a hash. They do not report
+ * those hashes. But the stored hashes are current as long as the functions report the same policy
+ * set and settings as when the role was written.
+ */
+function createHashFilter(
+  { running, refusal }: Confirmation,
+  stored: StoredList,
+  files: { hashes: readonly string[]; running: string },
+): Round['isDeployedHash'] {
+  if (refusal === undefined) return (hash) => files.hashes.includes(hash)
+  return (hash) =>
+    running.every(
+      (each) => each === stored.running || (each === files.running && files.hashes.includes(hash)),
+    )
+}
+
+function dropRevoked(current: StoredList, { stored, results, isDeployedHash }: Round): Entry[] {
+  // If the other refresh recorded another deployment, its knowledge may be newer than ours.
+  const isNewer = current.running !== stored.running
+  return dropRejected(current.entries, results).filter(
+    ({ hash }) => isNewer || isDeployedHash(hash),
+  )
+}
+
+/** True if the verified list already has every wanted entry, and none of them expires earlier. */
+function includesAllEntries(current: readonly Entry[], wanted: readonly Entry[]): boolean {
+  const ends = new Map(current.map((entry) => [getEntryKey(entry), entry.until]))
+  return wanted.every((entry) => (ends.get(getEntryKey(entry)) ?? 0) >= entry.until)
+}
+
+const NOT_DEPLOYED: RefreshProblem = {
+  level: 'warning',
+  message:
+    'the verified list was written for other policies or exceptions, so with the webhooks from these files no Pod can be replaced during an outage: deploy these files, and run `countersign sync` again',
+}
+
+function describeRound(round: Round, entries: readonly Entry[]): Outcome {
+  const { stored, functions, neededUntil } = round
+  // The registry or the credentials of a deleted workload may be gone too, so an unused entry that
+  // cannot be verified is not reported.
+  const unverifiable = new Set(listUnused(round.results).filter(isUnverified))
+  const reported = round.results.entries.filter((entry) => !unverifiable.has(entry))
+  const results = { ...round.results, entries: reported }
+  const { state, refusal, hasOtherFiles } = functions
+  const changes = listChanges(stored.entries, entries, { ...round, results })
+  const status = changes.unverified.length + changes.leftOut.length > 0 ? 'partial' : 'refreshed'
+  const summary: Partial<ListResult> = {
+    ...changes,
+    functions: state,
+    ...(refusal === undefined && { status }),
+  }
+  const problems: RefreshProblem[] = []
+  if (refusal !== undefined) {
+    const message = `nothing was added or renewed, because ${refusal}`
+    problems.push({ level: hasOtherFiles ? 'excusable' : 'error', message })
+    if (hasOtherFiles && round.lacksOwnHash) problems.push(NOT_DEPLOYED)
+  }
+  for (const gap of results.gaps)
+    problems.push({ level: 'error', message: `not every workload was verified: ${gap}` })
+  const listed = new Set(stored.entries.map(getEntryKey))
+  const unverified = results.entries.filter(isUnverified)
+  const lost = unverified.filter((entry) => listed.has(getEntryKey(entry)))
+  const hasPass = results.entries.some(
+    ({ verdict }) => verdict.status === 'pass' && !verdict.isUncovered,
+  )
+  // One workload whose registry is never reachable must not fail every refresh. So if any image was
+  // verified, only the entries that were already on the list count as failures.
+  const failed = hasPass ? lost : unverified
+  if (failed.length > 0) {
+    const message = `${counted(failed.length, 'entry', 'entries')} could not be verified. Check that the registries and key services are up, that no key is disabled, and that this refresh has the same access to them as the functions`
+    problems.push({ level: 'error', message })
+  }
+  return { entries, neededUntil, summary, problems }
+}
+
+function describeUnbound({ cluster }: Run): RefreshProblem {
+  const message = `ClusterRoleBinding ${VERIFIED_BINDING} is missing or was changed, so the verified list is not used and every Pod needs the functions. Unless you did that on purpose, ${describeSetup(cluster)}`
+  return { level: 'excusable', message }
+}

@@ -1,0 +1,62 @@
+import type { ImageList } from '../../webhook/verified-list/lists.ts'
+
+/**
+ * `pass`: every policy of the list has passed these images. `unavailable`: a registry or a key
+ * service did not answer, and no other failure was found. Anything else is `rejected`.
+ */
+export type EntryVerdict =
+  | {
+      status: 'pass'
+      /**
+       * No policy covers any of the images, so the pass does not prove access to a registry or a
+       * key.
+       */
+      isUncovered?: true
+    }
+  | {
+      status: 'rejected' | 'unavailable'
+      /** The key of the policy that did not pass, if it was a single one. */
+      policy?: string | undefined
+      message: string
+      /** It is rejected because the spec has no digest for this image, which the policy covers. */
+      tag?: string | undefined
+      /**
+       * It is rejected because a registry or a key service has refused, perhaps because of our
+       * credentials.
+       */
+      lacksAccess?: true
+      /** The only failure is that our credentials could not read the images. */
+      lacksLogin?: true
+      /** It is rejected because `policy`, a MutatingPolicy that fails open, may replace an image. */
+      isRewritten?: true
+    }
+
+/** The result for the images of an owned Pod, running or future, under one webhook's policies. */
+export interface EntryResult {
+  hash: string
+  name: string
+  /** The top owners of such Pods, as `namespace/Kind/name`. Empty if no such Pod was found. */
+  workloads: readonly string[]
+  verdict: EntryVerdict
+  /** No Pod or template was found that needs this stored entry, so it is not renewed. */
+  isUnused?: boolean
+}
+
+/** What a refresh learns from a cluster's Pods and templates. */
+export interface EntryResults {
+  /** There is one result for each hash and name. */
+  entries: readonly EntryResult[]
+  /** False if some workloads could not be listed, so a missing entry may still be needed. */
+  isComplete: boolean
+  /** One sentence for each resource that could not be listed. */
+  gaps: readonly string[]
+}
+
+/**
+ * Lists a cluster and verifies the entries that it needs. `stored` has the entries of its verified
+ * list. Those are verified too, so that revoked ones are removed.
+ */
+export type EntryVerifier = (
+  lists: readonly ImageList[],
+  stored?: readonly Pick<EntryResult, 'hash' | 'name'>[],
+) => Promise<EntryResults>

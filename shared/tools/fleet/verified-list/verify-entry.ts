@@ -1,0 +1,225 @@
+import pLimit from 'p-limit'
+import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
+import { AdmissionError, isOutage, toAdmissionError } from '../../../errors.ts'
+import { isPinned } from '../../../image/pin.ts'
+import { isReference } from '../../../image/reference.ts'
+import type { JsonObject } from '../../../json.ts'
+import { getImages } from '../../../policy/images.ts'
+import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
+import { createView } from '../../../policy/request-view.ts'
+import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
+import { withOwnListeners, withTimeout } from '../../../timeout.ts'
+import { groupsOf } from '../../grouped.ts'
+import type { ImageList } from '../../webhook/verified-list/lists.ts'
+import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
+import type { ListingPorts } from '../audit/listing.ts'
+import { toCreateRequest } from '../audit/pod.ts'
+import type { AuditPlan } from '../audit/policies.ts'
+import { createPodKey } from '../audit/reads.ts'
+import { Replay } from '../audit/replay.ts'
+import { applyToEveryPod, type EntryPod, readEntryPod } from './entry-pod.ts'
+import { assumeVerified, failsRegardlessOfOutage, lacksAccess, lacksLogin } from './outage.ts'
+import { createRewriteCheck } from './skipped-rewrites.ts'
+import type { EntryVerdict } from './verdicts.ts'
+
+type EntryPorts = Omit<ListingPorts, 'context'>
+
+/**
+ * Verifies the images in an entry's name. `examples` are Pods that need this entry. The promise
+ * never rejects.
+ */
+export type NameVerifier = (name: string, examples?: readonly JsonObject[]) => Promise<EntryVerdict>
+
+/** Policies that are evaluated in one request, and so can satisfy each other's `required`. */
+interface Group {
+  policies: readonly CompiledPolicy[]
+  plan: AuditPlan
+  validate: Engine['validate']
+}
+
+/**
+ * Returns the verifier for the entries of one webhook's policies. Entries that those policies
+ * cannot tell apart are verified once.
+ */
+export async function createNameVerifier(
+  list: ImageList,
+  given: ListingPorts,
+): Promise<NameVerifier> {
+  const ports = { ...given, signal: withOwnListeners(given.signal) }
+  const written = list.policies
+  const findRewrite = await createRewriteCheck(list, ports)
+  const groups = groupsOf(written, getScopeKey)
+    .flatMap(listVariants)
+    .map((some) => createGroup(some, ports))
+  const policies = written.map(applyToEveryPod)
+  const prepared = await Promise.all(
+    policies.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
+  )
+  const getKey = await createPodKey(policies)
+  const limit = pLimit(CONCURRENT_PODS)
+  const verdicts = new Map<string, Promise<EntryVerdict>>()
+  const verify = async (pod: EntryPod): Promise<EntryVerdict> => {
+    await ports.onProgress?.('evaluated', 0)
+    try {
+      return (
+        rejectInvalidOrUnpinned(pod, prepared) ??
+        (await withTimeout(ports.signal, POD_TIMEOUT_MS, 'verifying the images', async (signal) => {
+          const all = await Promise.all(
+            groups.map((group) => verifyGroup(pod, group, { ...ports, signal })),
+          )
+          const worst = findWorst(all.flat())
+          const isUncovered = worst.status === 'pass' && !isCovered(pod, prepared)
+          return isUncovered ? { ...worst, isUncovered } : worst
+        }))
+      )
+    } catch (thrown) {
+      return toFailure(thrown)
+    }
+  }
+  return async (name, examples = []) => {
+    const pod = readEntryPod(name)
+    if (pod === undefined)
+      return { status: 'rejected', message: 'the name of the entry is not valid' }
+    const rewritten = await limit(findRewrite, pod, examples).catch(toFailure)
+    if (rewritten !== undefined) return rewritten
+    const key = JSON.stringify(pod.images) + getKey(pod)
+    const verdict = verdicts.get(key) ?? limit(verify, pod)
+    verdicts.set(key, verdict)
+    return verdict
+  }
+}
+
+function toFailure(thrown: unknown): EntryVerdict {
+  const error = toAdmissionError(thrown, 'verifying the images')
+  return { status: isOutage(error) ? 'unavailable' : 'rejected', message: error.message }
+}
+
+/**
+ * Returns the same key for policies that match the same Pods. Only those may satisfy each other's
+ * `required`, because any other policy may not run for a given Pod.
+ */
+function getScopeKey({ kind, namespace, matchConstraints, matchConditions }: CompiledPolicy) {
+  const conditions = matchConditions.map(({ expression }) => expression.source)
+  return JSON.stringify([kind, namespace, matchConstraints, conditions])
+}
+
+/**
+ * An exception's `allowedValues` can end an expression before it verifies a signature that
+ * `required` needs. So such policies must also pass with all of their allowed values.
+ */
+function listVariants(written: readonly CompiledPolicy[]): CompiledPolicy[][] {
+  const withValues = written.map((policy) => ({
+    ...applyToEveryPod(policy),
+    exceptions: policy.exceptions
+      .filter(({ allowedValues }) => allowedValues)
+      .map(({ images: _, ...exception }) => ({ ...exception, matchConditions: [] })),
+  }))
+  const hasValues = withValues.some(({ exceptions }) => exceptions.length > 0)
+  return [written.map(applyToEveryPod), ...(hasValues ? [withValues] : [])]
+}
+
+function createGroup(policies: readonly CompiledPolicy[], ports: EntryPorts): Group {
+  const routes = policies.slice(0, 1).map(({ kind, namespace }) => ({
+    scope: POLICY_SCOPES[kind],
+    namespace,
+  }))
+  return {
+    policies,
+    plan: { policies: new Map(), routes, exceptions: undefined },
+    // There is no cluster or HTTP client, so a policy that tries to use one fails and gets no
+    // entry.
+    validate: createAuditValidate(policies, { ...ports, context: {} }),
+  }
+}
+
+/**
+ * Rejects an entry with an invalid reference or a tag without a digest, without calling a registry.
+ * A node resolves a tag by itself, so verifying the tag would prove nothing.
+ */
+function rejectInvalidOrUnpinned(
+  pod: EntryPod,
+  policies: readonly PreparedPolicy[],
+): EntryVerdict | undefined {
+  const invalid = pod.images.find((image) => !isReference(image))
+  if (invalid !== undefined)
+    return { status: 'rejected', message: `${JSON.stringify(invalid)} is not an image reference` }
+  const view = createView(toCreateRequest(pod, listContainerImages(pod)))
+  for (const prepared of policies) {
+    const policy = policyKey(prepared.policy)
+    const covered = getImages(prepared, view)
+    if (covered.status === 'error') return { status: 'rejected', policy, message: covered.message }
+    const tag = covered.all.find((image) => !isPinned(image))
+    if (tag !== undefined)
+      return { status: 'rejected', policy, message: `image ${tag} has no digest`, tag }
+  }
+  return undefined
+}
+
+function isCovered(pod: EntryPod, policies: readonly PreparedPolicy[]): boolean {
+  const view = createView(toCreateRequest(pod, listContainerImages(pod)))
+  return policies
+    .map((prepared) => getImages(prepared, view))
+    .some((covered) => covered.status === 'error' || covered.all.length > 0)
+}
+
+/** Returns a verdict for each policy of the group. */
+async function verifyGroup(
+  pod: EntryPod,
+  group: Group,
+  ports: EntryPorts,
+): Promise<EntryVerdict[]> {
+  const results = await evaluate(pod, group, ports.signal)
+  const { policies } = group
+  const live = results.every(({ status }) => status === 'pass')
+    ? undefined
+    : assumeVerified(ports.live, results, policies)
+  const assumed = live
+    ? await evaluate(pod, createGroup(policies, { ...ports, live }), ports.signal)
+    : results
+  return results.map((result, at): EntryVerdict => {
+    const { status, policy, message } = result
+    if (status === 'pass') return { status }
+    const best = assumed[at] ?? result
+    // A block list always fails when signatures are assumed to verify. So for such a policy, the
+    // real result must be a failure too.
+    const isRejected =
+      failsRegardlessOfOutage(best) &&
+      (policies[at]?.moreNeverHurts || failsRegardlessOfOutage(result))
+    if (isRejected) {
+      const access = lacksAccess(best) && ({ lacksAccess: true } as const)
+      return { status: 'rejected', policy, message: best.message, ...access }
+    }
+    const unseen = [result, best].find(lacksLogin)
+    return unseen
+      ? { status: 'rejected', policy, message: unseen.message, lacksAccess: true, lacksLogin: true }
+      : { status: 'unavailable', policy, message }
+  })
+}
+
+/**
+ * The results in the order of the policies. Throws if one has none, because a skipped policy has
+ * not passed.
+ */
+async function evaluate(
+  pod: EntryPod,
+  { policies, plan, validate }: Group,
+  signal: AbortSignal,
+): Promise<AppliedPolicy[]> {
+  const results = await new Replay(pod, plan, validate, signal).run(listContainerImages(pod))
+  return policies.map(policyKey).map((key) => {
+    const result = results.get(key)
+    if (result) return result
+    throw new AdmissionError('INTERNAL', `policy ${key} is not about namespace ${pod.namespace}`)
+  })
+}
+
+function listContainerImages({ containers }: EntryPod): string[] {
+  return containers.map(({ image }) => image)
+}
+
+function findWorst(verdicts: readonly EntryVerdict[]): EntryVerdict {
+  const find = (wanted: EntryVerdict['status']) => verdicts.find(({ status }) => status === wanted)
+  const none = { status: 'rejected', message: 'no policy uses the verified list' } as const
+  const known = verdicts.find((each) => each.status === 'rejected' && !each.lacksLogin)
+  return known ?? find('rejected') ?? find('unavailable') ?? find('pass') ?? none
+}

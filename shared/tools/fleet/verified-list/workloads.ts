@@ -1,0 +1,152 @@
+import pLimit from 'p-limit'
+import { findController, type Owner } from '../../../admission/owner.ts'
+import { objectAt, stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { compareTexts } from '../../../policy/types.ts'
+import { grouped, groupsOf } from '../../grouped.ts'
+import { toEntryName } from '../../webhook/verified-list/names.ts'
+import { CONCURRENT_PODS } from '../audit/evaluate-pod.ts'
+import { pinsOnlyPods } from '../audit/followed-tags.ts'
+import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
+import { getOwnerKey } from '../audit/owners.ts'
+import { getTemplate, type Template } from '../audit/templates/list.ts'
+import { createPodMutator, type PodMutator } from '../audit/templates/mutations.ts'
+import { createNextPod } from '../audit/templates/next-pod.ts'
+import { type ExpectedPod, expectPod, withNewestSidecars } from './expected-pod.ts'
+import { addInjected, type ExamplePod, listImageItems, listImages } from './pod-images.ts'
+
+/** A top owner whose Pods a controller replaces. */
+export interface ReplacedWorkload {
+  namespace: string
+  owner: Owner
+  /** Its running Pods, one for each set of images. */
+  running: readonly JsonObject[]
+  /** The Pods that its templates would create or, if no template is known, its running Pods. */
+  next: readonly ExpectedPod[]
+  /** The Jobs that a CronJob has to create first. */
+  jobs: readonly JsonObject[]
+  /** Admission writes no digest into its templates. */
+  pinsOnlyPods: boolean
+  /** A controller, such as an operator, writes its templates and would undo an edit. */
+  hasOwnedTemplate: boolean
+}
+
+/** The workloads of a listing, in the order of namespace, kind and name. */
+export async function listReplacedWorkloads(
+  listing: Listing,
+  options: ListingPorts,
+): Promise<ReplacedWorkload[]> {
+  const { cluster, shared, contents } = listing
+  const { namespaces, findTopOwner } = contents
+  const mutate = createPodMutator(shared.mutations, shared, toRunPorts(listing, options))
+  const members = [
+    ...contents.templates.map((template) => ({ ...template, template, pod: undefined })),
+    ...contents.pods
+      .filter(({ owned }) => owned)
+      .map((pod) => ({ ...pod, owner: findTopOwner(pod), template: undefined, pod: pod.owned })),
+  ]
+  const byOwner = grouped(members, ({ namespace, owner }) => getOwnerKey(namespace, owner))
+  const sorted = [...byOwner].sort(([a], [b]) => compareTexts(a, b))
+  const workloads = await pLimit(CONCURRENT_PODS).map(
+    sorted,
+    async ([, own]): Promise<ReplacedWorkload> => {
+      await options.onProgress?.('evaluated', 0)
+      const [{ namespace, owner }] = own
+      const templates = own.flatMap(({ template }) => template ?? [])
+      const running = [...new Set(own.flatMap(({ pod }) => (pod ? [pod] : [])))]
+      const exclusion = namespaces.findExclusion(namespace, cluster)
+      const isMutated = !exclusion || exclusion.isBreakGlass
+      const made = await Promise.all(
+        templates.map((each) =>
+          listTemplatePods(each, { templates, running }, isMutated ? mutate : undefined),
+        ),
+      )
+      const hasTemplate = templates.length > 0
+      return {
+        namespace,
+        owner,
+        running,
+        next: hasTemplate
+          ? made.flatMap(({ pods }) => pods)
+          : running.map((pod) => expectPod(pod, owner.kind, listImages(pod), running)),
+        jobs: made.flatMap(({ job }) => (job ? [job] : [])),
+        pinsOnlyPods: pinsOnlyPods(templates, cluster),
+        hasOwnedTemplate: templates.every(({ object }) => findController(object) !== undefined),
+      }
+    },
+  )
+  return withNewestSidecars(workloads)
+}
+
+interface Members {
+  templates: readonly Template[]
+  running: readonly JsonObject[]
+}
+
+/**
+ * Returns the Pods that a template may create, both mutated and unmutated, because a MutatingPolicy
+ * that fails open does not run during an outage.
+ */
+async function listTemplatePods(
+  template: Template,
+  members: Members,
+  mutate: PodMutator | undefined,
+) {
+  const { pod: sent, owned } = createNextPod(template.object)
+  const job = owned?.kind === 'Job' ? owned : undefined
+  const { pod: mutated = sent } = (await mutate?.({ pod: sent, job }, template.self.kind)) ?? {}
+  const example = findExamplePod(template, { sent, mutated }, members)
+  const sender = owned ? String(owned.kind) : template.self.kind
+  const all = [...new Set([mutated, sent])].flatMap((pod) => {
+    const known = { sample: template.sample?.owned, mutated: pod === mutated ? undefined : mutated }
+    const plain: ExpectedPod = { ...expectPod(pod, sender, [], []), ...known }
+    if (example === undefined) return plain
+    const [whole, own] = [addInjected(pod, example), listImages(pod)]
+    const foreign = listImages(whole).filter((image) => !own.includes(image))
+    const added = listItemNames(whole).filter((name) => !listItemNames(pod).includes(name))
+    const injected = {
+      ...expectPod(whole, sender, foreign, members.running),
+      ...known,
+      injected: added,
+    }
+    // An example Pod from an older template may have a container that was removed since, and that
+    // only looks injected. So the Pod without the additions is expected too.
+    return template.sample ? injected : [injected, plain]
+  })
+  const getKey = (pod: ExpectedPod) =>
+    `${pod.mutated === undefined} ${toEntryName(template.namespace, objectAt(pod.object, 'spec'))}`
+  return { job, pods: groupsOf(all, getKey).map(([first]) => first) }
+}
+
+function listItemNames(pod: JsonObject): string[] {
+  return listImageItems(pod).map((item) => stringAt(item, 'name'))
+}
+
+/**
+ * Finds a running or finished Pod of exactly this template, or else one with all of its containers.
+ */
+function findExamplePod(
+  { sample, finished }: Template,
+  { sent, mutated }: Record<'sent' | 'mutated', JsonObject>,
+  { templates, running }: Members,
+): ExamplePod | undefined {
+  const findImage = (pod: JsonObject, name: string) =>
+    listImageItems(pod).find((each) => each.name === name)?.image
+  if (finished) {
+    const isInjected = (name: string) =>
+      finished.injected.includes(name) && !listItemNames(mutated).includes(name)
+    return { pod: finished.object, isInjected, mayBeReplaced: () => false }
+  }
+  const pod =
+    sample?.owned ??
+    running.find((each) => listItemNames(sent).every((name) => listItemNames(each).includes(name)))
+  if (pod === undefined) return undefined
+  const others = sample ? [] : templates.map(({ object }) => getTemplate(object))
+  const known = [sent, mutated, ...others].flatMap(listItemNames)
+  return {
+    pod,
+    isInjected: (name) => !known.includes(name),
+    mayBeReplaced: (name) =>
+      sample !== undefined && findImage(sent, name) === findImage(mutated, name),
+  }
+}

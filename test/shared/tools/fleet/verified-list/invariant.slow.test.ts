@@ -1,0 +1,206 @@
+import { afterAll, expect, test } from 'vitest'
+import type { Submission } from '#cli/http/submission.ts'
+import { auditClusters } from '#functions/fleet/audit.ts'
+import { withoutDigest } from '#shared/image/pin.ts'
+import { getName, objectsAt, withMetadata } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type { ChainResult } from '#shared/tools/apiserver/types.ts'
+import { describeListed } from '#shared/tools/apiserver/verified-list.ts'
+import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count.ts'
+import { listImages } from '#shared/tools/fleet/verified-list/pod-images.ts'
+import { storedNamespace } from '#test/fakes/running.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+import { createWorld } from '#test/fakes/world.ts'
+import { Random } from '#test/generator/random.ts'
+import { listSeeds, scale } from '#test/runner/random.ts'
+import { createChain, DOWN, drawCluster } from './invariant-cluster.ts'
+import {
+  drawChange,
+  drawDocuments,
+  drawRequests,
+  listRareChanges,
+  listRareDocuments,
+  NAMESPACES,
+} from './invariant-draw.ts'
+
+const world = await createWorld()
+const supply = {
+  world,
+  signed: [await world.push('signed', ['release']), await world.push('both', ['release', 'other'])],
+  unsigned: [await world.push('unsigned', []), await world.push('foreign', ['other'])],
+}
+const unguarded = await createChain([])
+/** Namespaces are labelled anew after the refresh. */
+const RELABELLED = NAMESPACES.map((name) => storedNamespace(name, { zone: 'prod' }))
+const LIMIT = { timeout: scale(180_000) }
+
+useHeldTimers((ms) => ms > 1000)
+afterAll(() => world.close())
+
+/** Those with the most doubtful images come first. */
+function sortByDoubt(pods: readonly JsonObject[]): JsonObject[] {
+  const doubts = [
+    /other\.test\/(unsigned|foreign)/,
+    /unsigned/,
+    /foreign/,
+    /^[^@]*$/,
+    /signed/,
+    /./,
+  ]
+  const getTrust = (pod: JsonObject) =>
+    doubts.findIndex((doubt) => listImages(pod).some((image) => doubt.test(image)))
+  return pods.toSorted((a, b) => getTrust(a) - getTrust(b))
+}
+
+/** True if a validating webhook was not called because of the list. */
+function isSkipped({ steps }: ChainResult, { operation }: Submission): boolean {
+  return steps.some(
+    ({ stage, reason }) =>
+      stage === 'validating-webhook' && reason.includes(describeListed(operation).reason),
+  )
+}
+
+/** Up to `count` of the Pods for which this holds. */
+async function select(
+  pods: JsonObject[],
+  count: number,
+  holds: (pod: JsonObject) => Promise<boolean>,
+) {
+  const found: JsonObject[] = []
+  for (const pod of pods) if (found.length < count && (await holds(pod))) found.push(pod)
+  return found
+}
+
+const create = (object: JsonObject): Submission => ({ operation: 'CREATE', object })
+
+test(
+  'whatever the API server admits by itself, the functions would have admitted',
+  LIMIT,
+  async () => {
+    const seen = { skipped: new Map<string, number>(), denied: 0 }
+    const rare = listRareDocuments(supply)
+    for (const [at, seed] of listSeeds(rare.length + 12).entries()) {
+      const random = new Random(seed)
+      const { pods, list, deploy, play } = drawCluster(random, supply)
+      const documents = rare[at] ?? drawDocuments(random, supply)
+      const { webhooks, plain, answer, description } = await deploy(documents)
+      const listing = await createChain([...RELABELLED, ...webhooks, ...list])
+      const asking = await createChain([...RELABELLED, ...plain])
+      const listed = await select(sortByDoubt(pods), 3, async (pod) =>
+        isSkipped(await play(listing, create(pod), answer), create(pod)),
+      )
+      const unlabelled = withMetadata(sortByDoubt(pods)[0]!, { labels: {} })
+      // An exempt image needs no digest, and gets one only from the functions.
+      const mayExempt = documents.some(({ kind }) => kind === 'PolicyException')
+      const getImages = ({ object }: ChainResult) =>
+        listImages(object!).map((image) => (mayExempt ? withoutDigest(image) : image))
+      for (const pod of [...listed, unlabelled]) {
+        const { object: stored } = await play(unguarded, create(pod), DOWN)
+        const { creations, updates } = drawRequests(random, supply, pod, stored!)
+        const requests = pod === unlabelled ? updates : [...creations, random.pick(updates)]
+        for (const [what, submission] of requests) {
+          const result = await play(listing, submission, answer)
+          if (result.verdict !== 'admitted') seen.denied++
+          if (result.verdict !== 'admitted' || !isSkipped(result, submission)) continue
+          seen.skipped.set(what, (seen.skipped.get(what) ?? 0) + 1)
+          const asked = await play(asking, submission, answer)
+          const about = `seed ${seed}, ${what}: ${JSON.stringify(submission)} under ${description}`
+          expect(asked.status.message, about).toBe('')
+          expect(getImages(result), about).toEqual(getImages(asked))
+        }
+      }
+    }
+    for (const what of ['strict', 'other', 'made up', 'released'])
+      expect(seen.skipped.get(what) ?? 0, what).toBeGreaterThan(5)
+    expect(seen.denied).toBeGreaterThan(10)
+  },
+)
+
+/** An outage gets past a webhook that fails open with or without the list, but not past a mutation's effect. */
+function dropOpenWebhooks(configurations: readonly JsonObject[]): JsonObject[] {
+  const isKept = ({ name, failurePolicy }: JsonObject) =>
+    failurePolicy === 'Fail' || String(name).includes('mpol')
+  return configurations.map((each) => ({
+    ...each,
+    webhooks: objectsAt(each, 'webhooks').filter(isKept),
+  }))
+}
+
+test(
+  'in an outage it admits no more than the functions of the last refresh, synced or not',
+  LIMIT,
+  async () => {
+    const seen = { admitted: 0, refused: 0 }
+    const rare = listRareChanges(supply)
+    for (const [at, seed] of listSeeds(rare.length + 10).entries()) {
+      const random = new Random(seed)
+      const { pods, list, deploy, play } = drawCluster(random, supply)
+      const documents = rare[at]?.[0] ?? drawDocuments(random, supply)
+      const before = await deploy(documents)
+      if (random.chance(0.5))
+        world.registry.failures.add({
+          kind: 'status',
+          status: 503,
+          headers: { 'retry-after': '0' },
+        })
+      const after = await deploy(rare[at]?.[1] ?? drawChange(random, supply, documents))
+      world.reset()
+      const asking = await createChain([...RELABELLED, ...dropOpenWebhooks(after.plain)])
+      for (const synced of [before, after]) {
+        const listing = await createChain([...RELABELLED, ...synced.webhooks, ...list])
+        const unlisting = await createChain([...RELABELLED, ...synced.plain])
+        const getsIn = async (chain: typeof listing, submission: Submission) =>
+          (await play(chain, submission, DOWN)).verdict === 'admitted'
+        const listed = await select(sortByDoubt(pods), 3, (pod) => getsIn(listing, create(pod)))
+        for (const pod of [...listed, sortByDoubt(pods)[0]!]) {
+          for (const [what, submission] of drawRequests(random, supply, pod, pod).creations) {
+            if (!(await getsIn(listing, submission))) seen.refused++
+            else if (!(await getsIn(unlisting, submission))) {
+              seen.admitted++
+              const about = `seed ${seed}, ${what}: ${JSON.stringify(submission)} under the webhooks of ${synced.description}, and ${after.description}`
+              expect((await play(asking, submission, after.answer)).status.message, about).toBe('')
+            }
+          }
+        }
+      }
+    }
+    expect(Math.min(seen.admitted, seen.refused)).toBeGreaterThan(50)
+  },
+)
+
+test(
+  'the audit counts exactly the workloads that come back while the functions are down',
+  LIMIT,
+  async () => {
+    const seen = { counted: 0, blocked: 0 }
+    for (const seed of listSeeds(10)) {
+      const random = new Random(seed)
+      const { pods, namespaces, list, platform, signal, deploy, play } = drawCluster(random, supply)
+      const { files, target, webhooks, description } = await deploy(drawDocuments(random, supply))
+      const report = await auditClusters(files.deployment, [target], {
+        platform,
+        signal,
+        forecastOutage: (_, ...rest) => forecastOutage(files, ...rest),
+      })
+      const [{ replacements, error } = {}] = report.clusters as Partial<
+        (typeof report.clusters)[0]
+      >[]
+      if (error?.startsWith("none of the cluster's policies can be audited")) continue
+      const blocked = replacements!.blocked.flatMap(({ workloads }) =>
+        workloads.map(({ name }) => name),
+      )
+      const chain = await createChain([...namespaces, ...webhooks, ...list])
+      for (const object of pods.slice(0, 6)) {
+        const isCounted = !blocked.includes(getName(object))
+        seen[isCounted ? 'counted' : 'blocked']++
+        const { status } = await play(chain, create(object), DOWN)
+        const about = `seed ${seed}: ${JSON.stringify(object)} under ${description}`
+        if (isCounted) expect(status.message, about).toBe('')
+        // Behind a webhook that fails open, the functions still deny while only the registry is down.
+        else if (!JSON.stringify(webhooks).includes('"Ignore"'))
+          expect(status.message, about).not.toBe('')
+      }
+    }
+    expect(Math.min(seen.counted, seen.blocked)).toBeGreaterThan(2)
+  },
+)

@@ -1,0 +1,273 @@
+import { describe, expect, test } from 'vitest'
+import { isReference } from '#shared/image/reference.ts'
+import { getImages } from '#shared/policy/images.ts'
+import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
+import { createView } from '#shared/policy/request-view.ts'
+import { toPodCreation } from '#shared/tools/fleet/audit/pod.ts'
+import { explainKept } from '#shared/tools/webhook/verified-list/filter/explain.ts'
+import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/verified-list/filter/plan.ts'
+import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
+import { Random } from '#test/generator/random.ts'
+import { listSeeds } from '#test/runner/random.ts'
+import { covering, DIGEST, exempting, NOW, openFilter, toSpec } from './filter-setup.ts'
+import { ownedPod } from './requests.ts'
+import { imagePolicy, withCondition } from './setup.ts'
+
+const EMPTY = 'default 0= 0= 0='
+const OWN = covering(['registry.example.com/shop/*'])
+const ALL = covering(['*'])
+const PROXY = 'vendor.example.com/mesh/proxy'
+const VENDOR = ['vendor.example.com/*']
+
+/** True if the refresh and both webhooks leave the image out. Throws if they do not agree. */
+async function isLeftOut(documents: object[], image: string, cluster: object = {}) {
+  const { getName, findSkipped } = await openFilter(documents, { cluster })
+  const name = getName([image])
+  expect(await findSkipped([name], [toSpec([image])])).toEqual([true])
+  return name === EMPTY
+}
+
+describe('an entry leaves out', () => {
+  test.each<[string, object[], string]>([
+    ['an image of another registry', [OWN], `${PROXY}:1`],
+    ['one of another folder', [OWN], `registry.example.com/mesh/proxy:1${DIGEST}`],
+    ["one of Docker Hub's", [OWN], 'busybox'],
+    ['one beside a glob that begins with a star', [covering(['*.ecr.example.com/*'])], PROXY],
+    ['one beside alternatives', [covering(['{a,b}.example.com/shop/*'])], PROXY],
+    ['an exempt tag', [ALL, exempting(VENDOR)], `${PROXY}:1`],
+    ['an exempt digest', [ALL, exempting(VENDOR)], `${PROXY}:1${DIGEST}`],
+    ['the tag that an exception names', [ALL, exempting([`${PROXY}:1`])], `${PROXY}:1`],
+    ['the digest that it names', [ALL, exempting([PROXY + DIGEST])], PROXY + DIGEST],
+    ['any digest of its repository', [ALL, exempting([`${PROXY}@*`])], `${PROXY}:1${DIGEST}`],
+    ['a short name of Docker Hub', [ALL, exempting(['docker.io/library/busybox:*'])], 'busybox:1'],
+    ['a long one', [ALL, exempting(['istio/*'])], 'docker.io/istio/proxyv2:1'],
+    ['a repository of one letter', [ALL, exempting(['r.io/*'])], 'r.io/a:1'],
+  ])('%s', async (_, documents, image) => {
+    expect(await isLeftOut(documents, image)).toBe(true)
+  })
+})
+
+describe('an entry names', () => {
+  const reading = (expression: string) =>
+    covering(['a.example.com/*'], { validations: [{ expression }] })
+  const byExpression = imagePolicy({ matchImageReferences: [{ expression: "ref == 'a'" }] })
+
+  test.each<[string, object[], string]>([
+    ['a covered image', [OWN], 'registry.example.com/shop/web:1'],
+    ['one with its registry in capitals', [OWN], 'REGISTRY.example.com/shop/web:1'],
+    ['one with the default port', [OWN], 'registry.example.com:443/shop/web:1'],
+    ['one with a zero before that port', [OWN], 'registry.example.com:0443/shop/web:1'],
+    [
+      'one whose glob has such a zero',
+      [covering(['a.example.com:05000/*'])],
+      'a.example.com:5000/web',
+    ],
+    ['one without it', [covering(['a.example.com:443/*'])], 'a.example.com/web:1'],
+    ['a short name of Docker Hub', [covering(['index.docker.io/library/nginx*'])], 'nginx'],
+    ['one without its tag', [covering(['a.example.com/web:latest'])], 'a.example.com/web'],
+    ['an invalid reference', [OWN], 'vendor.example.com/UPPER'],
+    ['what another policy of the webhook covers', [OWN, covering(VENDOR, {}, 'q')], PROXY],
+    [
+      'what only one of two policies exempts',
+      [ALL, covering(['*'], {}, 'q'), exempting(VENDOR)],
+      PROXY,
+    ],
+    ['a digest behind an exempt tag', [ALL, exempting([`${PROXY}:*`])], `${PROXY}:1${DIGEST}`],
+    ['the same, if the pattern goes on', [ALL, exempting([`${PROXY}:1@*`])], `${PROXY}:1${DIGEST}`],
+    ['a host that looks like a short name', [ALL, exempting(['docker.io/*'])], PROXY],
+    [
+      'what only allowedValues could let in',
+      [ALL, exempting(undefined, { allowedValues: ['a'] })],
+      PROXY,
+    ],
+    [
+      'every image if a policy reads the spec',
+      [reading("object.spec.containers.all(c, c.image != '')")],
+      PROXY,
+    ],
+    ['every image if an expression selects them', [byExpression], PROXY],
+  ])('%s', async (_, documents, image) => {
+    expect(await isLeftOut(documents, image)).toBe(false)
+  })
+
+  test('the image of an exception that the cluster does not have', async () => {
+    expect(await isLeftOut([ALL, exempting(VENDOR)], PROXY, { exceptions: [] })).toBe(false)
+  })
+})
+
+test.each<[string, object, boolean]>([
+  ['in this namespace', withCondition("request.namespace == 'default'"), true],
+  ['in several', withCondition("object.metadata.namespace in ['a', 'default']"), true],
+  ['in either', withCondition("'a' == request.namespace || request.namespace == 'default'"), true],
+  ['in another', withCondition("request.namespace == 'a'"), false],
+  ['outside of one', withCondition("request.namespace != 'a'"), false],
+  ['for a label', withCondition('has(object.metadata.labels)'), false],
+  ['that ends in a second', { expiresAt: '2026-12-28T09:30:01Z' }, true],
+  ['that ends within this second', { expiresAt: '2026-12-28T09:30:00.900Z' }, false],
+  ['that has ended', { expiresAt: '2026-12-28T09:00:00Z' }, false],
+])('an exception %s counts, or does not', async (_, spec, counts) => {
+  for (const images of [VENDOR, undefined])
+    expect(await isLeftOut([ALL, exempting(images, spec)], `${PROXY}:1`)).toBe(counts)
+})
+
+describe('beside a MutatingPolicy that fails open', () => {
+  const open = (policy: { spec: object }) => ({
+    ...policy,
+    spec: { ...policy.spec, failurePolicy: 'Ignore' },
+  })
+  const setting = (spec: string) => applying('m', `Object{spec: Object.spec{${spec}}}`)
+  const patching = (expression: string) =>
+    applying('m', '', { mutations: [{ patchType: 'JSONPatch', jsonPatch: { expression } }] })
+  const each = (fields: string) =>
+    `containers: object.spec.containers.map(c, Object.spec.containers{name: c.name, ${fields}})`
+  const patchEach = (end: string) =>
+    patching(
+      `[0, 1].map(i, JSONPatch{op: 'add', path: '/spec/containers/' + string(i) + '${end}', value: 'a'})`,
+    )
+
+  test.each<[string, { spec: object }, boolean]>([
+    ['sets a label', labelling('m', 'image', "'a'"), true],
+    ['sets a field of each container', setting(each("imagePullPolicy: 'Always'")), true],
+    ['patches one', patchEach('/imagePullPolicy'), true],
+    [
+      'adds a volume',
+      patching("[JSONPatch{op: 'add', path: '/spec/volumes/-', value: {'name': 'a'}}]"),
+      true,
+    ],
+    ['rewrites images', rewriting('a', 'b'), false],
+    ['patches them', patchEach('/image'), false],
+    ['patches whole containers', patchEach(''), false],
+    ['copies containers', setting('initContainers: dyn(object.spec.containers)'), false],
+    [
+      'moves a value',
+      patching("[JSONPatch{op: 'move', from: '/spec/a', path: '/spec/containers/0'}]"),
+      false,
+    ],
+    [
+      'computes a path',
+      patching("[JSONPatch{op: 'add', path: object.metadata.name, value: 'a'}]"),
+      false,
+    ],
+  ])('and %s, an uncovered image is left out, or is not', async (_, policy, expected) => {
+    expect(await isLeftOut([OWN, open(policy)], PROXY)).toBe(expected)
+  })
+
+  test('but not beside one that fails closed, which is never skipped', async () => {
+    expect(await isLeftOut([OWN, rewriting('a', 'b')], PROXY)).toBe(true)
+  })
+})
+
+test('the most patterns fit the cost limit for the most images, and larger Pods are not filtered', async () => {
+  const patterns = Array.from({ length: 300 }, (_, at) => `vendor.example.com/team-${at}/*`)
+  const { list, getName, findSkipped } = await openFilter([ALL, exempting(patterns)])
+  expect(list.filter.terms.length).toBeGreaterThan(90)
+  const image = 'vendor.example.com/team-1/'.padEnd(255, 'a')
+  const [most, more] = [0, 1].map((extra) => Array(MAX_FILTERED_IMAGES + extra).fill(image))
+  expect([getName(most!) === EMPTY, getName(more!) === EMPTY]).toEqual([true, false])
+  expect(await findSkipped([EMPTY], [toSpec(most!), toSpec(more!)])).toEqual([true, false])
+})
+
+test('an exception for an incident that names 150 digests fits, and pushes no other one out', async () => {
+  const images = Array.from(
+    { length: 150 },
+    (_, at) => `registry.example.com/shop/app-${at}:1${DIGEST}`,
+  )
+  const many = Array.from({ length: 300 }, (_, at) => `vendor.example.com/team-${at}/*`)
+  const vendor = exempting(VENDOR, { expiresAt: '2030-01-01T00:00:00Z' }, 'vendor')
+  const incident = exempting(
+    [...images, ...many],
+    { expiresAt: '2026-12-29T00:00:00Z' },
+    'incident',
+  )
+  for (const image of [PROXY, images.at(-1)!])
+    expect(await isLeftOut([ALL, incident, vendor], image)).toBe(true)
+})
+
+test('an image that one policy exempts and another verifies is explained by their shared webhook', async () => {
+  const apart = { webhookConfiguration: { timeoutSeconds: 10 } }
+  const documents = (spec: object) => [
+    covering(['*'], spec),
+    covering(VENDOR, {}, 'q'),
+    exempting(VENDOR),
+  ]
+  const { list } = await openFilter(documents({}))
+  expect(explainKept(list, 'default', PROXY, NOW)?.fix).toContain('timeoutSeconds in policy p')
+  expect((await openFilter(documents(apart))).getName([PROXY])).toBe(EMPTY)
+})
+
+test('the patterns that are advised for a pinned image exempt its repository and no other', async () => {
+  const pinned = `${PROXY}:1${DIGEST}`
+  const { list } = await openFilter([ALL, exempting([`${PROXY}:1`])])
+  const fix = explainKept(list, 'default', pinned, NOW)?.fix ?? ''
+  const advised = [...fix.matchAll(/'REPOSITORY(.*?)'/g)].map(([, end]) => PROXY + end)
+  const { getName } = await openFilter([ALL, exempting(advised)])
+  const images = [pinned, `${PROXY}:2`, `${PROXY}-shell:1`, 'vendor.example.com/shell:1']
+  expect(images.map((image) => getName([image]) === EMPTY)).toEqual([true, true, false, false])
+})
+
+test('the functions ask no signature of an image that an entry leaves out', async () => {
+  const HOSTS = [
+    '',
+    '',
+    'docker.io/',
+    'index.docker.io/',
+    'registry-1.docker.io/',
+    'r.io/',
+    'R.io/',
+    'r.io:443/',
+    'r.io:0443/',
+    'r.io:05000/',
+    'r.io:5000/',
+    'localhost/',
+  ]
+  const PATHS = ['web', 'library/web', 'shop/web', 'library/shop/web', 'r.io/web', 'test/late']
+  const ENDS = ['', ':latest', ':1', DIGEST, `:1${DIGEST}`, `:latest${DIGEST}`]
+  const seen = { leftOut: 0, kept: 0 }
+  for (const seed of listSeeds(60)) {
+    const random = new Random(seed)
+    const drawImage = () => random.pick(HOSTS) + random.pick(PATHS) + random.pick(ENDS)
+    const hide = (text: string) => {
+      const from = random.below(Math.min(text.length, 30))
+      const [wildcard, length] = random.pick([
+        ['*', 99],
+        ['*', random.below(9)],
+        ['?', 1],
+      ] as const)
+      return text.slice(0, from) + wildcard + text.slice(from + length)
+    }
+    const drawGlob = () =>
+      random.several(2, () => hide).reduce((text, change) => change(text), drawImage())
+    const drawGlobs = () => [
+      drawGlob(),
+      ...(random.chance(0.3) ? [`{${drawGlob()},${drawGlob()}}`] : []),
+    ]
+    const documents = random.chance(0.5) ? [covering(drawGlobs())] : [ALL, exempting(drawGlobs())]
+    const { list, getName, findSkipped } = await openFilter(documents)
+    const prepared = preparePolicy(list.policies[0]!, await loadRuntime(list.policies[0]!))
+    const images = HOSTS.flatMap((host) =>
+      PATHS.flatMap((path) => ENDS.map((end) => host + path + end)),
+    )
+    const leftOut = images.filter((image) => getName([image]) === EMPTY)
+    for (const image of leftOut) {
+      const object = ownedPod(toSpec([image]))
+      const view = createView(toPodCreation({ name: 'web', namespace: 'default', object }))
+      const [found, exemption] = [getImages(prepared, view), prepared.exceptions?.about(view, NOW)]
+      // A registry that never answers shows what is exempt without one.
+      const needed =
+        found.status === 'ok' && exemption?.status === 'partial'
+          ? exemption.removeExempt(found, () => ({ kind: 'pending' }))
+          : found
+      const about = `seed ${seed}: ${image} under ${JSON.stringify(documents)}`
+      expect([isReference(image), needed], about).toMatchObject([true, { status: 'ok', all: [] }])
+    }
+    const tried = [...random.several(10, drawImage), ...leftOut.slice(0, 10)]
+    const skipped = await findSkipped(
+      [EMPTY],
+      tried.map((image) => toSpec([image])),
+    )
+    expect(skipped, `seed ${seed}`).toEqual(tried.map((image) => leftOut.includes(image)))
+    seen.leftOut += leftOut.length
+    seen.kept += images.length - leftOut.length
+  }
+  expect(Math.min(seen.leftOut, seen.kept)).toBeGreaterThan(1000)
+})
