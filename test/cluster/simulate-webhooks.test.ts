@@ -82,6 +82,16 @@ function generated(seed: number): Scenario {
   return { hooks, existing: [object], patch: { type: 'merge', body }, ...policy }
 }
 
+/**
+ * The scenarios in which Kubernetes 1.37 differs from the model, with the code of its refusal. The
+ * run on 1.34 compares them with the model, and the manual names the one whose verdict differs.
+ */
+const REFUSED_OTHERWISE: ReadonlyMap<string, number> = new Map([
+  ['a label that is a number costs a custom resource all labels', 422],
+  ['an unknown kind cannot be decoded', 500],
+  ['the options of a DELETE have types', 400],
+])
+
 describe.skipIf(MISSING.length > 0)('the chain calls webhooks as a real API server does', () => {
   let workspace: Workspace
   let submit: Awaited<ReturnType<typeof startScenarioServer>>
@@ -117,7 +127,11 @@ describe.skipIf(MISSING.length > 0)('the chain calls webhooks as a real API serv
     )
   }
 
-  it.for(Object.values(SCENARIOS).flat())('%s', ([, scenario]) => expectAgreement(scenario))
+  it.for(Object.values(SCENARIOS).flat())('%s', async ([name, scenario]) => {
+    const refusal = SERVER_MINOR >= 37 ? REFUSED_OTHERWISE.get(name) : undefined
+    if (refusal === undefined) await expectAgreement(scenario)
+    else expect((await submit(scenario)).code).toBe(refusal)
+  })
 
   it.for(listSeeds(30))('generated chain %i ends the same way', (seed) =>
     expectAgreement(generated(seed)),
