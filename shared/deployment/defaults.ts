@@ -1,5 +1,8 @@
+/** The value of `defaults` that `init` writes. */
+export const NEWEST_DEFAULTS = '0.7'
+
 /** The values of the config's `defaults`, oldest first. A value freezes with its release. */
-export const DEFAULTS_VERSIONS = ['0.7'] as const
+export const DEFAULTS_VERSIONS = [NEWEST_DEFAULTS] as const
 
 export type DefaultsVersion = (typeof DEFAULTS_VERSIONS)[number]
 
@@ -19,7 +22,7 @@ const SINCE = {
   newLintWarnings: '0.7',
 } as const satisfies Record<string, DefaultsVersion>
 
-export type Default = keyof typeof SINCE
+type Default = keyof typeof SINCE
 
 /** Whether this value of `defaults` selects the setting. A config without the key selects none. */
 export function hasDefault(defaults: DefaultsVersion | undefined, setting: Default): boolean {

@@ -1,5 +1,5 @@
 import { SIGNING_KEY, type Signer } from '#cli/common/sample-policies/init.ts'
-import { DEFAULTS_VERSIONS } from '#shared/deployment/defaults.ts'
+import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 
 /** The values substituted into the templates of a new project. */
 export interface Project {
@@ -76,7 +76,7 @@ kms:
         env: ${SEAL_VARIABLE}`
   return `# Countersign configuration. It contains no secrets. Check it with \`countersign lint\`.
 # Selects the defaults of this version. An upgrade changes none of them until you raise it.
-defaults: "${DEFAULTS_VERSIONS.at(-1)}"
+defaults: "${NEWEST_DEFAULTS}"
 policies: policies
 # Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
 pin: pods

@@ -1,15 +1,13 @@
 import type { Config } from '#shared/deployment/config.ts'
-import { DEFAULTS_VERSIONS } from '#shared/deployment/defaults.ts'
+import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { Diagnostic } from '#shared/errors.ts'
-
-const NEWEST = DEFAULTS_VERSIONS.at(-1)
 
 /** Returns one note if the config lacks a line that `init` writes. Any value of `pin` is a choice. */
 export function findAbsentKeys(file: string, { defaults, clusters }: Config): Diagnostic[] {
   const effects: string[] = []
-  if (defaults !== NEWEST)
+  if (defaults !== NEWEST_DEFAULTS)
     effects.push(
-      `without \`defaults: "${NEWEST}"\`, keys that are not set have older defaults, which are less safe`,
+      `without \`defaults: "${NEWEST_DEFAULTS}"\`, keys that are not set have older defaults, which are less safe`,
     )
   if (clusters.some(({ pin }) => pin === undefined))
     effects.push(

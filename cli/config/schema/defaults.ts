@@ -1,24 +1,27 @@
 import * as z from 'zod'
-import { DEFAULTS_VERSIONS, type DefaultsVersion, hasDefault } from '#shared/deployment/defaults.ts'
-
-const NEWEST = DEFAULTS_VERSIONS.at(-1)
+import {
+  DEFAULTS_VERSIONS,
+  type DefaultsVersion,
+  hasDefault,
+  NEWEST_DEFAULTS,
+} from '#shared/deployment/defaults.ts'
 
 export const DEFAULTS = z.enum(DEFAULTS_VERSIONS, { error: ({ input }) => describeBadValue(input) })
 
 function describeBadValue(value: unknown): string {
   // YAML reads 0.10 without quotes as the number 0.1.
-  if (typeof value === 'number') return `expected a version in quotes, such as "${NEWEST}"`
+  if (typeof value === 'number') return `expected a version in quotes, such as "${NEWEST_DEFAULTS}"`
   const isNewer =
     typeof value === 'string' &&
     /^\d+\.\d+$/.test(value) &&
-    value.localeCompare(`${NEWEST}`, 'en', { numeric: true }) > 0
+    value.localeCompare(NEWEST_DEFAULTS, 'en', { numeric: true }) > 0
   return isNewer
-    ? `"${value}" is newer than this program, which knows the defaults up to "${NEWEST}": upgrade Countersign`
+    ? `"${value}" is newer than this program, which knows the defaults up to "${NEWEST_DEFAULTS}": upgrade Countersign`
     : `expected ${DEFAULTS_VERSIONS.map((each) => `"${each}"`).join(' or ')}`
 }
 
 /** The keys that `defaults` can set, with their values. */
-export const KEYS_OF_DEFAULTS = {
+const KEYS_OF_DEFAULTS = {
   staleWebhooks: 'evaluate',
   trialUntilDeny: true,
   deployCheck: 'stop',
