@@ -11,6 +11,7 @@ import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
+import { sharePlans } from './shared-plans.ts'
 import {
   checksImages,
   getForms,
@@ -27,7 +28,8 @@ import type {
   WebhookPhase,
 } from './types.ts'
 import { createUrlSegments } from './url-segment.ts'
-import { validateWebhookConfiguration } from './validate.ts'
+import { validateOnce } from './validate-once.ts'
+import { addSettings } from './verified-list/add-settings.ts'
 import { planLists } from './verified-list/lists.ts'
 import { noteObstacle } from './verified-list/obstacles.ts'
 import { type PassingList, planPassing, splitByLists } from './verified-list/passing/plan.ts'
@@ -43,7 +45,7 @@ export async function generateWebhooks(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<GeneratedWebhooks> {
-  const { sources, prepared, plan, notes, errors } = await prepare(policies, options)
+  const { sources, prepared, plan, notes, errors, compiled } = await prepare(policies, options)
   const run = { ...plan, options, hashes: await hashUrls(sources, options) }
   const whole = await buildConfiguration('mutate', inMutate(prepared, options), run)
   const { mutating, pinning } = splitOffPinning(whole, options)
@@ -53,7 +55,7 @@ export async function generateWebhooks(
   const all = [...(pinning ? [pinning] : []), mutating, validating]
   notes.push(...plan.obstacles.map(noteObstacle))
   for (const configuration of all) {
-    errors.push(...validateWebhookConfiguration(configuration, options))
+    errors.push(...validateOnce(configuration, options, compiled))
     errors.push(...checkUrlLengths(configuration))
     notes.push(...checkClientCount(configuration), ...checkSizeForApply(configuration))
   }
@@ -73,14 +75,22 @@ export async function generateWebhooks(
   return { mutating, ...(pinning && { pinning }), validating, configurations, notes, risks, errors }
 }
 
-async function prepare(policies: readonly CompiledPolicy[], options: WebhookOptions) {
+/** The costly part of a plan, which equal clusters share. Callers must not change it. */
+const planShared = sharePlans(async (policies, options) => {
   const { sources, errors } = groupPolicySources(policies)
   const notes: WebhookNote[] = []
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes, errors })
   const { passing, causes } = await planPassing(prepared, options)
+  return { sources, prepared, passing, causes, notes, errors, compiled: new Set<string>() }
+})
+
+async function prepare(policies: readonly CompiledPolicy[], options: WebhookOptions) {
+  const { sources, prepared, causes, compiled, ...shared } = await planShared(policies, options)
+  const [notes, errors] = [[...shared.notes], [...shared.errors]]
+  const passing = await addSettings(shared.passing, options)
   const lists = await planLists(prepared, inMutate(prepared, options), options, causes)
-  return { sources, prepared, plan: { ...lists, passing }, notes, errors }
+  return { sources, prepared, plan: { ...lists, passing }, notes, errors, compiled }
 }
 
 /** What one policy needs an API server to send in one phase. */

@@ -101,6 +101,13 @@ export function findAskedHash(expression: string): string | undefined {
   return ASKED_HASH.exec(expression)?.[1]
 }
 
+/** Replaces each digit of the hashes that `askList` has put into this CEL by 0. */
+export function blankAskedHashes(expression: string): string {
+  return expression.replace(new RegExp(ASKED_HASH, 'g'), (asked, hash: string) =>
+    asked.replace(`'${hash}'`, `'${'0'.repeat(hash.length)}'`),
+  )
+}
+
 function isListed({ hash, filter }: ListTerms, phase: WebhookPhase): string {
   const isMutate = phase === 'mutate'
   // This CEL must give the same name as `formatEntryName`.

@@ -21,10 +21,19 @@ export async function hashList(
   settings: string,
   assumptions: readonly string[],
 ): Promise<string> {
-  const members = policies.map(describePolicy).sort()
+  const members = policies.map(getDescription).sort()
   const own = await hashText(JSON.stringify([members, settings]), POLICIES_CHARS)
   const others = new Set(await Promise.all(assumptions.map(hashAssumption)))
   return own + [...others].sort().join('')
+}
+
+/** Returns what `hashList` gives for the policies and assumptions of `hash`, under other settings. */
+export async function rehashList(
+  hash: string,
+  policies: readonly CompiledPolicy[],
+  settings: string,
+): Promise<string> {
+  return (await hashList(policies, settings, [])) + hash.slice(POLICIES_CHARS)
 }
 
 export function hashAssumption(assumption: string): Promise<string> {
@@ -53,6 +62,15 @@ export function listAssumptions(hash: string): string[] {
 export function isWithin(stored: string, current: string): boolean {
   const granted = new Set(listAssumptions(current))
   return haveSamePolicies(stored, current) && listAssumptions(stored).every((a) => granted.has(a))
+}
+
+/** Each cluster hashes the same descriptions with its own settings. */
+const descriptions = new WeakMap<CompiledPolicy, string>()
+
+function getDescription(policy: CompiledPolicy): string {
+  const description = descriptions.get(policy) ?? describePolicy(policy)
+  descriptions.set(policy, description)
+  return description
 }
 
 /**
