@@ -147,7 +147,8 @@ const BREAKS: Break[] = [
     outage: { validate: 'down' },
     code: 1,
     problems: ['fail functions-down'],
-    row: { webhooks: 'current', dryRun: 'failed' },
+    row: { status: 'not-protected', failsClosed: true, webhooks: 'current', dryRun: 'failed' },
+    label: 'fails-closed',
   },
   {
     name: 'a mutate function that is down behind webhooks that fail open',
@@ -232,6 +233,7 @@ const BREAKS: Break[] = [
     outage: { validate: 'down' },
     code: 1,
     problems: ['unknown ca-file', 'fail functions-down'],
+    label: 'fails-closed',
   },
   {
     name: 'a condition that skips the Pod for a default, and not an outage',

@@ -69,7 +69,8 @@ running Pods, with the current MutatingPolicies applied. Status writes nothing a
 
 The table says how many of the running images a denying policy covers. A cluster that matches
 your files but denies no image has the status "audit-only" or "covers-nothing". A cluster that
-denies unsigned images but does not match your files has the status "differs".
+denies unsigned images but does not match your files has the status "differs". One that denies
+what cannot be verified during an outage has the status "fails-closed".
 
 For a cluster with a verified list, status also says when the list expires, and which policies
 would block the listed Pods during an outage.

@@ -18,6 +18,7 @@ const STATUS_STYLES: Readonly<Record<StatusLabel, Style>> = {
   differs: 'yellow',
   'audit-only': 'yellow',
   'covers-nothing': 'yellow',
+  'fails-closed': 'red',
   'not-protected': 'red',
   unknown: 'magenta',
 }

@@ -17,6 +17,7 @@ export const STATUS_STYLE =
 /** The worst first. */
 const TONES: Readonly<Record<StatusLabel, string>> = {
   'not-protected': 'failed',
+  'fails-closed': 'failed',
   unknown: 'undecided',
   'covers-nothing': 'undecided',
   'audit-only': 'undecided',

@@ -12,9 +12,10 @@ export type ProblemGroup = 'webhooks' | 'functions' | 'checks' | 'coverage' | 'e
 /**
  * - `difference`: a failure means only that the cluster or its functions differ from the files.
  * - `gap`: a note says why something goes unchecked, so the audit's page shows it beside failures.
+ * - `outage`: a failure means that the functions, or a service that they need, cannot be used.
  * - `plain`: the level says all.
  */
-type ProblemRole = 'difference' | 'gap' | 'plain'
+type ProblemRole = 'difference' | 'gap' | 'outage' | 'plain'
 
 export interface ProblemDescription {
   group: ProblemGroup
@@ -122,7 +123,7 @@ const TABLE = {
     advice: 'Run `clusters add` again',
   },
   'functions-down': {
-    ...about('functions', ['fail'], 'plain'),
+    ...about('functions', ['fail'], 'outage'),
     meaning: "The API server's call failed, or the functions could not run their policies",
     advice: 'Follow the [runbook](docs/guides/operations.md#runbook)',
   },
@@ -168,18 +169,18 @@ const TABLE = {
     advice: 'Check that its server can be reached',
   },
   'key-fails': {
-    ...about('checks', ['fail'], 'plain'),
+    ...about('checks', ['fail'], 'outage'),
     meaning:
       "The functions cannot use a policy's key or the sealing key, or have different sealing keys",
     advice: "Check the key and the functions' rights",
   },
   'secret-fails': {
-    ...about('checks', ['fail'], 'plain'),
+    ...about('checks', ['fail'], 'outage'),
     meaning: 'The functions cannot read a stored secret',
     advice: "Check the secret and the functions' rights",
   },
   'registry-fails': {
-    ...about('checks', ['fail'], 'plain'),
+    ...about('checks', ['fail'], 'outage'),
     meaning: 'The functions cannot read a running image or its signatures',
     advice: 'Correct the registry login',
   },

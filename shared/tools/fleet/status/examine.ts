@@ -59,7 +59,7 @@ interface Run extends StatusOptions {
 }
 
 /** What one step has found. Its problems are added to the earlier ones, and its other fields replace theirs. */
-export type Findings = Partial<ClusterStatus>
+export type Findings = Partial<ClusterStatus> & { isDryRunDenied?: boolean }
 
 type Recorder = (found: Findings) => void
 
@@ -236,7 +236,7 @@ function findHiddenCause(
 function describeComparison(
   run: Run,
   { state, reports, problems, outcomes }: DryRunComparison,
-): Pick<ClusterStatus, 'dryRun' | 'functions' | 'logins' | 'problems'> {
+): Findings & Pick<ClusterStatus, 'problems'> {
   const { deployment, cluster, now } = run
   const tried = outcomes.flatMap(({ logins = [] }) => logins)
   // If no function has answered, only that is reported, and not each untried login as well.
@@ -250,6 +250,9 @@ function describeComparison(
   const unlessDown = isAnswered ? 'answered' : 'unknown'
   return {
     dryRun: state === 'down' ? 'failed' : unlessDown,
+    isDryRunDenied: outcomes.some(({ result }) =>
+      ['call-failed', 'not-evaluated'].includes(result),
+    ),
     functions: reports,
     logins: logins.flatMap(({ result }) => result ?? []),
     problems: [

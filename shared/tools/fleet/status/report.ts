@@ -21,6 +21,11 @@ export interface ClusterStatus {
   status: 'protected' | 'not-protected' | 'unknown'
   /** Whether the cluster denies unverified images, even if it differs from the files. */
   enforcement: Enforcement
+  /**
+   * It is set during an outage of the functions, a registry or a key service, if the cluster denies
+   * what cannot be verified and nothing else was found to be open.
+   */
+  failsClosed?: true
   /** It is absent if no Pods could be read, or if the functions run other policies than the files. */
   coverage?: Coverage
   webhooks: WebhooksState

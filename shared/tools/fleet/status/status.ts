@@ -5,6 +5,7 @@ import { describeFiles } from '../inspect/functions/compare.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
 import { examine, type Findings, type StatusOptions } from './examine.ts'
+import { isFailingClosed } from './fails-closed.ts'
 import { listActions, listEndingExceptions, listFileProblems, noteRewrites } from './files.ts'
 import { noteGaps } from './gaps.ts'
 import { type ClusterStatus, getStatus } from './report.ts'
@@ -31,7 +32,9 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
     checks: [],
     problems: [],
   }
-  const record = ({ problems = [], ...found }: Findings) => {
+  let isDryRunDenied = false
+  const record = ({ problems = [], isDryRunDenied: isDenied = false, ...found }: Findings) => {
+    isDryRunDenied ||= isDenied
     result = { ...result, ...found, problems: [...result.problems, ...problems] }
   }
   try {
@@ -54,7 +57,8 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
     ...listFileProblems(result, policies, cluster, now),
     ...noteGaps(options),
   ].map((problem) => ({ ...problem, message: mask.apply(problem.message) }))
-  return { ...result, status: getStatus(problems), problems }
+  const failsClosed = isFailingClosed({ ...result, problems, isDryRunDenied }, policies, cluster)
+  return { ...result, status: getStatus(problems), ...(failsClosed && { failsClosed }), problems }
 }
 
 function describeError(

@@ -18,9 +18,20 @@ const COLUMNS = [
 ] as const
 
 /** The word in the column `Status`. It tells apart clusters that have the same `status` in JSON. */
-export type StatusLabel = ClusterStatus['status'] | 'audit-only' | 'covers-nothing' | 'differs'
+export type StatusLabel =
+  | ClusterStatus['status']
+  | 'audit-only'
+  | 'covers-nothing'
+  | 'differs'
+  | 'fails-closed'
 
-export function getStatusLabel({ status, enforcement, problems }: ClusterStatus): StatusLabel {
+export function getStatusLabel({
+  status,
+  enforcement,
+  failsClosed,
+  problems,
+}: ClusterStatus): StatusLabel {
+  if (failsClosed) return 'fails-closed'
   if (status === 'protected' && enforcement === 'audits') return 'audit-only'
   if (status === 'protected' && enforcement === 'covers-nothing') return 'covers-nothing'
   const onlyDiffers = problems.every(
@@ -36,6 +47,7 @@ const SUMMARY: readonly [StatusLabel, string, isAlwaysShown?: true][] = [
   ['differs', 'enforcing but different from your files'],
   ['audit-only', 'only auditing'],
   ['covers-nothing', 'with no image covered'],
+  ['fails-closed', 'denying what cannot be verified'],
   ['not-protected', 'not protected', true],
   ['unknown', 'unknown', true],
 ]
