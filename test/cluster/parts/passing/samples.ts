@@ -6,6 +6,7 @@ import { renderLibrary, SCAN_SETTINGS } from '#cli/common/library/manifests.ts'
 import { translate } from '#test/conformance/translation.ts'
 import {
   exception,
+  excused,
   matching,
   named,
   PODS,
@@ -57,6 +58,7 @@ export const OWN_SAMPLES: readonly Sample[] = [
   [rule('variables.b.all(i, size(i) < 6) && size(variables.a) < 2', named('variables', 'object.spec.containers', 'variables.a.map(c, c.image)'), 'bound')],
   [rule("dyn([object.metadata.?labels.?team.orValue(['a'])].flatten()).all(t, t != 'shop')", {}, 'flattening')],
   [rule(NO_HOST, { auditAnnotations: [{ key: 'k', valueExpression: 'string(object.metadata.labels.team)' }] }, 'annotating')],
+  [rule('', excused({ applies: "object.metadata.labels.team != 'shop'", existingViolation: "request.operation == 'UPDATE' && oldObject.metadata.labels.tier != 'web'" }, ...[NO_HOST, IS_WEB].map((check) => `!variables.applies || ${check} || variables.existingViolation`)), 'excused')],
   withExceptions('by-name', {}, [IS_LEGACY]),
   withExceptions('by-label', {}, ["object.metadata.labels.team == 'shop'"]),
   withExceptions('by-two', {}, ["object.metadata.labels.team == 'shop'"], [IS_LEGACY]),

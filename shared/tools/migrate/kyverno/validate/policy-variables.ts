@@ -1,3 +1,4 @@
+import { EXISTING_VIOLATION } from '#shared/tools/migrated-excuses.ts'
 import { findFree } from './cel/names.ts'
 import type { Named, ValidatingPlan } from './plan.ts'
 
@@ -32,7 +33,7 @@ export function listVariables(
 ): Named[] {
   const comment = 'As with allowExistingViolations, an object that failed before may be updated.'
   const excuse =
-    existing === 'false' ? [] : [{ name: 'existingViolation', expression: existing, comment }]
+    existing === 'false' ? [] : [{ name: EXISTING_VIOLATION, expression: existing, comment }]
   const kept: Named[] = [...copied, ...excuse]
   for (const [name, expression] of [...defined].reverse()) {
     if (copied.some((each) => each.name === name)) continue

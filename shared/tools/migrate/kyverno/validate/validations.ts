@@ -1,3 +1,4 @@
+import { EXISTING_VIOLATION } from '#shared/tools/migrated-excuses.ts'
 import { or as orCel } from '../../expression.ts'
 import type { Formula } from './cel/formula.ts'
 import { not } from './cel/logic.ts'
@@ -46,7 +47,7 @@ export function listValidations(source: Source, scope: Scope, hasExcuse: boolean
     const text = [ofRule, ...messages].filter(Boolean).join('; ') || `rule ${rule.name} failed`
     const place = path && (hasSeveralPaths || ofRule === '') ? ` (${path})` : ''
     return {
-      expression: orCel([expression, hasExcuse ? 'variables.existingViolation' : 'false']),
+      expression: orCel([expression, hasExcuse ? `variables.${EXISTING_VIOLATION}` : 'false']),
       ...translateMessage(`${text}${place}`, scope, at.at('validate', 'message')),
     }
   })

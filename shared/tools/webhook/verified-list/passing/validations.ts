@@ -4,6 +4,7 @@ import { getChildren, walk } from '../../../../cel/tree.ts'
 import type { CheckedExpression } from '../../../../cel/types.ts'
 import { CEL_MAX_EXPRESSION_CHARS } from '../../../../limits/cel.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
+import { splitOffExcuses } from '../../../migrated-excuses.ts'
 import {
   describeOwnedRequests,
   findDifferences,
@@ -13,7 +14,7 @@ import {
 import { applyEdit, type Edit, orderEdits, rewriteEqualities } from '../../differences/rewrite.ts'
 import { findPlainOrValue } from '../../or-value.ts'
 import * as causes from './causes.ts'
-import { and, bind, compact, TRUE } from './text.ts'
+import { and, bind, compact, or, TRUE } from './text.ts'
 
 /** The names that a copied expression reads, which its own loops must not hide. */
 const RESERVED = /^(object|oldObject|request|variables|variables_.*)$/
@@ -30,7 +31,8 @@ export function copyValidations(policy: CompiledPolicy): string {
     if (expression.type === 'bool') return text
     return mayGivePart(expression.ast, requests) ? `(true == ${text})` : `(${text} == true)`
   })
-  const validations = policy.validations.map(({ expression }, at) => ({
+  const validations = splitOffExcuses(policy).map(({ excuses, expression }, at) => ({
+    excuses: excuses.map((each) => variables.copy(each, `spec.validations[${at}].expression`)),
     bindings: variables.bindNeeded(expression),
     text: variables.copy(expression, `spec.validations[${at}].expression`),
   }))
@@ -44,8 +46,11 @@ export function copyValidations(policy: CompiledPolicy): string {
       return bind('value', `dyn(${value})`, 'value == null || type(value) == string')
     })
   const passes = validations.reduceRight(
-    (later, { bindings, text }) =>
-      bindings.reduceRight((body, [name, value]) => bind(name, value, body), and(text, later)),
+    (later, { excuses, bindings, text }) =>
+      or(
+        ...excuses,
+        bindings.reduceRight((body, [name, value]) => bind(name, value, body), and(text, later)),
+      ),
     and(...annotations),
   )
   return conditions.length === 0 ? passes : `(${and(...conditions)} ? ${passes} : ${TRUE})`

@@ -1,3 +1,4 @@
+import { EXISTING_VIOLATION } from '#shared/tools/migrated-excuses.ts'
 import { parenthesize } from './print.ts'
 
 /** Words of CEL and of a policy's environment, which a loop variable would hide. */
@@ -5,7 +6,7 @@ const TAKEN =
   /^(as|bool|break|const|continue|double|else|exception|false|for|function|http|if|image|import|in|int|json|let|list|loop|map|namespace|null|object|package|pod|request|resource|return|string|subject|time|true|type|var|variable|void|while)$/
 
 /** The variable names that are reserved, because other code may add them to a policy. */
-const OWN_VARIABLES = ['existingViolation', 'everyUpdate']
+const OWN_VARIABLES = [EXISTING_VIOLATION, 'everyUpdate']
 
 /** Names the loop variables and the `spec.variables` of one policy. */
 export class Names {

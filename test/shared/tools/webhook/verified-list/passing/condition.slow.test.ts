@@ -16,7 +16,7 @@ import {
 import { createPassingTest } from '#shared/tools/webhook/verified-list/passing/explain.ts'
 import { listingBinding, listingRole, ownedPod } from '../requests.ts'
 import { type Settings, subjectOf } from '../setup.ts'
-import { createFunctions, exception, matching, named, PODS, rule } from './documents.ts'
+import { createFunctions, exception, excused, matching, named, PODS, rule } from './documents.ts'
 
 const TIME = '2026-12-28T09:30:00Z'
 const NOW = Date.parse(TIME)
@@ -118,6 +118,17 @@ const ALWAYS = matching({ operations: ['*'] })
 const EARLIER = { expiresAt: '2026-12-28T09:29:59Z' }
 const LATER = { expiresAt: '2026-12-28T09:30:01Z' }
 
+const APPLIES = { applies: `!(${IN_SHOP})`, tier: 'object.metadata.labels.tier' }
+const GUARDED = excused(
+  APPLIES,
+  ...["variables.tier != 'db'", "variables.tier != 'cache'"].map(
+    (check) => `!variables.applies || ${check}`,
+  ),
+)
+const inBank = (labels: object) => pod({ team: 'bank', ...labels })
+const [EXISTING, OR_EXISTING] = [{ existingViolation: IN_SHOP }, ' || variables.existingViolation']
+const TOLERANT = [`true${OR_EXISTING}`, `${IS_WEB}${OR_EXISTING}`]
+
 describe('the condition', () => {
   // biome-ignore format: one row per line
   test.each<[string, object[], Change, string]>([
@@ -143,6 +154,17 @@ describe('the condition', () => {
     ['the same in one validation', [rule('has(object.metadata.labels.tier) && variables.a', named('variables', IS_WEB))], BROKEN, DENIED],
     ['a Pod whose audit annotation ends in an error', [rule('true', { auditAnnotations: [{ key: 'k', valueExpression: 'string(object.metadata.labels.tier)' }] })], BROKEN, REFUSED],
     ['a Pod under flatten', [rule("dyn([object.metadata.labels.tier].flatten()) == ['web'] && dyn([object.spec.containers].flatten()).map(c, c.name) == object.spec.containers.map(c, c.name)")], GOOD, SKIPPED],
+
+    ['a Pod that a migrated rule is not for, and that lacks a field of its checks', [rule('', GUARDED)], BROKEN, SKIPPED],
+    ['a Pod that the rule is for, and that lacks that field', [rule('', GUARDED)], inBank({}), REFUSED],
+    ['a Pod that fails its last check', [rule('', GUARDED)], inBank({ tier: 'cache' }), DENIED],
+    ['a Pod that passes its checks, although its conditions end in an error', [rule('', GUARDED)], GOOD, SKIPPED],
+    ['a Pod that the rule is not for, whose audit annotation ends in an error', [rule('', { ...GUARDED, auditAnnotations: [{ key: 'k', valueExpression: 'string(variables.tier)' }] })], BROKEN, REFUSED],
+    ['an existing violation', [rule('', excused(EXISTING, ...TOLERANT))], BROKEN, SKIPPED],
+    ['a new violation', [rule('', excused(EXISTING, ...TOLERANT))], inBank({ tier: 'db' }), DENIED],
+    ['an existing violation that an earlier validation does not excuse', [rule('', excused(EXISTING, 'false', ...TOLERANT))], BROKEN, DENIED],
+    ['an existing violation that a later validation does not excuse', [rule('', excused(EXISTING, ...TOLERANT, 'false'))], BROKEN, DENIED],
+    ['an existing violation that excuses only a part of each validation', [rule('', excused(EXISTING, ...TOLERANT.map((each) => `false && (${each})`)))], BROKEN, DENIED],
 
     ['an exempt Pod', [WEB, exception(IN_SHOP)], BROKEN, SKIPPED],
     ['a passing Pod whose exception ends in an error', [WEB, exception(IN_SHOP)], GOOD, DENIED],

@@ -55,6 +55,12 @@ export const named = (key: string, ...expressions: string[]) => ({
   })),
 })
 
+/** Variables by their names, and validations that read them, as in a migrated policy. */
+export const excused = (variables: Record<string, string>, ...validations: string[]) => ({
+  variables: Object.entries(variables).map(([name, expression]) => ({ name, expression })),
+  validations: validations.map((expression) => ({ expression })),
+})
+
 /** Tells whether the functions admit a request that the webhook of a list sends to them. */
 export function createFunctions({ deployment, cluster }: Subject, now: () => number) {
   const engine = createEngine({
