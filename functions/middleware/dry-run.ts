@@ -51,7 +51,7 @@ export async function prepareDryRunAnswer(
 ): Promise<AnswerDryRun> {
   const { config } = deployment
   const answer = formatDryRunAnswer(path, hash)
-  const report = formatFunctionReport(path, hash, {
+  const report: FunctionReport = {
     phase,
     version: manifest.version,
     build: BUILD,
@@ -68,13 +68,18 @@ export async function prepareDryRunAnswer(
     keys: phase === 'validate' ? describePinnedKeys(config, hash) : undefined,
     replacements: cluster.replacements && 'on',
     baseName: cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME,
-  })
+  }
   const isAsked =
     stringAt(request.object, 'metadata', 'annotations', TRY_LOGINS_ANNOTATION) === 'true'
   // The policies get the other half of the time.
   const tried = isAsked ? await tryLogins?.(cluster, deadline.signal, deadline.timeMs / 2) : []
   const logins = (tried ?? []).map((result) => formatLoginResult(path, hash, result))
-  return (problem) => [problem ? `${answer}: ${problem}` : answer, report, ...logins]
+  return (problem) => {
+    // `call.stale` is set only after this answer was prepared.
+    const webhook = phase === 'validate' && call.stale ? 'stale' : undefined
+    const reported = formatFunctionReport(path, hash, { ...report, webhook })
+    return [problem ? `${answer}: ${problem}` : answer, reported, ...logins]
+  }
 }
 
 function getSource({ refused, isFallback, sequence }: Bindings): string {

@@ -179,8 +179,8 @@ if no static webhooks answer, or if the cluster still stores webhooks.
 On a terminal, --remove asks first.
 
 Exit codes: 0 done, 1 drift (--check, the older token of a rotation, or in a cluster with static
-webhooks) or workloads missing from the verified list (--refresh-only), 2 a cluster or a refresh
-failed, or bad input.
+webhooks) or, with --refresh-only, workloads missing from the verified list or a full sync needed,
+2 a cluster or a refresh failed, or bad input.
 
 Examples:
   $ countersign sync

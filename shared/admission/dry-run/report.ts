@@ -33,6 +33,8 @@ export interface FunctionReport {
   expires?: string | undefined
   /** `ended` if the calling webhook still fails open for the trial of a policy that now denies. */
   trial?: string | undefined
+  /** `stale` if the calling webhook was generated from other policies. Only validate sends it. */
+  webhook?: string | undefined
   /** Hashes of the pinned keys. Only validate sends them, and only if it has any. */
   keys?: string | undefined
   /** `on` if the cluster has `replacements`, which `settings` leaves out. Absent in earlier builds. */
@@ -88,6 +90,7 @@ const LATER_FIELDS = [
   'settings',
   'expires',
   'trial',
+  'webhook',
   'keys',
   'replacements',
   'baseName',

@@ -30,6 +30,7 @@ export async function refresh(
   run: SyncRun,
   mode: NonNullable<RefreshOptions['mode']>,
   applied?: Applied,
+  ofSync: Pick<RefreshOptions, 'isSynced' | 'willSync'> = {},
 ): Promise<Findings> {
   const { cluster, refresher, savedTokens = [], mask } = run
   if (cluster.replacements === undefined || refresher === undefined) return {}
@@ -41,7 +42,7 @@ export async function refresh(
   if (token !== undefined) mask.add(token)
   const caBundle = run.caBundle ?? applied?.caBundle
   const isAsked = applied && ((hash: string) => asksFor(applied.own, hash))
-  const options = { ...run, ...refresher, token, caBundle, mode, isAsked }
+  const options = { ...run, ...refresher, ...ofSync, token, caBundle, mode, isAsked }
   return { replacements: await refreshList(options) }
 }
 
@@ -66,10 +67,13 @@ export async function prepareList(
   )
   const hashes = listHashes(await findVerifiedLists(run))
   const isNew = hashes.some((hash) => !asksFor(applied.own, hash))
-  return isNew && refusal === undefined ? refresh(run, 'apply', applied) : {}
+  return isNew && refusal === undefined ? refresh(run, 'apply', applied, { willSync: true }) : {}
 }
 
-/** Removes the older hashes that `prepareList` has kept for the webhooks that are now replaced. */
+/**
+ * Removes the older hashes that `prepareList` has kept for the webhooks that are now replaced, and
+ * the role's record that a sync is needed.
+ */
 export async function dropOlderHashes(
   run: SyncRun,
   prepared: ListResult | undefined,
@@ -81,8 +85,9 @@ export async function dropOlderHashes(
   // The older entries admit nothing that the new ones do not, so a failure is ignored, and the next
   // sync removes them.
   const left = await store
-    .remove(({ entries }) =>
-      entries.filter(({ hash }) => own.includes(hash) || !isUsable(hash, files)),
+    .remove(
+      ({ entries }) => entries.filter(({ hash }) => own.includes(hash) || !isUsable(hash, files)),
+      { unsynced: undefined },
     )
     .catch(() => undefined)
   if (left === undefined || !store.hasWritten) return {}
@@ -96,12 +101,14 @@ export async function finishList(
   run: SyncRun,
   applied: Applied,
   prepared: ListResult | undefined,
+  isSynced: boolean,
 ): Promise<Findings> {
   const { mode = 'apply', signal } = run
   // If the functions seemed down, the refresh is repeated, because the old webhooks may have been
   // the cause.
   const isDone = prepared && prepared.functions !== 'down'
-  return isDone || signal.aborted ? {} : refresh(run, mode === 'apply' ? mode : 'check', applied)
+  if (isDone || signal.aborted) return {}
+  return refresh(run, mode === 'apply' ? mode : 'check', applied, { isSynced })
 }
 
 /**

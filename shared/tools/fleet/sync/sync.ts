@@ -42,17 +42,20 @@ export function syncCluster(
     const run = { ...options, mask, deployment, cluster, client }
     const applied = await readApplied(run, client, mask)
     record(result, describeApplied(applied))
+    let isSynced = false
     try {
-      return await syncWebhooks(run, applied, result)
+      const status = await syncWebhooks(run, applied, result)
+      isSynced = status === 'synced' || status === 'unchanged'
+      return status
     } finally {
       // Revoked images must leave the verified list even if the sync fails or is paused.
-      record(result, await finishList(run, applied, result.replacements))
+      record(result, await finishList(run, applied, result.replacements, isSynced))
     }
   })
 }
 
 /**
- * Refreshes one cluster's verified list, without reading its webhooks. It reports failures and
+ * Refreshes one cluster's verified list, and needs no right on its webhooks. It reports failures and
  * never throws.
  */
 export function refreshCluster(

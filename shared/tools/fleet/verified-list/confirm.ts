@@ -1,3 +1,4 @@
+import { readFields } from '../../../admission/dry-run/report.ts'
 import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { PinnedKeys } from '../../../deployment/config.ts'
 import { agreesWithPinned } from '../../../deployment/key-hashes.ts'
@@ -55,6 +56,8 @@ export interface Confirmation {
   refusal?: string
   /** The functions work, but were built from other files. */
   hasOtherFiles?: true
+  /** The webhooks that a dry-run Pod has reached were generated from the deployed policies. */
+  hasCurrentUrls?: true
 }
 
 /** Describes the policy set and the settings of the files, in the format of `running`. */
@@ -66,6 +69,11 @@ function formatRunning({ policySet, settings }: Pick<Deployed, 'policySet' | 'se
   return `policySet=${policySet} settings=${settings}`
 }
 
+export function parseRunning(text: string): Record<'policySet' | 'settings', string | undefined> {
+  const fields = readFields(text)
+  return { policySet: fields.get('policySet'), settings: fields.get('settings') }
+}
+
 /** Asks the functions what they run. It needs no right on webhooks, and never throws. */
 export async function confirmFiles(options: ConfirmOptions): Promise<Confirmation> {
   try {
@@ -75,7 +83,8 @@ export async function confirmFiles(options: ConfirmOptions): Promise<Confirmatio
       confirmation.refusal === undefined
         ? { ...confirmation, ...(await checkPinnedKeys(comparison, options)) }
         : confirmation
-    return { ...rest, ...(refusal !== undefined && { refusal: hideUrlTokens(refusal) }) }
+    if (refusal !== undefined) return { ...rest, refusal: hideUrlTokens(refusal) }
+    return { ...rest, ...(hasCurrentUrls(comparison, options) && { hasCurrentUrls: true }) }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'asking the functions')
     return {
@@ -84,6 +93,15 @@ export async function confirmFiles(options: ConfirmOptions): Promise<Confirmatio
       refusal: `the functions could not be asked which policies they run: ${message}`,
     }
   }
+}
+
+/** Only under `evaluate` does a URL name its policy set. A direct call says nothing about webhooks. */
+function hasCurrentUrls(comparison: FunctionsComparison, { deployment }: Subject): boolean {
+  return (
+    deployment.config.staleWebhooks === 'evaluate' &&
+    'outcomes' in comparison &&
+    comparison.reports.every(({ webhook }) => webhook !== 'stale')
+  )
 }
 
 /**

@@ -15,6 +15,7 @@ import {
   type StoredList,
 } from './role.ts'
 import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from './store.ts'
+import { describeUnsynced, findUnsynced } from './unsynced.ts'
 import { dropRejected, findNeededUntil, listUnused, updateEntries } from './update.ts'
 import type { EntryResult, EntryResults, EntryVerifier } from './verdicts.ts'
 
@@ -46,6 +47,10 @@ export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
    * stored hash is assumed to be in use.
    */
   isAsked?: ((hash: string) => boolean) | undefined
+  /** This run has brought the cluster's webhooks to the files. */
+  isSynced?: boolean | undefined
+  /** This run writes the webhooks next, so it does not advise a sync. */
+  willSync?: boolean | undefined
 }
 
 interface Run extends RefreshOptions {
@@ -76,6 +81,7 @@ interface Round {
   entries: Entry[]
   leftOut: Entry[]
   neededUntil: number | undefined
+  unsynced: string | undefined
   /** The list has entries, but at least one hash that the project's files need has none. */
   lacksOwnHash: boolean
 }
@@ -135,10 +141,10 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
     const isConfirmed = round.functions.refusal === undefined
     const running = isConfirmed ? describeRunning(run) : stored.running
     if (mode === 'dry-run' || (await store.write(stored, { ...round, running })))
-      return describeRound(round, round.entries)
+      return describeRound(run, round, round.entries)
     // Another refresh has written, and may have rejected what passed here. Only removals are safe.
     const current = await store.remove((each) => dropRevoked(each, round))
-    const outcome = describeRound(round, current)
+    const outcome = describeRound(run, round, current)
     if (!isConfirmed || includesAllEntries(current, round.entries)) return outcome
     if (count < MAX_ROUNDS) continue
     const message = `nothing was added or renewed, because ${KEEPS_CHANGING}`
@@ -178,7 +184,9 @@ async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<
   const neededUntil = findNeededUntil(updated.entries, results, stored.neededUntil)
   const served = new Set(updated.entries.map(({ hash }) => hash))
   const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
-  return { ...updated, neededUntil, lacksOwnHash, stored, results, functions, isDeployedHash }
+  const unsynced = await findUnsynced(run, files, { ...updated, stored, functions })
+  const known = { stored, results, functions, isDeployedHash }
+  return { ...updated, ...known, neededUntil, unsynced, lacksOwnHash }
 }
 
 /**
@@ -247,7 +255,7 @@ const NOT_DEPLOYED: RefreshProblem = {
     'the verified list was written for other policies or exceptions, so with the webhooks from these files no Pod can be replaced during an outage: deploy these files, and run `countersign sync` again',
 }
 
-function describeRound(round: Round, entries: readonly Entry[]): Outcome {
+function describeRound(run: Run, round: Round, entries: readonly Entry[]): Outcome {
   const { stored, functions, neededUntil } = round
   // The registry or the credentials of a deleted workload may be gone too, so an unused entry that
   // cannot be verified is not reported.
@@ -256,13 +264,17 @@ function describeRound(round: Round, entries: readonly Entry[]): Outcome {
   const results = { ...round.results, entries: reported }
   const { state, refusal, hasOtherFiles } = functions
   const changes = listChanges(stored.entries, entries, { ...round, results })
-  const status = changes.unverified.length + changes.leftOut.length > 0 ? 'partial' : 'refreshed'
+  const needsSync = refusal === undefined && round.unsynced !== undefined && !run.willSync
+  const isPartial = needsSync || changes.unverified.length + changes.leftOut.length > 0
+  const status = isPartial ? 'partial' : 'refreshed'
   const summary: Partial<ListResult> = {
     ...changes,
     functions: state,
     ...(refusal === undefined && { status }),
+    ...(needsSync && { needsSync }),
   }
   const problems: RefreshProblem[] = []
+  if (needsSync) problems.push({ level: 'warning', message: describeUnsynced(run.cluster) })
   if (refusal !== undefined) {
     const message = `nothing was added or renewed, because ${refusal}`
     problems.push({ level: hasOtherFiles ? 'excusable' : 'error', message })

@@ -33,8 +33,8 @@ export interface ListChanges {
 /** The result of refreshing a cluster's verified list. */
 export interface ListResult extends Partial<ListChanges> {
   /**
-   * `partial`: the list was renewed, except for the entries in `unverified` and `leftOut`.
-   * `failed`: there are `errors`, although some entries may have been renewed. `skipped`: the list
+   * `partial`: the list was renewed, except for the entries in `unverified` and `leftOut`, or it
+   * `needsSync`. `failed`: there are `errors`, although some entries may have been renewed. `skipped`: the list
    * was not renewed, and that is not an error for this run.
    */
   status: 'refreshed' | 'partial' | 'failed' | 'skipped'
@@ -45,6 +45,8 @@ export interface ListResult extends Partial<ListChanges> {
   until?: string
   /** Whether the role's binding is there. Absent if that is not known. */
   isBound?: boolean
+  /** The deployed policies need other webhooks than the cluster is known to have. */
+  needsSync?: true
   functions?: FunctionsState
   warnings: string[]
   errors: string[]

@@ -30,6 +30,12 @@ export const RUNNING_ANNOTATION = 'countersign.dev/confirmed'
  */
 export const NEEDED_ANNOTATION = 'countersign.dev/needed-until'
 
+/**
+ * Set while the cluster's webhooks may not fit the hashes of the deployed policies. It has the value
+ * that `RUNNING_ANNOTATION` had before those hashes changed.
+ */
+export const UNSYNCED_ANNOTATION = 'countersign.dev/unsynced-since'
+
 const RBAC = { apiVersion: 'rbac.authorization.k8s.io/v1', namespace: '' }
 export const CLUSTER_ROLES = { ...RBAC, resource: 'clusterroles' }
 export const CLUSTER_ROLE_BINDINGS = { ...RBAC, resource: 'clusterrolebindings' }
@@ -52,6 +58,8 @@ export interface StoredList {
   running: string
   /** The value of `NEEDED_ANNOTATION`, epoch milliseconds. */
   neededUntil?: number | undefined
+  /** The value of `UNSYNCED_ANNOTATION`. */
+  unsynced?: string | undefined
   /**
    * Describes content of the role that no refresh would write. `entries` leaves that content out.
    */
@@ -127,9 +135,14 @@ export function formatEnd(until: number): string {
 }
 
 export function parseRole(role: JsonObject, clock: ListClock): StoredList {
-  const running = stringAt(role, 'metadata', 'annotations', RUNNING_ANNOTATION)
+  const read = (annotation: string) => stringAt(role, 'metadata', 'annotations', annotation)
+  const recorded = {
+    role,
+    running: read(RUNNING_ANNOTATION),
+    unsynced: read(UNSYNCED_ANNOTATION) || undefined,
+  }
   if (role.aggregationRule != null)
-    return { role, running, entries: [], edited: 'an aggregationRule' }
+    return { ...recorded, entries: [], edited: 'an aggregationRule' }
   const rules = objectsAt(role, 'rules').map(parseRule)
   const latest = getValidity(clock).until + CLOCK_SKEW_HOURS * HOUR_MS
   const all = rules.flatMap((each) => each ?? [])
@@ -137,8 +150,8 @@ export function parseRole(role: JsonObject, clock: ListClock): StoredList {
     ({ from, until }) => from <= clock.now && until > clock.now && until <= latest,
   )
   const entries = groupsOf(valid, getEntryKey).map(([first]) => first)
-  const needed = Date.parse(stringAt(role, 'metadata', 'annotations', NEEDED_ANNOTATION))
-  const list = { role, running, entries, neededUntil: Number.isNaN(needed) ? undefined : needed }
+  const needed = Date.parse(read(NEEDED_ANNOTATION))
+  const list = { ...recorded, entries, neededUntil: Number.isNaN(needed) ? undefined : needed }
   if (rules.includes(undefined)) return { ...list, edited: 'rules that a refresh did not write' }
   return all.some(({ until }) => until > latest)
     ? { ...list, edited: `entries that are valid for more than ${clock.validHours} hours` }

@@ -25,6 +25,7 @@ import {
   RUNNING_ANNOTATION,
   readList,
   type StoredList,
+  UNSYNCED_ANNOTATION,
 } from './role.ts'
 
 export const THE_ROLE = `ClusterRole ${VERIFIED_ROLE}`
@@ -42,7 +43,7 @@ interface StoreOptions {
   now: () => number
 }
 
-export type ListContents = Pick<StoredList, 'entries' | 'running' | 'neededUntil'>
+export type ListContents = Pick<StoredList, 'entries' | 'running' | 'neededUntil' | 'unsynced'>
 
 /** Reads and updates a cluster's verified list. It never creates the role. */
 export class ListStore {
@@ -101,7 +102,7 @@ export class ListStore {
    */
   async write(
     stored: StoredList,
-    { entries, running, neededUntil }: ListContents,
+    { entries, running, neededUntil, unsynced }: ListContents,
   ): Promise<boolean> {
     const { client, cluster } = this.#options
     const { aggregationRule, ...role } = stored.role
@@ -109,17 +110,20 @@ export class ListStore {
     const isSame =
       aggregationRule == null &&
       isJsonEqual(objectsAt(role, 'rules'), rules) &&
+      unsynced === stored.unsynced &&
       ((running === stored.running && neededUntil === stored.neededUntil) || rules.length === 0)
     if (isSame) {
       const now = await client.get(CLUSTER_ROLES, VERIFIED_ROLE, { metadataOnly: true })
       return getVersion(now) === getVersion(role)
     }
-    const { [NEEDED_ANNOTATION]: _, ...others } = objectAt(role, 'metadata', 'annotations')
-    const annotations = {
-      ...others,
-      [RUNNING_ANNOTATION]: running,
-      ...(neededUntil !== undefined && { [NEEDED_ANNOTATION]: formatEnd(neededUntil) }),
-    }
+    const annotations = Object.fromEntries(
+      Object.entries({
+        ...objectAt(role, 'metadata', 'annotations'),
+        [RUNNING_ANNOTATION]: running,
+        [NEEDED_ANNOTATION]: neededUntil === undefined ? undefined : formatEnd(neededUntil),
+        [UNSYNCED_ANNOTATION]: unsynced,
+      }).flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const])),
+    )
     try {
       const { body } = await client.send({
         method: 'PUT',
@@ -141,12 +145,16 @@ export class ListStore {
 
   /**
    * Keeps only the entries that `select` returns, and retries if somebody else writes meanwhile.
+   * `changes` are written together with them.
    */
-  async remove(select: (current: StoredList) => Entry[]): Promise<Entry[]> {
+  async remove(
+    select: (current: StoredList) => Entry[],
+    changes: Pick<ListContents, 'unsynced'> = {},
+  ): Promise<Entry[]> {
     for (let tries = 0; tries < MAX_REMOVAL_TRIES; tries++) {
       const current = await this.read()
       const entries = select(current)
-      if (await this.write(current, { ...current, entries })) return entries
+      if (await this.write(current, { ...current, ...changes, entries })) return entries
     }
     throw new AdmissionError('CLUSTER_REFUSED', `nothing was removed, because ${KEEPS_CHANGING}`)
   }
