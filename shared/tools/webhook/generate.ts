@@ -75,22 +75,26 @@ export async function generateWebhooks(
   return { mutating, ...(pinning && { pinning }), validating, configurations, notes, risks, errors }
 }
 
-/** The costly part of a plan, which equal clusters share. Callers must not change it. */
+/** All planning belongs here, since equal clusters share the result. Callers must not change it. */
 const planShared = sharePlans(async (policies, options) => {
   const { sources, errors } = groupPolicySources(policies)
   const notes: WebhookNote[] = []
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes, errors })
   const { passing, causes } = await planPassing(prepared, options)
-  return { sources, prepared, passing, causes, notes, errors, compiled: new Set<string>() }
+  const lists = await planLists(prepared, inMutate(prepared, options), options, causes)
+  const plan = { ...lists, passing }
+  return { sources, prepared, plan, notes, errors, compiled: new Set<string>() }
 })
 
 async function prepare(policies: readonly CompiledPolicy[], options: WebhookOptions) {
-  const { sources, prepared, causes, compiled, ...shared } = await planShared(policies, options)
-  const [notes, errors] = [[...shared.notes], [...shared.errors]]
-  const passing = await addSettings(shared.passing, options)
-  const lists = await planLists(prepared, inMutate(prepared, options), options, causes)
-  return { sources, prepared, plan: { ...lists, passing }, notes, errors, compiled }
+  const { plan, notes, errors, ...shared } = await planShared(policies, options)
+  return {
+    ...shared,
+    plan: await addSettings(plan, options),
+    notes: [...notes],
+    errors: [...errors],
+  }
 }
 
 /** What one policy needs an API server to send in one phase. */

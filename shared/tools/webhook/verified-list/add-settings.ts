@@ -1,16 +1,44 @@
 import type { WebhookCondition, WebhookOptions } from '../types.ts'
-import { rehashList } from './list-hash.ts'
+import { hashFormerList, rehashList } from './list-hash.ts'
+import type { PlannedList } from './lists.ts'
 import type { PassingList } from './passing/plan.ts'
 
+type Replacements = NonNullable<WebhookOptions['replacements']>
+
 /**
- * Turns the lists of a shared plan into those of one cluster. A shared plan is made without the
- * cluster's settings, on which only the hash of a list depends.
+ * Turns a shared plan into that of one cluster. A shared plan is made without the cluster's
+ * settings, on which only the hashes of the lists depend.
  */
-export function addSettings(
+export async function addSettings<Plan extends { lists: PlannedList[]; passing: PassingList[] }>(
+  plan: Plan,
+  { replacements, policySet = '' }: WebhookOptions,
+): Promise<Plan> {
+  if (replacements === undefined) return plan
+  const [lists, passing] = await Promise.all([
+    Promise.all(plan.lists.map((list) => addToImageList(list, replacements, policySet))),
+    addToPassingLists(plan.passing, replacements),
+  ])
+  return { ...plan, lists, passing }
+}
+
+async function addToImageList(
+  list: PlannedList,
+  { settings, formerSettings }: Replacements,
+  policySet: string,
+): Promise<PlannedList> {
+  const policies = list.sources.map(({ base }) => base)
+  return {
+    ...list,
+    hash: await rehashList(list.hash, policies, settings),
+    widestHash: await rehashList(list.widestHash, policies, settings),
+    formerHash: await hashFormerList(policies, `${formerSettings} ${policySet}`),
+  }
+}
+
+function addToPassingLists(
   passing: readonly PassingList[],
-  { replacements }: WebhookOptions,
+  replacements: Replacements,
 ): Promise<PassingList[]> {
-  if (replacements === undefined) return Promise.resolve([])
   return Promise.all(
     passing.map(async (list) => {
       const forms = list.members.flatMap((member) => member.forms)

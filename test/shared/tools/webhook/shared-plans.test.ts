@@ -4,7 +4,7 @@ import { generateWebhooks, planVerifiedLists } from '#shared/tools/webhook/gener
 import { MAX_PLANS } from '#shared/tools/webhook/shared-plans.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
-import { hashList } from '#shared/tools/webhook/verified-list/list-hash.ts'
+import { hashFormerList, hashList } from '#shared/tools/webhook/verified-list/list-hash.ts'
 import { OPTIONS } from './generate-setup.ts'
 import { compiled, type PolicyText, policyDocument } from './policies.ts'
 import { subjectOf } from './verified-list/setup.ts'
@@ -100,9 +100,12 @@ describe('plans that clusters share', () => {
   })
 
   it('a list has the hash of its policies under the settings of its cluster', async () => {
-    const [list] = (await planVerifiedLists(await load(), BASE)).passing
-    const forms = list!.members.flatMap((member) => member.forms)
-    expect(list!.hash).toBe(await hashList(forms, REPLACEMENTS.settings, []))
+    const { lists, passing } = await planVerifiedLists(await load(), { ...BASE, policySet: 'c' })
+    const forms = passing[0]!.members.flatMap((member) => member.forms)
+    expect(passing[0]!.hash).toBe(await hashList(forms, 'a', []))
+    const hash = await hashList(lists[0]!.policies, 'a', [])
+    const formerHash = await hashFormerList(lists[0]!.policies, 'b c')
+    expect(lists).toMatchObject([{ hash, widestHash: hash, formerHash }])
   })
 
   it('sets of exceptions are compared by their members', async () => {
