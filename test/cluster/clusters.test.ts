@@ -456,9 +456,21 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     home.write('project/countersign.yaml', withKey)
     await succeeds('clusters add shop-eu --with controller --yes')
     expect((await eu.send('GET', binding)).code).toBe(200)
-    await succeeds('clusters remove shop-eu --yes')
+    const removed = await succeeds('clusters remove shop-eu --yes')
     await finishNamespace()
     expect(await listOurs()).toEqual([])
+
+    const listBindings = () => kubectl('get validatingadmissionpolicybindings -o name')
+    expect(await listBindings()).toContain('countersign-restricted-')
+    const advised = CLUSTERS_SAYS.libraryStays.exec(removed)?.[1] ?? ''
+    succeeded(
+      await home.run(
+        'kubectl',
+        advised.split(' ').map((word) => word.replaceAll("'", '')),
+        { env },
+      ),
+    )
+    expect(await listBindings()).toBe('')
   })
 
   test("a second project neither takes nor deletes the list of the cluster's first", async () => {

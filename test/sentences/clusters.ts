@@ -29,5 +29,7 @@ export const CLUSTERS_SAYS = {
   managedByFlux: 'Flux manages',
   hasImageReviews: 'image review',
   configOnly: 'add --config-only',
+  /** Matches the arguments of kubectl. */
+  libraryStays: /to delete the bindings, run `kubectl (.*)`/,
   blocksPods: 'they block its Pods',
 }

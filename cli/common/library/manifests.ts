@@ -1,5 +1,10 @@
 import type { LabelSelector } from '#shared/policy/types.ts'
-import type { Control, ControlCheck, ControlParam } from '#shared/tools/controls/control.ts'
+import {
+  type Control,
+  type ControlCheck,
+  type ControlParam,
+  LIBRARY_LABEL,
+} from '#shared/tools/controls/control.ts'
 import { POD_VARIABLES } from '#shared/tools/controls/pods.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
@@ -126,7 +131,7 @@ function createBinding(control: Control, library: string, settings: LibrarySetti
     kind: 'ValidatingAdmissionPolicyBinding',
     metadata: {
       name: `countersign-${library}-${control.name}`,
-      labels: { 'countersign.dev/library': library },
+      labels: { [LIBRARY_LABEL]: library },
     },
     spec: {
       policyName: getPolicyName(control),

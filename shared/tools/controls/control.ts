@@ -42,3 +42,6 @@ export interface Control {
 export function toCelList(items: readonly string[]): string {
   return `[${items.map((item) => `'${item}'`).join(', ')}]`
 }
+
+/** The label of each binding that `countersign library` prints. Its value is the library's name. */
+export const LIBRARY_LABEL = 'countersign.dev/library'

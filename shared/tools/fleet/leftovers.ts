@@ -1,5 +1,5 @@
 import pLimit from 'p-limit'
-import type { KubeClient } from '../../cluster/kube-client.ts'
+import { isForbidden, type KubeClient, KubeStatusError } from '../../cluster/kube-client.ts'
 import type { Collection } from '../../cluster/types.ts'
 import {
   getCollectionOf,
@@ -10,6 +10,9 @@ import {
 import { REPORT_LABEL } from '../../events/stored-report.ts'
 import { getName, objectAt, objectsAt, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
+import { counted } from '../../numbers.ts'
+import { LIBRARY_LABEL } from '../controls/control.ts'
+import { BINDING, getCollection } from './inspect/cluster/objects.ts'
 import { MANAGED_BY, type Manifest, OWN_NAMESPACE } from './rbac/account.ts'
 import {
   ACCOUNT_KINDS,
@@ -75,6 +78,30 @@ export async function findLeftovers(
     kept: foreign
       ? [`namespace ${OWN_NAMESPACE} stays, because it has ${describeManifest(foreign)}`]
       : [],
+  }
+}
+
+/**
+ * Names the bindings that `countersign library` has printed. They need no function and were applied
+ * by the user, so they stay. `kubectl` is the command with the flags that select this cluster.
+ */
+export async function describeLibraries(client: KubeClient, kubectl: string): Promise<string[]> {
+  const remove = `run \`${kubectl} delete validatingadmissionpolicybindings --selector ${LIBRARY_LABEL}\``
+  const getLibrary = (item: JsonObject) => stringAt(item, 'metadata', 'labels', LIBRARY_LABEL)
+  try {
+    const options = { labelSelector: LIBRARY_LABEL, metadataOnly: true }
+    const found = (await client.list(getCollection(BINDING), getLibrary, options)).filter(Boolean)
+    if (found.length === 0) return []
+    const names = [...new Set(found)].sort().map((name) => `countersign-${name}-*`)
+    return [
+      `the library's policies stay in force through ${counted(found.length, BINDING)} (${names.join(', ')}): to delete the bindings, ${remove}`,
+    ]
+  } catch (thrown) {
+    if (thrown instanceof KubeStatusError && thrown.status === 404) return []
+    if (!isForbidden(thrown)) throw thrown
+    return [
+      `this login may not list ${BINDING}s, so those of the library may stay in force: to delete them, ${remove} as an administrator`,
+    ]
   }
 }
 

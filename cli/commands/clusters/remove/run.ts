@@ -2,6 +2,7 @@ import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.t
 import { badInput } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
 import { PLACEHOLDER_CLUSTER } from '#cli/common/placeholder.ts'
 import { readFleetStatus } from '#cli/common/status/fleet.ts'
 import { readYaml } from '#cli/files/yaml.ts'
@@ -14,7 +15,12 @@ import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { describeObject } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
-import { findGitOpsOwner, findLeftovers, removeLeftovers } from '#shared/tools/fleet/leftovers.ts'
+import {
+  describeLibraries,
+  findGitOpsOwner,
+  findLeftovers,
+  removeLeftovers,
+} from '#shared/tools/fleet/leftovers.ts'
 import { describeManifest } from '#shared/tools/fleet/rbac/apply.ts'
 import { removeWebhooks } from '#shared/tools/fleet/sync/sync.ts'
 import { type CommonFlags, carryOut, noteFailure, type Plan } from '../carry-out.ts'
@@ -106,7 +112,7 @@ async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> 
     ...leftovers.objects.map((each) => `delete ${describeManifest(each)}`),
     ...(leftovers.reports === 0 ? [] : [`delete ${counted(leftovers.reports, 'report')}`]),
   )
-  plan.warnings.push(...leftovers.kept)
+  plan.warnings.push(...leftovers.kept, ...(await describeLibraries(client, formatKubectl(job))))
 
   const deleteWebhooks = async () => {
     const options = { hash: nodeHash, signal: io.signal }
@@ -119,6 +125,12 @@ async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> 
     // Until it lost its rights, a controller could restore them.
     if (cluster.controller?.sync) await deleteWebhooks()
   }
+}
+
+/** Names the cluster, because the current context may be another one. */
+function formatKubectl({ flags: { kubeconfig }, cluster: { name, context = name } }: Job): string {
+  const file = kubeconfig === undefined ? '' : ` --kubeconfig ${quoteForShell(kubeconfig)}`
+  return `kubectl${file} --context ${quoteForShell(context)}`
 }
 
 async function readCluster({ io, flags, deployment, cluster }: Job) {

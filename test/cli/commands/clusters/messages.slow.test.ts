@@ -108,6 +108,10 @@ const CILIUM = [
   namespace('cilium'),
   { kind: 'DaemonSet', metadata: { name: 'cilium', namespace: 'cilium' } },
 ]
+const OF_LIBRARY = {
+  kind: 'ValidatingAdmissionPolicyBinding',
+  metadata: { name: 'countersign-baseline-a', labels: { 'countersign.dev/library': 'baseline' } },
+}
 const LISTED = { replacements: { validHours: 24 } }
 const GP_11 = "ValidatingAdmissionPolicy 'countersign-rbac-wildcards' denied request"
 const LIST = 'add prod --with replacements --dry-run'
@@ -136,6 +140,8 @@ test.each<[string, string | RegExp, Given?]>([
   ['remove prod', CLUSTERS_SAYS.managedByFlux, { objects: [FROM_FLUX] }],
   ['remove prod', CLUSTERS_SAYS.hasImageReviews, { entry: { imageReview: true } }],
   ['remove prod', CLUSTERS_SAYS.configOnly, { entry: { context: 'gone' } }],
+  ['remove prod --dry-run', CLUSTERS_SAYS.libraryStays, { objects: [OF_LIBRARY] }],
+  ['remove prod --dry-run', '(countersign-baseline-*): to delete the bindings, run `kubectl --context alias delete', { objects: [OF_LIBRARY], entry: { context: 'alias' } }],
   ['remove prod --config-only --yes', CLUSTERS_SAYS.blocksPods],
 ])('clusters %s says %s', async (...[line, says, given]) => {
   expect(await run(line, given)).toMatch(says)
