@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
@@ -166,6 +166,7 @@ describeCluster('audit', () => {
         {
           ...report.clusters[0],
           webhooks: undefined,
+          nativePolicies: { unread: [expect.anything(), expect.anything()], undecided: [] },
           notInDump: expect.arrayContaining(['cronjobs.batch']),
         },
       ])
@@ -193,6 +194,37 @@ describeCluster('audit', () => {
     const dumped = await audit(`kubectl get ${kinds} -A -o json | countersign audit -f -`)
     expect(dumped.report.clusters[0]?.workloads).toEqual(report.clusters[0]?.workloads)
     await deleteWorkloads()
+  })
+
+  test('a workload that the library refuses cannot restart, and a login that cannot see that says so', async () => {
+    const us = new Namespace('default', other, stage.functions)
+    await us.create(workload('CronJob', images.signed.tag, { name: 'weekly' }, { suspend: true }))
+    const printed = await stage.project.shell('countersign library restricted --action Deny')
+    succeeded(await other.kubectl('apply -f -', printed.stdout))
+    onTestFinished(async () => {
+      await other.kubectl('delete validatingadmissionpolicybindings --all')
+      await us.kubectl('delete cronjob weekly')
+    })
+    const tryPod = () => other.kubectl('create --dry-run=server -f -', pod(images.signed.tag))
+    await expect
+      .poll(async () => (await tryPod()).stderr, { timeout: 60_000 })
+      .toContain('countersign-')
+    const auditAs = async (context: string, kubeconfig = '') => {
+      stage.project.write({ policies: [stage.policy('signed')], cluster: { context } })
+      const [cluster] = (await audit(`countersign audit ${kubeconfig}`)).report.clusters
+      const findings = cluster?.workloads.find(({ name }) => name === 'weekly')?.findings
+      return { findings, unread: cluster?.nativePolicies?.unread.map(({ kind }) => kind) }
+    }
+    const seen = await auditAs('test', `--kubeconfig ${path.join(second.folder, '.kube/config')}`)
+    const refusing = /ValidatingAdmissionPolicy '(\S+)'/.exec((await tryPod()).stderr)?.[1]
+    expect(seen.unread).toBeUndefined()
+    expect(seen.findings).toContainEqual(
+      expect.objectContaining({ type: 'cannot-restart', policy: refusing }),
+    )
+    expect(await auditAs('prod-us')).toEqual({
+      findings: [],
+      unread: expect.arrayContaining(['ValidatingAdmissionPolicy']),
+    })
   })
 
   test(

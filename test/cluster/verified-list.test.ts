@@ -7,11 +7,13 @@ import { testConditions } from './parts/verified-list/conditions.ts'
 import { noticeOtherGrant } from './parts/verified-list/grant.ts'
 import { follow } from './parts/verified-list/guide.ts'
 import { testKeyless } from './parts/verified-list/keyless.ts'
+import { listRewrittenName } from './parts/verified-list/native.ts'
 import { bare, INJECT, owned } from './parts/verified-list/objects.ts'
 import { testOutages } from './parts/verified-list/outages.ts'
 import { testSharing } from './parts/verified-list/sharing.ts'
 import { DOWN, openShop, shop } from './parts/verified-list/shop.ts'
 import { deployWorkloads, pushed } from './parts/verified-list/workloads.ts'
+import { SERVER_MINOR } from './parts/version.ts'
 
 const REVOKE = 'Revoke the verified list'
 const BOTH = ['mutate', 'validate']
@@ -77,6 +79,10 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     await follow('See what would come back', { index: 1, exitCode: 1 })
     await follow('Rehearse an outage')
   })
+
+  if (SERVER_MINOR >= 36)
+    test('a refresh lists the image that a MutatingAdmissionPolicy gives a CronJob', () =>
+      shop.withRules((rules) => rules, listRewrittenName))
 
   test('status and audit notice a grant that answers before the list', noticeOtherGrant)
 

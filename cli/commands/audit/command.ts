@@ -13,6 +13,7 @@ import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
 import {
+  describeNative,
   describeUnforeseen,
   describeUnlisted,
   describeWebhooks,
@@ -135,6 +136,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
       for (const line of [
         ...(isReports ? describeCoverage(cluster) : []),
         ...describeUnused(cluster),
+        ...(isReports || output === 'csv' ? describeNative(cluster) : []),
       ])
         io.err(escapePlain(`countersign audit: cluster ${cluster.name}: ${line}\n`))
     for (const line of describeUnforeseen(report)) io.err(`countersign audit: ${line}\n`)

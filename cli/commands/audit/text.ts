@@ -1,7 +1,11 @@
 import type { Io } from '#cli/common/io.ts'
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
 import { counted, numberText } from '#shared/numbers.ts'
-import { describeUnforeseen, describeWebhooks } from '#shared/tools/fleet/audit/blind-spots.ts'
+import {
+  describeNative,
+  describeUnforeseen,
+  describeWebhooks,
+} from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
@@ -84,6 +88,7 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
   if (unprotected) out.line('  ', [cluster.webhooks === 'missing' ? 'red' : 'dim', unprotected])
   for (const line of describeCoverage(cluster)) out.line(`  ${line}`)
   for (const line of describeUnused(cluster)) out.line('  ', ['yellow', line])
+  for (const line of describeNative(cluster)) out.line('  ', ['dim', line])
   printUnlisted(out, cluster)
   const all = workloads.flatMap((workload) =>
     workload.findings.map((finding) => ({ workload, finding })),

@@ -2,12 +2,16 @@ import { counted, numberText } from '#shared/numbers.ts'
 import type { OutageForecast, WorkloadGroup } from '#shared/tools/fleet/audit/report.ts'
 
 /** Says how many workloads would get new Pods in an outage, and whether the list was unreadable. */
-export function describeCount({ workloads, comeBack, listUnread }: OutageForecast): string[] {
+export function describeCount(forecast: OutageForecast): string[] {
+  const { workloads, comeBack, listUnread, ignoresNativePolicies } = forecast
+  const unless = ignoresNativePolicies
+    ? ", unless the cluster's own admission policies stop them"
+    : ''
   const count = `${numberText(comeBack)} of ${counted(workloads, 'workload')} would come back in an outage`
   return listUnread === undefined
-    ? [count]
+    ? [`${count}${unless}`]
     : [
-        `${count}, once a refresh has put them on the verified list`,
+        `${count}, once a refresh has put them on the verified list${unless}`,
         `the verified list was not read: ${listUnread}`,
       ]
 }

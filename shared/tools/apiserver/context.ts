@@ -64,6 +64,8 @@ export interface ChainContext {
   dependsOnVersion(reason: string, path?: string): void
   /** Lets an observer replace the request that a mutating policy's expressions read. */
   shown?(request: RequestAttributes): RequestAttributes
+  /** Tells a caller that has not read the cluster's roles that an expression asks the authorizer. */
+  noteAuthorizer?(): void
   /** Adds the cost of an expression. Throws 504 once a real API server would have timed out. */
   charge?(cost: number): void
 }

@@ -1,7 +1,11 @@
 import { packageVersion } from '#cli/common/package.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
-import { describeUnforeseen, describeUnlisted } from '#shared/tools/fleet/audit/blind-spots.ts'
+import {
+  describeNative,
+  describeUnforeseen,
+  describeUnlisted,
+} from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import type { AuditedPolicy, AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
@@ -107,6 +111,7 @@ function renderOutcome(report: AuditReport, findings: Findings, status?: StatusR
     ${renderList('unread', listByCluster(report, describeUnused), (line) => printable(line, 1000))}
     ${renderList('unread', listByCluster(report, describeWarnings), (line) => printable(line, 1000))}
     ${renderList('muted', listByCluster(report, describeCoverage), (line) => printable(line))}
+    ${renderList('muted', listByCluster(report, describeNative), (line) => printable(line, 1000))}
     ${renderList('muted', describeUnforeseen(report), (line) => line)}
     ${renderList('muted', skipped, renderSkipped)}
   </section>`

@@ -127,6 +127,7 @@ function checkOf(call: JsonValue | undefined) {
 type Check = ReturnType<typeof checkOf>
 
 function decide(check: Check, context: ChainContext): { allowed: boolean; reason: string } {
+  context.noteAuthorizer?.()
   if (check.groups.includes('system:masters')) return { allowed: true, reason: '' }
   const { cluster } = context
   const missing: string[] = []

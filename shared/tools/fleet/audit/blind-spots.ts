@@ -1,3 +1,5 @@
+import { counted } from '../../../numbers.ts'
+import { groupsOf } from '../../grouped.ts'
 import type { AuditReport, ClusterAudit } from './report.ts'
 
 // These functions describe what an audit could not see. All output formats share them.
@@ -24,6 +26,27 @@ export function describeWebhooks({ name, webhooks, flavour }: ClusterAudit): str
   return webhooks === 'missing'
     ? `the cluster has no Countersign webhooks, so new Pods are not checked unless the API server loads static webhooks: ${status}`
     : undefined
+}
+
+/** The most workloads that a sentence names: enough to start looking. */
+const MAX_NAMED = 3
+
+/** Sentences about the cluster's own admission policies that were not read or not decided. */
+export function describeNative({ nativePolicies }: ClusterAudit): string[] {
+  const { unread = [], undecided = [] } = nativePolicies ?? {}
+  const ofUnread = groupsOf(unread, ({ message }) => message).map((same) => {
+    const kinds = same.map(({ kind }) => kind.replace(/y$/, 'ies')).join(' and ')
+    return `${kinds} were not read, and may refuse or change new Pods: ${same[0].message}`
+  })
+  const ofUndecided = undecided.map(({ policy, policyKind, message, workloads }) => {
+    const subject = policy === undefined ? 'admission policies' : `${policyKind} ${policy}`
+    const names = workloads
+      .slice(0, MAX_NAMED)
+      .map(({ namespace, kind, name }) => `${namespace}/${kind}/${name}`)
+    if (workloads.length > MAX_NAMED) names.push('…')
+    return `${subject} may refuse or change the new Pods of ${counted(workloads.length, 'workload')} (${names.join(', ')}), but the audit cannot tell: ${message}`
+  })
+  return [...ofUnread, ...ofUndecided]
 }
 
 /** Returns sentences about what the audit cannot know of Pods that do not exist yet. */

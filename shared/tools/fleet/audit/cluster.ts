@@ -3,6 +3,7 @@ import { AdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { withOwnListeners } from '../../../timeout.ts'
+import type { NativeAdmission } from '../native/admission.ts'
 import type { AttestorTally } from './attestors.ts'
 import type { Contents } from './contents.ts'
 import { EXCLUDED_BY_LABELS, type Exclusion, OBJECT_EXCLUDED_BY_LABELS } from './coverage.ts'
@@ -10,7 +11,13 @@ import { checkDigests, type DigestPorts } from './digests/check.ts'
 import { addDigests } from './digests/findings.ts'
 import type { NextImages } from './digests/needed.ts'
 import { CONCURRENT_PODS, createPodEvaluator, type PodVerdict } from './evaluate-pod.ts'
-import { type Listing, type ListingOptions, refuseIfNothingAudited, toRunPorts } from './listing.ts'
+import {
+  getNativeMutations,
+  type Listing,
+  type ListingOptions,
+  refuseIfNothingAudited,
+  toRunPorts,
+} from './listing.ts'
 import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectEvaluator } from './objects/evaluate.ts'
 import type { StoredObject } from './objects/stored.ts'
@@ -106,6 +113,7 @@ export interface AuditRun {
   cluster: AuditedCluster
   shared: SharedPlan
   ports: ClusterOptions
+  native: NativeAdmission | undefined
   isWhatIf: boolean
   findExclusion: (namespace: string) => Exclusion | undefined
   evaluateGroup: (group: PodGroup) => Promise<PodVerdict>
@@ -134,6 +142,7 @@ export async function startRun(listing: Listing, options: ClusterOptions): Promi
     cluster,
     shared,
     ports,
+    native: getNativeMutations(listing),
     isWhatIf: shared.current !== undefined,
     findExclusion,
     evaluateGroup: createGroupEvaluator(shared, ports),
@@ -189,7 +198,10 @@ export async function evaluateTemplates(
   templates: readonly Template[],
   run: AuditRun,
 ): Promise<(EvaluatedTemplate & NextImages & { isShown?: true; next?: NextObjects })[]> {
-  const mutate = createPodMutator(run.shared.mutations, run.shared, run.ports)
+  const mutate = createPodMutator(run.shared.mutations, run.shared, {
+    ...run.ports,
+    native: run.native,
+  })
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
   const isSampleEnough =

@@ -5,8 +5,7 @@ import { startListingObjects } from './objects/list.ts'
 import type { StoredObject } from './objects/stored.ts'
 import { type Owned, reserveOwners } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
-import { type ListedPod, listPods } from './pod-groups.ts'
-import type { AuditedCluster } from './policies.ts'
+import { type ListedCluster, type ListedPod, listPods } from './pod-groups.ts'
 import type { UnlistedResource } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import { shareSource } from './shared-source.ts'
@@ -30,7 +29,7 @@ export interface Contents {
 
 /** Lists each object once. Throws if Pods, Namespaces, ReplicaSets or Jobs cannot be listed. */
 export async function listContents(
-  cluster: AuditedCluster,
+  cluster: ListedCluster,
   given: ObjectSource,
   shared: SharedPlan,
   onPods: (count: number) => Promise<void> | undefined,
@@ -45,7 +44,7 @@ export async function listContents(
   // that was just created are found.
   const policies = listTemplatePolicies(shared)
   const options = { cluster: cluster.name, isWhatIf: current !== undefined }
-  const needsTemplates = policies.length > 0 || cluster.replacements !== undefined
+  const needsTemplates = policies.length > 0 || cluster.needsNextPods
   const readTemplates = needsTemplates ? reserveTemplates(source, finished, options) : undefined
   const readOwners = reserveOwners(source)
   const { templates = [], gaps = [], notInDump = [] } = (await readTemplates?.(pods)) ?? {}

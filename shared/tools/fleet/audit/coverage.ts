@@ -76,6 +76,10 @@ export class Namespaces {
     return { type: 'unknown', message }
   }
 
+  get(name: string): JsonObject | undefined {
+    return this.#objects.get(name)
+  }
+
   /** The labels of a namespace once a break-glass label is removed. Undefined if it was not listed. */
   getLabelsWithoutBreakGlass(name: string): Labels | undefined {
     const object = this.#objects.get(name)

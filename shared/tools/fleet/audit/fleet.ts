@@ -9,13 +9,16 @@ import { termText } from '../../webhook/gaps.ts'
 import type { Term } from '../../webhook/platforms.ts'
 import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
+import { addNativeFindings } from '../native/findings.ts'
+import { openNativePolicies } from '../native/open.ts'
+import { MUTATING_KIND, type NativeKind, VALIDATING_KIND } from '../native/read.ts'
 import { AttestorTally } from './attestors.ts'
 import { auditCluster, type ClusterOptions } from './cluster.ts'
 import { listExceptions } from './exceptions.ts'
 import { getExitCode } from './exit-code.ts'
 import { type Listing, type ListingOptions, type ListingPorts, listCluster } from './listing.ts'
 import { createPlanner } from './plans.ts'
-import { describePolicy, whySkipped } from './policies.ts'
+import { type AuditedCluster, describePolicy, whySkipped } from './policies.ts'
 import type { AuditReport, ClusterAudit } from './report.ts'
 import { createApiSource, createDumpSource, type ObjectSource } from './resources.ts'
 import { hasUnknownEffect, ignoreBackground, UNFORESEEN } from './what-if.ts'
@@ -147,6 +150,7 @@ export async function listTarget(
   target: AuditTarget,
   policies: readonly CompiledPolicy[],
   options: ListingOptions,
+  nativeKinds: readonly NativeKind[] = [MUTATING_KIND, VALIDATING_KIND],
 ): Promise<TargetListing> {
   const { cluster } = target
   const source = await openSource(target)
@@ -155,7 +159,9 @@ export async function listTarget(
   const webhooks = applied?.state
   const addedTerms = getAddedTerms(target, policies)
   const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
-  const listing = await listCluster({ ...cluster, mode, reviewed, addedTerms }, source, options)
+  const native = await openNativePolicies(source, nativeKinds, cluster.kubernetes)
+  const audited: AuditedCluster = { ...cluster, mode, reviewed, addedTerms }
+  const listing = await listCluster(audited, source, options, native)
   return { ...listing, webhooks, listConditions: applied?.listConditions }
 }
 
@@ -167,7 +173,7 @@ async function auditTarget(
   try {
     const listing = await list()
     const replacements = await options.forecastOutage?.(cluster, listing, options)
-    const audited = await auditCluster(listing, options)
+    const audited = await addNativeFindings(await auditCluster(listing, options), listing, options)
     return {
       ...audited,
       webhooks: listing.webhooks,

@@ -1,5 +1,7 @@
 import { withOwnListeners } from '../../../timeout.ts'
 import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
+import { createNativeAdmission, type NativeAdmission } from '../native/admission.ts'
+import type { NativePolicies } from '../native/open.ts'
 import { type Contents, listContents } from './contents.ts'
 import type { EvaluationPorts } from './evaluate-pod.ts'
 import type { SharedPlan } from './plans.ts'
@@ -24,6 +26,8 @@ export interface Listing
   cluster: AuditedCluster
   shared: SharedPlan
   contents: Contents
+  /** The cluster's own admission policies. Absent if the caller has not asked for them. */
+  native?: NativePolicies | undefined
 }
 
 /**
@@ -34,14 +38,22 @@ export async function listCluster(
   cluster: AuditedCluster,
   source: ObjectSource,
   { getPlan, onProgress }: ListingOptions,
+  native?: NativePolicies,
 ): Promise<Listing> {
   const shared = await getPlan(cluster)
   // A cluster with a verified list is listed even if no policy can be audited, because the refresh
   // also evaluates the policies that an audit leaves out.
   if (cluster.replacements === undefined) refuseIfNothingAudited(shared)
   const onPods = (count: number) => onProgress?.('listed', count)
-  const contents = await listContents(cluster, source, shared, onPods)
-  return { cluster, shared, contents, client: source.client }
+  const needsNextPods = cluster.replacements !== undefined || native?.model !== undefined
+  const contents = await listContents({ ...cluster, needsNextPods }, source, shared, onPods)
+  return { cluster, shared, contents, native, client: source.client }
+}
+
+/** The cluster's MutatingAdmissionPolicies, if it has any that may change a new Pod or Job. */
+export function getNativeMutations({ native, contents }: Listing): NativeAdmission | undefined {
+  const model = native?.model
+  return model?.hasMutations ? createNativeAdmission(model, contents.namespaces) : undefined
 }
 
 export function refuseIfNothingAudited({ plan, objects, mutations }: SharedPlan): void {

@@ -39,21 +39,26 @@ export interface ListedPod extends Owned {
   /** The stored Pod. It is kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
   /**
-   * The Pod, if the cluster has a verified list and a controller would replace the Pod. Pods with
+   * The Pod, if `needsNextPods` is set and a controller would replace the Pod. Pods with
    * the same controller and images share one object.
    */
   owned: JsonObject | undefined
 }
 
+export interface ListedCluster extends AuditedCluster {
+  /** Its verified list or its own admission policies need the Pods that controllers would create. */
+  needsNextPods: boolean
+}
+
 export async function listPods(
-  { webhooks, replacements }: AuditedCluster,
+  { webhooks, needsNextPods }: ListedCluster,
   source: ObjectSource,
   { getKey, objects }: SharedPlan,
   onFinished: (stored: JsonObject) => void,
 ): Promise<ListedPod[]> {
   const isNeeded = objects.plan.needs.some(needsPods)
   const groups = new Map<string, PodGroup>()
-  const keepOwned = replacements && createOwnedKeeper()
+  const keepOwned = needsNextPods ? createOwnedKeeper() : undefined
   const listed = await source.list('Pod', (stored): ListedPod | undefined => {
     const pod = readPod(stored)
     if (pod === undefined) {

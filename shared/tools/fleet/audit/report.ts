@@ -43,6 +43,23 @@ export interface ClusterAudit {
   unusedPolicies?: readonly UnusedPolicy[]
   /** Set if the cluster has `replacements`, except under `--policies`. */
   replacements?: OutageForecast
+  /** Set if some of the cluster's own admission policies were not read, or could not be decided. */
+  nativePolicies?: { unread: readonly UnreadPolicies[]; undecided: readonly UndecidedPolicy[] }
+}
+
+export interface UnreadPolicies {
+  kind: 'MutatingAdmissionPolicy' | 'ValidatingAdmissionPolicy'
+  message: string
+}
+
+/** The workloads whose next Pod or Job an admission policy of the cluster may refuse or change. */
+export interface UndecidedPolicy {
+  /** Both are absent if no single policy is the cause. */
+  policy?: string
+  policyKind?: string
+  /** Why the audit cannot tell. */
+  message: string
+  workloads: readonly { namespace: string; kind: string; name: string }[]
 }
 
 /**
@@ -55,6 +72,8 @@ export interface OutageForecast {
   comeBack: number
   /** Why the verified list could not be read. `comeBack` then counts what a refresh would list. */
   listUnread?: string
+  /** Some of the cluster's own admission policies were not read, so `comeBack` is no promise. */
+  ignoresNativePolicies?: true
   /** The largest group comes first. A workload with several reasons is in several groups. */
   blocked: readonly WorkloadGroup<BlockReason>[]
   /** The workloads in `comeBack` that may be blocked later. Absent if there are none. */
@@ -75,6 +94,8 @@ export type BlockReason =
   | 'rewritten'
   | 'violation'
   | 'skipped-mutation'
+  | 'native-refusal'
+  | 'native-unknown'
   | 'unavailable'
   | 'not-listed'
   | 'not-synced'

@@ -5,6 +5,7 @@ import { compareTexts } from '../../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
 import { grouped } from '../../grouped.ts'
 import { getRepository } from '../audit/pod-images.ts'
+import type { Origin } from '../native/next-pod.ts'
 import { getImage, listImageItems, listImages, mapImages } from './pod-images.ts'
 
 /** A Pod that a controller may create. */
@@ -29,6 +30,8 @@ export interface ExpectedPod {
    * which is created when an outage skips those policies.
    */
   mutated?: JsonObject | undefined
+  /** What the controller sends, before any admission. Absent if no template is known. */
+  origin?: Origin
 }
 
 /**

@@ -1,17 +1,24 @@
 import pLimit from 'p-limit'
 import { findController, type Owner } from '../../../admission/owner.ts'
 import { objectAt, stringAt } from '../../../json/fields.ts'
-import type { JsonObject } from '../../../json.ts'
+import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { CONCURRENT_PODS } from '../audit/evaluate-pod.ts'
 import { pinsOnlyPods } from '../audit/followed-tags.ts'
-import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
+import {
+  getNativeMutations,
+  type Listing,
+  type ListingPorts,
+  toRunPorts,
+} from '../audit/listing.ts'
 import { getOwnerKey } from '../audit/owners.ts'
 import { getTemplate, type Template } from '../audit/templates/list.ts'
 import { createPodMutator, type PodMutator } from '../audit/templates/mutations.ts'
 import { createNextPod } from '../audit/templates/next-pod.ts'
+import type { NativeAdmission } from '../native/admission.ts'
+import { mutateNatively, toOrigin } from '../native/next-pod.ts'
 import { type ExpectedPod, expectPod, withNewestSidecars } from './expected-pod.ts'
 import { addInjected, type ExamplePod, listImageItems, listImages } from './pod-images.ts'
 
@@ -38,7 +45,9 @@ export async function listReplacedWorkloads(
 ): Promise<ReplacedWorkload[]> {
   const { cluster, shared, contents } = listing
   const { namespaces, findTopOwner } = contents
-  const mutate = createPodMutator(shared.mutations, shared, toRunPorts(listing, options))
+  const native = getNativeMutations(listing)
+  const ports = { ...toRunPorts(listing, options), native }
+  const mutate = createPodMutator(shared.mutations, shared, ports)
   const members = [
     ...contents.templates.map((template) => ({ ...template, template, pod: undefined })),
     ...contents.pods
@@ -58,7 +67,7 @@ export async function listReplacedWorkloads(
       const isMutated = !exclusion || exclusion.isBreakGlass
       const made = await Promise.all(
         templates.map((each) =>
-          listTemplatePods(each, { templates, running }, isMutated ? mutate : undefined),
+          listTemplatePods(each, { templates, running }, isMutated ? mutate : undefined, native),
         ),
       )
       const hasTemplate = templates.length > 0
@@ -85,23 +94,35 @@ interface Members {
 
 /**
  * Returns the Pods that a template may create, both mutated and unmutated, because a MutatingPolicy
- * that fails open does not run during an outage.
+ * that fails open does not run during an outage. The cluster's MutatingAdmissionPolicies always run.
  */
 async function listTemplatePods(
   template: Template,
   members: Members,
   mutate: PodMutator | undefined,
+  native: NativeAdmission | undefined,
 ) {
   const { pod: sent, owned } = createNextPod(template.object)
-  const job = owned?.kind === 'Job' ? owned : undefined
-  const { pod: mutated = sent } = (await mutate?.({ pod: sent, job }, template.self.kind)) ?? {}
+  const made = { pod: sent, job: owned?.kind === 'Job' ? owned : undefined }
+  const bare = mutateNatively(native, made, template.self.kind)
+  const full = (await mutate?.(made, template.self.kind)) ?? bare
+  const mutated = full.pod
   const example = findExamplePod(template, { sent, mutated }, members)
   const sender = owned ? String(owned.kind) : template.self.kind
-  const all = [...new Set([mutated, sent])].flatMap((pod) => {
-    const known = { sample: template.sample?.owned, mutated: pod === mutated ? undefined : mutated }
+  const isSame = isJsonEqual([mutated, full.job ?? null], [bare.pod, bare.job ?? null])
+  const all = (isSame ? [full] : [full, bare]).flatMap(({ pod, job }) => {
+    const origin = toOrigin(made, job)
+    const known = {
+      origin,
+      sample: template.sample?.owned,
+      mutated: pod === mutated ? undefined : mutated,
+    }
     const plain: ExpectedPod = { ...expectPod(pod, sender, [], []), ...known }
     if (example === undefined) return plain
-    const [whole, own] = [addInjected(pod, example), listImages(pod)]
+    const [merged, own] = [addInjected(pod, example), listImages(pod)]
+    // A policy that is reinvoked also sees the containers that other webhooks have added.
+    const isInjected = native !== undefined && !isJsonEqual(listImages(merged), own)
+    const whole = isInjected ? native.mutate(origin.pod, sender).finish(merged).object : merged
     const foreign = listImages(whole).filter((image) => !own.includes(image))
     const added = listItemNames(whole).filter((name) => !listItemNames(pod).includes(name))
     const injected = {
@@ -115,7 +136,7 @@ async function listTemplatePods(
   })
   const getKey = (pod: ExpectedPod) =>
     `${pod.mutated === undefined} ${toEntryName(template.namespace, objectAt(pod.object, 'spec'))}`
-  return { job, pods: groupsOf(all, getKey).map(([first]) => first) }
+  return { job: bare.job, pods: groupsOf(all, getKey).map(([first]) => first) }
 }
 
 function listItemNames(pod: JsonObject): string[] {

@@ -463,7 +463,7 @@ test.each([
     cluster: { name: 'prod-eu' },
   })
   // The guide audits a cluster and not a dump.
-  const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^The dump .*\n/m, '')
+  const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^.*[Tt]he dump .*\n/gm, '')
   const { output = /no output/ } = blockUnder(readPage(`docs/guides/${page}`), heading)
   expect(shown).toMatch(output)
 })

@@ -216,7 +216,7 @@ describe('the output', () => {
     expect(code).toBe(0)
     expect(out.replaceAll(host, 'HOST').replace(/\s+/g, ' ')).toContain(
       [
-        '1 of 6 workloads would come back in an outage, once a refresh has put them on the verified list',
+        "1 of 6 workloads would come back in an outage, once a refresh has put them on the verified list, unless the cluster's own admission policies stop them",
         'the verified list was not read: a dump does not include it',
         '4 workloads the template has no digest for an image that policy signed covers',
         'shop/CronJob/a, shop/CronJob/b, shop/CronJob/c and 1 more (--verbose)',

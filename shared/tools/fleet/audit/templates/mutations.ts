@@ -17,6 +17,7 @@ import {
 } from '../../../../policy/types.ts'
 import { creatorsOf, toControllerUser } from '../../../../policy/workload-pod.ts'
 import { withTimeout } from '../../../../timeout.ts'
+import type { NativeAdmission } from '../../native/admission.ts'
 import type { EvaluationPorts, PodVerdict } from '../evaluate-pod.ts'
 import { listSkips } from '../exceptions.ts'
 import { OBJECT_TIMEOUT_MS } from '../objects/evaluate.ts'
@@ -76,16 +77,20 @@ interface Plans<Plan> {
   current: Plan | undefined
 }
 
-/** Without `live`, a policy that reads from a registry ends in an error. */
-type MutatorPorts = Omit<EvaluationPorts, 'live'> & Partial<Pick<EvaluationPorts, 'live'>>
+interface MutatorPorts extends Omit<EvaluationPorts, 'live'> {
+  /** Without it, a policy that reads from a registry ends in an error. */
+  live?: EvaluationPorts['live']
+  /** The cluster's MutatingAdmissionPolicies, which run before and after the MutatingPolicies. */
+  native?: NativeAdmission | undefined
+}
 
-/** Returns the function that mutates new Pods, or undefined if there is no MutatingPolicy. */
+/** Returns the function that mutates new Pods, or undefined if no policy would. */
 export function createPodMutator(
   { plan, current }: Plans<VariantPlan>,
   images: Plans<AuditPlan>,
   ports: MutatorPorts,
 ): PodMutator | undefined {
-  if (plan.variants.length === 0 && !current?.variants.length) return undefined
+  if (plan.variants.length === 0 && !current?.variants.length && !ports.native) return undefined
   const mutate = createRunner(plan, images.plan, ports)
   const mutateNow = current && createRunner(current, images.current ?? images.plan, ports, true)
   const limit = pLimit(CONCURRENT_PODS)
@@ -104,7 +109,7 @@ export function createPodMutator(
 function createRunner(
   plan: VariantPlan,
   images: AuditPlan,
-  { live, context, now, signal: outer }: MutatorPorts,
+  { live, context, now, native, signal: outer }: MutatorPorts,
   isCurrent = false,
 ) {
   const { variants, exceptions } = plan
@@ -133,7 +138,8 @@ function createRunner(
       userInfo: UserInfo,
       signal: AbortSignal,
     ) => {
-      let mutated = object
+      const natively = native?.mutate(object, kind)
+      let mutated = natively?.object ?? object
       for (const scope of scopes) {
         const request = { ...readObject(mutated, api).request, userInfo }
         const call = {
@@ -157,7 +163,7 @@ function createRunner(
             patch.map((each) => ({ ...each })),
           )
       }
-      return mutated
+      return natively?.finish(mutated).object ?? mutated
     }
     try {
       await withTimeout(outer, OBJECT_TIMEOUT_MS, 'the mutations', async (signal) => {

@@ -19,6 +19,7 @@ import { listReplacedWorkloads, type ReplacedWorkload } from '../workloads.ts'
 import { type CallFinder, createCallFinder } from './calls.ts'
 import { createImageForecast, type ImageForecast } from './images.ts'
 import { createListLookup } from './lookup.ts'
+import { createNativeForecast } from './native.ts'
 import { createPassingForecast, type PassingForecast } from './passing.ts'
 import { type Block, fromObstacle, type Reason, toBlock, toRisk } from './reasons.ts'
 import type { Forecast } from './shared.ts'
@@ -81,10 +82,14 @@ export async function forecastOutage(
       isAuditOnly: cluster.mode === 'audit',
     }),
   }
+  const addNativeBlocks = createNativeForecast(listing)
   const found = await Promise.all(
     (await listReplacedWorkloads(listing, ports)).map(async (workload) => {
       const all = await forecastWorkload(workload, run)
-      const blocks = all.flatMap((each) => each.blocks)
+      const blocks = addNativeBlocks(
+        workload,
+        all.flatMap((each) => each.blocks),
+      )
       return { workload, blocks, risks: all.flatMap(({ risks = [] }) => risks) }
     }),
   )
@@ -94,6 +99,7 @@ export async function forecastOutage(
     workloads: found.length,
     comeBack: back.length,
     ...(lookup.unread !== undefined && { listUnread: lookup.unread }),
+    ...(listing.native?.unread.length && { ignoresNativePolicies: true }),
     blocked: groupByReason(found.map(({ workload, blocks }) => [workload, blocks])),
     ...(atRisk.length > 0 && { atRisk }),
   }

@@ -30,7 +30,7 @@ type Texts = (
 const DEPLOY_AND_SYNC = 'and then deploy and sync'
 
 const TEXTS: Record<
-  Exclude<BlockReason, 'blocking-policy' | 'exception' | 'tag' | 'pin-pods'>,
+  Exclude<BlockReason, 'blocking-policy' | 'exception' | 'tag' | 'pin-pods' | `native-${string}`>,
   Texts
 > = {
   'shared-webhook': ({ policy }) => [

@@ -1,0 +1,132 @@
+import { isPinned, withoutDigest } from '../../../image/pin.ts'
+import { objectAt, stringAt } from '../../../json/fields.ts'
+import { isJsonEqual, type JsonObject } from '../../../json.ts'
+import { readImages, withImages } from '../audit/pod-images.ts'
+import type { ExpectedPod } from '../verified-list/expected-pod.ts'
+import { listImages, mapImages } from '../verified-list/pod-images.ts'
+import type { NativeAdmission } from './admission.ts'
+import type { Fault } from './faults.ts'
+
+/** Stands in for a digest that the audit has not looked up. */
+const ANY_DIGEST = `sha256:${'0'.repeat(64)}`
+
+export interface VerdictOptions {
+  /** The functions answer, and may add digests to the Pod's tags. */
+  mayPin: boolean
+  /** True for a refusal that a running Pod must not excuse, because a what-if has brought it. */
+  isNew?: (fault: Fault) => boolean
+}
+
+/** Says why the cluster's admission policies may not admit a Pod, or the Job that comes before it. */
+export function findFaults(
+  native: NativeAdmission,
+  pod: ExpectedPod,
+  options: VerdictOptions,
+): Fault[] {
+  const { origin, sender, object } = pod
+  if (origin === undefined) return checkOperatorPod(native, pod)
+  const { job } = origin
+  const ofJob = job && [
+    ...native.mutate(job.sent, 'CronJob').finish(job.stored).faults,
+    ...native.validate(job.stored, 'CronJob'),
+  ]
+  return [
+    ...(ofJob ?? []),
+    ...native.mutate(origin.pod, sender).finish(object).faults,
+    ...validateTemplatePod(native, pod, origin.pod, options),
+  ]
+}
+
+export function isSamePolicy(a: Fault, b: Fault): boolean {
+  return a.policy?.kind === b.policy?.kind && a.policy?.name === b.policy?.name
+}
+
+/** Other webhooks and LimitRanges change a Pod too, and only a running Pod shows how. */
+function validateTemplatePod(
+  native: NativeAdmission,
+  pod: ExpectedPod,
+  sent: JsonObject,
+  { mayPin, isNew }: VerdictOptions,
+): Fault[] {
+  const { object, sample, sender, mutated, injected = [] } = pod
+  const faults = native.validate(object, sender)
+  const isRefusedBy = (others: () => readonly Fault[], fault: Fault) =>
+    others().some((each) => isSamePolicy(each, fault))
+  const validateOnce = (get: () => JsonObject) => {
+    let found: Fault[] | undefined
+    return () => (found ??= native.validate(get(), sender))
+  }
+  const ofSent = validateOnce(() => sent)
+  if (sample === undefined) {
+    const ofPinned = validateOnce(() => mapImages(object, addDigest))
+    return faults.map((fault) => {
+      if (!fault.isRefusal || isNew?.(fault)) return fault
+      if (mayPin && !isRefusedBy(ofPinned, fault))
+        return toDoubt(fault, 'the Pod passes it only if admission adds digests to its tags')
+      return injected.length > 0 && !isRefusedBy(ofSent, fault)
+        ? toDoubt(fault, 'it refuses a container that is known only from an older Pod')
+        : fault
+    })
+  }
+  const ofSample = validateRunning(native, asNextPod(sample, object, mayPin), sender)
+  // The running Pod may pass because of a MutatingPolicy, which `mutated` says is skipped.
+  const isRepaired = (fault: Fault) =>
+    fault.isRefusal &&
+    mutated === undefined &&
+    !isNew?.(fault) &&
+    !isRefusedBy(() => ofSample, fault) &&
+    isRefusedBy(ofSent, fault)
+  const added = ofSample
+    .filter((each) => !isRefusedBy(() => faults, each))
+    .map((each) =>
+      each.isRefusal ? toDoubt(each, 'it admits the template, but refuses the running Pod') : each,
+    )
+  return [...faults.filter((each) => !isRepaired(each)), ...added]
+}
+
+/** Without a template, only a running Pod is known, which the policies may have changed already. */
+function checkOperatorPod(native: NativeAdmission, { object, sender }: ExpectedPod): Fault[] {
+  const pod = asNextPod(object, {}, true)
+  const again = native.mutate(pod, sender).finish()
+  const message =
+    'a MutatingAdmissionPolicy would change the images of the running Pod, and the Pod that its operator sends is not known'
+  return [
+    ...again.faults.map((each) => toDoubt(each, each.message)),
+    ...(isJsonEqual(listImages(pod), listImages(again.object))
+      ? []
+      : [{ isRefusal: false, message }]),
+    ...native.validate(again.object, sender),
+  ]
+}
+
+/** A running Pod may be older than a MutatingAdmissionPolicy that would make it pass. */
+function validateRunning(native: NativeAdmission, pod: JsonObject, sender: string): Fault[] {
+  const faults = native.validate(pod, sender)
+  if (faults.length === 0 || !native.hasMutations) return faults
+  return native.validate(native.mutate(pod, sender).finish().object, sender)
+}
+
+/**
+ * Returns a running Pod as it would be created again: unscheduled, and with the images of `next`.
+ * With `keepsPins`, it keeps the digests that admission has added to those images.
+ */
+function asNextPod(running: JsonObject, next: JsonObject, keepsPins: boolean): JsonObject {
+  const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(running, 'spec')
+  const nodeName = stringAt(next, 'spec', 'nodeName')
+  const images = readImages(next)
+  return withImages(
+    { ...running, spec: { ...spec, ...(nodeName && { nodeName }) } },
+    (own, name) => {
+      const image = images.get(name) ?? own
+      return keepsPins && withoutDigest(own) === image ? own : image
+    },
+  )
+}
+
+function addDigest(image: string): string {
+  return isPinned(image) ? image : `${image}@${ANY_DIGEST}`
+}
+
+function toDoubt({ policy }: Fault, message: string): Fault {
+  return { isRefusal: false, policy, message }
+}
