@@ -16,7 +16,6 @@ import {
 import { createNewPodLister } from '#shared/tools/fleet/audit/new-pods.ts'
 import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { MUTATING_KIND } from '#shared/tools/fleet/native/read.ts'
 import { createEntryVerifier } from '#shared/tools/fleet/verified-list/entries.ts'
 import type { EntryVerifier } from '#shared/tools/fleet/verified-list/verdicts.ts'
 
@@ -66,11 +65,7 @@ export function openAudit(
   const getPorts = once(() => openPorts(config, options))
   const listed = willAudit ? all : policies.filter(({ kind }) => !isValidatingKind(kind))
   const getPlan = createPlanner(listed, undefined)
-  // Only a mutation can change the entry that a Pod needs.
-  const nativeKinds = willAudit ? undefined : ([MUTATING_KIND] as const)
-  const list = once(() =>
-    listTarget(target, all, { getPlan, onProgress: options.onProgress }, nativeKinds),
-  )
+  const list = once(() => listTarget(target, all, { getPlan, onProgress: options.onProgress }))
   return {
     verifyEntries: async (...call) => createEntryVerifier(list, await getPorts())(...call),
     audit: async () =>

@@ -11,7 +11,7 @@ import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { addNativeFindings } from '../native/findings.ts'
 import { openNativePolicies } from '../native/open.ts'
-import { MUTATING_KIND, type NativeKind, VALIDATING_KIND } from '../native/read.ts'
+import { NATIVE_KINDS } from '../native/read.ts'
 import { AttestorTally } from './attestors.ts'
 import { auditCluster, type ClusterOptions } from './cluster.ts'
 import { listExceptions } from './exceptions.ts'
@@ -150,7 +150,6 @@ export async function listTarget(
   target: AuditTarget,
   policies: readonly CompiledPolicy[],
   options: ListingOptions,
-  nativeKinds: readonly NativeKind[] = [MUTATING_KIND, VALIDATING_KIND],
 ): Promise<TargetListing> {
   const { cluster } = target
   const source = await openSource(target)
@@ -159,7 +158,7 @@ export async function listTarget(
   const webhooks = applied?.state
   const addedTerms = getAddedTerms(target, policies)
   const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
-  const native = await openNativePolicies(source, nativeKinds, cluster.kubernetes)
+  const native = await openNativePolicies(source, NATIVE_KINDS, cluster.kubernetes)
   const audited: AuditedCluster = { ...cluster, mode, reviewed, addedTerms }
   const listing = await listCluster(audited, source, options, native)
   return { ...listing, webhooks, listConditions: applied?.listConditions }

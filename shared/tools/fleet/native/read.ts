@@ -11,7 +11,9 @@ import type { ObjectSource } from '../audit/resources.ts'
 export const MUTATING_KIND = 'MutatingAdmissionPolicy'
 export const VALIDATING_KIND = 'ValidatingAdmissionPolicy'
 
-export type NativeKind = typeof MUTATING_KIND | typeof VALIDATING_KIND
+export const NATIVE_KINDS = [MUTATING_KIND, VALIDATING_KIND] as const
+
+export type NativeKind = (typeof NATIVE_KINDS)[number]
 
 /** A policy that may refuse or change a new Pod or Job, and the bindings through which it may. */
 export interface NativePolicy {
