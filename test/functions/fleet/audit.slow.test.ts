@@ -5,15 +5,17 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { auditClusters } from '#functions/fleet/audit.ts'
+import { auditClusters, openWhatIf } from '#functions/fleet/audit.ts'
 import { KubeClient, type KubeTransport } from '#shared/cluster/kube-client.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { readPod } from '#shared/tools/fleet/audit/pod.ts'
 import { createPodKey } from '#shared/tools/fleet/audit/reads.ts'
 import { AUDIT_RESOURCES } from '#shared/tools/fleet/audit/resources.ts'
+import { replacing } from '#test/fakes/native-policies.ts'
 import { runningPod, storedNamespace, writeAuditProject } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
+import { storedWorkload } from '#test/fakes/workloads.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
 let world: World
@@ -151,6 +153,28 @@ test('a list that a policy reads for every Pod is read once for each cluster', a
   const { failing } = await audit([createApi(), createApi()], { policy, own, fetch })
   expect(failing).toEqual(['web-1,web-2,web-3', 'web-0,web-1,web-3'])
   expect(asked.sort()).toEqual(['web-0.test', 'web-2.test'])
+})
+
+test("a deployment's what-if gets the image that a MutatingAdmissionPolicy writes", async () => {
+  const [signed = '', unsigned = ''] = images.map(({ pinned }) => pinned)
+  const file = await writeAuditProject(
+    folder,
+    world.registry.host,
+    [policyText(world.keys)],
+    [{ name: 'prod' }],
+  )
+  const { deployment } = await readDeployment(file)
+  const platform = { env: {}, fetch, log: () => undefined, hash: nodeHash, maxBodyBytes: 0 }
+  const list = await openWhatIf(deployment, { platform, signal: new AbortController().signal })
+  const objects = [
+    storedNamespace('shop'),
+    storedWorkload('CronJob', 'a', [signed]),
+    ...replacing(signed, unsigned),
+  ]
+  const { pods } = await list({ cluster: deployment.config.clusters[0]!, objects })
+  expect(pods).toMatchObject([
+    { object: { spec: { containers: [{ image: unsigned }] } }, findings: [{ type: 'fail' }] },
+  ])
 })
 
 test('each resource is listed once, before anything is verified', async () => {

@@ -26,8 +26,8 @@ export interface Listing
   cluster: AuditedCluster
   shared: SharedPlan
   contents: Contents
-  /** The cluster's own admission policies. Absent if the caller has not asked for them. */
-  native?: NativePolicies | undefined
+  /** The cluster's own admission policies. */
+  native: NativePolicies
 }
 
 /**
@@ -38,21 +38,21 @@ export async function listCluster(
   cluster: AuditedCluster,
   source: ObjectSource,
   { getPlan, onProgress }: ListingOptions,
-  native?: NativePolicies,
+  native: NativePolicies,
 ): Promise<Listing> {
   const shared = await getPlan(cluster)
   // A cluster with a verified list is listed even if no policy can be audited, because the refresh
   // also evaluates the policies that an audit leaves out.
   if (cluster.replacements === undefined) refuseIfNothingAudited(shared)
   const onPods = (count: number) => onProgress?.('listed', count)
-  const needsNextPods = cluster.replacements !== undefined || native?.model !== undefined
+  const needsNextPods = cluster.replacements !== undefined || native.model !== undefined
   const contents = await listContents({ ...cluster, needsNextPods }, source, shared, onPods)
   return { cluster, shared, contents, native, client: source.client }
 }
 
 /** The cluster's MutatingAdmissionPolicies, if it has any that may change a new Pod or Job. */
 export function getNativeMutations({ native, contents }: Listing): NativeAdmission | undefined {
-  const model = native?.model
+  const { model } = native
   return model?.hasMutations ? createNativeAdmission(model, contents.namespaces) : undefined
 }
 

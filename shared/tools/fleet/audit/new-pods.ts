@@ -6,6 +6,8 @@ import type { Labels } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { getAnnotation } from '../../../seal/annotation.ts'
 import { grouped } from '../../grouped.ts'
+import { openNativePolicies } from '../native/open.ts'
+import { MUTATING_KIND } from '../native/read.ts'
 import { AttestorTally } from './attestors.ts'
 import {
   type AuditRun,
@@ -79,7 +81,9 @@ export function createNewPodLister(
     const { source, findStored } = recordListedPods(await openSource(target))
     const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
     const addedTerms = getAddedTerms(target, policies)
-    const listing = await listCluster({ ...cluster, reviewed, addedTerms }, source, options)
+    // The functions get a Pod only after the cluster's own policies have changed it.
+    const native = await openNativePolicies(source, [MUTATING_KIND], cluster.kubernetes)
+    const listing = await listCluster({ ...cluster, reviewed, addedTerms }, source, options, native)
     const run = await startRun(listing, options)
     const templates = await listTemplates(listing, run, findStored)
     const running = await listRunning(listing, run, findStored, templates)

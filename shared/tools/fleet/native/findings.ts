@@ -17,7 +17,7 @@ export async function addNativeFindings(
   listing: Listing,
   ports: ListingPorts,
 ): Promise<ClusterAudit> {
-  const { model, unread = [] } = listing.native ?? {}
+  const { model, unread } = listing.native
   const native = model && createNativeAdmission(model, listing.contents.namespaces)
   const found = native ? await listFaults(native, listing, ports) : []
   const index = new WorkloadIndex(audited.workloads)

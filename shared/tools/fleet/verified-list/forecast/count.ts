@@ -99,7 +99,7 @@ export async function forecastOutage(
     workloads: found.length,
     comeBack: back.length,
     ...(lookup.unread !== undefined && { listUnread: lookup.unread }),
-    ...(listing.native?.unread.length && { ignoresNativePolicies: true }),
+    ...(listing.native.unread.length > 0 && { ignoresNativePolicies: true }),
     blocked: groupByReason(found.map(({ workload, blocks }) => [workload, blocks])),
     ...(atRisk.length > 0 && { atRisk }),
   }

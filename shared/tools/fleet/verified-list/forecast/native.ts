@@ -16,8 +16,7 @@ export type NativeForecast = (workload: ReplacedWorkload, blocks: Block[]) => Bl
 const REFRESH_RIGHTS =
   'A MutatingAdmissionPolicy changes its images, so the login of the refresh has to list those policies and their bindings, and read their parameters'
 
-export function createNativeForecast({ native: policies, contents }: Listing): NativeForecast {
-  const model = policies?.model
+export function createNativeForecast({ native: { model }, contents }: Listing): NativeForecast {
   if (model === undefined) return (_, blocks) => blocks
   const native = createNativeAdmission(model, contents.namespaces, { ignoresBreakGlass: true })
   const isRewritten = ({ next }: ReplacedWorkload) =>
