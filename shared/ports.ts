@@ -7,7 +7,13 @@ import type { Bytes } from './bytes.ts'
  * One HTTP exchange. Its types are the part of the web's `fetch` that the engine uses, so that
  * `fetch` is such a port as it is, and Node can have one without web objects.
  */
-export type FetchPort = (url: string, init: FetchInit) => Promise<FetchResponse>
+export type FetchPort = ((url: string, init: FetchInit) => Promise<FetchResponse>) & {
+  /**
+   * Set if this fetch holds back requests to a host that has asked for a pause. Revocation checks
+   * use this one instead, because under `softfail` a request that fails admits the image.
+   */
+  direct?: FetchPort
+}
 
 /** The engine sets `redirect` and its own signal on every call. */
 export interface FetchInit {

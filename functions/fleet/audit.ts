@@ -1,6 +1,6 @@
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { openLive } from '#functions/adapters/live.ts'
-import { createKms, type Platform } from '#functions/adapters/ports.ts'
+import { createKms, getFetch, type Platform } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
@@ -16,12 +16,16 @@ import {
 import { createNewPodLister } from '#shared/tools/fleet/audit/new-pods.ts'
 import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import { waitOutPauses } from '#shared/tools/fleet/audit/wait-out.ts'
 import { createEntryVerifier } from '#shared/tools/fleet/verified-list/entries.ts'
 import type { EntryVerifier } from '#shared/tools/fleet/verified-list/verdicts.ts'
 
 interface Options extends Omit<AuditOptions, 'live' | 'context' | 'now'> {
   platform: Platform
-  /** The registry client and verifier, in place of those that the config describes. */
+  /**
+   * The registry client and verifier, in place of those that the config describes. With `pauses`,
+   * they have to wait for those already.
+   */
   live?: Live | undefined
 }
 
@@ -80,11 +84,21 @@ async function openPorts(
   const platform = withSecrets(config, given)
   return {
     ...options,
-    live: deduplicateCalls(live ?? (await openLive(config, platform, createKms(platform)))),
+    live: deduplicateCalls(live ?? (await openClients(config, platform, options.pauses))),
     namedHosts: listNamedHosts(config.registries),
     context: createContextPorts(config, platform),
     now: platform.now ?? Date.now,
   }
+}
+
+async function openClients(
+  config: Deployment['config'],
+  platform: Platform,
+  pauses: Options['pauses'],
+): Promise<Live> {
+  if (pauses === undefined) return openLive(config, platform, createKms(platform))
+  const watched = { ...platform, fetch: pauses.watch(getFetch(platform)) }
+  return waitOutPauses(await openLive(config, watched, createKms(watched)), pauses)
 }
 
 function listNamedHosts({

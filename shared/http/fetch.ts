@@ -275,7 +275,7 @@ export function getRedirect(response: FetchResponse): string | undefined {
 }
 
 /** `Retry-After` in milliseconds from now, or undefined. Both forms: seconds and a date. */
-function retryAfter(headers: FetchHeaders, now: number): number | undefined {
+export function retryAfter(headers: FetchHeaders, now: number): number | undefined {
   const text = headers.get('retry-after') ?? ''
   const ms = /^\d{1,9}$/.test(text) ? Number(text) * 1000 : Date.parse(text) - now
   return Number.isNaN(ms) ? undefined : Math.max(0, ms)

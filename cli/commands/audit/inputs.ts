@@ -28,6 +28,7 @@ import type { InputError } from '#shared/tools/apiserver/source.ts'
 import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
 import type { AuditTarget } from '#shared/tools/fleet/audit/fleet.ts'
 import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
+import { Pauses } from '#shared/tools/fleet/audit/pauses.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
 import { checkStaticWebhooks } from '#shared/tools/fleet/audit/static-webhooks.ts'
 import {
@@ -80,7 +81,8 @@ export async function loadInputs(io: Io, options: InputOptions) {
       : { cluster, connect: () => connect(cluster), getWebhooks: () => webhooks.get(cluster.name) },
   )
   const saved = await readSavedLogins({ config, file: options.config }, io.env)
-  const { platform, live, notes } = await createAuditPorts(io, deployment, first, { saved })
+  const pauses = new Pauses({ now: Date.now })
+  const { platform, live, notes } = await createAuditPorts(io, deployment, first, { saved }, pauses)
   const hasNamespaces = dump?.some(({ kind }) => kind === 'Namespace') ?? true
   const lacking =
     hasNamespaces || options.signers
@@ -97,6 +99,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
       isWithin(resolveRealPath(options.policies), resolveRealPath(ownFolder)),
     platform,
     live,
+    pauses,
     signal: io.signal,
     notes: [...notes, ...lacking, ...describeUnreadPullSecrets(clusters)],
   }

@@ -13,6 +13,7 @@ import { openAudit } from '#functions/fleet/audit.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { Pauses } from '#shared/tools/fleet/audit/pauses.ts'
 import { keepWithoutLogin } from '#shared/tools/fleet/verified-list/missing-logins.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/verified-list/refresh.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
@@ -65,14 +66,20 @@ export function createRefresher(
     },
     async verify(...call) {
       const missing = new Map<string, string>()
-      const { notes, ...ports } = await createAuditPorts(io, deployment, cluster, {
+      const pauses = new Pauses({ now: Date.now })
+      const logins = {
         saved: await readSavedLogins({ config: deployment.config, file }, io.env),
-        onMissing: (host, why) => missing.set(host, why),
-      })
+        onMissing: (host: string, why: string) => missing.set(host, why),
+      }
+      const { notes, ...ports } = await createAuditPorts(io, deployment, cluster, logins, pauses)
       for (const note of [...notes, ...describeUnreadPullSecrets([cluster])])
         warnOnStderr(io, 'sync')(note)
       const target = { cluster, connect: async () => client }
-      const { verifyEntries } = openAudit(deployment, target, { ...ports, signal: io.signal })
+      const { verifyEntries } = openAudit(deployment, target, {
+        ...ports,
+        pauses,
+        signal: io.signal,
+      })
       return keepWithoutLogin(await verifyEntries(...call), missing)
     },
   }

@@ -6,15 +6,21 @@ import { getFetch, type Platform } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import type { Pauses } from '#shared/tools/fleet/audit/pauses.ts'
+import { waitOutPauses } from '#shared/tools/fleet/audit/wait-out.ts'
 import { getLocalVariables, toLocalDeployment } from './deployment.ts'
 import { createProjectClients } from './project-clients.ts'
 
-/** What a command verifies a cluster's images with, and notes on the logins that it has chosen. */
+/**
+ * What a command verifies a cluster's images with, and notes on the logins that it has chosen. With
+ * `pauses`, the clients wait for a host that asks for it.
+ */
 export async function createAuditPorts(
   io: Io,
   deployment: Deployment,
   cluster: ClusterConfig,
   logins?: Pick<LoginSources, 'saved' | 'onMissing'>,
+  pauses?: Pauses,
 ) {
   const platform: Platform = {
     ...nodeNetwork,
@@ -26,9 +32,10 @@ export async function createAuditPorts(
   // An audit needs no sealing key and no event sinks, so their variables need not be set.
   const local = await toLocalDeployment(deployment, cluster)
   const env = { ...io.env, ...getLocalVariables() }
+  const fetch = pauses?.watch(getFetch(platform)) ?? getFetch(platform)
   const { live, notes } = await createProjectClients(
-    { fetch: getFetch(platform), env, offline: false, config: local.config, logins },
+    { fetch, env, offline: false, config: local.config, logins },
     true,
   )
-  return { platform, live, notes }
+  return { platform, live: pauses ? waitOutPauses(live, pauses) : live, notes }
 }

@@ -31,7 +31,8 @@ const SIGNER: AwsService<SignerDataClient> = {
 }
 
 /** AWS Signer's `GetRevocationStatus`, with a cache of its answers. Errors are not cached. */
-export function createAwsSigner(platform: AwsPlatform, now: () => number): AwsSignerPort {
+export function createAwsSigner(given: AwsPlatform, now: () => number): AwsSignerPort {
+  const platform = given.fetch?.direct ? { ...given, fetch: given.fetch.direct } : given
   const known = new Cache<readonly string[]>()
   return async (query, signal) => {
     const id = JSON.stringify(query)

@@ -55,8 +55,9 @@ export function createRevocation(
   const known = new Cache<CertificateStatus>()
   const addresses = addressesOf(options.allowedHosts ?? [])
   const codes = sameCode('REVOCATION_UNKNOWN')
+  const fetch = options.fetch.direct ?? options.fetch
   const fetchWithin = (callTimeoutMs: number) =>
-    createGuardedFetch({ random: Math.random, ...options, codes, addresses, callTimeoutMs })
+    createGuardedFetch({ random: Math.random, ...options, fetch, codes, addresses, callTimeoutMs })
   const asking = { ocsp: fetchWithin(OCSP_TIMEOUT_MS), crl: fetchWithin(CRL_TIMEOUT_MS) }
   const reviews = new WeakMap<CallContext, ReviewSource>()
   return (review) => {

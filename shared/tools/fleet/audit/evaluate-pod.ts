@@ -8,8 +8,8 @@ import { pinnedDigest } from '../../../image/pin.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { KeyVersion } from '../../../signature/types.ts'
-import { withTimeout } from '../../../timeout.ts'
 import { listSkips, markEnded } from './exceptions.ts'
+import { type Pauses, withWorkTimeout } from './pauses.ts'
 import {
   dropDebugContainers,
   getRunningReference,
@@ -77,6 +77,8 @@ export interface EvaluationPorts {
   /** Epoch milliseconds. */
   now: () => number
   signal: AbortSignal
+  /** Set if `live` waits for hosts that ask for a pause. */
+  pauses?: Pauses | undefined
 }
 
 /** The validate phase of these image policies, without a seal. */
@@ -105,7 +107,7 @@ export function createAuditInstance(
  * Returns the function that evaluates a Pod. It never rejects: an error is an `unknown` finding.
  */
 export function createPodEvaluator(plan: AuditPlan, ports: EvaluationPorts) {
-  const { live, signal } = ports
+  const { live } = ports
   const policies = [...plan.policies.values()].map(({ policy }) => policy)
   const validate = createAuditValidate(policies, ports)
   return async (pod: RunningPod, replacement: Replacement): Promise<PodVerdict> => {
@@ -122,7 +124,7 @@ export function createPodEvaluator(plan: AuditPlan, ports: EvaluationPorts) {
     try {
       if (pod.containers.length === 0)
         throw new AdmissionError('IMAGE_LIST_INVALID', 'the Pod has no containers')
-      return await withTimeout(signal, POD_TIMEOUT_MS, 'verifying the images', evaluate)
+      return await withWorkTimeout(ports, POD_TIMEOUT_MS, 'verifying the images', evaluate)
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'auditing a Pod')
       const images = toRunningImages(pod.containers)

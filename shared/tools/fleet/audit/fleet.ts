@@ -169,6 +169,7 @@ async function auditTarget(
   list: () => Promise<TargetListing>,
   options: ClusterOptions & Pick<AuditOptions, 'forecastOutage'>,
 ): Promise<ClusterAudit> {
+  options.pauses?.startCluster()
   try {
     const listing = await list()
     const replacements = await options.forecastOutage?.(cluster, listing, options)

@@ -8,7 +8,6 @@ import { toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest } from '../../../image/pin.ts'
 import { createView } from '../../../policy/request-view.ts'
 import { policyKey } from '../../../policy/types.ts'
-import { withTimeout } from '../../../timeout.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
 import {
   CONCURRENT_PODS,
@@ -18,6 +17,7 @@ import {
 } from './evaluate-pod.ts'
 import type { Listing } from './listing.ts'
 import { getOwnerKey } from './owners.ts'
+import { withWorkTimeout } from './pauses.ts'
 import { dropDebugContainers, type RunningPod, toCreateRequest } from './pod.ts'
 import type { PodGroup } from './pod-groups.ts'
 import { isEvaluatedAs, listEvaluatedImages, Replay } from './replay.ts'
@@ -25,9 +25,10 @@ import type { AuditWarning } from './report.ts'
 import { AUDIT_SCOPE } from './tags.ts'
 import type { OwnedWarning } from './warnings.ts'
 
-interface Run extends Pick<Listing, 'cluster' | 'shared'> {
+interface Run
+  extends Pick<Listing, 'cluster' | 'shared'>,
+    Pick<EvaluationPorts, 'signal' | 'pauses'> {
   instance: InstanceState
-  signal: AbortSignal
 }
 
 /**
@@ -42,13 +43,13 @@ export async function warnOfOperators(
   const policies = [...shared.plan.policies.values()].flatMap(({ policy }) =>
     policy.admission === false ? [] : policy,
   )
-  const run = { cluster, shared, instance: createAuditInstance(policies, ports) }
+  const { signal, pauses } = ports
+  const run = { cluster, shared, signal, pauses, instance: createAuditInstance(policies, ports) }
   const limit = pLimit(CONCURRENT_PODS)
   const known = new Map<PodGroup, Promise<AuditWarning[]>>()
   const examine = (group: PodGroup) => {
     const warnings =
-      known.get(group) ??
-      limit(() => examinePod(dropDebugContainers(group.first), { ...run, signal: ports.signal }))
+      known.get(group) ?? limit(() => examinePod(dropDebugContainers(group.first), run))
     known.set(group, warnings)
     return warnings
   }
@@ -94,7 +95,7 @@ async function examinePod(pod: RunningPod, run: Run): Promise<AuditWarning[]> {
     })
   }
   try {
-    return await withTimeout(run.signal, POD_TIMEOUT_MS, 'resolving the tags', examine)
+    return await withWorkTimeout(run, POD_TIMEOUT_MS, 'resolving the tags', examine)
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'resolving the tags')
     const tags = pod.containers.filter(({ image }) => !isPinned(image))

@@ -5,11 +5,11 @@ import { getPinScope } from '../../../engine/types.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { isValidatingKind } from '../../../policy/types.ts'
-import { withTimeout } from '../../../timeout.ts'
 import { needsPods } from '../needs.ts'
 import type { AuditRun } from './cluster.ts'
 import { CONCURRENT_PODS, createAuditInstance, POD_TIMEOUT_MS } from './evaluate-pod.ts'
 import { PODS, readObject } from './objects/stored.ts'
+import { withWorkTimeout } from './pauses.ts'
 import { toPodCreation } from './pod.ts'
 import { readImages, withImages } from './pod-images.ts'
 import type { PodFinding } from './report.ts'
@@ -57,9 +57,7 @@ export function createPodPinner({ cluster, shared, ports, evaluateObject }: Audi
       type === 'not-covered' || (type === 'unknown' && policyKind === undefined)
     if (!objects.plan.needs.some(needsPods) || pod.findings.some(isOpen)) return pod
     const object = await limit(() =>
-      withTimeout(ports.signal, POD_TIMEOUT_MS, 'pinning a Pod', (signal) =>
-        pin(pod.object, signal),
-      ),
+      withWorkTimeout(ports, POD_TIMEOUT_MS, 'pinning a Pod', (signal) => pin(pod.object, signal)),
     )
     const images = readImages(object)
     const final = withImages(validated, (own, container) => images.get(container) ?? own)

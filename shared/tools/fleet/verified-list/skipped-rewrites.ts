@@ -8,9 +8,9 @@ import { createView } from '../../../policy/request-view.ts'
 import { matchesNamespace } from '../../../policy/selector.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
 import { creatorsOf } from '../../../policy/workload-pod.ts'
-import { withTimeout } from '../../../timeout.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import { type EvaluationPorts, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
+import { withWorkTimeout } from '../audit/pauses.ts'
 import { toPodCreation } from '../audit/pod.ts'
 import { AUDIT_SCOPE } from '../audit/tags.ts'
 import { applyToEveryPod, type EntryPod } from './entry-pod.ts'
@@ -95,7 +95,7 @@ function createRunner(chain: readonly CompiledPolicy[], ports: EvaluationPorts) 
     now: ports.now,
   })
   return (pod: EntryPod): Promise<Rewritten> =>
-    withTimeout(ports.signal, POD_TIMEOUT_MS, 'the mutations', async (signal) => {
+    withWorkTimeout(ports, POD_TIMEOUT_MS, 'the mutations', async (signal) => {
       const changedBy: string[] = []
       let error: string | undefined
       let { object } = pod

@@ -8,11 +8,12 @@ import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
-import { withOwnListeners, withTimeout } from '../../../timeout.ts'
+import { withOwnListeners } from '../../../timeout.ts'
 import { groupsOf } from '../../grouped.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
 import type { ListingPorts } from '../audit/listing.ts'
+import { withWorkTimeout } from '../audit/pauses.ts'
 import { toCreateRequest } from '../audit/pod.ts'
 import type { AuditPlan } from '../audit/policies.ts'
 import { createPodKey } from '../audit/reads.ts'
@@ -63,7 +64,7 @@ export async function createNameVerifier(
     try {
       return (
         rejectInvalidOrUnpinned(pod, prepared) ??
-        (await withTimeout(ports.signal, POD_TIMEOUT_MS, 'verifying the images', async (signal) => {
+        (await withWorkTimeout(ports, POD_TIMEOUT_MS, 'verifying the images', async (signal) => {
           const all = await Promise.all(
             groups.map((group) => verifyGroup(pod, group, { ...ports, signal })),
           )

@@ -6,10 +6,10 @@ import { createValidate } from '../../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
 import { isImagePolicy } from '../../../../policy/types.ts'
-import { withTimeout } from '../../../../timeout.ts'
 import type { EvaluationPorts, PodVerdict } from '../evaluate-pod.ts'
 import { listSkips, markEnded } from '../exceptions.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
+import { withWorkTimeout } from '../pauses.ts'
 import { splitDebugRequest } from '../pod.ts'
 import type { PlannedPolicy } from '../policies.ts'
 import { sharePolicyUses } from '../policy-use.ts'
@@ -54,7 +54,8 @@ export function createObjectEvaluator(
     })
 }
 
-function createEvaluator(plan: VariantPlan, { live, context, now, signal }: EvaluationPorts) {
+function createEvaluator(plan: VariantPlan, ports: EvaluationPorts) {
+  const { live, context, now } = ports
   const validate = createValidate(
     createInstanceState({
       policies: plan.variants,
@@ -96,7 +97,7 @@ function createEvaluator(plan: VariantPlan, { live, context, now, signal }: Eval
   }
   return async (object: StoredObject): Promise<PodVerdict> => {
     try {
-      const results = await withTimeout(signal, OBJECT_TIMEOUT_MS, 'the policies', (own) =>
+      const results = await withWorkTimeout(ports, OBJECT_TIMEOUT_MS, 'the policies', (own) =>
         applyAsAdmitted(object, own),
       )
       return { ...toVerdict(results, object, plan), uses: results.map(toUse) }
