@@ -18,6 +18,7 @@ import { findLoginProblem } from '#shared/tools/fleet/inspect/functions/logins.t
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { writeReports } from '#shared/tools/fleet/reports/write.ts'
 import { refreshCluster, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
+import { describeShortage } from '#shared/tools/fleet/verified-list/late.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/verified-list/refresh.ts'
 import type { ListResult } from '#shared/tools/fleet/verified-list/result.ts'
 import manifest from '../package.json' with { type: 'json' }
@@ -28,7 +29,7 @@ import { openLogin } from './adapters/cluster-login/open.ts'
 import { getFetch, type Platform } from './adapters/ports.ts'
 import { readVariable, withSecrets } from './adapters/variables.ts'
 import { type OpenAudit, openAudit } from './fleet/audit.ts'
-import { limitVerifying, recordList } from './fleet/refresh.ts'
+import { type Allowance, limitVerifying, recordList } from './fleet/refresh.ts'
 import { type ControllerRun, toRunRecord } from './fleet/run-record.ts'
 import { createPolicyReader } from './policy-bundle/current.ts'
 import { createVaultRenewal, type Renewal } from './vault-renewal.ts'
@@ -57,10 +58,10 @@ interface Job {
   platform: Platform
   signal: AbortSignal
   /**
-   * Aborts the verification of images. With a verified list, it does so before `signal`, to leave
-   * time for writing the list.
+   * Limits the verification of images. With a verified list, it ends before `signal`, to leave time
+   * for writing the list.
    */
-  verifying: AbortSignal
+  verifying: Allowance
   run: ControllerRun
   /** What a refresh has listed and verified, which the audit uses again. */
   opened?: OpenAudit
@@ -85,7 +86,7 @@ export function createController(
   async function runTasks(
     run: ControllerRun,
     signal: AbortSignal,
-    early: AbortSignal,
+    { early, whole }: Record<'early' | 'whole', Allowance>,
   ): Promise<void> {
     const cluster = config.clusters.find(({ name }) => name === run.cluster)
     const controller = cluster?.controller
@@ -106,7 +107,7 @@ export function createController(
       findLoginProblem({ name: 'controller', state: 'ok', ends }, { config, cluster, now: now() })
     if (ending) run.warnings.push(formatProblem(ending))
     const deployment = published?.deployment ?? embedded
-    const verifying = controller.replacements ? early : signal
+    const verifying = controller.replacements ? early : { ...whole, signal }
     const job: Job = { deployment, cluster, controller, client, platform, signal, verifying, run }
     // The verified list still expires, so it is read to report the time that it has left.
     if (published === undefined) return refresh(job, 'check')
@@ -119,11 +120,11 @@ export function createController(
     const started = now()
     const renewal = renew?.()
     const run: ControllerRun = { cluster, warnings: [], errors: [] }
-    const early = limitVerifying(signal, Math.min(timeMs, MAX_RUN_MS))
+    const limits = limitVerifying(signal, Math.min(timeMs, MAX_RUN_MS), platform)
     await withTimeout(signal, MAX_RUN_MS, 'the run', (limited) =>
-      runTasks(run, limited, early.signal),
+      runTasks(run, limited, limits),
     ).catch(noteError(run, 'controller'))
-    early.release()
+    limits.release()
     await renewal
     log({ ...toRunRecord(run, { ms: now() - started, now: now(), metrics }), ...CODE_VERSION })
     return run
@@ -207,11 +208,7 @@ function open(job: Job): OpenAudit {
     return client
   }
   const target = { cluster, connect, getWebhooks: () => ({ addedTerms }) }
-  return openAudit(deployment, target, {
-    platform,
-    signal: verifying,
-    willAudit: !!controller.audit,
-  })
+  return openAudit(deployment, target, { ...verifying, willAudit: !!controller.audit })
 }
 
 async function audit(job: Job): Promise<void> {
@@ -219,7 +216,9 @@ async function audit(job: Job): Promise<void> {
   const report = await (job.opened ?? open(job)).audit()
   const [result] = report.clusters
   if (result === undefined || result.error !== undefined) {
-    run.errors.push(`audit: ${result?.error}`)
+    const { signal } = job.verifying
+    const advice = signal.aborted ? `. The run ${describeShortage(signal, 'audit')}` : ''
+    run.errors.push(`audit: ${result?.error}${advice}`)
     return
   }
   const count = (matches: (finding: AuditFinding) => boolean) =>

@@ -27,8 +27,12 @@ export interface Platform extends VariablePlatform {
   maxAttestationBytes?: number
   /** Memory for what one review reads from its cluster, bytes; `MAX_CLUSTER_MEMORY_BYTES` when absent. */
   maxClusterMemoryBytes?: number
+  /** Requests to registries and key services in one run of a controller; unlimited when absent. */
+  maxVerifyingRequests?: number
   /** Epoch milliseconds; the system clock when absent. */
   now?: () => number
+  /** How a controller waits for a host that asks for a pause; a timer when absent. */
+  wait?: (ms: number, signal: AbortSignal) => Promise<void>
   /** True if the log service extracts embedded metrics. */
   metrics?: boolean
   fetch?: FetchPort

@@ -1,25 +1,47 @@
+import { getFetch, type Platform } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { FetchPort } from '#shared/ports.ts'
 import { onAbort } from '#shared/timeout.ts'
+import { Pauses } from '#shared/tools/fleet/audit/pauses.ts'
+import { OutOfRequests } from '#shared/tools/fleet/verified-list/late.ts'
 import { describeEntries, type ListResult } from '#shared/tools/fleet/verified-list/result.ts'
 import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import type { ControllerRun } from './run-record.ts'
 
 /**
- * The share of a run's time that a refresh may spend verifying. The rest is kept for removing
- * entries from the list.
+ * The share of a run's time that a refresh may spend verifying. The rest is kept for asking the
+ * functions and writing the list.
  */
 const VERIFYING_SHARE = 0.8
 
-/** A signal that ends before the run does. `release` must be called when the run is over. */
-export function limitVerifying(
-  run: AbortSignal,
-  runMs: number,
-): { signal: AbortSignal; release: () => void } {
+/** What a run may spend on verifying images. */
+export interface Allowance {
+  signal: AbortSignal
+  pauses: Pauses
+  /** The platform for verifying, whose requests count against the allowance. */
+  platform: Platform
+}
+
+/**
+ * Returns the allowance of a run with a verified list, which ends early enough to write the list,
+ * and that of any other run. `release` must be called when the run is over.
+ */
+export function limitVerifying(run: AbortSignal, runMs: number, platform: Platform) {
+  const { now = Date.now, wait, maxVerifyingRequests } = platform
   const controller = new AbortController()
   const timer = setTimeout(() => controller.abort(), runMs * VERIFYING_SHARE)
   const forget = onAbort(run, () => controller.abort())
+  // Waits end early in any run, because an audit that is cut off reports nothing.
+  const pauses = new Pauses({ now, wait, endsAt: now() + runMs * VERIFYING_SHARE })
+  let requests = 0
+  const fetch: FetchPort = (url, init) => {
+    if (++requests === maxVerifyingRequests) controller.abort(new OutOfRequests(requests))
+    return getFetch(platform)(url, init)
+  }
+  const counting = maxVerifyingRequests === undefined ? platform : { ...platform, fetch }
   return {
-    signal: controller.signal,
+    early: { signal: controller.signal, pauses, platform: counting } satisfies Allowance,
+    whole: { signal: run, pauses, platform } satisfies Allowance,
     release() {
       clearTimeout(timer)
       forget()

@@ -10,6 +10,13 @@ import { MAX_WORKER_CLUSTER_MEMORY_BYTES } from '#shared/limits/cluster.ts'
 import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 
+/**
+ * Cloudflare ends a trigger after 30 seconds of CPU, and fails every request after the 10,000th.
+ * Either would lose the refresh, and a Worker cannot read its CPU time. So verifying stops after this
+ * many requests, which fit both limits: see docs/development/benchmarks.md.
+ */
+const MAX_VERIFYING_REQUESTS = 8000
+
 const deployment = parseDeployment(text)
 
 /** Made with the first trigger, which brings the bindings. */
@@ -26,6 +33,7 @@ export default {
       log: createJsonLog((line) => console.log(line)),
       hash: portableHash,
       maxBodyBytes: MAX_BODY_BYTES,
+      maxVerifyingRequests: MAX_VERIFYING_REQUESTS,
       maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
       maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES,
     })

@@ -6,8 +6,10 @@ import { grouped } from '../../grouped.ts'
 import { listNames } from '../../webhook/verified-list/filter/apply.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
+import { explainLate, NOT_REACHED } from './late.ts'
 import { getValidity } from './role.ts'
-import type { EntryResult, EntryVerifier } from './verdicts.ts'
+import { type Turn, verifyInTurns } from './turns.ts'
+import type { EntryResult, EntryVerdict, EntryVerifier } from './verdicts.ts'
 import { createNameVerifier, type NameVerifier } from './verify-entry.ts'
 import { listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
 
@@ -16,6 +18,13 @@ interface Candidate {
   namespace: string
   workload: string
   pod: JsonObject
+}
+
+/** An entry that has to be verified, and the Pods that need it. */
+interface Check extends Turn {
+  hash: string
+  pods: readonly Candidate[]
+  verify: NameVerifier
 }
 
 /** The entries that a cluster's Pods and templates need. */
@@ -38,23 +47,40 @@ export function createEntryVerifier(
     const { gaps, ports, find } = await listCandidates(list, given)
     // A list and its copies under older hashes have the same policies, so they share a verifier.
     const verifiers = new Map<ImageList['policies'], NameVerifier>()
-    const entries: EntryResult[][] = []
+    const checks: Check[] = []
     for (const each of lists) {
       const { hash, policies } = each
       const verify = verifiers.get(policies) ?? (await createNameVerifier(each, ports))
       verifiers.set(policies, verify)
       const needed = find(each)
-      const listed = stored.filter((entry) => entry.hash === hash).map(({ name }) => name)
-      const results = [...new Set([...needed.keys(), ...listed])].map(async (name) => {
+      const listed = stored.filter((entry) => entry.hash === hash)
+      const ends = new Map(listed.map(({ name, until = 0 }) => [name, until]))
+      for (const name of new Set([...needed.keys(), ...ends.keys()])) {
         const pods = needed.get(name) ?? []
-        const workloads = [...new Set(pods.map(({ workload }) => workload))]
-        const examples = pods.map(({ pod }) => pod)
-        const verdict = await verify(name, examples)
-        return { hash, name, workloads, verdict, ...(pods.length === 0 && { isUnused: true }) }
-      })
-      entries.push(await Promise.all(results))
+        checks.push({
+          hash,
+          name,
+          until: ends.get(name),
+          isUnused: pods.length === 0,
+          pods,
+          verify,
+        })
+      }
     }
-    return { entries: entries.flat(), isComplete: gaps.length === 0, gaps }
+    const verdicts = new Map<Check, EntryVerdict>()
+    const run = async (check: Check) => {
+      const examples = check.pods.map(({ pod }) => pod)
+      const verdict = await check.verify(check.name, examples)
+      if (verdict.status !== 'unavailable' || !ports.signal.aborted) verdicts.set(check, verdict)
+    }
+    await verifyInTurns(checks, run, ports)
+    const entries = checks.map((check): EntryResult => {
+      const { hash, name, pods, isUnused } = check
+      const workloads = [...new Set(pods.map(({ workload }) => workload))]
+      const verdict = verdicts.get(check) ?? NOT_REACHED
+      return { hash, name, workloads, verdict, ...(isUnused && { isUnused }) }
+    })
+    return explainLate({ entries, isComplete: gaps.length === 0, gaps }, ports)
   }
 }
 

@@ -1,3 +1,4 @@
+import { apiHost, isReference, parseReference } from '../../../image/reference.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { type RunningPod, readPod } from '../audit/pod.ts'
@@ -45,4 +46,10 @@ const EVERY_POD = {
  */
 export function applyToEveryPod(policy: CompiledPolicy): CompiledPolicy {
   return { ...policy, matchConstraints: EVERY_POD, matchConditions: [], exceptions: [] }
+}
+
+/** The registries of an entry's images. */
+export function listEntryHosts({ name }: { name: string }): string[] {
+  const images = readEntryPod(name)?.images ?? []
+  return images.filter(isReference).map((image) => apiHost(parseReference(image)))
 }

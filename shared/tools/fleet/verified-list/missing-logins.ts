@@ -1,5 +1,4 @@
-import { apiHost, isReference, parseReference } from '../../../image/reference.ts'
-import { readEntryPod } from './entry-pod.ts'
+import { listEntryHosts } from './entry-pod.ts'
 import type { EntryResult, EntryResults } from './verdicts.ts'
 
 /**
@@ -11,21 +10,16 @@ export function keepWithoutLogin(
   missing: ReadonlyMap<string, string>,
 ): EntryResults {
   if (missing.size === 0) return results
-  const imageHosts = new Set(results.entries.flatMap(listHosts))
+  const imageHosts = new Set(results.entries.flatMap(listEntryHosts))
   // Any entry may need a host that has no images, since it is a mirror or holds signatures.
   const others = [...missing.keys()].filter((host) => !imageHosts.has(host))
   const entries = results.entries.map((entry): EntryResult => {
     const { verdict } = entry
     if (verdict.status !== 'rejected' || !verdict.lacksLogin) return entry
-    const [why] = [...listHosts(entry), ...others].flatMap((host) => missing.get(host) ?? [])
+    const [why] = [...listEntryHosts(entry), ...others].flatMap((host) => missing.get(host) ?? [])
     if (why === undefined) return entry
     const message = `${verdict.message} (${why})`
     return { ...entry, verdict: { ...verdict, status: 'unavailable', message } }
   })
   return { ...results, entries }
-}
-
-function listHosts({ name }: EntryResult): string[] {
-  const images = readEntryPod(name)?.images ?? []
-  return images.filter(isReference).map((image) => apiHost(parseReference(image)))
 }

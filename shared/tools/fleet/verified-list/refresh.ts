@@ -4,6 +4,7 @@ import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { CURRENT_NAME, VERIFIED_BINDING } from '../../webhook/verified-list/names.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
 import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
+import { isLate } from './late.ts'
 import { isUnverified, type ListResult, listChanges } from './result.ts'
 import {
   type Entry,
@@ -290,7 +291,13 @@ function describeRound(run: Run, round: Round, entries: readonly Entry[]): Outco
   )
   // One workload whose registry is never reachable must not fail every refresh. So if any image was
   // verified, only the entries that were already on the list count as failures.
-  const failed = hasPass ? lost : unverified
+  const failures = hasPass ? lost : unverified
+  if (results.whyLate !== undefined && unverified.some(isLate)) {
+    const late = counted(unverified.filter(isLate).length, 'entry', 'entries')
+    const message = `${late} could not be verified, because ${results.whyLate}`
+    problems.push({ level: failures.some(isLate) ? 'error' : 'warning', message })
+  }
+  const failed = failures.filter((entry) => !isLate(entry))
   if (failed.length > 0) {
     const message = `${counted(failed.length, 'entry', 'entries')} could not be verified. Check that the registries and key services are up, that no key is disabled, and that this refresh has the same access to them as the functions`
     problems.push({ level: 'error', message })

@@ -27,6 +27,8 @@ export type EntryVerdict =
       lacksAccess?: true
       /** The only failure is that our credentials could not read the images. */
       lacksLogin?: true
+      /** It is unavailable because the refresh could not go on, or wait, any longer. */
+      isLate?: true
       /** It is rejected because `policy`, a MutatingPolicy that fails open, may replace an image. */
       isRewritten?: true
     }
@@ -50,13 +52,15 @@ export interface EntryResults {
   isComplete: boolean
   /** One sentence for each resource that could not be listed. */
   gaps: readonly string[]
+  /** Why some entries are late, and what to do about it. */
+  whyLate?: string | undefined
 }
 
 /**
  * Lists a cluster and verifies the entries that it needs. `stored` has the entries of its verified
- * list. Those are verified too, so that revoked ones are removed.
+ * list. Those are verified too, so that revoked ones are removed. `until` is their expiry.
  */
 export type EntryVerifier = (
   lists: readonly ImageList[],
-  stored?: readonly Pick<EntryResult, 'hash' | 'name'>[],
+  stored?: readonly (Pick<EntryResult, 'hash' | 'name'> & { until?: number })[],
 ) => Promise<EntryResults>

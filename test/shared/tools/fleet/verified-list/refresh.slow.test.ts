@@ -434,7 +434,7 @@ describe('the controller', () => {
     }
     await expect.poll(isQuiet, { interval: 200, timeout: 20_000 }).toBe(true)
     allowTimeout(1600)
-    expect((await run).errors).not.toEqual([])
+    expect((await run).errors).toEqual([expect.stringMatching(/1 entry .* ran out of time/)])
     expect(cluster.listEntries()).toEqual(['db 02T11'])
   })
 
