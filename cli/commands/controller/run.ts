@@ -47,7 +47,13 @@ export async function control(io: Io, options: ControllerOptions): Promise<ExitC
   const clusters = selectClusters(deployment.config, options)
   const runController = createController(deployment, serverPlatform(io.env, log))
   const limit = pLimit(CONCURRENT_RUNS)
-  const run = (name: string) => limit(runController, name, io.signal)
+  const waiting: (() => Promise<void>)[] = []
+  // Clusters may share a registry's quota, so a free place goes to any of those that wait.
+  const run = (name: string) =>
+    new Promise<ControllerRun>((resolve) => {
+      waiting.push(() => runController(name, io.signal).then(resolve))
+      void limit(() => waiting.splice(Math.floor(Math.random() * waiting.length), 1)[0]?.())
+    })
   if (options.once) {
     const runs = await Promise.all(clusters.map(({ name }) => run(name)))
     refuseInterrupted(io.signal)

@@ -17,6 +17,7 @@ import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { createResult } from '#shared/tools/fleet/sync/run.ts'
 import { refreshCluster, removeWebhooks, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
+import { shuffle } from '#shared/tools/shuffle.ts'
 import { createRefresher, selectWithList } from './refresh.ts'
 import { formatResult, formatSkipped, toData } from './report.ts'
 import { readTokens, saveChosenToken, type Tokens } from './tokens.ts'
@@ -76,17 +77,24 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   if (flags.remove && !(flags.yes || flags.dryRun || flags.check))
     await confirmRemoval(io, clusters)
 
-  const results: SyncResult[] = []
+  const done = new Map<ClusterConfig, SyncResult>()
   const view = { showsDiff: flags.dryRun === true }
-  for (const cluster of clusters) {
-    io.status?.(`${cluster.name} (${results.length + 1} of ${clusters.length})`)
+  const show = (result: SyncResult) => {
+    if (flags.output === 'text') print(io, 'text', result, () => formatResult(io, result, view))
+  }
+  // Clusters may share a registry's quota or a job's time, so none is always refreshed last.
+  const isShuffled = flags.refreshOnly && flags.cluster === undefined
+  for (const cluster of isShuffled ? shuffle(clusters) : clusters) {
+    io.status?.(`${cluster.name} (${done.size + 1} of ${clusters.length})`)
     const result = await syncOne(io, flags, { deployment, cluster, tokens: tokens.get(cluster) })
     io.status?.('')
-    results.push(result)
-    if (flags.output === 'text') print(io, 'text', result, () => formatResult(io, result, view))
+    done.set(cluster, result)
+    if (!isShuffled) show(result)
     if (result.rollback !== undefined || io.signal.aborted) break
   }
-  const skipped = clusters.slice(results.length).map(({ name }) => name)
+  const results = clusters.flatMap((cluster) => done.get(cluster) ?? [])
+  if (isShuffled) results.forEach(show)
+  const skipped = clusters.filter((cluster) => !done.has(cluster)).map(({ name }) => name)
   const data = { clusters: results.map((result) => toData(result, view)), skipped }
   print(io, flags.output, data, () => formatSkipped(skipped))
   refuseInterrupted(io.signal)
