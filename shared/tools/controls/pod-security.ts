@@ -1,3 +1,10 @@
+import {
+  CONFINED_PROFILES,
+  DEFAULT_CAPABILITIES,
+  listAllowed,
+  SAFE_SYSCTLS,
+  SELINUX_TYPES,
+} from '../pod-security-values.ts'
 import { type Control, type ControlCheck, toCelList } from './control.ts'
 import {
   LINUX_ONLY,
@@ -9,29 +16,14 @@ import {
 // The controls follow https://kubernetes.io/docs/concepts/security/pod-security-standards/ as of
 // Kubernetes 1.34, where a user namespace relaxes none of them unless an alpha feature is on.
 
+export const STANDARDS_MINOR = 34
+
 const target = PODS_AND_DEBUGGING
 
-const CONFINED = toCelList(['RuntimeDefault', 'Localhost'])
-const DEFAULT_CAPABILITIES = toCelList(
-  'AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE SETFCAP SETGID SETPCAP SETUID SYS_CHROOT'.split(
-    ' ',
-  ),
-)
-const SELINUX_TYPES = ['container_t', 'container_init_t', 'container_kvm_t', 'container_engine_t']
-const SAFE_SYSCTLS = toCelList([
-  'kernel.shm_rmid_forced',
-  'net.ipv4.ip_local_port_range',
-  'net.ipv4.ip_local_reserved_ports',
-  'net.ipv4.ip_unprivileged_port_start',
-  'net.ipv4.ping_group_range',
-  'net.ipv4.tcp_fin_timeout',
-  'net.ipv4.tcp_keepalive_intvl',
-  'net.ipv4.tcp_keepalive_probes',
-  'net.ipv4.tcp_keepalive_time',
-  'net.ipv4.tcp_rmem',
-  'net.ipv4.tcp_syncookies',
-  'net.ipv4.tcp_wmem',
-])
+const CONFINED = toCelList(CONFINED_PROFILES)
+const CAPABILITIES = toCelList(DEFAULT_CAPABILITIES)
+const CONTAINER_TYPES = toCelList(listAllowed(STANDARDS_MINOR, SELINUX_TYPES))
+const SYSCTLS = toCelList(listAllowed(STANDARDS_MINOR, SAFE_SYSCTLS).sort())
 const SAFE_VOLUMES =
   'configMap csi downwardAPI emptyDir ephemeral image persistentVolumeClaim projected secret'.split(
     ' ',
@@ -121,7 +113,7 @@ export const BASELINE: readonly Control[] = [
     rule: 'Containers may add only the capabilities that runtimes grant by default.',
     remedy: 'Remove the others from securityContext.capabilities.add.',
     target,
-    check: requireOfContainers(`${ADDED_CAPABILITIES}.all(a, a in ${DEFAULT_CAPABILITIES})`),
+    check: requireOfContainers(`${ADDED_CAPABILITIES}.all(a, a in ${CAPABILITIES})`),
   },
   {
     id: 'PSB-07',
@@ -157,7 +149,7 @@ export const BASELINE: readonly Control[] = [
     target,
     check: requireOfPodAndContainers(
       [
-        `s.?securityContext.?seLinuxOptions.?type.orValue('container_t') in ${toCelList(SELINUX_TYPES)}`,
+        `s.?securityContext.?seLinuxOptions.?type.orValue('container_t') in ${CONTAINER_TYPES}`,
         '!s.?securityContext.?seLinuxOptions.?user.hasValue()',
         '!s.?securityContext.?seLinuxOptions.?role.hasValue()',
       ].join(' && '),
@@ -189,7 +181,7 @@ export const BASELINE: readonly Control[] = [
     remedy: 'Remove the others from securityContext.sysctls.',
     target,
     check: {
-      expression: `variables.spec.?securityContext.?sysctls.orValue([]).all(s, s.name in ${SAFE_SYSCTLS})`,
+      expression: `variables.spec.?securityContext.?sysctls.orValue([]).all(s, s.name in ${SYSCTLS})`,
     },
   },
 ]

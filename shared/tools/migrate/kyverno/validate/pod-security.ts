@@ -1,7 +1,8 @@
 import { WORKLOADS } from '#shared/admission/workloads.ts'
 import type { Control } from '#shared/tools/controls/control.ts'
-import { BASELINE, RESTRICTED } from '#shared/tools/controls/pod-security.ts'
+import { BASELINE, RESTRICTED, STANDARDS_MINOR } from '#shared/tools/controls/pod-security.ts'
 import { POD_VARIABLES, requireOfPodAndContainers } from '#shared/tools/controls/pods.ts'
+import { listAllowed, SAFE_SYSCTLS, SELINUX_TYPES } from '#shared/tools/pod-security-values.ts'
 import { celList, LINE_CHARS } from '../../expression.ts'
 import type { Origin } from '../../notes.ts'
 import { fromCel, or } from './cel/logic.ts'
@@ -15,14 +16,6 @@ import { printValue } from './values.ts'
 
 /** Before this version, the Pod Security Standards require Linux settings of Windows Pods too. */
 const OLDEST_MINOR = 25
-
-/** The sysctls that the library allows, by the version of the standards that added them. */
-const ADDED_SYSCTLS: readonly [minor: number, names: string][] = [
-  [27, 'ip_local_reserved_ports'],
-  [29, 'tcp_fin_timeout tcp_keepalive_intvl tcp_keepalive_probes tcp_keepalive_time'],
-  [32, 'tcp_rmem tcp_wmem'],
-]
-const SELINUX_ENGINE_MINOR = 31
 
 const IS_WINDOWS = "variables.spec.?os.?name.orValue('') == 'windows'"
 
@@ -64,9 +57,10 @@ type PartialControl = Pick<Control, 'rule' | 'remedy' | 'conditions' | 'check'>
 
 /** Returns extra checks for what the built-in library allows and this older version forbids. */
 function listOlderControls(minor: number): PartialControl[] {
-  const sysctls = ADDED_SYSCTLS.filter(([since]) => since > minor)
-    .flatMap(([, names]) => names.split(' '))
-    .map((name) => `net.ipv4.${name}`)
+  const allowed = listAllowed(minor, SAFE_SYSCTLS)
+  const sysctls = listAllowed(STANDARDS_MINOR, SAFE_SYSCTLS)
+    .filter((name) => !allowed.includes(name))
+    .sort()
   const ofSysctls = {
     rule: `Pods may set only the sysctls that Kubernetes 1.${minor} counts as safe.`,
     remedy: 'Remove the others from securityContext.sysctls.',
@@ -83,7 +77,7 @@ function listOlderControls(minor: number): PartialControl[] {
   }
   return [
     ...(sysctls.length > 0 ? [ofSysctls] : []),
-    ...(minor < SELINUX_ENGINE_MINOR ? [ofSelinux] : []),
+    ...(listAllowed(minor, SELINUX_TYPES).includes('container_engine_t') ? [] : [ofSelinux]),
   ]
 }
 

@@ -1,6 +1,13 @@
 import { fieldAt, listAt, objectAt, objectsAt, stringAt } from '../../../../../json/fields.ts'
 import type { JsonObject } from '../../../../../json.ts'
 import {
+  CONFINED_PROFILES,
+  DEFAULT_CAPABILITIES,
+  listAllowed,
+  SAFE_SYSCTLS,
+  SELINUX_TYPES,
+} from '../../../../pod-security-values.ts'
+import {
   type CheckedPod,
   named,
   offending,
@@ -14,47 +21,6 @@ import {
   unlisted,
   uses,
 } from './check.ts'
-
-const CONFINED_PROFILES = ['RuntimeDefault', 'Localhost']
-const DEFAULT_CAPABILITIES = [
-  'AUDIT_WRITE',
-  'CHOWN',
-  'DAC_OVERRIDE',
-  'FOWNER',
-  'FSETID',
-  'KILL',
-  'MKNOD',
-  'NET_BIND_SERVICE',
-  'SETFCAP',
-  'SETGID',
-  'SETPCAP',
-  'SETUID',
-  'SYS_CHROOT',
-]
-
-/** With the minor version that first allows each. */
-const SAFE_SYSCTLS = {
-  'kernel.shm_rmid_forced': 0,
-  'net.ipv4.ip_local_port_range': 0,
-  'net.ipv4.tcp_syncookies': 0,
-  'net.ipv4.ping_group_range': 0,
-  'net.ipv4.ip_unprivileged_port_start': 0,
-  'net.ipv4.ip_local_reserved_ports': 27,
-  'net.ipv4.tcp_keepalive_time': 29,
-  'net.ipv4.tcp_fin_timeout': 29,
-  'net.ipv4.tcp_keepalive_intvl': 29,
-  'net.ipv4.tcp_keepalive_probes': 29,
-  'net.ipv4.tcp_rmem': 32,
-  'net.ipv4.tcp_wmem': 32,
-  'net.ipv4.tcp_slow_start_after_idle': 37,
-  'net.ipv4.tcp_notsent_lowat': 37,
-}
-const SELINUX_TYPES = {
-  container_t: 0,
-  container_init_t: 0,
-  container_kvm_t: 0,
-  container_engine_t: 31,
-}
 
 /** The checks of the baseline level, in the order of the API server's message. */
 export const BASELINE = {
@@ -114,7 +80,7 @@ export const BASELINE = {
   seLinux({ spec, containers, minor }) {
     const all = [spec, ...containers]
     const types = (each: JsonObject) =>
-      unlisted([setting(each, 'seLinuxOptions', 'type')], allowedAt(minor, SELINUX_TYPES))
+      unlisted([setting(each, 'seLinuxOptions', 'type')], listAllowed(minor, SELINUX_TYPES))
     const fields = (each: JsonObject) =>
       ['user', 'role'].filter((field) => setting(each, 'seLinuxOptions', field))
     const { holders } = offending(all, (each) => [...types(each), ...fields(each)])
@@ -142,7 +108,7 @@ export const BASELINE = {
   },
   sysctls({ spec, minor }) {
     const names = objectsAt(setting(spec, 'sysctls')).map(({ name }) => name)
-    const unsafe = unlisted(names, allowedAt(minor, SAFE_SYSCTLS))
+    const unsafe = unlisted(names, listAllowed(minor, SAFE_SYSCTLS))
     return unsafe.length > 0 ? ['forbidden sysctls', unsafe.join(', ')] : undefined
   },
   hostProcess({ spec, containers }) {
@@ -175,10 +141,6 @@ export function addedCapabilities(containers: JsonObject[], allowed: string[]): 
   )
   const who = named(holders)
   return who && `${who} must not include ${quoted(values)} in securityContext.capabilities.add`
-}
-
-function allowedAt(minor: number, table: Record<string, number>): string[] {
-  return Object.entries(table).flatMap(([name, since]) => (since <= minor ? [name] : []))
 }
 
 function unconfined(holders: JsonObject[], profile: string): ReturnType<typeof offending> {
