@@ -31,7 +31,7 @@ const STEPS: Step[] = [
     { tools: ['kubectl'] },
   ],
   ['the older key is retired as the guide says, without --force', keys.rotateKey],
-  ["nine of Kyverno's rules are migrated, and deny", migrating.migrateRules],
+  ["ten of Kyverno's rules are migrated, and deny", migrating.migrateRules],
 ]
 
 tellStory('the story of one cluster, from the trial to Deny', STEPS)

@@ -1,5 +1,26 @@
-# The nine rules that Kyverno has enforced in the story's cluster. Every workload passes them, and
-# rules.ts has a Pod that breaks each one.
+# The ten rules that Kyverno has enforced in the story's cluster. Every workload passes them, and
+# rules.ts has a Pod that breaks each one alone. So the others forbid only what Pod Security allows.
+apiVersion: kyverno.io/v1
+kind: ClusterPolicy
+metadata:
+  name: pod-security
+spec:
+  validationFailureAction: Enforce
+  rules:
+    - name: baseline
+      match:
+        any:
+          - resources:
+              kinds: [Pod]
+      exclude:
+        any:
+          - resources:
+              namespaces: [networking]
+      validate:
+        podSecurity:
+          level: baseline
+          version: latest
+---
 apiVersion: kyverno.io/v1
 kind: ClusterPolicy
 metadata:
@@ -7,47 +28,47 @@ metadata:
 spec:
   validationFailureAction: Enforce
   rules:
-    - name: privileged
+    - name: escalation
       match: &pods
         any:
           - resources:
               kinds: [Pod]
       validate:
-        message: No container may be privileged.
+        message: No container may ask to gain privileges.
         pattern:
           spec:
             =(initContainers): &unprivileged
               - =(securityContext):
-                  =(privileged): "false"
+                  =(allowPrivilegeEscalation): "false"
             containers: *unprivileged
-    - name: host-network
+    - name: shared-processes
       match: *pods
       exclude:
         any:
           - resources:
-              namespaces: [networking]
+              namespaces: [debugging]
       validate:
-        message: Only the network's own Pods may use the node's network.
+        message: Only the containers of a Pod for debugging may see each other's processes.
         pattern:
           spec:
-            =(hostNetwork): "false"
-    - name: host-path
+            =(shareProcessNamespace): "false"
+    - name: nfs
       match: *pods
       validate:
-        message: No volume may be a folder of the node.
+        message: No volume may name an NFS server.
         pattern:
           spec:
             =(volumes):
-              - X(hostPath): "null"
-    - name: host-ports
+              - X(nfs): "null"
+    - name: protocols
       match: *pods
       validate:
-        message: No container may listen on a port of the node.
+        message: No container may listen for SCTP.
         pattern:
           spec:
             containers:
               - =(ports):
-                  - =(hostPort): 0
+                  - =(protocol): "!SCTP"
     - name: capabilities
       match: *pods
       preconditions:

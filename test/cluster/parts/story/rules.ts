@@ -30,13 +30,12 @@ export function renderViolators(story: Story): Record<string, KubeObject> {
     'conventions-app-label': renderGoodPod(story, {}, { labels: {} }),
     'conventions-fixed-tags': withSpec({ containers: [app, latest] }),
     'conventions-priority': withSpec({ priorityClassName: 'system-node-critical' }),
-    'isolation-capabilities': withApp({
-      securityContext: { capabilities: { add: ['SYS_ADMIN'] } },
-    }),
-    'isolation-host-network': withSpec({ hostNetwork: true }),
-    'isolation-host-path': withSpec({ volumes: [{ name: 'node', hostPath: { path: '/' } }] }),
-    'isolation-host-ports': withApp({ ports: [{ containerPort: 80, hostPort: 80 }] }),
-    'isolation-privileged': withApp({ securityContext: { privileged: true } }),
+    'isolation-capabilities': withApp({ securityContext: { capabilities: { add: ['CHOWN'] } } }),
+    'isolation-escalation': withApp({ securityContext: { allowPrivilegeEscalation: true } }),
+    'isolation-nfs': withSpec({ volumes: [{ name: 'files', nfs: { server: 'nas', path: '/' } }] }),
+    'isolation-protocols': withApp({ ports: [{ containerPort: 80, protocol: 'SCTP' }] }),
     'isolation-root': withSpec({ securityContext: { runAsUser: 0 } }),
+    'isolation-shared-processes': withSpec({ shareProcessNamespace: true }),
+    'pod-security': withApp({ securityContext: { privileged: true } }),
   }
 }

@@ -48,7 +48,7 @@ export interface Intent {
   /** The start of the names of the images that an exception lets in. */
   exempt?: string | undefined
   keys: readonly Key[]
-  /** The nine migrated ValidatingPolicies deny. */
+  /** The ten migrated ValidatingPolicies deny. */
   hasRules?: boolean
   /** The cluster has the verified list. */
   hasList?: boolean

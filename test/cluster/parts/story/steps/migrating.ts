@@ -16,7 +16,7 @@ export async function migrateRules(story: Story): Promise<void> {
   await expectSharedWebhook(story)
 }
 
-/** Adds a policy for each of the nine rules to the project. */
+/** Adds a policy for each of the ten rules to the project. */
 export async function translateRules(story: Story): Promise<void> {
   const { stage } = story
   const written = readFileSync(new URL('../cluster-policies.yaml', import.meta.url), 'utf8')
@@ -32,7 +32,7 @@ export async function translateRules(story: Story): Promise<void> {
   await story.builds.push(nameLatestImage(story))
 }
 
-/** The API server calls validate once for all nine rules. */
+/** The API server calls validate once for all ten rules. */
 async function expectSharedWebhook(story: Story): Promise<void> {
   const name = 'counted'
   await story.tryCreating(renderGoodPod(story, {}, { name }))
