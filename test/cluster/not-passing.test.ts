@@ -24,6 +24,7 @@ import { drawObject, drawPatch, getCollection, OWNERS } from './parts/passing/re
 import {
   listLibrarySamples,
   migrate,
+  migratePodSecurity,
   NAMESPACE,
   OWN_SAMPLES,
   readKyvernoLibrary,
@@ -200,6 +201,21 @@ describe.skipIf(MISSING.length > 0)('the API server and the functions agree', ()
     expect(await listFates()).toEqual(['sent', 'skipped'])
     await server.plane.send('DELETE', BINDING)
     await expect.poll(listFates).toEqual(['sent', 'sent'])
+  })
+
+  test('on a new and an existing violation of migrated Pod Security', async () => {
+    const { hooks } = await planAll('Pod Security', [await migratePodSecurity()])
+    const send = await observe(server, hooks)
+    const decide = async (...request: Parameters<typeof send>) =>
+      (await send(...request)).verdicts.map(({ fate, isAdmitted }) => [fate, isAdmitted])
+    const ports = [{ containerPort: 80, hostPort: 80 }]
+    const violator = createPod({ name: 'on-node' }, [{ ...createContainer('app'), ports }])
+    const stored = `/api/v1/namespaces/${NAMESPACE}/pods`
+    expect(await decide('POST', PODS, createPod())).toEqual([['skipped', true]])
+    // The observer admits everything, so this Pod is stored.
+    expect(await decide('POST', stored, violator)).toEqual([['sent', false]])
+    const labelled = { metadata: { labels: { team: 'shop' } } }
+    expect(await decide('PATCH', `${stored}/on-node`, labelled)).toEqual([['skipped', true]])
   })
 
   test('on a Pod of 200 containers, and on the largest that is evaluated', async () => {

@@ -94,8 +94,14 @@ function toDenying(document: KubeObject): KubeObject {
 }
 
 /** What `migrate --validate` makes of this file. */
-export async function migrate(file: string): Promise<Sample> {
+export async function migrate(file: string): Promise<KubeObject[]> {
   return (await translate([file], [])).texts.flatMap(parseAll).map(toDenying)
+}
+
+/** What it makes of the rule `podSecurity` in the story's cluster. */
+export async function migratePodSecurity(): Promise<Sample> {
+  const all = await migrate(path.join(import.meta.dirname, '../story/cluster-policies.yaml'))
+  return all.filter(({ metadata }) => metadata.name === 'pod-security')
 }
 
 function listFiles(folder: string): string[] {
