@@ -146,29 +146,33 @@ export function findPassingList(
 
 /**
  * Splits a webhook so that each list has its own. The first webhook keeps the original name, and
- * also gets the policies that are in no list.
+ * also gets the policies that match no owned object. The policies that are in no list get another
+ * one, because no condition would send their requests to the functions.
  */
 export async function splitByLists(
   entry: Entry,
   passing: readonly PassingList[],
 ): Promise<Entry[]> {
-  const [, ...others] = passing.filter((list) => findPassingList([list], entry.sources))
+  const lists = passing.filter((list) => findPassingList([list], entry.sources))
   const { identity } = entry
   const { of } = identity
-  if (others.length === 0 || 'policy' in of) return [entry]
+  if (lists.length === 0 || 'policy' in of) return [entry]
+  const listed = lists.map(({ members }) => members.map(({ source }) => source))
+  const unlisted = entry.sources.filter(
+    (source) => !findPassingList(lists, [source]) && listOwnedForms(source).length > 0,
+  )
+  const others = [...listed.slice(1), unlisted].filter(({ length }) => length > 0)
+  if (others.length === 0) return [entry]
   const narrow = (sources: PolicySource[]): Entry => ({
     ...entry,
     sources,
     policies: sources.map(({ base }) => base.name).sort(compareTexts),
     rules: toWebhookRules(sources.flatMap(getForms)),
   })
-  const parts = others.map(async ({ members }, at): Promise<Entry> => {
+  const parts = others.map(async (sources, at): Promise<Entry> => {
     const selectors = toHex(await sha256(utf8(`part ${at + 2} ${of.selectors}`)))
-    return {
-      ...narrow(members.map(({ source }) => source)),
-      identity: { ...identity, of: { selectors, isOnly: false } },
-    }
+    return { ...narrow(sources), identity: { ...identity, of: { selectors, isOnly: false } } }
   })
-  const first = entry.sources.filter((source) => !findPassingList(others, [source]))
+  const first = entry.sources.filter((source) => !others.some((each) => each.includes(source)))
   return [narrow(first), ...(await Promise.all(parts))]
 }

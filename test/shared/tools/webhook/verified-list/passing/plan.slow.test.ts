@@ -89,6 +89,7 @@ test.each<[string, object[], string[], Settings?]>([
   ['a policy whose message reads the time', [rule('', { validations: [{ expression: IS_WEB, messageExpression: 'string(time.now())' }] })], ['p*']],
   ['policies that are too long together', ['p', 'q', 'r'].map((name, at) => rule(long(15_000 + at), {}, name)), ['p+q*', 'r*']],
   ['policies that are too costly together', [WEB, rule(PAIRS, {}, 'q'), rule('true', {}, 'r')], ['p+r*', 'q*']],
+  ['a policy that does not qualify, after one that shares with none', [rule(PAIRS), rule(TIMED, {}, 'q')], ['p*', 'q']],
   ['policies with the same match conditions', [rule(IS_WEB, IN_SHOP), rule('true', IN_SHOP, 'q'), rule('true', named('matchConditions', IS_WEB), 'r')], ['p+q*', 'r*']],
   ['the same without replacements', [rule(IS_WEB, IN_SHOP), rule('true', IN_SHOP, 'q')], ['p', 'q'], { cluster: { replacements: undefined } }],
   ['the same where one has a timeout', [rule(IS_WEB, IN_SHOP), rule('true', { ...IN_SHOP, webhookConfiguration: { timeoutSeconds: 5 } }, 'q')], ['p*', 'q*']],
