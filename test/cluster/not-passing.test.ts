@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findController } from '#shared/admission/owner.ts'
-import { findMaxItems } from '#shared/tools/webhook/verified-list/passing/condition.ts'
+import { findMaxItems } from '#shared/tools/webhook/verified-list/passing/items.ts'
 import { Random } from '#test/generator/random.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { SEED, scale } from '#test/runner/random.ts'

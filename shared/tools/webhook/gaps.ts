@@ -11,7 +11,7 @@ import {
   matchesTheList,
   NOT_THE_LIST_CONDITION,
 } from './verified-list/conditions.ts'
-import { findPassingHash } from './verified-list/passing/condition.ts'
+import { identifyCopy } from './verified-list/passing/condition.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
@@ -121,8 +121,8 @@ function skipping(applied: WebhookReach, needed: Needed, rule: ResourceRule): st
     // A condition that looks up another hash is no gap, because a refresh removes the verified
     // list's entries for policies that are no longer deployed.
     if (own.some((each) => differOnlyInHash(each, condition))) return []
-    const asked = findPassingHash(condition)
-    const isOtherList = own.some((each) => (findPassingHash(each) ?? asked) !== asked)
+    const asked = identifyCopy(condition)
+    const isOtherList = own.some((each) => (identifyCopy(each) ?? asked) !== asked)
     if (asked !== undefined && (isOtherList || !matchesOwnedWorkloads([rule]))) return []
     if (condition.expression === NOT_THE_LIST_CONDITION.expression && !matchesTheList([rule]))
       return []

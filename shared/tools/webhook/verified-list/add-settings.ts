@@ -41,8 +41,7 @@ function addToPassingLists(
 ): Promise<PassingList[]> {
   return Promise.all(
     passing.map(async (list) => {
-      const forms = list.members.flatMap((member) => member.forms)
-      const hash = await rehashList(list.hash, forms, replacements.settings)
+      const hash = await rehashList(list.hash, list.hashed, replacements.settings)
       const withHash = ({ name, expression }: WebhookCondition) => ({
         name,
         expression: expression.replaceAll(list.hash, hash),

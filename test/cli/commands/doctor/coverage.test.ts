@@ -6,6 +6,7 @@ import { checkCoverage } from '#cli/commands/doctor/coverage.ts'
 import { checkIsLast } from '#cli/commands/doctor/later-webhooks.ts'
 import { checkOrder } from '#cli/commands/doctor/order.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
+import { IS_EXCUSED } from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
 import { DOCTOR_SAYS } from '#test/sentences/status.ts'
 import { SYNC_SAYS } from '#test/sentences/sync.ts'
@@ -286,6 +287,7 @@ describe('the check of coverage, for ValidatingPolicies under replacements', () 
     ['a policy that no longer qualifies', WEB, TIMED, unchanged, OUT_OF_DATE],
     ['replacements turned on', undefined, WEB, unchanged, /^warn: .*the verified list is not used/],
     ['replacements turned off', WEB, undefined, unchanged, OUT_OF_DATE],
+    ['an upgrade from 0.6, whose copy starts otherwise', WEB, WEB, (text) => text.replace('? true : ![', `? true : !(${IS_EXCUSED} || [`), EARLIER],
     ['an edited copy of the policy', WEB, WEB, (text) => text.replace("!= 'a'", "!= 'b'"), OUT_OF_DATE],
     ['an edited test of the owner', WEB, [rule('false')], (text) => text.replace('.orValue(false))', '.orValue(true))'), OUT_OF_DATE],
   ])('%s', async (_, before, after, change, expected) => {

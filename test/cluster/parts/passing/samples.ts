@@ -73,6 +73,9 @@ export const OWN_SAMPLES: readonly Sample[] = [
   withExceptions('valid', {}, [IS_LEGACY, { expiresAt: VALID }]),
   withExceptions('ended', {}, ["object.metadata.labels.team == 'shop'", { expiresAt: ENDED }]),
   withExceptions('deleted', matching(ALL), ["(object == null ? oldObject : object).metadata.name == 'legacy'"]),
+  withExceptions('negated', {}, ["!(object.metadata.labels.team == 'shop' || object.spec.containers.exists(view, view.resources.limits.cpu == '1'))", { expiresAt: VALID }]),
+  withExceptions('by-prefix', {}, ["object.metadata.?generateName.orValue('').startsWith('legacy') || oldObject.metadata.labels.team == 'shop'"]),
+  [rule(IS_WEB, {}, 'first'), rule(NO_HOST, {}, 'second'), exception("object.metadata.labels.team == 'shop'", { policyRefs: ['first', 'second'].map((name) => ({ kind: 'ValidatingPolicy', name })) }), exception(IS_LEGACY, {}, 'second')],
   withExceptions('listing', { matchConstraints: { resourceRules: [PODS, JOBS] } }, [IS_LEGACY]),
 ]
 

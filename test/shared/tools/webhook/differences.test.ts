@@ -58,9 +58,9 @@ describe('a copied validation', () => {
   // biome-ignore format: one row per line
   test.each<[string, object[], string]>([
     ['a variable', [rule("variables.a == ''", named('variables', AFFINITY))], "(!(variables_a != ''))"],
-    ['a template', [rule(`${AFFINITY} == ''`)], "(!(object.spec.template.spec.?affinity.orValue('') != ''))"],
-    ['a match condition', [rule('false', named('matchConditions', `${AFFINITY} == ''`))], `(!(${AFFINITY} != ''))`],
-    ['an exception', [rule('false'), exception(`${AFFINITY} == ''`)], `(!(${AFFINITY} != ''))`],
+    ['a template', [rule(`${AFFINITY} == ''`)], "(!(podOrTemplate.spec.?affinity.orValue('') != ''))"],
+    ['a match condition', [rule('false', named('matchConditions', `${AFFINITY} == ''`))], "(!(podOrTemplate.spec.?affinity.orValue('') != ''))"],
+    ['an exception', [rule('false'), exception(`${AFFINITY} == ''`)], "? object.spec : object.spec.template.spec).?affinity.orValue('') != ''))"],
   ])('has != in %s too', async (_, documents, copy) => {
     const { text, said } = await plan(documents)
     expect(text).toContain(copy)

@@ -72,9 +72,9 @@ export async function forecastOutage(
       })),
     ),
     passing: await Promise.all(
-      passing.map(async (list) => ({
-        policies: list.policies,
-        forecast: await createPassingForecast(list, shared),
+      groupsOf(passing, ({ hash }) => hash).map(async (same) => ({
+        policies: same.flatMap(({ policies }) => policies),
+        forecast: await createPassingForecast(same, shared),
       })),
     ),
     findCalls: await createCallFinder(selectPolicies(deployment, cluster, hash), options, {

@@ -2,10 +2,12 @@ import type { UserInfo } from '../../../../admission/types.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { policyKey } from '../../../../policy/types.ts'
+import type { NonEmpty } from '../../../grouped.ts'
 import { CURRENT_NAME } from '../../../webhook/verified-list/names.ts'
 import {
   createPassingTest,
   type NotPassing,
+  type PassingTest,
 } from '../../../webhook/verified-list/passing/explain.ts'
 import type { PassingList } from '../../../webhook/verified-list/passing/plan.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
@@ -27,13 +29,19 @@ type Expected = Pick<ExpectedPod, 'object' | 'sample' | 'mutated'>
  */
 export type PassingForecast = (expected: Expected, user: UserInfo) => Forecast
 
+/** `lists` have the same hash, so the cluster's conditions for them cannot be told apart. */
 export async function createPassingForecast(
-  list: PassingList,
+  lists: NonEmpty<PassingList>,
   run: ForecastRun,
 ): Promise<PassingForecast> {
   const { cluster, lookup, now, until } = run
-  const test = createPassingTest(list)
-  const findExceptions = await createExceptionFinder(list.policies, run)
+  const [list] = lists
+  const tests = lists.map(createPassingTest)
+  const test: PassingTest = (...request) => tests.flatMap((each) => each(...request))
+  const findExceptions = await createExceptionFinder(
+    lists.flatMap(({ policies }) => policies),
+    run,
+  )
   return ({ object: made, sample, mutated }, user) => {
     const passes = (each: JsonObject) => test(toCreated(each), user, now).length === 0
     // If the mutated Pod fails too, its own forecast reports that, so nothing is reported here.

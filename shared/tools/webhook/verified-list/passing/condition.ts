@@ -1,13 +1,43 @@
-import { CEL_MAX_EXPRESSION_CHARS } from '../../../../limits/cel.ts'
 import { NOT_PASSING } from '../../../apiserver/verified-list.ts'
+import { groupsOf } from '../../../grouped.ts'
 import type { WebhookCondition } from '../../types.ts'
 import { askList, findAskedHash, ONLY_REMOVES_FINALIZERS, VERBS } from '../conditions.ts'
 import { CURRENT_NAME, MAX_LISTED_ITEMS } from '../names.ts'
-import { estimateCost } from './cost.ts'
-import type { CopiedPolicy } from './policy.ts'
+import { formatMatches, MATCHED } from './exceptions.ts'
+import { POD, POD_OR_TEMPLATE } from './forms.ts'
+import { formatFits } from './items.ts'
+import type { CopiedPolicy, Demand, Verdict } from './policy.ts'
 import { ACTION, OWNED_WORKLOADS } from './requests.ts'
-import { estimateCountingCost, limitItems } from './size.ts'
-import { and, bind, isOneOf, or, quote, TRUE } from './text.ts'
+import { and, bind, bindIfRead, isOneOf, not, or, quote, TRUE } from './text.ts'
+import { IS_NEVER_EXCUSED } from './updates.ts'
+
+// A policy for new and changed Pods has the validation
+//
+//   object.spec.containers.all(c, has(c.resources))
+//
+// and an exception with the condition `object.metadata.labels.team == 'lab'`. It becomes the
+// following match condition, which is false if the API server may skip the webhook. Capitals stand
+// for longer parts, and `[value].all(name, …)` gives a value a name.
+//
+//   !(IS_OWNED && THE_LIST_HAS_THE_HASH) ? true :                     // formatStart
+//   ![request.operation + ' ' + request.resource.resource].all(action,
+//     IS_EXCUSED ||
+//     (!(action in ['UPDATE pods']) ||                                // updates.ts
+//       object.?metadata.?labels.?team == oldObject.?metadata.?labels.?team &&
+//       object.?spec.?containers == oldObject.?spec.?containers && …) &&
+//     THE_SAME_FOR_REPLICASETS_AND_JOBS &&
+//     NUMBER_OF_CONTAINERS <= 2000 &&                                 // items.ts, size.ts
+//     [[VIEWS].map(views, [false, true].map(inDoubt, [                // exceptions.ts, fields.ts
+//       !action.startsWith('DELETE') && views.exists(view,
+//         has(view.objectMetadata.labels) && has(view.objectMetadata.labels.team)  // guarded.ts
+//           ? view.objectMetadata.labels.team == 'lab'
+//           : inDoubt && IS_POD)
+//     ]))[0]].all(matched,
+//       [POD_OR_TEMPLATE].all(podOrTemplate,                          // forms.ts
+//         !(action in ['CREATE pods']) && !(action in ['CREATE replicasets', 'CREATE jobs']) ||
+//         matched[0][0] ||
+//         !matched[1][0] &&
+//         podOrTemplate.spec.containers.all(c, has(c.resources)))))   // validations.ts
 
 export { NOT_PASSING }
 
@@ -38,55 +68,34 @@ export const IS_OWNED = and(
 )
 
 /** The functions admit these updates under every ValidatingPolicy. */
-const IS_EXCUSED = `(request.operation == 'UPDATE' && (object == oldObject || ${ONLY_REMOVES_FINALIZERS}))`
-
-/**
- * The CEL cost that the copied policies may use. An expression's limit is 1,000,000, of which the
- * authorizer check takes 350,000. The rest is for `IS_OWNED` and `IS_EXCUSED`.
- */
-const POLICIES_COST = 600_000
-
-/** An object with more items goes to the functions, so that the condition takes milliseconds. */
-const MAX_ITEMS = 2000
-
-/** The most items that an object may have for these policies to stay within the cost limit. */
-export function findMaxItems(policies: readonly CopiedPolicy[]): number {
-  let [fitting, exceeding] = [0, MAX_ITEMS + 1]
-  while (exceeding - fitting > 1) {
-    const items = Math.floor((fitting + exceeding) / 2)
-    if (fitsCost(policies, items)) fitting = items
-    else exceeding = items
-  }
-  return fitting
-}
-
-export function fitsCost(policies: readonly CopiedPolicy[], items: number): boolean {
-  const costs = policies.map(({ verdicts }) =>
-    Math.max(0, ...verdicts.map(({ ast }) => estimateCost(ast, items))),
-  )
-  const counting = items * estimateCountingCost(policies.flatMap(({ reads }) => reads))
-  return costs.reduce((sum, cost) => sum + cost, counting) <= POLICIES_COST
-}
-
-/** The characters that the copied policies may use. The rest is for the condition's fixed parts. */
-export const POLICIES_CHARS = CEL_MAX_EXPRESSION_CHARS - 10_000
-
-export function countChars(policies: readonly CopiedPolicy[]): number {
-  const reads = policies.flatMap((policy) => policy.reads)
-  return formatPasses(policies, limitItems(reads, MAX_ITEMS)).length
-}
-
-/** CEL that is true if an owned object is small enough for these policies to be evaluated. */
-export function formatFits(policies: readonly CopiedPolicy[]): string {
-  const reads = policies.flatMap((policy) => policy.reads)
-  return limitItems(reads, findMaxItems(policies))
-}
+export const IS_EXCUSED = `(request.operation == 'UPDATE' && (object == oldObject || ${ONLY_REMOVES_FINALIZERS}))`
 
 /** CEL that is true if the functions would admit an owned object under these policies. */
 export function formatPasses(policies: readonly CopiedPolicy[], fits = TRUE): string {
-  const fixed = policies.flatMap((policy) => policy.fixed)
-  const verdicts = policies.flatMap((policy) => policy.verdicts.map(({ text }) => text))
-  return or(IS_EXCUSED, bind('action', ACTION, and(...fixed, fits, ...verdicts)))
+  const demands = formatDemands(policies.flatMap((policy) => policy.demands))
+  const verdicts = formatVerdicts(policies.flatMap((policy) => policy.verdicts))
+  return bind('action', ACTION, or(IS_EXCUSED, and(demands, fits, verdicts)))
+}
+
+function formatDemands(demands: readonly Demand[]): string {
+  const areMet = (hasVerdict: boolean) => {
+    const some = demands.filter((each) => each.hasVerdict === hasVerdict)
+    const terms = groupsOf(some, ({ matches }) => matches).map((same) =>
+      or(not(same[0].matches), and(...same.flatMap((each) => each.terms))),
+    )
+    return and(...terms)
+  }
+  return and(areMet(false), or(areMet(true), IS_NEVER_EXCUSED))
+}
+
+function formatVerdicts(verdicts: readonly Verdict[]): string {
+  const { matches, addExceptions } = formatMatches(verdicts.map(({ exceptions }) => exceptions))
+  const written = verdicts.map((each, at) => ({ ...each, passes: addExceptions(at, each.passes) }))
+  const terms = groupsOf(written, ({ isSkipped }) => isSkipped).map((same) =>
+    or(same[0].isSkipped, and(...same.map(({ passes }) => passes))),
+  )
+  const all = bindIfRead(POD, POD_OR_TEMPLATE, and(...terms))
+  return matches === undefined ? all : bind(MATCHED, matches, all)
 }
 
 /**
@@ -143,4 +152,15 @@ export function findPassingHash({ expression }: WebhookCondition): string | unde
   const code = expression.replace(/^\/\/[^\r\n]*\n/, '')
   const hash = findAskedHash(code)
   return hash !== undefined && code.startsWith(formatStart(hash)) ? hash : undefined
+}
+
+/**
+ * Tells apart the generated conditions that cannot be compared as text: those for other lists, and
+ * those that 0.6 wrote for the same list. Undefined for any other condition.
+ */
+export function identifyCopy(condition: WebhookCondition): string | undefined {
+  const hash = findPassingHash(condition)
+  if (hash === undefined) return undefined
+  const isFormer = condition.expression.includes(`${formatStart(hash)}!(${IS_EXCUSED} || `)
+  return isFormer ? `${hash} of 0.6` : hash
 }

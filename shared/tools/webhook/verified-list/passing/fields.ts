@@ -1,4 +1,5 @@
 import { spellField } from '../../../../cel/compile/parse/lexer.ts'
+import { IS_POD } from './requests.ts'
 import { quote } from './text.ts'
 
 /** A CEL subexpression, with the guards that must be true for it not to end in an error. */
@@ -20,9 +21,12 @@ export interface Value {
 export interface Place {
   /**
    * `written` is the object as it is. As in `matchException`, `spec` adds the fields of the Pod
-   * template's spec to a workload, and `pod` also uses the template's labels and annotations.
+   * template's spec to a workload, and `pod` also uses the template's labels and annotations. `each`
+   * stands for whichever of them the variable `view` holds, out of those that `formatViews` lists.
    */
-  view: 'written' | 'spec' | 'pod'
+  view: 'written' | 'spec' | 'pod' | 'each'
+  /** Put before the names of the condition's loop variables, so that they hide none of ours. */
+  loopPrefix: string
   /** The request may be a deletion, which has no `object`. */
   mayDelete: boolean
 }
@@ -118,15 +122,51 @@ function overlay(operand: Value, field: string, place: Place): Value | undefined
   const template = `${root}.spec.template`
   const inMap = (value: string) => `{${quote(field)}: dyn(${value})}`
   let text: string | undefined
-  if (part === 'spec') text = `(${quote(field)} in ${root}.spec ? ${root}.spec : ${template}.spec)`
+  const isViewed = place.view === 'each' && part === 'metadata' && OF_PODS.includes(field)
+  if (part === 'spec') {
+    const isOwn = `${place.view === 'each' ? `${IS_POD} || ` : ''}${quote(field)} in ${root}.spec`
+    text = `(${isOwn} ? ${root}.spec : ${template}.spec)`
+  } else if (isViewed) text = `${VIEW}.${root}Metadata`
   else if (part === 'metadata' && place.view === 'pod') {
     if (field === 'generateName') text = inMap(`${root}.metadata.name + '-'`)
     if (field === 'labels' || field === 'annotations')
       text = inMap(`${template}.?metadata.?${field}.orValue({})`)
   }
   if (text === undefined) return operand
-  if (operand.type !== 'optional') return { text, guards: operand.guards, type: 'map' }
-  return isNullable(operand.path ?? [], place)
-    ? undefined
-    : { text: `optional.of(${text})`, guards: operand.guards, type: 'optional' }
+  const { guards, path = [] } = operand
+  const overlaid = { guards, ...(isViewed && { path }) }
+  if (operand.type !== 'optional') return { ...overlaid, text, type: 'map' }
+  if (isNullable(path, place)) return undefined
+  return { ...overlaid, text: `optional.of(${text})`, type: 'optional' }
+}
+
+/** The variable that holds one of the views of `formatViews`. */
+export const VIEW = 'view'
+
+/** The fields of a workload's metadata that differ in the view `pod`. */
+const OF_PODS = ['labels', 'annotations', 'generateName']
+
+/**
+ * Returns CEL for the views of a request: the object's own metadata, and for a workload also that of
+ * its Pods. They have only what `conditions` mentions, and never end in an error.
+ */
+export function formatViews(conditions: string): string {
+  const toMap = (keys: readonly string[], getValue: (key: string) => string) => {
+    const mentioned = keys.filter((key) => conditions.includes(key))
+    return `{${mentioned.map((key) => `${quote(key)}: dyn(${getValue(key)})`).join(', ')}}`
+  }
+  const toView = (getMetadata: (root: string) => string) =>
+    toMap(
+      OBJECTS.map((root) => `${root}Metadata`),
+      (key) => getMetadata(key.replace('Metadata', '')),
+    )
+  const own = toView((root) => `${root}.?metadata.orValue({})`)
+  const ofPods = toView((root) =>
+    toMap(OF_PODS, (field) =>
+      field === 'generateName'
+        ? `${root}.?metadata.?name.orValue('') + '-'`
+        : `${root}.?spec.?template.?metadata.?${field}.orValue({})`,
+    ),
+  )
+  return `${IS_POD} ? [${own}] : [${own}, ${ofPods}]`
 }

@@ -4,15 +4,17 @@ import { getChildren } from '../../../../cel/tree.ts'
 import type { CheckedExpression } from '../../../../cel/types.ts'
 import { type Place, readRoot, selectField, type Value } from './fields.ts'
 import { canAdd, canOrder, hasType, type Type } from './operators.ts'
-import { and, FALSE, not, or, quote, TRUE } from './text.ts'
+import { and, FALSE, ifElse, not, or, quote, TRUE } from './text.ts'
 
 // CEL cannot catch an error, and an error in a match condition refuses the request. So an
 // exception's condition is rewritten to test first that each field is there and has the right type.
 
-/** Two expressions that never end in an error. Both are false where the original would. */
+/** Expressions that never end in an error. The first two are false where the original would. */
 export interface Outcomes {
   isTrue: string
   isFalse: string
+  /** Writes the original's result, with `fallback` in place of an error. */
+  orElse(fallback: string): string
 }
 
 /** Thrown for an expression that has no guarded form. */
@@ -40,13 +42,31 @@ function decide(node: Node, scope: Scope): Outcomes {
   if (node.k === 'fold') return decideLoop(node, scope)
   if (node.k !== 'call' || !LOGIC.includes(node.fn)) {
     const { text, guards } = withType(read(node, scope), 'bool')
-    return { isTrue: and(...guards, text), isFalse: and(...guards, not(text)) }
+    return {
+      isTrue: and(...guards, text),
+      isFalse: and(...guards, not(text)),
+      orElse: (fallback) => ifElse(and(...guards), text, fallback),
+    }
   }
   const operands = node.args.map((each) => decide(each, scope))
-  const [ifTrue, ifFalse] = [operands.map((o) => o.isTrue), operands.map((o) => o.isFalse)]
-  if (node.fn === '_&&_') return { isTrue: and(...ifTrue), isFalse: or(...ifFalse) }
-  if (node.fn === '_||_') return { isTrue: or(...ifTrue), isFalse: and(...ifFalse) }
-  return { isTrue: and(...ifFalse), isFalse: and(...ifTrue) }
+  if (node.fn === '_||_') return join(operands, or, and)
+  const all = requireAll(operands)
+  if (node.fn === '_&&_') return all
+  const orElse = (fallback: string) => not(all.orElse(not(fallback)))
+  return { isTrue: all.isFalse, isFalse: all.isTrue, orElse }
+}
+
+/** Joins conditions as `&&` does: one that is false decides, even if another ends in an error. */
+export function requireAll(conditions: readonly Outcomes[]): Outcomes {
+  return join(conditions, and, or)
+}
+
+function join(operands: readonly Outcomes[], operator: typeof and, opposite: typeof and): Outcomes {
+  return {
+    isTrue: operator(...operands.map(({ isTrue }) => isTrue)),
+    isFalse: opposite(...operands.map(({ isFalse }) => isFalse)),
+    orElse: (fallback) => operator(...operands.map((each) => each.orElse(fallback))),
+  }
 }
 
 const LOGIC = ['_&&_', '_||_', '!_']
@@ -58,10 +78,12 @@ function decideLoop(node: Extract<Node, { k: 'fold' }>, scope: Scope): Outcomes 
   if (node.iterVar2 !== undefined || readRoot(name, scope)) throw new Unguarded()
   const { text, guards } = withType(read(node.range, scope), 'list', 'map')
   const each = decide(shape.predicate, { ...scope, loops: [...scope.loops, name] })
-  const loop = (macro: string, body: string) => and(...guards, `${text}.${macro}(${name}, ${body})`)
+  const loop = (macro: string, body: string) =>
+    `${text}.${macro}(${scope.loopPrefix}${name}, ${body})`
   return {
-    isTrue: loop(shape.kind, each.isTrue),
-    isFalse: loop(shape.kind === 'all' ? 'exists' : 'all', each.isFalse),
+    isTrue: and(...guards, loop(shape.kind, each.isTrue)),
+    isFalse: and(...guards, loop(shape.kind === 'all' ? 'exists' : 'all', each.isFalse)),
+    orElse: (fallback) => ifElse(and(...guards), loop(shape.kind, each.orElse(fallback)), fallback),
   }
 }
 
@@ -79,8 +101,8 @@ function follow(written: Node | undefined, scope: Scope): Value {
     case 'const':
       return readConstant(node, scope)
     case 'ident': {
-      const isLoop = scope.loops.includes(node.name)
-      return orThrow(isLoop ? { text: node.name, guards: [] } : readRoot(node.name, scope))
+      if (!scope.loops.includes(node.name)) return orThrow(readRoot(node.name, scope))
+      return { text: scope.loopPrefix + node.name, guards: [] }
     }
     case 'select': {
       const how = node.test ? 'test' : 'plain'

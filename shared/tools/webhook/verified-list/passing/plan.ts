@@ -1,6 +1,8 @@
 import { sha256, toHex, utf8 } from '../../../../bytes.ts'
 import { OLDEST_MINOR } from '../../../../cel/compile/profiles.ts'
+import { CEL_MAX_EXPRESSION_CHARS } from '../../../../limits/cel.ts'
 import { type CompiledPolicy, compareTexts } from '../../../../policy/types.ts'
+import { estimateCompileMs, MAX_COMPILE_MS } from '../../compile-time.ts'
 import { type Entry, groupIntoEntries, type Prepared } from '../../entries.ts'
 import { toWebhookRules } from '../../rules.ts'
 import { checksImages, getForms, mutates, type PolicySource } from '../../sources.ts'
@@ -9,24 +11,32 @@ import { hashList } from '../list-hash.ts'
 import type { VerifiedList } from '../lists.ts'
 import type { Cause } from '../obstacles.ts'
 import { isInAuditMode, isTooLarge, NotCopied, READS_DELETED_OBJECT } from './causes.ts'
-import { countChars, fitsCost, notPassingCondition, POLICIES_CHARS } from './condition.ts'
+import { formatPasses, notPassingCondition } from './condition.ts'
 import { describeExceptions } from './exceptions.ts'
-import { type CopiedPolicy, copyPolicy, leaveToFunctions, listOwnedForms } from './policy.ts'
+import { copyForm, listOwnedForms } from './forms.ts'
+import { type Grouped, groupForHashes } from './hash-groups.ts'
+import { fitsCost, formatFits, MAX_ITEMS } from './items.ts'
+import { pack } from './pack.ts'
+import { type CopiedPolicy, copyPolicy, leaveToFunctions } from './policy.ts'
 
 /** The owned objects that one webhook of ValidatingPolicies skips. */
 export interface PassingList extends VerifiedList {
   /** The policies of the webhook that match Pods, ReplicaSets or Jobs. */
   members: readonly Member[]
+  /** The forms that the hash covers. If they are too long for one webhook, several ask for it. */
+  hashed: readonly CompiledPolicy[]
   condition: WebhookCondition
+  /** How long an API server may take to compile the condition. */
+  compileMs: number
 }
 
-export interface Member {
+export interface Member extends Grouped {
   source: PolicySource
   /** The policy and its autogen variants for those kinds, with only the cluster's exceptions. */
   forms: readonly CompiledPolicy[]
   copy: CopiedPolicy
-  /** The copy of the policy without its exceptions. Undefined if even that cannot be made. */
-  plain: CopiedPolicy | undefined
+  /** True if it can be copied, at least without its exceptions. */
+  isCopyable: boolean
   /** Why its requests go to the functions, if they do. */
   cause: Cause | undefined
 }
@@ -36,16 +46,22 @@ export interface PassingPlan {
   causes: ReadonlyMap<PolicySource, Cause>
 }
 
-/**
- * Policies share a webhook only if its condition can still evaluate an object of this many items.
- */
-const SHARED_ITEMS = 200
+/** The limits of one condition, beside its length. */
+interface Limits {
+  /** The time to compile it. */
+  ms: number
+  /** The items of an object that it must be able to evaluate. */
+  items: number
+}
 
-/** Exceptions may add this fraction to the length and the cost of a shared condition. */
-const ROOM = 0.25
+/** Each further webhook costs a call, so policies share one until it is slow to compile. */
+const SHARED: Limits = { ms: 2000, items: 100 }
 
-/** The items of an ordinary Pod. A policy that is too costly even for this many is not copied. */
-const MIN_ITEMS = 25
+/** A policy is not copied if it takes half of the budget, or is too costly for an ordinary Pod. */
+const ALONE: Limits = { ms: MAX_COMPILE_MS / 2, items: 25 }
+
+/** The room for the start of a condition, apart from the hashes of exceptions. */
+const START_CHARS = 2000
 
 /** Finds the webhooks of ValidatingPolicies that may skip the owned objects which pass them. */
 export async function planPassing(
@@ -57,83 +73,85 @@ export async function planPassing(
   const validating = policies.filter(({ source }) => !checksImages(source) && !mutates(source))
   for (const { identity, sources, selectors } of await groupIntoEntries(validating)) {
     if (identity.failure !== 'fail') continue
-    const all = sources.flatMap((source) => toMember(source, minor, replacements) ?? [])
-    for (const { source, cause, copy } of all) {
-      if (cause) plan.causes.set(source, cause)
-      else if (copy.readsDeletedPod) plan.causes.set(source, READS_DELETED_OBJECT)
-    }
-    for (const members of divide(all)) {
-      if (members.every(({ plain }) => plain === undefined)) continue
-      const forms = members.flatMap((member) => member.forms)
-      const hash = await hashList(forms, replacements.settings, forms.flatMap(describeExceptions))
-      const copies = members.map(({ copy }) => copy)
-      plan.passing.push({
-        hash,
-        policies: members.map(({ source }) => source.base),
-        selectors,
-        members,
-        condition: notPassingCondition(hash, copies),
-      })
+    const all = sources.flatMap((source) => toCandidate(source, minor, replacements) ?? [])
+    for (const group of groupForHashes(all, minor)) {
+      const hashed = group.flatMap(({ forms }) => forms)
+      const assumptions = hashed.flatMap(describeExceptions)
+      const hash = await hashList(hashed, replacements.settings, assumptions)
+      const fits = (copies: readonly CopiedPolicy[], limits: Limits) =>
+        fitsLimits(copies, limits, CEL_MAX_EXPRESSION_CHARS - START_CHARS - hash.length)
+      const copied = group.map((each) => toMember(each, minor, (copy) => fits([copy], ALONE)))
+      for (const { source, cause, copy } of copied) {
+        if (cause) plan.causes.set(source, cause)
+        else if (copy.readsDeletedPod) plan.causes.set(source, READS_DELETED_OBJECT)
+      }
+      for (const members of pack(copied, (part) => fits(part.map(getCopy), SHARED))) {
+        if (!members.some(({ isCopyable }) => isCopyable)) continue
+        const policies = members.map(({ source }) => source.base)
+        const condition = notPassingCondition(hash, members.map(getCopy))
+        const compileMs = estimateCompileMs(condition.expression)
+        plan.passing.push({ hash, hashed, policies, selectors, members, condition, compileMs })
+      }
     }
   }
   return plan
 }
 
-function toMember(
+const getCopy = ({ copy }: Member) => copy
+
+function fitsLimits(copies: readonly CopiedPolicy[], { ms, items }: Limits, chars: number) {
+  const passes = formatPasses(copies, formatFits(copies, MAX_ITEMS))
+  return passes.length <= chars && estimateCompileMs(passes) <= ms && fitsCost(copies, items)
+}
+
+type Candidate = Omit<Member, 'copy' | 'isCopyable'>
+
+function toCandidate(
   source: PolicySource,
   minor: number,
   { exceptions: enabled, isAuditMode }: NonNullable<WebhookOptions['replacements']>,
-): Member | undefined {
+): Candidate | undefined {
   const forms = listOwnedForms(source).map((form) => ({
     ...form,
     exceptions: form.exceptions.filter(({ name }) => enabled?.has(name) ?? true),
   }))
   if (forms.length === 0) return undefined
-  const copyFitting = (some: readonly CompiledPolicy[]) => {
-    const copy = copyPolicy(some, minor)
-    if (countChars([copy]) > POLICIES_CHARS || !fitsCost([copy], MIN_ITEMS)) throw isTooLarge()
-    return copy
-  }
-  let plain: CopiedPolicy | undefined
-  try {
+  const { result, cause } = attempt(() => {
     if (isAuditMode) throw isInAuditMode()
-    plain = copyFitting(forms.map((form) => ({ ...form, exceptions: [] })))
-    const copy = forms.some(({ exceptions }) => exceptions.length > 0) ? copyFitting(forms) : plain
-    return { source, forms, copy, plain, cause: undefined }
+    return forms.map((form) => copyForm(form, minor))
+  })
+  return { source, forms, copies: result, cause }
+}
+
+function toMember(
+  candidate: Candidate,
+  minor: number,
+  fits: (copy: CopiedPolicy) => boolean,
+): Member {
+  const { forms, copies } = candidate
+  const left = { ...candidate, copy: leaveToFunctions(forms), isCopyable: false }
+  if (copies === undefined) return left
+  const copyFitting = (some: typeof copies) =>
+    attempt(() => {
+      const copy = copyPolicy(some, minor)
+      if (!fits(copy)) throw isTooLarge()
+      return copy
+    })
+  const whole = copyFitting(copies)
+  if (whole.result) return { ...candidate, copy: whole.result, isCopyable: true }
+  const plain = copyFitting(
+    copies.map((each) => ({ ...each, form: { ...each.form, exceptions: [] } })),
+  )
+  return { ...left, isCopyable: plain.cause === undefined, cause: plain.cause ?? whole.cause }
+}
+
+function attempt<Result>(copy: () => Result): { result?: Result; cause: Cause | undefined } {
+  try {
+    return { result: copy(), cause: undefined }
   } catch (thrown) {
     if (!(thrown instanceof NotCopied)) throw thrown
-    return { source, forms, copy: leaveToFunctions(forms), plain, cause: thrown.why }
+    return { cause: thrown.why }
   }
-}
-
-/**
- * Splits one webhook's policies into as few groups as fit into a match condition each. They are
- * first split without their exceptions, leaving room for them. So a new exception seldom moves a
- * policy to another group, which would change the hashes and invalidate their entries.
- */
-function divide(members: readonly Member[]): Member[][] {
-  return pack(members, ({ plain, copy }) => plain ?? copy, 1).flatMap((part) =>
-    pack(part, ({ copy }) => copy, 1 + ROOM),
-  )
-}
-
-/** `stretch` is the factor by which a part may be longer and costlier than one without exceptions. */
-function pack(
-  members: readonly Member[],
-  getCopy: (member: Member) => CopiedPolicy,
-  stretch: number,
-): Member[][] {
-  const canShare = (part: readonly Member[]) =>
-    countChars(part.map(getCopy)) <= (POLICIES_CHARS * stretch) / (1 + ROOM) &&
-    fitsCost(part.map(getCopy), SHARED_ITEMS / stretch)
-  if (members.length > 0 && canShare(members)) return [[...members]]
-  const parts: Member[][] = []
-  for (const member of members) {
-    const part = parts.find((each) => canShare([...each, member]))
-    if (part) part.push(member)
-    else parts.push([member])
-  }
-  return parts
 }
 
 /** The list that the webhook of these policies asks for. */

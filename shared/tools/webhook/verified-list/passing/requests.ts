@@ -27,6 +27,8 @@ export function matchesOwnedWorkloads(rules: readonly ResourceRule[]): boolean {
 /** The condition binds `action` to this value. */
 export const ACTION = "request.operation + ' ' + request.resource.resource"
 
+export const IS_POD = "(request.resource.resource == 'pods')"
+
 /** Lists the actions that the policy's rules match, if only for some `resourceNames`. */
 export function listActions(form: CompiledPolicy): Action[] {
   return ACTIONS.filter((action) => matchNames(form, action) !== FALSE)

@@ -42,8 +42,10 @@ function listPasses(reads: readonly Read[]): (readonly Read[])[] {
   const passes: Read[][] = []
   for (const { path } of reads) {
     const ends = path.flatMap((step, at) => (isLoop(step) ? [at] : []))
-    for (const [depth, end] of ends.entries())
-      passes[depth] = [...(passes[depth] ?? []), { path: path.slice(0, end), use: 'items' }]
+    for (const [depth, end] of ends.entries()) {
+      passes[depth] ??= []
+      passes[depth].push({ path: path.slice(0, end), use: 'items' })
+    }
   }
   return reads.length === 0 ? [] : [...passes, reads]
 }

@@ -1,4 +1,4 @@
-import { tokenize } from '../../../../cel/compile/parse/lexer.ts'
+import { type Token, tokenize } from '../../../../cel/compile/parse/lexer.ts'
 
 // These functions generate CEL. Their arguments and results can be used as operands without further
 // parentheses.
@@ -32,6 +32,24 @@ export function not(term: string): string {
 /** Gives a value a name, since the API server has no `cel.bind`. The value is always evaluated. */
 export function bind(name: string, value: string, body: string): string {
   return `[${value}].all(${name}, ${body})`
+}
+
+/** Like `bind`, but leaves the value out if the body does not read it. */
+export function bindIfRead(name: string, value: string, body: string): string {
+  return reads(body, name) ? bind(name, value, body) : body
+}
+
+/** True if the expression has this name, outside of strings. */
+export function reads(source: string, name: string): boolean {
+  const isName = ({ start, end }: Token) =>
+    end - start === name.length && source.startsWith(name, start)
+  return source.includes(name) && tokenize(source).some(isName)
+}
+
+/** Writes `test ? then : otherwise`, for a test that cannot end in an error. */
+export function ifElse(test: string, then: string, otherwise: string): string {
+  if (test === TRUE || test === FALSE) return test === TRUE ? then : otherwise
+  return otherwise === FALSE ? and(test, then) : `(${test} ? ${then} : ${otherwise})`
 }
 
 export function quote(text: string): string {

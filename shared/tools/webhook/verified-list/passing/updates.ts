@@ -1,3 +1,4 @@
+import { spellField } from '../../../../cel/compile/parse/lexer.ts'
 import { isJsonEqual } from '../../../../json.ts'
 import { selectsAll } from '../../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
@@ -9,12 +10,28 @@ import { and, FALSE, quote } from './text.ts'
 // For some updates, the functions do not evaluate a policy. The match condition must skip the
 // policy for those too, or an error in its copy would deny an update that the functions admit.
 
-/** Two tests of an update, as CEL. If both are false, the update goes to the functions. */
+/** What decides whether the functions evaluate a policy for an update. */
 export interface UpdateTests {
-  /** The update changes no field that the policy depends on, so the functions admit it. */
-  isExcused: string
-  /** The functions certainly evaluate the policy for this update, unless `isExcused` is true. */
-  isEvaluated: string
+  /** CEL that is true if the policy matches the object's creation. Otherwise no update is excused. */
+  isCreated: string
+  /** The functions admit an update that changes none of these fields. */
+  paths: readonly (readonly string[])[]
+  /**
+   * The functions certainly evaluate the policy for any other update of which `IS_NEVER_EXCUSED` is
+   * true. Without this, every other update goes to them.
+   */
+  isExact: boolean
+}
+
+/** Lists the CEL terms that are all true if the functions admit the update unevaluated. */
+export function listExcuses({ isCreated, paths }: UpdateTests, select = selectFields): string[] {
+  const comparisons = paths.map((path) => `(object${select(path)} == oldObject${select(path)})`)
+  return [isCreated, ...comparisons.sort()]
+}
+
+/** An API server compiles a selection far faster than an index. */
+function selectFields(path: readonly string[]): string {
+  return path.map((key) => (spellField(key) === key ? `.?${key}` : `[?${quote(key)}]`)).join('')
 }
 
 export function testUpdate(form: CompiledPolicy, update: Action): UpdateTests {
@@ -22,7 +39,7 @@ export function testUpdate(form: CompiledPolicy, update: Action): UpdateTests {
   const isCreated = matchNames(form, { ...update, operation: 'CREATE' })
   // The whole condition already admits an update that changes nothing.
   if (fields === undefined || isCreated === FALSE || fields.some(({ length }) => length === 0))
-    return { isExcused: FALSE, isEvaluated: IS_NEVER_EXCUSED }
+    return { isCreated: FALSE, paths: [], isExact: true }
   const labels = selectsAll(form.matchConstraints.objectSelector) ? [] : [['metadata', 'labels']]
   const read = [...fields, ...labels].filter(
     ([first, second = '']) =>
@@ -30,17 +47,10 @@ export function testUpdate(form: CompiledPolicy, update: Action): UpdateTests {
   )
   const paths = read.map(shorten)
   const outermost = paths.filter((path) => !paths.some((other) => isInside(path, other)))
-  const comparisons = outermost.map((path) => {
-    const selection = path.map((key) => `[?${quote(key)}]`).join('')
-    return `(object${selection} == oldObject${selection})`
-  })
   // If a path was shortened, a change under it may not affect the field that the policy reads. Only
   // the functions can then decide whether to evaluate the policy.
   const isExact = outermost.every((path) => read.some((each) => isJsonEqual([...each], [...path])))
-  return {
-    isExcused: and(isCreated, ...comparisons.sort()),
-    isEvaluated: isExact ? IS_NEVER_EXCUSED : FALSE,
-  }
+  return { isCreated, paths: outermost, isExact }
 }
 
 /** Keeps the part of a path that leads through maps only, since a list has no field to select. */
@@ -60,7 +70,7 @@ const countFinalizers = (root: string) => `size(${root}.metadata.?finalizers.orV
  * CEL that is false for two kinds of update that the functions may admit without evaluating a
  * policy: removing a finalizer, and changing a ReplicaSet so that no Pod starts.
  */
-const IS_NEVER_EXCUSED = and(
+export const IS_NEVER_EXCUSED = and(
   `(${countFinalizers('object')} >= ${countFinalizers('oldObject')})`,
   "(action != 'UPDATE replicasets' || object.spec.replicas > oldObject.spec.replicas || object.spec.template != oldObject.spec.template)",
 )

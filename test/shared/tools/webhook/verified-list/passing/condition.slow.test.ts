@@ -9,11 +9,9 @@ import { selectHook } from '#shared/tools/apiserver/webhooks/select.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { CURRENT_NAME } from '#shared/tools/webhook/verified-list/names.ts'
-import {
-  findMaxItems,
-  findPassingHash,
-} from '#shared/tools/webhook/verified-list/passing/condition.ts'
+import { findPassingHash } from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { createPassingTest } from '#shared/tools/webhook/verified-list/passing/explain.ts'
+import { findMaxItems } from '#shared/tools/webhook/verified-list/passing/items.ts'
 import { listingBinding, listingRole, ownedPod } from '../requests.ts'
 import { type Settings, subjectOf } from '../setup.ts'
 import { createFunctions, exception, excused, matching, named, PODS, rule } from './documents.ts'
@@ -115,6 +113,7 @@ const HELD = merge(BROKEN, { metadata: { finalizers: ['a', 'b'] } })
 const RELABELLED = { metadata: { labels: { other: 'a' } } }
 const JOBS = { ...PODS, apiGroups: ['batch'], resources: ['jobs'] }
 const ALWAYS = matching({ operations: ['*'] })
+const FOR_BOTH = { policyRefs: ['p', 'q'].map((name) => ({ kind: 'ValidatingPolicy', name })) }
 const EARLIER = { expiresAt: '2026-12-28T09:29:59Z' }
 const LATER = { expiresAt: '2026-12-28T09:30:01Z' }
 
@@ -178,6 +177,21 @@ describe('the condition', () => {
     ['a Pod whose exception ends in a second', [WEB, exception(IN_SHOP, LATER)], BROKEN, SKIPPED],
     ['a Pod whose exception has ended', [WEB, exception('true', EARLIER)], BAD, DENIED],
     ['a Pod whose ended exception would end in an error', [WEB, exception(IN_SHOP, EARLIER)], GOOD, SKIPPED],
+    ['a Pod in the second in which its exception ends', [WEB, exception(IN_SHOP, { expiresAt: TIME })], BROKEN, SENT],
+    ['a Job whose exception ends in a second', [WEB, exception(IN_SHOP, LATER)], workload('Job', BROKEN), SKIPPED],
+    ['a Job whose exception has ended', [WEB, exception('true', EARLIER)], workload('Job', BAD), DENIED],
+    ['a failing Pod whose negated exception ends in an error', [WEB, exception(`!(${IN_SHOP})`)], BAD, DENIED],
+    ['a passing one', [WEB, exception(`!(${IN_SHOP})`)], GOOD, DENIED],
+    ['a failing Job under that exception', [WEB, exception(`!(${IN_SHOP})`)], workload('Job', BAD), DENIED],
+    ['a passing Pod whose exception for values ends in an error', [WEB, exception(IN_SHOP, { allowedValues: ['a'] })], GOOD, DENIED],
+    ['a passing Pod to which it applies', [WEB, exception(IS_WEB, { allowedValues: ['a'] })], GOOD, SKIPPED],
+    ['a Pod that one exception exempts from two policies', [WEB, rule('false', {}, 'q'), exception(IN_SHOP, FOR_BOTH)], BROKEN, SKIPPED],
+    ['the same beside a third that it fails', [WEB, rule('false', {}, 'q'), rule('false', {}, 'r'), exception(IN_SHOP, FOR_BOTH), exception('false', {}, 'r')], BROKEN, DENIED],
+    ['a Job whose template is exempt, under a policy that lists Jobs', [WEB, rule('false', matching(JOBS), 'q'), exception("object.metadata.?labels.?team.orValue('') == 'shop'", FOR_BOTH)], workload('Job', BROKEN), DENIED],
+    ["a Pod whose exception has loop variables with the condition's names", [WEB, exception("[true].all(inDoubt, [{}].all(view, object.metadata.labels.team == 'shop'))")], BAD, DENIED],
+    ["a Job whose policy has one", [rule(`[1].all(podOrTemplate, ${IS_WEB})`)], workload('Job', GOOD), SKIPPED],
+    ["a Job whose policy reads its own name and its template", [rule(`${IS_WEB} && object.kind == 'Job'`)], workload('Job', GOOD), SKIPPED],
+    ["a Job whose policy compares the template with the old one", [rule(`oldObject.metadata.labels.tier == 'db' || ${IS_WEB}`)], update(workload('Job', BAD), { spec: { replicas: 2 } }), SKIPPED],
     ['an update under an exception that ends', [BY_USER, exception(IN_SHOP, LATER)], update(BROKEN, RELABELLED), SENT],
 
     ["an update that leaves the policy's fields alone", [WEB], update(BROKEN, RELABELLED), SKIPPED],
@@ -204,6 +218,7 @@ describe('the condition', () => {
     ['a deletion under a policy that tests the object first', [rule(`!has(object.spec) || ${IS_WEB}`, ALWAYS)], [null, BAD], SKIPPED],
     ['a deletion under a policy that turns to the old object', [rule("(object == null ? oldObject : object).metadata.labels.tier == 'web'", ALWAYS)], [null, GOOD], SKIPPED],
     ['a deletion beside a policy for creations', [WEB, rule('true', matching({ operations: ['DELETE'] }), 'a')], [null, BAD], SKIPPED],
+    ['a deletion beside a policy for creations with an exception', [WEB, exception(IN_SHOP), rule('true', matching({ operations: ['DELETE'] }), 'a')], [null, BAD], SKIPPED],
     ['the deletion of a Job whose exception reads the object', [rule('true', matching({ operations: ['*'] })), exception(IN_SHOP)], [null, workload('Job', BAD)], SKIPPED],
   ])('on %s', async (_, documents, change, outcome) => {
     expect(await (await start(documents)).send(change)).toBe(outcome)
@@ -240,6 +255,22 @@ describe('the condition', () => {
     expect(list.condition.expression.slice(0, 800)).toMatch(comment)
     expect(findPassingHash(list.condition)).toBe(list.hash)
   })
+
+  test.each([
+    ['cannot fail', "object.metadata.?labels.?team.orValue('') == 'only-once'", {}],
+    ['can fail', "object.metadata.labels.team == 'only-once'", {}],
+    ['ends', "object.metadata.labels.team == 'only-once'", LATER],
+  ])(
+    'has each validation once, and an exception of two policies that %s',
+    async (_, text, spec) => {
+      const { list } = await start([
+        WEB,
+        rule('false', {}, 'q'),
+        exception(text, { ...FOR_BOTH, ...spec }),
+      ])
+      expect(list.condition.expression.match(/only-once|'web'/g)).toEqual(['only-once', "'web'"])
+    },
+  )
 
   test('is explained in the trace', async () => {
     const { send, reasons } = await start([WEB])

@@ -54,7 +54,7 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ['a constant that cannot be converted', [[rule(`${IS_WEB} || int(variables.a) > 0`, named('variables', "'x'"))]], /does not accept \(.*conversion/, [[WEB]]],
     ['a hidden name', [[rule('[1].all(request, request > 0)')]], /named request .*rename the loop variable/, [[rule('[1].all(each, each > 0)')]]],
     ['a test for a variable', [[rule('has(variables.a)', named('variables', '1'))]], /write variables.NAME/, [[rule('variables.a == 1', named('variables', '1'))]]],
-    ['its length', [[rule('', { validations: [long(30_000), long(30_001)].map((expression) => ({ expression })) })]], /too long or too costly.*among several policies/, [[rule(long(30_000)), rule(long(30_001), {}, 'q')]]],
+    ['its length', [[rule('', { validations: [long(60_000), long(60_001)].map((expression) => ({ expression })) })]], /too long or too costly.*among several policies/, [[rule(long(60_000)), rule(long(60_001), {}, 'q')]]],
     ['its cost', [[rule(NESTED)]], /too long or too costly.*nest fewer loops/, [[rule('object.spec.containers.all(a, object.spec.containers.all(b, true))')]]],
     ['an exception', [[WEB, exception("object.metadata.name.split('-')[0] == 'a'")]], /has the exception default\/p-e.*startsWith/, [[WEB, exception("object.metadata.name.startsWith('a-')")]]],
     ['an exception with an index on an optional list', [[WEB, exception('object.spec.?containers[0].hasValue()')]], /has the exception default\/p-e/, [[WEB, exception('size(object.spec.containers) > 0')]]],
@@ -102,7 +102,7 @@ test.each([
   [7, true],
 ])('%i long policies are too large for kubectl apply: %s', async (count, isNoted) => {
   const documents = [...'abcdefg'.slice(0, count)].map((name, at) =>
-    rule(long(20_000 + at), {}, name),
+    rule(long(40_000 + at), {}, name),
   )
   const { deployment, cluster, hash } = await subjectOf(documents)
   const options = toWebhookOptions(deployment, cluster, hash, {
