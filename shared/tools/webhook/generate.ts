@@ -5,7 +5,7 @@ import { markTrial } from '../../policy/url-hashes.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
 import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
-import { checkClientCount, checkSizeForApply, checkUrlLengths } from './limits.ts'
+import { checkClientCount, checkCompileTime, checkSizeForApply, checkUrlLengths } from './limits.ts'
 import { findLockoutRisks } from './lockout.ts'
 import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
@@ -30,7 +30,8 @@ import type {
 import { createUrlSegments } from './url-segment.ts'
 import { validateOnce } from './validate-once.ts'
 import { addSettings } from './verified-list/add-settings.ts'
-import { planLists } from './verified-list/lists.ts'
+import { planWithinBudget } from './verified-list/budget.ts'
+import type { planLists } from './verified-list/lists.ts'
 import { noteObstacle } from './verified-list/obstacles.ts'
 import { type PassingList, planPassing, splitByLists } from './verified-list/passing/plan.ts'
 import { splitOffPinning } from './verified-list/pinning.ts'
@@ -57,7 +58,13 @@ export async function generateWebhooks(
   for (const configuration of all) {
     errors.push(...validateOnce(configuration, options, compiled))
     errors.push(...checkUrlLengths(configuration))
-    notes.push(...checkClientCount(configuration), ...checkSizeForApply(configuration))
+    const slow = checkCompileTime(configuration)
+    errors.push(...slow.errors)
+    notes.push(
+      ...slow.notes,
+      ...checkClientCount(configuration),
+      ...checkSizeForApply(configuration),
+    )
   }
   errors.push(...findRejected(prepared, inMutate(prepared, options), options))
   const others = prepared.filter(({ source }) => !checksImages(source))
@@ -81,9 +88,8 @@ const planShared = sharePlans(async (policies, options) => {
   const notes: WebhookNote[] = []
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes, errors })
-  const { passing, causes } = await planPassing(prepared, options)
-  const lists = await planLists(prepared, inMutate(prepared, options), options, causes)
-  const plan = { ...lists, passing }
+  const copied = await planPassing(prepared, options)
+  const plan = await planWithinBudget(prepared, inMutate(prepared, options), copied, options)
   return { sources, prepared, plan, notes, errors, compiled: new Set<string>() }
 })
 

@@ -1,6 +1,8 @@
 import { utf8 } from '../../bytes.ts'
 import { KIB } from '../../limits/units.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
+import { NOT_PASSING } from '../apiserver/verified-list.ts'
+import { estimateCompileMs, MAX_COMPILE_MS } from './compile-time.ts'
 import type { WebhookConfiguration, WebhookNote } from './types.ts'
 
 /**
@@ -36,4 +38,25 @@ export function checkClientCount({ kind, webhooks }: WebhookConfiguration): Webh
   if (called.size <= WEBHOOK_CLIENTS) return []
   const message = `${called.size} webhooks are more than the ${WEBHOOK_CLIENTS} that an API server keeps connections for: policies without timeouts, match conditions and matchPolicy of their own share one`
   return [{ path: kind, message }]
+}
+
+/** An API server ends the write of a configuration after this time. */
+const WRITE_TIMEOUT_MS = 34_000
+
+/**
+ * Reports match conditions that an API server would be slow to compile. Those of the verified list
+ * give way before that, so these are the policies' own.
+ */
+export function checkCompileTime({ kind, webhooks }: WebhookConfiguration): {
+  notes: WebhookNote[]
+  errors: WebhookNote[]
+} {
+  const ms = webhooks
+    .flatMap(({ matchConditions = [] }) => matchConditions)
+    .filter(({ name }) => name !== NOT_PASSING)
+    .reduce((sum, { expression }) => sum + estimateCompileMs(expression), 0)
+  if (ms <= MAX_COMPILE_MS) return { notes: [], errors: [] }
+  const message = `its match conditions may take an API server ${Math.round(ms / 1000)} seconds to compile, and requests wait for that after each change: shorten the longest matchConditions of the policies, such as by one \`in\` for many \`==\`, or write them into the validations`
+  const found = [{ path: kind, message }]
+  return ms > WRITE_TIMEOUT_MS ? { notes: [], errors: found } : { notes: found, errors: [] }
 }

@@ -60,7 +60,8 @@ export interface PlannedList extends ImageList, ListTerms {
  * Finds the image webhooks that may skip listed Pods, and the policies that stop such Pods anyway.
  *
  * @param pinning those of `policies` that get a mutating webhook
- * @param uncopied why the API server cannot evaluate a ValidatingPolicy by itself
+ * @param uncopied why the API server cannot evaluate a ValidatingPolicy by itself, or why a policy
+ * gets no list
  */
 export async function planLists(
   policies: readonly Prepared[],
@@ -87,6 +88,7 @@ export async function planLists(
     for (const { sources, selectors } of entries) {
       const own = analyzed.filter(({ source }) => sources.includes(source))
       const qualifies = own.length > 0 && own.every(({ causes }) => causes.length === 0)
+      if (sources.some((source) => uncopied.has(source))) continue
       if (!qualifies || findList(lists, sources)) continue
       // A pinning webhook gets a list only if validate has one for each of its policies. Otherwise
       // the Pod would need the functions anyway.

@@ -10,6 +10,7 @@ export type ObstacleReason =
   | 'binding'
   | 'deletion'
   | 'validating-policy'
+  | 'budget'
   | 'mutating-policy'
   | 'image-review'
 
