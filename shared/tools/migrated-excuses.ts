@@ -24,14 +24,17 @@ export interface ExcusedValidation {
   expression: CheckedExpression
 }
 
+/** Returns the validations as they are written. */
+export function keepExcuses({ validations }: CompiledPolicy): ExcusedValidation[] {
+  return validations.map(({ expression }) => ({ excuses: [], expression }))
+}
+
 /**
  * Rewrites the validations `a || excuse` and `b || excuse` as `excuse || (a && b)`. In CEL, both
  * forms are true for the same requests, even if some of the three end in an error.
  */
 export function splitOffExcuses(policy: CompiledPolicy): ExcusedValidation[] {
-  const split = policy.validations.map(
-    ({ expression }): ExcusedValidation => ({ excuses: [], expression }),
-  )
+  const split = keepExcuses(policy)
   // An audit annotation has to be evaluated for an excused request too.
   if (policy.auditAnnotations.length > 0) return split
   for (const excuse of EXCUSES) {

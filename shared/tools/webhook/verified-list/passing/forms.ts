@@ -3,6 +3,7 @@ import type { CopyablePolicy } from '../../../../policy/analysis/members.ts'
 import { selectsAll } from '../../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
 import { groupsOf } from '../../../grouped.ts'
+import { splitOffExcuses } from '../../../migrated-excuses.ts'
 import { getForms, type PolicySource } from '../../sources.ts'
 import { PODS } from '../../workloads.ts'
 import * as causes from './causes.ts'
@@ -33,7 +34,7 @@ export function listOwnedForms(source: PolicySource): CompiledPolicy[] {
 }
 
 /** Copies a form for an API server of this version. Throws `NotCopied`. */
-export function copyForm(form: CopyablePolicy, minor: number): CopiedForm {
+export function copyForm(form: CopyablePolicy, minor: number, split = splitOffExcuses): CopiedForm {
   const { namespace, matchConstraints, validationActions } = form
   if (!validationActions.includes('Deny')) throw causes.onlyAudits()
   if (namespace !== undefined && !selectsAll(matchConstraints.namespaceSelector))
@@ -48,7 +49,7 @@ export function copyForm(form: CopyablePolicy, minor: number): CopiedForm {
   const unevaluated = updates.flatMap((each) => (each.isExact ? [] : each.actions))
   const deletions = actions.filter(({ operation }) => operation === 'DELETE')
   const mayDelete = deletions.length > 0
-  const validations = copyValidations(form)
+  const validations = copyValidations(form, split)
   // If the policy may end in an error for a deletion, deletions go to the functions. Their message
   // names the policy, and the API server's error would not.
   const readsObject = mayDelete && evaluateForDeletion(compileFor(minor, validations)).readsObject

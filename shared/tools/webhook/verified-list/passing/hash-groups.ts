@@ -1,10 +1,11 @@
 import type { CompiledException, CompiledPolicy } from '../../../../policy/types.ts'
+import { keepExcuses, splitOffExcuses } from '../../../migrated-excuses.ts'
 import { hasComplexException, isTooLarge, NotCopied } from './causes.ts'
 import { compileFor } from './compile.ts'
 import { IS_EXCUSED } from './condition.ts'
 import { prepareGuard, skipsPolicy } from './exceptions.ts'
 import type { Place } from './fields.ts'
-import type { CopiedForm } from './forms.ts'
+import { type CopiedForm, copyForm } from './forms.ts'
 import { type Costly, fitsCost, formatFits, MAX_ITEMS } from './items.ts'
 import { pack } from './pack.ts'
 import { listReads } from './reads.ts'
@@ -104,7 +105,11 @@ function measure(
     const verdicts = copies.map((copy) => {
       const exact = listUpdates(copy).filter(({ isExact }) => isExact)
       const excused = exact.map(({ matches, isExcused }) => and(matches, isExcused))
-      return or(not(matchActions(copy.form, copy.evaluated)), ...excused, formatPasses(copy))
+      return or(
+        not(matchActions(copy.form, copy.evaluated)),
+        ...excused,
+        formatPasses(repeatExcuses(copy, minor)),
+      )
     })
     if (verdicts.some(({ length }) => length > MAX_CHARS)) throw isTooLarge()
     const asts = verdicts.map((text) => compileFor(minor, text))
@@ -114,6 +119,12 @@ function measure(
     if (thrown instanceof NotCopied) return undefined
     throw thrown
   }
+}
+
+/** 0.6 copied the excuses of a migrated rule into each validation. Throws `NotCopied`. */
+function repeatExcuses(copy: CopiedForm, minor: number): CopiedForm {
+  const isSplit = splitOffExcuses(copy.form).some(({ excuses }) => excuses.length > 0)
+  return isSplit ? copyForm(copy.form, minor, keepExcuses) : copy
 }
 
 function addExceptions({ form, passes, mayDelete }: CopiedForm): string {

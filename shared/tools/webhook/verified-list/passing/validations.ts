@@ -23,7 +23,7 @@ const RESERVED = /^(object|oldObject|request|variables|variables_.*)$/
  * Writes CEL that is true if the policy admits a request that its rules match and no exception
  * skips. It ends in an error only where the functions deny. Throws `NotCopied`.
  */
-export function copyValidations(policy: CompiledPolicy): string {
+export function copyValidations(policy: CompiledPolicy, split = splitOffExcuses): string {
   const requests = describeOwnedRequests(policy.variables)
   const variables = new Variables(policy, requests)
   const conditions = policy.matchConditions.map(({ expression }, at) => {
@@ -31,7 +31,7 @@ export function copyValidations(policy: CompiledPolicy): string {
     if (expression.type === 'bool') return text
     return mayGivePart(expression.ast, requests) ? `(true == ${text})` : `(${text} == true)`
   })
-  const validations = splitOffExcuses(policy).map(({ excuses, expression }, at) => ({
+  const validations = split(policy).map(({ excuses, expression }, at) => ({
     excuses: excuses.map((each) => variables.copy(each, `spec.validations[${at}].expression`)),
     bindings: variables.bindNeeded(expression),
     text: variables.copy(expression, `spec.validations[${at}].expression`),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { subjectOf } from '../setup.ts'
-import { exception, matching, named, rule } from './documents.ts'
+import { exception, excused, matching, named, rule } from './documents.ts'
 
 const CONTAINERS =
   "object.spec.containers.all(c, !c.image.endsWith(':latest') && c.?env.orValue([]).all(e, e.name != 'A'))"
@@ -37,6 +37,20 @@ const withLongException = (chars: number) => [
   exception(`request.namespace == '${'a'.repeat(chars)}'`, {}, 'z'),
 ]
 
+/** Its copy now has the long variable once, and had it twice. */
+const MIGRATED = rule(
+  '',
+  {
+    ...excused(
+      { existingViolation: `object.metadata.name == '${'a'.repeat(35_000)}'` },
+      'has(object.spec.a) || variables.existingViolation',
+      'has(object.spec.b) || variables.existingViolation',
+    ),
+    autogen: { podControllers: { controllers: ['none'] } },
+  },
+  'z',
+)
+
 const FIRST_THREE = '02394f880df750a82bdc'
 const ALL_FOUR = '2fc9b5716b2a09e1f55d'
 
@@ -49,6 +63,7 @@ test.each<[string, object[], string[]]>([
   ['the same with one more character', withLongException(40_340), [FIRST_THREE, '5db660111ce741515964']],
   ['a policy that was too long with its exception', withLongException(60_000), [ALL_FOUR]],
   ['policies that are too costly together', [...POLICIES, rule(PAIRS, {}, 's')], [FIRST_THREE, 'b89335301bda4c357a24']],
+  ['a migrated rule that was too long to join them', [...POLICIES, MIGRATED], [FIRST_THREE, 'b86d8f733007f3ad8f4d']],
 ])('the webhooks ask for the same policies as those of 0.6.0, for %s', async (_, documents, hashes) => {
   const { passing } = await findVerifiedLists(await subjectOf(documents))
   expect(passing.map(({ hash }) => hash.slice(0, 20))).toEqual(hashes)
