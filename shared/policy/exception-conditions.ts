@@ -50,12 +50,10 @@ export function matchException(
     if (typeof written === 'boolean' || !hasTemplate || !isAskedBesidePods(policy, view))
       return written
   }
-  const own = evaluateConditions(
-    conditions,
-    withTemplate(view, (metadata) => metadata),
-  )
+  const { asWorkload, asPod } = getTemplateActivations(view)
+  const own = evaluateConditions(conditions, asWorkload)
   if (own === true) return own
-  const ofPods = evaluateConditions(conditions, withTemplate(view, toPodMetadata))
+  const ofPods = evaluateConditions(conditions, asPod)
   return typeof ofPods === 'boolean' ? ofPods : own
 }
 
@@ -73,6 +71,18 @@ function evaluateConditions(
     else if (result.value !== true) return false
   }
   return first ?? true
+}
+
+/** Making these takes longer than evaluating a condition, so all exceptions of a request share them. */
+const templateActivations = new WeakMap<RequestView, Record<'asWorkload' | 'asPod', Activation>>()
+
+function getTemplateActivations(view: RequestView) {
+  const activations = templateActivations.get(view) ?? {
+    asWorkload: withTemplate(view, (metadata) => metadata),
+    asPod: withTemplate(view, toPodMetadata),
+  }
+  templateActivations.set(view, activations)
+  return activations
 }
 
 /** The variables of a workload's request, in which `spec` also has the fields of the Pod template. */
