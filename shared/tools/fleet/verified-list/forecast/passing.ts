@@ -46,11 +46,12 @@ export async function createPassingForecast(
     const passes = (each: JsonObject) => test(toCreated(each), user, now).length === 0
     // If the mutated Pod fails too, its own forecast reports that, so nothing is reported here.
     if (mutated !== undefined && !passes(mutated)) return { blocks: [] }
+    const ofMade = test(toCreated(made), user, now)
     // Another webhook or a LimitRange may supply what the template lacks.
     const isRepaired =
-      mutated === undefined && sample !== undefined && !passes(made) && passes(sample)
+      mutated === undefined && sample !== undefined && ofMade.length > 0 && passes(sample)
     const object = toCreated(isRepaired ? sample : made)
-    const faults = test(object, user, now)
+    const faults = isRepaired ? [] : ofMade
     if (faults.length > 0)
       return { blocks: faults.map((each) => explainFault(each, { object, mutated }, cluster.name)) }
     const endsSoon = test(object, user, until).length > 0

@@ -28,8 +28,17 @@ export type NotPassing =
  */
 export type PassingTest = (object: JsonObject, user: UserInfo, time: number) => NotPassing[]
 
+/** The clusters of one plan have the same members, and so share a test. */
+const known = new WeakMap<PassingList['members'], PassingTest>()
+
 /** Evaluates the parts of a list's condition as the API server does. Selectors are not applied. */
 export function createPassingTest({ members }: PassingList): PassingTest {
+  const test = known.get(members) ?? compileTest(members)
+  known.set(members, test)
+  return test
+}
+
+function compileTest(members: PassingList['members']): PassingTest {
   const copies = members.map(({ copy }) => copy)
   const [isOwned, fits] = [toProgram(IS_OWNED), toProgram(formatFits(copies))]
   const maxItems = findMaxItems(copies)
