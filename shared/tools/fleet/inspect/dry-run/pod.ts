@@ -1,12 +1,16 @@
 import { DRY_RUN_POD } from '../../../../admission/dry-run/pod.ts'
+import { Cache } from '../../../../cache.ts'
 import { compile } from '../../../../cel/compile/compile.ts'
 import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
-import { stringAt } from '../../../../json/fields.ts'
+import type { Program } from '../../../../cel/run/program.ts'
+import { objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { Labels } from '../../../../policy/selector.ts'
 import { getAdmissionEnvironment, getPlanner } from '../../../apiserver/expressions/compile.ts'
 import { skipsOnlyOwnRequests } from '../../../webhook/own-requests.ts'
 import type { WebhookCondition } from '../../../webhook/types.ts'
+import { blankAskedHashes } from '../../../webhook/verified-list/conditions.ts'
+import { findPassingHash } from '../../../webhook/verified-list/passing/condition.ts'
 import { createDryRunRequest } from './request.ts'
 
 /** The functions refuse this host without calling it, so the test needs no registry. */
@@ -54,12 +58,32 @@ export async function meetsConditions(
   if (user === undefined) return false
   const namespace = stringAt(pod, 'metadata', 'namespace')
   const request = createDryRunRequest(null, { name: DRY_RUN_POD, namespace }, user)
-  const environment = getAdmissionEnvironment(NEWEST_MINOR, 'check', false)
-  return conditions.every(({ expression }) => {
-    const compiled = compile(expression, environment)
-    const planned = compiled.ok ? getPlanner(NEWEST_MINOR)(compiled.checked) : undefined
-    const result =
-      planned?.ok && planned.program.evaluate({ object: pod, oldObject: null, request })
-    return result ? result.kind === 'value' && result.value === true : false
+  const isOwned = objectsAt(pod, 'metadata', 'ownerReferences').length > 0
+  return conditions.every((condition) => {
+    // The copy of ValidatingPolicies is long, and its start says that it skips only owned objects.
+    if (!isOwned && findPassingHash(condition) !== undefined) return true
+    const program = getProgram(condition.expression)
+    const result = program?.evaluate({ object: pod, oldObject: null, request })
+    return result?.kind === 'value' && result.value === true
   })
+}
+
+/** More different conditions than the webhooks for Pods of a fleet usually have. */
+const MAX_PROGRAMS = 128
+
+const programs = new Cache<{ program: Program | undefined }>(MAX_PROGRAMS)
+
+/**
+ * Compiles a condition once for all namespaces and clusters. Undefined if it does not compile. The
+ * hash of a list makes no difference, since no authorizer is there to ask.
+ */
+function getProgram(expression: string): Program | undefined {
+  const source = blankAskedHashes(expression)
+  const known = programs.get(source, 0)
+  if (known !== undefined) return known.program
+  const compiled = compile(source, getAdmissionEnvironment(NEWEST_MINOR, 'check', false))
+  const planned = compiled.ok ? getPlanner(NEWEST_MINOR)(compiled.checked) : undefined
+  const program = planned?.ok ? planned.program : undefined
+  programs.set(source, { program }, Number.POSITIVE_INFINITY)
+  return program
 }
