@@ -26,14 +26,17 @@ const RECENT_MINOR = 29
 
 const VERSION = /^v\d+((alpha|beta)\d+)?$/
 
+const TARGETS = BUILT_IN_RESOURCES.map((resource) => ({
+  resource,
+  target: { ...resource, operation: '*' } satisfies RuleTarget,
+}))
+
 /** The built-in resources that an entry of a rule names, in the rule's groups and in any version. */
 export function listNamedResources(apiGroups: readonly string[], entry: string): BuiltInResource[] {
   const rule = { apiGroups, apiVersions: ['*'], operations: ['*'], resources: [entry] }
-  return BUILT_IN_RESOURCES.filter((each) => ruleMismatch(rule, toTarget(each)) === undefined)
-}
-
-function toTarget(resource: BuiltInResource): RuleTarget {
-  return { ...resource, operation: '*' }
+  return TARGETS.filter(({ target }) => ruleMismatch(rule, target) === undefined).map(
+    ({ resource }) => resource,
+  )
 }
 
 /**
