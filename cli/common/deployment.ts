@@ -5,6 +5,8 @@ import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { countErrors } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateErrors, readYaml } from '#cli/files/yaml.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { hashInPlaceWith } from '#shared/bytes.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { createDeployment, hashDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -89,6 +91,8 @@ export async function loadDeployment(
   tell: ReportNote,
   { isForAudit = false } = {},
 ): Promise<DeploymentFiles> {
+  // The webhooks of each cluster take hundreds of short hashes.
+  hashInPlaceWith(nodeHash.sha256)
   const { config, folder, trust, rootWarnings, policyOptions } = await readConfig(configFile).catch(
     withErrorsOfPolicies(configFile, tell),
   )
