@@ -1,13 +1,13 @@
-import { chmodSync, readFileSync } from 'node:fs'
+import { chmodSync } from 'node:fs'
 import path from 'node:path'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { writeAuditProject } from '#test/fakes/running.ts'
 import { createWorld, type PushedImage, type World } from '#test/fakes/world.ts'
+import { measureCommand } from './command.ts'
 import { fleetPod, pushImages, startFleetApi } from './fleet.ts'
 import { measure } from './measure.ts'
-import { CLI } from './peers/programs.ts'
 
 const TARGET = { clusters: 30, pods: 5000, digests: 500, megabytes: 500 }
 
@@ -19,9 +19,6 @@ const MAX_GROWTH = 2.25
 
 /** Twice the Pods may make this many times the requests: a slow answer adds a second search. */
 const MAX_REQUEST_GROWTH = 1.25
-
-const WRITE_USAGE = `data:text/javascript,import { writeFileSync } from 'node:fs';
-  process.on('exit', () => writeFileSync('usage.json', JSON.stringify(process.resourceUsage())))`
 
 /** Stands in for `kubectl config view`, so that the benchmark needs no program but Node. */
 const KUBECTL = '#!/bin/sh\ncat kubeconfig.json\n'
@@ -91,16 +88,11 @@ async function auditFleet(
 
 /** Runs an audit that has to end with findings, in the workspace's project. */
 export async function measureAudit(workspace: Workspace, args: readonly string[], env = {}) {
-  const line = ['--import', WRITE_USAGE, CLI, 'audit', '-o', 'json', ...args]
-  const started = performance.now()
-  const { code, stdout, stderr } = await workspace.run(process.execPath, line, { env })
-  const wall = (performance.now() - started) / 1000
+  const { code, stdout, stderr, ...usage } = await measureCommand(
+    workspace,
+    ['audit', '-o', 'json', ...args],
+    env,
+  )
   if (code !== 1) throw new Error(`audit ended with ${code}: ${stderr}${stdout.slice(0, 2000)}`)
-  const usage = JSON.parse(readFileSync(path.join(workspace.folder, 'usage.json'), 'utf8'))
-  return {
-    report: JSON.parse(stdout) as AuditReport,
-    cpu: (usage.userCPUTime + usage.systemCPUTime) / 1e6,
-    megabytes: usage.maxRSS / 1024,
-    wall,
-  }
+  return { report: JSON.parse(stdout) as AuditReport, ...usage }
 }

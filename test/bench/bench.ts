@@ -5,6 +5,7 @@ import { celReport, printCel } from './cel.ts'
 import { printColdPod } from './cold-pod/budget.ts'
 import { printDeploy } from './deploy.ts'
 import { growthError, growthRows } from './growth.ts'
+import { benchLarge } from './large/large.ts'
 import { print } from './measure.ts'
 import { benchPeers } from './peers/peers.ts'
 import { printPolicies } from './policies.ts'
@@ -17,6 +18,7 @@ import { printStatus } from './status.ts'
 console.log(`Node ${process.versions.node}`)
 const args = process.argv.slice(2)
 if (args.includes('--peers')) process.exitCode = await benchPeers(args)
+else if (args.includes('--large')) process.exitCode = await benchLarge(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
 else if (args[0] === '--cold-pod') process.exitCode = (await printColdPod()) ? 0 : 1
 else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1

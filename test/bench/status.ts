@@ -14,6 +14,7 @@ import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { getKind, RESOURCES } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { closedPort } from '#test/cluster/parts/ports.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { ask } from '#test/fakes/ask.ts'
@@ -54,7 +55,7 @@ export async function printStatus(): Promise<boolean> {
         owner: ['apps/v1', 'StatefulSet', `web-${at % WORKLOADS}`],
       }),
     )
-    const url = await startApiServers(workspace, config, pods)
+    const url = await startApiServers(workspace, config, pods, DELAY_MS)
     writeKubectl(workspace, url, names)
     const [one, all]: [number[], number[]] = [[], []]
     for (let run = 0; run < RUNS; run++) {
@@ -86,11 +87,15 @@ async function timeStatus(workspace: Workspace, args: readonly string[]): Promis
   return (performance.now() - started) / 1000
 }
 
-/** Serves each cluster below its name, with current webhooks that lead to the real functions. */
-async function startApiServers(
+/**
+ * Serves each cluster below its name, with current webhooks that lead to the real functions, and an
+ * empty verified list.
+ */
+export async function startApiServers(
   workspace: Workspace,
   config: string,
   pods: JsonObject[],
+  delayMs: number,
 ): Promise<string> {
   const { deployment } = await readDeployment(config)
   const env = { SEAL: btoa('s'.repeat(32)) }
@@ -107,6 +112,8 @@ async function startApiServers(
     const [, name, ...rest] = new URL(request.url ?? '', 'http://api').pathname.split('/')
     const wanted = stored.get(name!)!
     if (rest.at(-1) === 'namespaces') return [{ items: [storedNamespace('default')] }, []]
+    if (rest.at(-2) === 'clusterroles') return [createList(name!).role, []]
+    if (rest.at(-2) === 'clusterrolebindings') return [createList(name!).binding, []]
     if (request.method === 'GET' && rest.at(-1) === 'pods') return [{ items: pods }, []]
     if (request.method === 'GET')
       return [{ items: wanted.filter((each) => RESOURCES[getKind(each)] === rest.at(-1)) }, []]
@@ -124,7 +131,7 @@ async function startApiServers(
   }
 
   const server = createServer(async (request, response) => {
-    const [[body, warning]] = await Promise.all([answer(request), setTimeout(DELAY_MS)])
+    const [[body, warning]] = await Promise.all([answer(request), setTimeout(delayMs)])
     response.writeHead(200, { warning: warning.join(', ') }).end(JSON.stringify(body))
   })
   workspace.onClose(() => closeServer(server))

@@ -91,7 +91,10 @@ function readLibrary(library: string): JsonObject[] {
 
 function createOwnPolicy(at: number): JsonObject {
   const [rule, expression] = OWN_RULES[at % OWN_RULES.length]!
-  const name = `${rule}-${at}`
+  return createPodPolicy(`${rule}-${at}`, expression)
+}
+
+export function createPodPolicy(name: string, expression: string): JsonObject {
   return {
     apiVersion: 'policies.kyverno.io/v1',
     kind: 'ValidatingPolicy',

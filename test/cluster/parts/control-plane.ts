@@ -27,6 +27,8 @@ export interface ControlPlane {
   /** Runs kubectl with the words of `line`; what is no text goes to its standard input as JSON. */
   kubectl(line: string, input?: string | object): Promise<Result>
   audit(): AuditEvent[]
+  /** The API server's process id. */
+  pid(): number
   /** Kills the API server, and starts it again on the same etcd. */
   restart(): Promise<void>
 }
@@ -130,6 +132,7 @@ export async function startApiServer(
         .split('\n')
         .slice(0, -1)
         .map((line) => JSON.parse(line)),
+    pid: () => running.child.pid!,
     async restart() {
       running.child.kill('SIGKILL')
       await running.ended

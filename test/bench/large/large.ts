@@ -1,0 +1,62 @@
+import { parseArgs } from 'node:util'
+import { printVerdicts } from '../peers/report.ts'
+import { measureCluster } from './cluster.ts'
+import { measureEqualClusters } from './equal-clusters.ts'
+import { checkFleet, checkGrowth, type Figures } from './report.ts'
+
+const CASES = ['cluster', 'fleet']
+
+/** A smaller cluster would have no ValidatingPolicy for Pods. */
+const MIN_SCALE = 0.02
+
+const USAGE = `Usage: npm run bench -- --large [--cluster-policies DIR] [--scale N]… [--case NAME]…
+  --cluster-policies  a checkout of Kyverno's policy library (default: policies of our own)
+  --scale   1 is the large cluster, and 0.1 the usual size (default: both)
+  --case    cluster for a real API server, or fleet for status of equal clusters (default: both)
+COUNTERSIGN_CLI names another build of the command to measure.`
+
+/** Returns the exit code: 1 if a target is missed, and 2 for bad arguments. */
+export async function benchLarge(args: string[]): Promise<number> {
+  let options: ReturnType<typeof parseOptions>
+  try {
+    options = parseOptions(args)
+  } catch (thrown) {
+    console.error(`${thrown instanceof Error ? thrown.message : thrown}\n${USAGE}`)
+    return 2
+  }
+  const { scales, cases, library } = options
+  const results: boolean[] = []
+  let smaller: Figures | undefined
+  for (const scale of cases.includes('cluster') ? scales : []) {
+    const figures = await measureCluster(scale, library)
+    results.push(printVerdicts(figures.failures.map((text) => ({ text, isMet: false }))))
+    if (smaller !== undefined) {
+      console.log(`\nGrowth from scale ${smaller.scale} to ${scale}`)
+      results.push(printVerdicts(checkGrowth(smaller, figures)))
+    }
+    smaller = figures
+  }
+  for (const scale of cases.includes('fleet') ? scales : []) {
+    console.log(`\nStatus with the policies and exceptions of scale ${scale}`)
+    results.push(printVerdicts([checkFleet(await measureEqualClusters(scale, library))]))
+  }
+  return results.every(Boolean) ? 0 : 1
+}
+
+function parseOptions(args: string[]) {
+  const { values } = parseArgs({
+    args,
+    options: {
+      large: { type: 'boolean' },
+      'cluster-policies': { type: 'string' },
+      scale: { type: 'string', multiple: true, default: ['0.1', '1'] },
+      case: { type: 'string', multiple: true, default: CASES },
+    },
+  })
+  const unknown = values.case.find((name) => !CASES.includes(name))
+  if (unknown !== undefined) throw new Error(`There is no case ${unknown}`)
+  const scales = values.scale.map(Number).sort((a, b) => a - b)
+  if (!scales.every((scale) => Number.isFinite(scale) && scale >= MIN_SCALE))
+    throw new Error(`--scale takes a number of at least ${MIN_SCALE}`)
+  return { scales, cases: values.case, library: values['cluster-policies'] }
+}
