@@ -7,8 +7,10 @@ import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/ga
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import { isPlatformTerm } from '#shared/tools/webhook/platforms.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
+import type { Webhook } from '#shared/tools/webhook/types.ts'
 import { findNotListed } from '#shared/tools/webhook/verified-list/conditions.ts'
 import { findNotPassing } from '#shared/tools/webhook/verified-list/passing/condition.ts'
+import { isTwin } from '#shared/tools/webhook/verified-list/twin.ts'
 import { formatNames } from './names.ts'
 import { excerpt } from './probe.ts'
 import type { AppliedWebhooks, ProbeTarget } from './types.ts'
@@ -17,6 +19,9 @@ import type { AppliedWebhooks, ProbeTarget } from './types.ts'
 const WITH_KUBECTL = 'if you apply the webhooks yourself, use `kubectl replace -f -`'
 
 const LIST_UNUSED = 'the verified list is not used, so no Pod comes back during an outage'
+const OTHER_TWIN = 'the twin is missing or changed, so listed Pods may keep their exempt tags'
+const TWIN_FAILS_CLOSED =
+  'the twin fails closed, so no Pod with an exempt tag comes back during an outage'
 const OUTDATED_POLICY_COPY =
   'the API server uses an outdated copy of the policies or exceptions to admit objects that have an owner'
 
@@ -58,6 +63,10 @@ export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks):
         ...weaker,
         ...beyond,
         ...findOtherList(need, webhooks),
+        ...findOtherTwin(
+          need,
+          webhooks.map((each) => withoutPlatformTerms(each, cluster)),
+        ),
         ...findOtherCopy(need, webhooks),
       ]),
     }
@@ -140,6 +149,20 @@ function findOtherList({ webhook }: NeededWebhook, webhooks: readonly WebhookRea
   const needed = findNotListed(webhook)?.expression
   const isAsked = webhooks.some((each) => findNotListed(each)?.expression === needed)
   return needed === undefined || webhooks.length === 0 || isAsked ? [] : [LIST_UNUSED]
+}
+
+/** Reports a twin that is missing or changed, beside a webhook that skips listed Pods. */
+function findOtherTwin({ twin }: NeededWebhook, webhooks: readonly WebhookReach[]): string[] {
+  if (twin === undefined || !webhooks.some(findNotListed)) return []
+  const twins = webhooks.filter(isTwin)
+  if (twins.some(({ failurePolicy }) => failurePolicy === 'Fail')) return [TWIN_FAILS_CLOSED]
+  // `findGaps` ignores twins, so these are compared as ordinary webhooks.
+  const { unsent, weaker } = findGaps(toOrdinary(twin), twins.map(toOrdinary))
+  return unsent.length + weaker.length > 0 ? [OTHER_TWIN] : []
+}
+
+function toOrdinary<Each extends Pick<Webhook, 'matchConditions'>>(twin: Each): Each {
+  return { ...twin, matchConditions: twin.matchConditions?.map((each) => ({ ...each, name: '' })) }
 }
 
 /**

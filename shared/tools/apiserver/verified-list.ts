@@ -18,8 +18,11 @@ export const NOT_LISTED = 'countersign.dev/not-listed'
 /** The name of the match condition that skips owned objects which pass the ValidatingPolicies. */
 export const NOT_PASSING = 'countersign.dev/not-passing'
 
+/** The name of the match condition that selects the Pods of a pinning webhook's twin. */
+export const FOR_TWIN = 'countersign.dev/for-twin'
+
 /**
- * A term of both match conditions. It mentions `managedFields` only to ignore them, so it does not
+ * A term of `NOT_LISTED` and `NOT_PASSING`. It mentions `managedFields` only to ignore them, so it does not
  * count as reading them.
  */
 export const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
@@ -40,6 +43,8 @@ export function describeSkip(
     const reason = `a controller owns the object, it passes the webhook's policies, and ClusterRole ${VERIFIED_ROLE} lists those policies as current`
     return { reason, mismatch: { kind: 'listed' } }
   }
+  if (condition === FOR_TWIN)
+    return { reason: "this twin gets only a controller's Pod that still has an exempt tag" }
   if (condition !== NOT_LISTED) return { reason: `match condition ${condition} is false` }
   return describeListed(operation)
 }

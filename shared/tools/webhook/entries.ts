@@ -1,5 +1,6 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import type { Environment } from '../../cel/compile/environment.ts'
+import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, isValidatingKind } from '../../policy/types.ts'
 import { NOT_PASSING } from '../apiserver/verified-list.ts'
@@ -12,7 +13,13 @@ import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
 import { listTraits, mayTrustOthers } from './sharing.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
-import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
+import type {
+  WebhookCondition,
+  WebhookNote,
+  WebhookOptions,
+  WebhookPhase,
+  WebhookRule,
+} from './types.ts'
 import { NOT_LISTED, notTheListCondition } from './verified-list/conditions.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import { isShadowed, mayConvert } from './versions.ts'
@@ -31,6 +38,15 @@ export interface Entry {
   timeoutSeconds?: number
   /** Its policy would share a webhook if no other signer could then satisfy its `required`. */
   isApartForEvidence?: boolean
+}
+
+export function getTimeout(
+  { timeoutSeconds }: Entry,
+  phase: WebhookPhase,
+  { timeouts }: WebhookOptions,
+): number {
+  const seconds = timeoutSeconds ?? timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
+  return Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, seconds))
 }
 
 /** A policy and what its webhook needs to know. */

@@ -13,6 +13,7 @@ import {
 } from './verified-list/conditions.ts'
 import { identifyCopy } from './verified-list/passing/condition.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
+import { isTwin } from './verified-list/twin.ts'
 import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
 
@@ -34,7 +35,7 @@ export interface WebhookGaps {
  * known to be harmless is reported.
  */
 export function findGaps(needed: Needed, applied: readonly WebhookReach[]): WebhookGaps {
-  const enforcing = applied.filter((each) => !keepsDigestsOnly(each))
+  const enforcing = applied.filter((each) => !keepsDigestsOnly(each) && !isTwin(each))
   if (enforcing.length === 0) return { unsent: ['there is no webhook'], weaker: [] }
   const lacking: ResourceRule[] = []
   const found: WebhookGaps[] = []

@@ -31,10 +31,12 @@ import { createUrlSegments } from './url-segment.ts'
 import { validateOnce } from './validate-once.ts'
 import { addSettings } from './verified-list/add-settings.ts'
 import { planWithinBudget } from './verified-list/budget.ts'
-import type { planLists } from './verified-list/lists.ts'
+import { planExemptTags } from './verified-list/exempt-tags.ts'
+import { findList, type planLists } from './verified-list/lists.ts'
 import { noteObstacle } from './verified-list/obstacles.ts'
 import { type PassingList, planPassing, splitByLists } from './verified-list/passing/plan.ts'
 import { splitOffPinning } from './verified-list/pinning.ts'
+import { buildTwins, isTwin } from './verified-list/twin.ts'
 import { buildWebhook, type Run } from './webhook.ts'
 
 /**
@@ -88,8 +90,10 @@ const planShared = sharePlans(async (policies, options) => {
   const notes: WebhookNote[] = []
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes, errors })
+  const pinning = inMutate(prepared, options)
   const copied = await planPassing(prepared, options)
-  const plan = await planWithinBudget(prepared, inMutate(prepared, options), copied, options)
+  const { passing, ...lists } = await planWithinBudget(prepared, pinning, copied, options)
+  const plan = { ...(await planExemptTags(lists, prepared, pinning, options)), passing }
   return { sources, prepared, plan, notes, errors, compiled: new Set<string>() }
 })
 
@@ -108,6 +112,8 @@ export interface NeededWebhook {
   source: PolicySource
   phase: WebhookPhase
   webhook: Webhook
+  /** The twin of a webhook that pins, if it has one. */
+  twin?: Webhook | undefined
 }
 
 /** The webhooks that each policy would get if it shared none with another. */
@@ -120,8 +126,10 @@ export async function listNeededWebhooks(
   const needed: NeededWebhook[] = []
   for (const phase of ['validate', 'mutate'] as const) {
     for (const policy of phase === 'mutate' ? inMutate(prepared, options) : inValidate(prepared)) {
-      for (const webhook of (await buildConfiguration(phase, [policy], run)).webhooks)
-        if (!keepsDigestsOnly(webhook)) needed.push({ source: policy.source, phase, webhook })
+      const { webhooks } = await buildConfiguration(phase, [policy], run)
+      const twin = webhooks.find(isTwin)
+      for (const webhook of webhooks.filter((each) => each !== twin && !keepsDigestsOnly(each)))
+        needed.push({ source: policy.source, phase, webhook, twin })
     }
   }
   return needed
@@ -197,22 +205,24 @@ async function buildConfiguration(
     phase,
     baseName,
   )
-  const webhooks = entries
+  const built = entries
     .map((entry, index) => {
       // The policies of one entry have the same selector, and so the same segment.
       const own = entry.sources[0] && hashes?.get(entry.sources[0])
       const isTrial = entry.sources.every(({ base }) => isOnTrial(base, options))
       const segment = own && isTrial ? markTrial(own) : own
-      return buildWebhook(entry, { name: names[index] ?? '', segment }, phase, run)
+      const webhook = buildWebhook(entry, { name: names[index] ?? '', segment }, phase, run)
+      return { webhook, list: findList(run.lists, entry.sources) }
     })
-    .filter(({ rules }) => rules.length > 0)
-    .sort((a, b) => compareTexts(a.name, b.name))
+    .filter(({ webhook }) => webhook.rules.length > 0)
+    .sort((a, b) => compareTexts(a.webhook.name, b.webhook.name))
+  const webhooks = built.map(({ webhook }) => webhook)
   const hasExtractors = policies.some(({ source }) => source.base.images.length > 0)
-  const keeping = await Promise.all(
-    (phase === 'mutate' ? webhooks : []).map((each) =>
-      keepDigestsWebhooks(each, baseName, { hasExtractors }),
-    ),
-  )
+  const pinning = phase === 'mutate' ? built : []
+  const further = await Promise.all([
+    ...pinning.map(({ webhook }) => keepDigestsWebhooks(webhook, baseName, { hasExtractors })),
+    ...pinning.map(({ webhook, list }) => buildTwins(webhook, list, baseName)),
+  ])
   return {
     apiVersion: 'admissionregistration.k8s.io/v1',
     kind: phase === 'mutate' ? 'MutatingWebhookConfiguration' : 'ValidatingWebhookConfiguration',
@@ -222,7 +232,7 @@ async function buildConfiguration(
       ...(annotations === undefined ? {} : { annotations: sortedByKey(annotations) }),
     },
     // Mutations come first, so that the image that is pinned and verified is the one that runs.
-    webhooks: [...(await buildMutating(policies, run)), ...webhooks, ...keeping.flat()],
+    webhooks: [...(await buildMutating(policies, run)), ...webhooks, ...further.flat()],
   }
 }
 

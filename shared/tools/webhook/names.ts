@@ -143,6 +143,11 @@ export async function keepDigestsName(webhookName: string, baseName: string): Pr
   return `keep-digests-${toHex(await sha256(utf8(webhookName))).slice(0, 16)}.mutate.${baseName}`
 }
 
+/** The name of the twin that fails open for a webhook that pins. */
+export async function twinName(webhookName: string, baseName: string): Promise<string> {
+  return `twin-${toHex(await sha256(utf8(webhookName))).slice(0, 16)}.mutate.${baseName}`
+}
+
 /** The name of an annotation guard, with a hash of its selector unless that is the cluster's. */
 export async function annotationGuardName(
   namespaceSelector: LabelSelector,

@@ -1,7 +1,6 @@
-import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
-import type { Entry } from './entries.ts'
+import { type Entry, getTimeout } from './entries.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
@@ -62,15 +61,6 @@ export function buildWebhook(
 /** Custom workloads are neither pinned nor sealed, so they need no mutating webhook. */
 function listMutatedForms({ base, variants }: PolicySource): CompiledPolicy[] {
   return [base, ...variants.filter(({ autogen }) => autogen !== 'extract')]
-}
-
-function getTimeout(
-  { timeoutSeconds }: Entry,
-  phase: WebhookPhase,
-  { timeouts }: WebhookOptions,
-): number {
-  const seconds = timeoutSeconds ?? timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
-  return Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, seconds))
 }
 
 function getClientConfig(

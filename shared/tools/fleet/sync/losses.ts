@@ -4,6 +4,7 @@ import { findGaps } from '../../webhook/gaps.ts'
 import { keepsDigestsOnly } from '../../webhook/keep-digests.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { getRoute } from '../../webhook/url.ts'
+import { isTwin } from '../../webhook/verified-list/twin.ts'
 import { getContent, getWebhooks, listDenyingWebhooks } from '../inspect/cluster/objects.ts'
 import { listUncovered } from '../inspect/cluster/uncovered-namespaces.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
@@ -77,7 +78,7 @@ function readWebhooks(objects: readonly JsonObject[]) {
   return objects.flatMap(getWebhooks).flatMap((webhook) => {
     const [scope, phase, ...names] = getRoute(webhook)
     const reach = readReach(webhook)
-    if (scope === undefined || keepsDigestsOnly(reach)) return []
+    if (scope === undefined || keepsDigestsOnly(reach) || isTwin(reach)) return []
     return [{ route: `${scope}/${phase}`, names, reach }]
   })
 }

@@ -17,6 +17,7 @@ import type {
   WebhookRule,
 } from '../types.ts'
 import { NOT_LISTED, NOT_THE_LIST } from '../verified-list/conditions.ts'
+import { isTwin } from '../verified-list/twin.ts'
 import { annotationGuard, findUncoveredUpdates } from './annotations.ts'
 import { type CompanionBinding, type CompanionPolicy, withBinding } from './objects.ts'
 
@@ -52,9 +53,9 @@ export async function generateCompanionPolicies(
   mutating: WebhookConfiguration,
   options: WebhookOptions,
 ): Promise<Companion> {
-  // The webhooks of MutatingPolicies write neither annotation.
+  // The webhooks of MutatingPolicies write neither annotation, and a listed Pod needs none.
   const webhooks = mutating.webhooks.filter(
-    (each) => !keepsDigestsOnly(each) && !appliesMutations(each),
+    (each) => !keepsDigestsOnly(each) && !appliesMutations(each) && !isTwin(each),
   )
   const updates = findUncoveredUpdates(webhooks)
   const guards = await Promise.all(updates.map((each) => annotationGuard(each, options)))

@@ -5,8 +5,8 @@ import { enclose } from '../condition-forms.ts'
 import { HAS_CONTROLLER } from '../owned.ts'
 import { matchesResource } from '../rules.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
-import { formatFilter } from './filter/apply.ts'
-import type { ImageFilter } from './filter/plan.ts'
+import { formatFilter, formatHasExemptTag } from './filter/apply.ts'
+import type { FilterTerm, ImageFilter } from './filter/plan.ts'
 import {
   GRANT_REASON,
   HOUR_CHARS,
@@ -32,16 +32,30 @@ export interface ListTerms {
   fallible: readonly WebhookCondition[]
   /** The functions would admit every update that only removes finalizers. */
   skipsFinalizers: boolean
+  /** Present if the filter leaves out tags that a webhook pins. */
+  exemptTags?: ExemptTags
+}
+
+/** How the exempt tags of a listed Pod get their digests. */
+export interface ExemptTags {
+  /** The terms of the filter that match those tags. */
+  terms: readonly FilterTerm[]
+  /** The timeout of the webhook's twin. Without a twin, the Pod goes to the webhook itself. */
+  twinSeconds: number | undefined
+  /** False if such a Pod needs the functions during an outage. */
+  failsOpen: boolean
 }
 
 const all = (terms: readonly string[]) => terms.join(' && ')
+
+const HAS_FEW_OWNERS = `size(object.metadata.?ownerReferences.orValue([])) <= ${MAX_LISTED_ITEMS}`
 
 const IS_OWNED_POD = all([
   "request.resource.group == ''",
   "request.resource.resource == 'pods'",
   "request.?subResource.orValue('') == ''",
   "request.operation in ['CREATE', 'UPDATE']",
-  `size(object.metadata.?ownerReferences.orValue([])) <= ${MAX_LISTED_ITEMS}`,
+  HAS_FEW_OWNERS,
   HAS_CONTROLLER,
 ])
 
@@ -108,10 +122,14 @@ export function blankAskedHashes(expression: string): string {
   )
 }
 
-function isListed({ hash, filter }: ListTerms, phase: WebhookPhase): string {
+const IS_SMALL = `size(${CONTAINERS}) + size(${INIT_CONTAINERS}) + size(${VOLUMES}) <= ${MAX_LISTED_ITEMS}`
+
+function isListed({ hash, filter, exemptTags }: ListTerms, phase: WebhookPhase): string {
   const isMutate = phase === 'mutate'
+  // No entry names a covered tag, so a Pod is not skipped while its name has one.
+  const pinnedOnly = isMutate && exemptTags?.twinSeconds === undefined ? exemptTags?.terms : []
   // This CEL must give the same name as `formatEntryName`.
-  const name = `request.namespace + ' ' + ${formatFilter(filter)}.map(l, string(size(l)) + '=' + l.join(',')).join(' ')`
+  const name = `request.namespace + ' ' + ${formatFilter(filter, pinnedOnly)}.map(l, string(size(l)) + '=' + l.join(',')).join(' ')`
   const hasEntry = all([
     `images.all(l, l.all(i, size(i) <= ${MAX_REFERENCE_CHARS}))`,
     askList(hash, name, isMutate ? VERBS.pinned : VERBS.hour),
@@ -119,10 +137,13 @@ function isListed({ hash, filter }: ListTerms, phase: WebhookPhase): string {
   const inTime = filter.terms.some(({ until }) => until !== undefined)
     ? `[${isMutate ? FIELDS_TIME : CREATED}].all(created, ${hasEntry})`
     : hasEntry
-  return all([
-    `size(${CONTAINERS}) + size(${INIT_CONTAINERS}) + size(${VOLUMES}) <= ${MAX_LISTED_ITEMS}`,
-    `[[${IMAGES}]].all(images, ${inTime})`,
-  ])
+  return all([IS_SMALL, `[[${IMAGES}]].all(images, ${inTime})`])
+}
+
+/** CEL that is true if a new Pod could be listed, and has a tag that one of these terms matches. */
+export function hasExemptTag(filter: ImageFilter, { terms }: ExemptTags): string {
+  const inImages = `[[${IMAGES}]].all(images, ${formatHasExemptTag(filter, terms)})`
+  return all([HAS_FEW_OWNERS, HAS_CONTROLLER, IS_SMALL, inImages])
 }
 
 /**

@@ -42,7 +42,10 @@ export interface VerifiedList extends Pick<ListTerms, 'hash'> {
  * The Pods that one image webhook skips, as does the webhook that pins for the same policies. A
  * listed Pod must pass each policy separately, since any of the others may not apply to it.
  */
-export interface ImageList extends VerifiedList, FilterOptions, Pick<ListTerms, 'filter'> {
+export interface ImageList
+  extends VerifiedList,
+    FilterOptions,
+    Pick<ListTerms, 'filter' | 'exemptTags'> {
   /** The hash that a webhook from before 0.6 looks up. Its entries name all images, unfiltered. */
   formerHash: string
   /** The hash with every term of the filter, also those that do not fit into the condition. */

@@ -13,6 +13,7 @@ export type ObstacleReason =
   | 'budget'
   | 'mutating-policy'
   | 'image-review'
+  | 'exempt-tags'
 
 export interface Cause {
   reason: ObstacleReason
@@ -114,4 +115,11 @@ export const IS_REVIEWED: Cause = {
   reason: 'image-review',
   message: 'is also asked through ImagePolicyWebhook, which cannot skip listed Pods',
   fix: "use the webhooks alone: take ImagePolicyWebhook out of the API server's plugins, and then remove imageReview. Nothing then checks the namespaces that the webhooks leave out, such as kube-system",
+}
+
+export const HAS_NO_TWIN: Cause = {
+  reason: 'exempt-tags',
+  message:
+    'pins exempt tags, and the timeouts of the webhooks that fail open leave no time to try that for a listed Pod, so only Pods without such a tag come back',
+  fix: 'lower clusters[].timeouts and the timeouts of the policies that fail open, or let more image policies share a webhook',
 }

@@ -6,10 +6,13 @@ import { checkCoverage } from '#cli/commands/doctor/coverage.ts'
 import { checkIsLast } from '#cli/commands/doctor/later-webhooks.ts'
 import { checkOrder } from '#cli/commands/doctor/order.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
+import type { Webhook } from '#shared/tools/webhook/types.ts'
 import { IS_EXCUSED } from '#shared/tools/webhook/verified-list/passing/condition.ts'
+import { isTwin } from '#shared/tools/webhook/verified-list/twin.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
 import { DOCTOR_SAYS } from '#test/sentences/status.ts'
 import { SYNC_SAYS } from '#test/sentences/sync.ts'
+import { exempting } from '#test/shared/tools/webhook/verified-list/filter-setup.ts'
 import {
   exception,
   matching,
@@ -247,6 +250,40 @@ describe('under replacements', () => {
     await Promise.all([edit(PINNING, NAMESPACED, change), turn(after)])
     expect(await diagnose(checkCoverage, applied)).toMatch(expected)
     expect(await diagnose(checkOrder, applied)).not.toMatch(/^(fail|warn)/)
+  })
+
+  type Change = (twin: Webhook) => Webhook[]
+  const OTHER_TWIN = /^warn: .*the twin is missing or changed/
+
+  test.each<[string, Change, RegExp]>([
+    ['is no gap', (twin) => [twin], /^ok/],
+    ['is missed', () => [], OTHER_TWIN],
+    [
+      'is named if it gets fewer Pods',
+      (twin) => [{ ...twin, objectSelector: { matchLabels: { a: 'b' } } }],
+      OTHER_TWIN,
+    ],
+    [
+      'is named if its condition differs',
+      (twin) => [JSON.parse(JSON.stringify(twin).replace('vendor', 'other'))],
+      OTHER_TWIN,
+    ],
+    [
+      'is named if it fails closed',
+      (twin) => [{ ...twin, failurePolicy: 'Fail' }],
+      /^warn: .*the twin fails closed/,
+    ],
+  ])('the twin of a webhook that pins %s', async (_, change, expected) => {
+    const policyRefs = [{ kind: 'ImageValidatingPolicy', name: 'names' }]
+    const vendor = exempting(['vendor.test/*'], { policyRefs })
+    await writeFile(path.join(folder, 'policies/vendor.yaml'), JSON.stringify(vendor))
+    await Promise.all([edit(PINNING, NAMESPACED), turn(true)])
+    const [pinning, ...others] = JSON.parse(await webhooks('-o', 'json')).items
+    const changed = pinning.webhooks.flatMap((each: Webhook) =>
+      isTwin(each) ? change(each) : each,
+    )
+    const items = [{ ...pinning, webhooks: changed }, ...others]
+    expect(await diagnose(checkCoverage, JSON.stringify({ items }))).toMatch(expected)
   })
 
   test.each([

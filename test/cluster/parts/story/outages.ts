@@ -12,6 +12,9 @@ type Outage = (story: Story, work: () => Promise<void>) => Promise<void>
 
 const SILENT = { mutate: 'slow', validate: 'slow' } as const
 
+/** In a silent network each Pod with an exempt tag waits for the twin, and a controller creates few at once. */
+const COMING_BACK_MS = 300_000
+
 const ROLE = `${RBAC}/clusterroles/countersign-verified`
 const BY_COUNTERSIGN = expect.stringMatching(/webhook "\S*countersign\.dev"/)
 
@@ -107,7 +110,8 @@ export async function listRefused(story: Story): Promise<string[]> {
 
 /**
  * Removes every Pod, starts every CronJob and scales a Deployment up. Expects that the API server
- * stores the Pods of all workloads but `refused`, and calls the functions only for `tagged`.
+ * stores the Pods of all workloads but `refused`, and calls the functions only for `tagged`, and
+ * mutate for an exempt tag.
  */
 async function expectComingBack(
   story: Story,
@@ -135,12 +139,19 @@ async function expectComingBack(
       .map(({ metadata }) => metadata.labels?.app)
       .sort()
   await expect
-    .poll(listNewApps, { message: 'the Pods that have come back' })
+    .poll(listNewApps, { message: 'the Pods that have come back', timeout: COMING_BACK_MS })
     .toEqual(back.flatMap(({ name, replicas }) => Array(replicas).fill(name)).sort())
+  const exempt = story.intent?.exempt
+  const isExemptTag = (image: string) =>
+    exempt !== undefined && image.startsWith(exempt) && !image.includes('@')
   const called = functions.calls
     .slice(earlierCalls)
-    .flatMap(({ request }) => (request?.kind.kind === 'Pod' ? [request.object] : []))
-    .map((object) => object?.metadata.labels?.app)
+    .filter(({ request }) => request?.kind.kind === 'Pod')
+    .map(({ phase, request }) => ({ phase, object: request?.object }))
+    .filter(
+      ({ phase, object }) => !(phase === 'mutate' && object && imagesOf(object).some(isExemptTag)),
+    )
+    .map(({ object }) => object?.metadata.labels?.app)
   expect(called.filter((app) => !tagged.some(({ name }) => name === app))).toEqual([])
   await completeJob(story)
 }

@@ -4,7 +4,9 @@ import { stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { compareTexts, POLICY_KINDS, toClusterScope } from '../../../../policy/types.ts'
 import type { HashPort } from '../../../../ports.ts'
+import { readReach } from '../../../webhook/reach.ts'
 import { parseWebhookUrl, type WebhookUrl } from '../../../webhook/url.ts'
+import { isTwin } from '../../../webhook/verified-list/twin.ts'
 import { listUrls } from '../cluster/installation.ts'
 import { getWebhooks } from '../cluster/objects.ts'
 import type { OwnReport } from './other-deployments.ts'
@@ -50,7 +52,10 @@ export function groupWebhooks(stored: readonly JsonObject[], hash: HashPort): We
   return GROUPS.flatMap(({ name, phase, scope }) => {
     const webhooks = stored.flatMap(getWebhooks).filter((webhook) => {
       const url = parseWebhookUrl(webhook)
-      return url?.phase === phase && toClusterScope(url.scope) === scope
+      // A dry-run Pod has no owner, so no twin gets it.
+      return (
+        url?.phase === phase && toClusterScope(url.scope) === scope && !isTwin(readReach(webhook))
+      )
     })
     const answers = new Set(listUrls([{ webhooks }]).map(({ path }) => hashPath(path, hash)))
     if (webhooks.length === 0) return []

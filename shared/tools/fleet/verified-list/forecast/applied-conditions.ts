@@ -10,6 +10,7 @@ import { StatusError } from '../../../apiserver/status.ts'
 import { readHooks } from '../../../apiserver/webhooks/hook.ts'
 import { selectHook } from '../../../apiserver/webhooks/select.ts'
 import { findAskedHash } from '../../../webhook/verified-list/conditions.ts'
+import { dropPinnedOnly } from '../../../webhook/verified-list/filter/apply.ts'
 import { createList } from '../../rbac/verified-list.ts'
 import { type Entry, formatRules } from '../role.ts'
 
@@ -54,7 +55,8 @@ export async function readAppliedConditions(
   const context = { ...pastContext(cluster, now), isTraced: false }
   return [...new Set(expressions)].flatMap((expression) => {
     const hash = findAskedHash(expression)
-    const matchConditions = [{ name: 'applied', expression }]
+    // Whether a webhook that pins exempt tags stops a Pod is forecast from its failure policy.
+    const matchConditions = [{ name: 'applied', expression: dropPinnedOnly(expression) }]
     const webhook = { rules: [EVERY_CREATION], failurePolicy: 'Fail', matchConditions }
     // The cluster has accepted the condition, so it may use the CEL functions of any version.
     const [hook] = readHooks([{ object: { webhooks: [webhook] } }], 'validate', NEWEST_MINOR)

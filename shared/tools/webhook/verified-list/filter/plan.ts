@@ -22,6 +22,8 @@ export interface FilterTerm {
   namespace?: string
   /** The term applies to Pods created before this time: epoch milliseconds, in whole seconds. */
   until?: number
+  /** The exception skips the whole policy, which then pins no tag either. */
+  skipsPolicy?: true
 }
 
 /**
@@ -118,12 +120,19 @@ export function listExemptTerms(
   const namespaces = listNamespaces(exception) ?? []
   const places = namespaces === 'all' ? [{}] : namespaces.map((namespace) => ({ namespace }))
   const end = expiresAt !== undefined && { until: Math.floor(expiresAt / 1000) * 1000 }
+  const whole = exception.images === undefined && ({ skipsPolicy: true } as const)
   return images.flatMap((glob) => {
     const kind = isLiteral(glob) ? 'named' : 'exempt'
     const pattern = kind === 'named' ? toFullName(glob) : toExemptingPattern(glob)
     if (pattern === undefined) return []
-    return places.map((place) => ({ policy: policyId(policy), kind, pattern, ...place, ...end }))
+    const term = { policy: policyId(policy), kind, pattern, ...end, ...whole } as const
+    return places.map((place) => ({ ...term, ...place }))
   })
+}
+
+/** True if the term's policy does not apply to its images at all, and so pins none of them. */
+export function leavesTags({ kind, skipsPolicy }: FilterTerm): boolean {
+  return kind === 'uncovered' || skipsPolicy === true
 }
 
 /** Terms with the same key share one test in the condition. */

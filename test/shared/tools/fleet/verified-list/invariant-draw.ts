@@ -178,6 +178,27 @@ function drawValidating(random: Random): Document {
   return { ...policy, metadata: { name: 'rule' } }
 }
 
+const IMAGES = '(object.spec.containers + object.spec.?initContainers.orValue([])).map(c, c.image)'
+
+/** ValidatingPolicies whose verdict on a tag depends on whether mutate has pinned it. */
+function listDigestReaders({
+  signed,
+  unsigned,
+}: Supply): [requiring: Document, blocking: Document] {
+  const reading = (test: string) => ({
+    ...validatingDocument({ validations: [{ expression: `${IMAGES}.all(i, ${test})` }] }),
+    metadata: { name: 'digests' },
+  })
+  const blocked = [signed[0]!, unsigned[0]!].map(({ digest }) => `!i.endsWith('${digest}')`)
+  return [reading("i.contains('@')"), reading(blocked.join(' && '))]
+}
+
+/** In an outage a block of a digest misses an exempt tag, so not every test can draw these. */
+export function drawWithDigestReader(random: Random, supply: Supply): Document[] {
+  const documents = drawDocuments(random, supply)
+  return random.chance(0.5) ? [...documents, random.pick(listDigestReaders(supply))] : documents
+}
+
 export function drawDocuments(random: Random, { world }: Supply): Document[] {
   const usual = drawWebhook(random)
   const policies = [
@@ -230,7 +251,8 @@ export function drawChange(random: Random, { world }: Supply, documents: Documen
 }
 
 /** Combinations that decide the invariant, and that a few draws rarely give. */
-export function listRareDocuments({ world }: Supply): Document[][] {
+export function listRareDocuments(supply: Supply): Document[][] {
+  const { world } = supply
   const resourceRules = [{ ...POD_RULE, resources: ['pods'] }]
   const policy = (name: string, expression: string, spec: object = {}) =>
     policyDocument(
@@ -247,6 +269,11 @@ export function listRareDocuments({ world }: Supply): Document[][] {
   const allowing = toException(policy('a', ''), { ...when(IS_STRICT), allowedValues: ['any'] })
   const allowed = `${ALL}.all(i, 'any' in exceptions.allowedValues || ${by('release')} > 0)`
   const relying = policy('b', `${ALL}.all(i, i.contains('/'))`)
+  const [requiring, blocking] = listDigestReaders(supply)
+  const exempting = (...ends: string[]) =>
+    toException(policy('a', ''), { images: ends.map((end) => `${world.registry.host}/${end}`) })
+  const volumes = { images: [{ name: 'volumes', expression: IMAGE_VOLUMES }] }
+  const slow = { webhookConfiguration: { timeoutSeconds: 30 }, failurePolicy: 'Ignore' }
   return [
     [policy('a', SIGNED), policy('b', `${ALL}.all(i, ${by('other')} > 0)`, NO_BACKGROUND)],
     [policy('a', SIGNED, matching(EXCLUDED)), relying],
@@ -254,6 +281,17 @@ export function listRareDocuments({ world }: Supply): Document[][] {
     [policy('a', SIGNED, when("object.metadata.labels.tier == 'strict'"))],
     [policy('a', allowed), allowing],
     [policy('a', allowed, { validationConfigurations: { required: false } }), relying, allowing],
+    [policy('a', SIGNED, volumes), exempting('*'), requiring],
+    [policy('a', SIGNED), exempting('*'), blocking],
+    [policy('a', SIGNED), exempting('*:*'), blocking],
+    [policy('a', SIGNED, { failurePolicy: 'Ignore' }), exempting('*'), blocking],
+    // The slow webhook leaves no time for a twin.
+    [
+      policy('a', SIGNED),
+      exempting('*'),
+      blocking,
+      policy('b', 'true', { ...slow, matchImageReferences: [{ glob: 'unused.test/*' }] }),
+    ],
   ]
 }
 

@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from 'vitest'
 import type { Submission } from '#cli/http/submission.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
-import { withoutDigest } from '#shared/image/pin.ts'
+import { isPinned } from '#shared/image/pin.ts'
 import { getName, objectsAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { ChainResult } from '#shared/tools/apiserver/types.ts'
@@ -18,6 +18,7 @@ import {
   drawChange,
   drawDocuments,
   drawRequests,
+  drawWithDigestReader,
   listRareChanges,
   listRareDocuments,
   NAMESPACES,
@@ -52,11 +53,15 @@ function sortByDoubt(pods: readonly JsonObject[]): JsonObject[] {
   return pods.toSorted((a, b) => getTrust(a) - getTrust(b))
 }
 
-/** True if a validating webhook was not called because of the list. */
-function isSkipped({ steps }: ChainResult, { operation }: Submission): boolean {
+/** True if a webhook whose stage ends in `kind` was not called because of the list. */
+function isSkipped(
+  { steps }: ChainResult,
+  { operation }: Submission,
+  kind = 'validating-webhook',
+): boolean {
   return steps.some(
     ({ stage, reason }) =>
-      stage === 'validating-webhook' && reason.includes(describeListed(operation).reason),
+      stage.endsWith(kind) && reason.includes(describeListed(operation).reason),
   )
 }
 
@@ -71,50 +76,56 @@ async function select(
   return found
 }
 
+function hasCoveredTag(pod: JsonObject): boolean {
+  return listImages(pod).some((image) => image.startsWith(world.registry.host) && !isPinned(image))
+}
+
+function describeEnd({ verdict, object }: ChainResult) {
+  return verdict === 'admitted' ? listImages(object!) : verdict
+}
+
 const create = (object: JsonObject): Submission => ({ operation: 'CREATE', object })
 
-test(
-  'whatever the API server admits by itself, the functions would have admitted',
-  LIMIT,
-  async () => {
-    const seen = { skipped: new Map<string, number>(), denied: 0 }
-    const rare = listRareDocuments(supply)
-    for (const [at, seed] of listSeeds(rare.length + 12).entries()) {
-      const random = new Random(seed)
-      const { pods, list, deploy, play } = drawCluster(random, supply)
-      const documents = rare[at] ?? drawDocuments(random, supply)
-      const { webhooks, plain, answer, description } = await deploy(documents)
-      const listing = await createChain([...RELABELLED, ...webhooks, ...list])
-      const asking = await createChain([...RELABELLED, ...plain])
-      const listed = await select(sortByDoubt(pods), 3, async (pod) =>
-        isSkipped(await play(listing, create(pod), answer), create(pod)),
-      )
-      const unlabelled = withMetadata(sortByDoubt(pods)[0]!, { labels: {} })
-      // An exempt image needs no digest, and gets one only from the functions.
-      const mayExempt = documents.some(({ kind }) => kind === 'PolicyException')
-      const getImages = ({ object }: ChainResult) =>
-        listImages(object!).map((image) => (mayExempt ? withoutDigest(image) : image))
-      for (const pod of [...listed, unlabelled]) {
-        const { object: stored } = await play(unguarded, create(pod), DOWN)
-        const { creations, updates } = drawRequests(random, supply, pod, stored!)
-        const requests = pod === unlabelled ? updates : [...creations, random.pick(updates)]
-        for (const [what, submission] of requests) {
-          const result = await play(listing, submission, answer)
-          if (result.verdict !== 'admitted') seen.denied++
-          if (result.verdict !== 'admitted' || !isSkipped(result, submission)) continue
-          seen.skipped.set(what, (seen.skipped.get(what) ?? 0) + 1)
-          const asked = await play(asking, submission, answer)
-          const about = `seed ${seed}, ${what}: ${JSON.stringify(submission)} under ${description}`
-          expect(asked.status.message, about).toBe('')
-          expect(getImages(result), about).toEqual(getImages(asked))
-        }
-      }
+test('while the functions answer, the list changes no verdict and no image', LIMIT, async () => {
+  const seen = { skipped: new Map<string, number>(), denied: 0, pinned: 0 }
+  const rare = listRareDocuments(supply)
+  for (const [at, seed] of listSeeds(rare.length + 12).entries()) {
+    const random = new Random(seed)
+    const { pods, list, deploy, play } = drawCluster(random, supply)
+    const documents = rare[at] ?? drawWithDigestReader(random, supply)
+    const { webhooks, plain, answer, description } = await deploy(documents)
+    const listing = await createChain([...RELABELLED, ...webhooks, ...list])
+    const asking = await createChain([...RELABELLED, ...plain])
+    const compare = async (submission: Submission, what: string) => {
+      const result = await play(listing, submission, answer)
+      if (result.verdict !== 'admitted') seen.denied++
+      if (!isSkipped(result, submission, 'webhook')) return
+      const asked = await play(asking, submission, answer)
+      const about = `seed ${seed}, ${what}: ${JSON.stringify(submission)} under ${description}`
+      expect(describeEnd(result), about).toEqual(describeEnd(asked))
+      if (result.verdict !== 'admitted' || !isSkipped(result, submission)) return
+      seen.skipped.set(what, (seen.skipped.get(what) ?? 0) + 1)
+      if (hasCoveredTag(submission.object!) && !hasCoveredTag(result.object!)) seen.pinned++
     }
-    for (const what of ['strict', 'other', 'made up', 'released'])
-      expect(seen.skipped.get(what) ?? 0, what).toBeGreaterThan(5)
-    expect(seen.denied).toBeGreaterThan(10)
-  },
-)
+    const isListed = (client: typeof answer) => async (pod: JsonObject) =>
+      isSkipped(await play(listing, create(pod), client), create(pod))
+    const listed = await select(sortByDoubt(pods), 3, isListed(answer))
+    const others = pods.filter((pod) => hasCoveredTag(pod) && !listed.includes(pod))
+    // Once its tag is pinned, a Pod may no longer be listed.
+    for (const pod of await select(others, 3, isListed(DOWN))) await compare(create(pod), 'tagged')
+    const unlabelled = withMetadata(sortByDoubt(pods)[0]!, { labels: {} })
+    for (const pod of [...listed, unlabelled]) {
+      const { object: stored } = await play(unguarded, create(pod), DOWN)
+      const { creations, updates } = drawRequests(random, supply, pod, stored!)
+      const requests = pod === unlabelled ? updates : [...creations, random.pick(updates)]
+      for (const [what, submission] of requests) await compare(submission, what)
+    }
+  }
+  for (const what of ['strict', 'other', 'made up', 'released'])
+    expect(seen.skipped.get(what) ?? 0, what).toBeGreaterThan(5)
+  expect(seen.denied).toBeGreaterThan(10)
+  expect(seen.pinned).toBeGreaterThan(5)
+})
 
 /** An outage gets past a webhook that fails open with or without the list, but not past a mutation's effect. */
 function dropOpenWebhooks(configurations: readonly JsonObject[]): JsonObject[] {
@@ -176,7 +187,9 @@ test(
     for (const seed of listSeeds(10)) {
       const random = new Random(seed)
       const { pods, namespaces, list, platform, signal, deploy, play } = drawCluster(random, supply)
-      const { files, target, webhooks, description } = await deploy(drawDocuments(random, supply))
+      const { files, target, webhooks, description } = await deploy(
+        drawWithDigestReader(random, supply),
+      )
       const report = await auditClusters(files.deployment, [target], {
         platform,
         signal,

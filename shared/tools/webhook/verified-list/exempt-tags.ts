@@ -1,0 +1,130 @@
+import { WRITE_TIMEOUT_MS } from '../../../limits/api-server.ts'
+import { policyId } from '../../../policy/types.ts'
+import { type Entry, getTimeout, groupIntoEntries, type Prepared } from '../entries.ts'
+import { groupInOrder, isReinvoked } from '../mutating.ts'
+import { mergeSelectors, selectsNothing } from '../selectors.ts'
+import { checksImages, mutates } from '../sources.ts'
+import type { WebhookOptions } from '../types.ts'
+import { matchesWorkload, PODS } from '../workloads.ts'
+import { type FilterTerm, leavesTags } from './filter/plan.ts'
+import { findList, type PlannedList } from './lists.ts'
+import { HAS_NO_TWIN, type Obstacle } from './obstacles.ts'
+
+/** What the webhooks of one request may take, in seconds. The rest is for the API server's own work. */
+const REQUEST_SECONDS = WRITE_TIMEOUT_MS / 1000 - 2
+
+/** A twin with fewer seconds would often fail open while the functions are up. */
+const MIN_TWIN_SECONDS = 3
+
+/** The API server calls a webhook that pins once more if the Pod has changed since. */
+const ROUNDS = 2
+
+interface Plan {
+  lists: PlannedList[]
+  obstacles: Obstacle[]
+}
+
+/**
+ * Decides how the exempt tags of listed Pods get their digests. A webhook that fails open takes
+ * such Pods itself. One that fails closed gets a twin, unless a silent network would then make the
+ * request time out. In that case it takes them itself too, and its policies are obstacles.
+ *
+ * @param inMutate those of `policies` that get a mutating webhook
+ */
+export async function planExemptTags(
+  plan: Plan,
+  policies: readonly Prepared[],
+  inMutate: readonly Prepared[],
+  options: WebhookOptions,
+): Promise<Plan> {
+  // In audit mode, mutate pins nothing.
+  if (plan.lists.length === 0 || options.replacements?.isAuditMode) return plan
+  const pinning = await groupIntoEntries(inMutate.filter(({ source }) => checksImages(source)))
+  const exempting = pinning.flatMap((entry) => {
+    const list = findList(plan.lists, entry.sources)
+    const terms = list ? listPinnedTerms(list, entry) : []
+    return list && terms.length > 0 ? [{ entry, list, terms }] : []
+  })
+  if (exempting.length === 0) return plan
+  const closed = exempting.map(({ entry }) => entry).filter((entry) => !failsOpen(entry))
+  const open = {
+    mutating: groupInOrder(policies.filter(({ source }) => mutates(source))).filter(failsOpen),
+    pinning: pinning.filter(failsOpen),
+    validating: (await groupIntoEntries(policies.filter(({ source }) => !mutates(source)))).filter(
+      failsOpen,
+    ),
+  }
+  const planned = exempting.map(({ entry, list, terms }) => {
+    const twinSeconds = failsOpen(entry) ? undefined : fitTimeout(entry, closed, open, options)
+    const exemptTags = {
+      terms,
+      twinSeconds,
+      failsOpen: failsOpen(entry) || twinSeconds !== undefined,
+    }
+    return { entry, list, exemptTags }
+  })
+  const blocking = planned
+    .filter(({ exemptTags }) => !exemptTags.failsOpen)
+    .flatMap(({ entry: { sources, selectors }, exemptTags: { terms } }) =>
+      sources
+        .filter(({ base }) => terms.some(({ policy }) => policy === policyId(base)))
+        .map(({ base }) => ({ ...HAS_NO_TWIN, policy: base, selectors })),
+    )
+    .filter(({ policy }) => plan.obstacles.every((each) => each.policy !== policy))
+  return {
+    lists: plan.lists.map((list) => {
+      const own = planned.find((each) => each.list === list)
+      return own ? { ...list, exemptTags: own.exemptTags } : list
+    }),
+    obstacles: [...plan.obstacles, ...blocking],
+  }
+}
+
+/** The terms that leave a tag out of an entry although this webhook would pin it. */
+function listPinnedTerms({ filter }: PlannedList, { sources }: Entry): FilterTerm[] {
+  const ids = sources.filter(({ base }) => base.mutateDigest).map(({ base }) => policyId(base))
+  return filter.terms
+    .filter((term) => ids.includes(term.policy) && !leavesTags(term))
+    .filter(({ kind, pattern }) => kind !== 'named' || !pattern.includes('@'))
+}
+
+function failsOpen({ identity }: Entry): boolean {
+  return identity.failure === 'ignore'
+}
+
+/**
+ * Shares the time that the `open` webhooks leave among the twins that one Pod can meet. A webhook
+ * that fails closed takes none of it, because a Pod that comes back skips that webhook.
+ */
+function fitTimeout(
+  entry: Entry,
+  twinned: readonly Entry[],
+  open: Record<'mutating' | 'pinning' | 'validating', readonly Entry[]>,
+  options: WebhookOptions,
+): number | undefined {
+  const meet = (others: readonly Entry[]) => others.filter((other) => maySharePod(entry, other))
+  const inTurn = [
+    ...meet(open.mutating).map(
+      (each) => getTimeout(each, 'mutate', options) * (isReinvoked(each) ? ROUNDS : 1),
+    ),
+    ...meet(open.pinning).map((each) => getTimeout(each, 'mutate', options) * ROUNDS),
+    // Validating webhooks are called in parallel.
+    Math.max(0, ...meet(open.validating).map((each) => getTimeout(each, 'validate', options))),
+  ]
+  const left = inTurn.reduce((rest, seconds) => rest - seconds, REQUEST_SECONDS)
+  const share = Math.floor(left / ROUNDS / Math.max(1, meet(twinned).length))
+  const own = getTimeout(entry, 'mutate', options)
+  return share < Math.min(own, MIN_TWIN_SECONDS) ? undefined : Math.min(own, share)
+}
+
+/** False only if the other webhook gets no new Pod that this one gets. */
+function maySharePod({ selectors }: Entry, other: Entry): boolean {
+  const both = {
+    namespaceSelector: mergeSelectors(
+      selectors.namespaceSelector,
+      other.selectors.namespaceSelector,
+    ),
+    objectSelector: mergeSelectors(selectors.objectSelector, other.selectors.objectSelector),
+  }
+  return selectsNothing(both) === undefined && matchesWorkload(other.rules, PODS, ['CREATE'])
+}
