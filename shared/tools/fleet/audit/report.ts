@@ -88,6 +88,7 @@ export type BlockReason =
   | 'tag'
   | 'pin-pods'
   | 'foreign-tag'
+  | 'exempt-tag'
   | 'too-large'
   | 'rejected'
   | 'exception'
@@ -103,7 +104,11 @@ export type BlockReason =
   | 'not-granted'
   | 'no-list'
 
-export type RiskReason = 'exception-ends' | 'injected-image' | 'stored-mutation'
+export type RiskReason =
+  | 'exception-ends'
+  | 'exception-names-tag'
+  | 'injected-image'
+  | 'stored-mutation'
 
 export interface WorkloadGroup<Reason = string> {
   reason: Reason

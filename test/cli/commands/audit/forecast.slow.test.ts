@@ -97,6 +97,68 @@ describe('an exempt image', () => {
   ])('%s', check)
 })
 
+describe('an exempt tag, which is bare during an outage,', () => {
+  const requiring = (test: string) =>
+    validatingDocument({ validations: [{ expression: `object.spec.containers.all(c, ${test})` }] })
+  const DIGESTS = [exception(VENDOR), requiring("c.image.contains('@')")]
+  const BARE = '0 of 1, exempt-tag rule'
+  const slow = policy(
+    {
+      ...IGNORE,
+      matchImageReferences: [{ glob: 'unused.test/*' }],
+      webhookConfiguration: { timeoutSeconds: 30 },
+    },
+    'slow',
+  )
+
+  test.each<Row>([
+    ['fails a policy that requires digests', [web(unsigned.tagged)], DIGESTS, BARE],
+    [
+      'does so although the running Pod has a digest',
+      deployed(unsigned.tagged, [`${unsigned.tagged}@${unsigned.digest}`], PINNED),
+      DIGESTS,
+      BARE,
+    ],
+    [
+      'does so as a sidecar',
+      deployed(signed.pinned, [signed.pinned, `${unsigned.tagged}@${unsigned.digest}`], PINNED),
+      DIGESTS,
+      BARE,
+    ],
+    [
+      'passes it with the advised digest',
+      [web(`${unsigned.reference}@${unsigned.digest}`)],
+      DIGESTS,
+      '1 of 1',
+    ],
+    [
+      'is not blamed for another violation',
+      [web(unsigned.tagged)],
+      [exception(VENDOR), requiring('has(c.ports)')],
+      '0 of 1, violation rule',
+    ],
+    [
+      'is at risk if its exception does not match its digest',
+      [web(unsigned.tagged)],
+      [exception({ images: [unsigned.tagged] })],
+      '1 of 1, risk exception-names-tag',
+    ],
+    [
+      'is not with the advised patterns',
+      [web(unsigned.tagged)],
+      [exception({ images: [':*', '@*'].map((end) => unsigned.reference + end) })],
+      '1 of 1',
+    ],
+    [
+      'is blocked if no twin fits the timeouts',
+      [web(unsigned.tagged)],
+      [exception(VENDOR), slow],
+      '0 of 1, blocking-policy signed',
+    ],
+    ['is not with a digest', [web(unsigned.pinned)], [exception(VENDOR), slow], '1 of 1'],
+  ])('%s', check)
+})
+
 describe('a ValidatingPolicy', () => {
   const validations = [{ expression: "object.metadata.?labels.?team.orValue('') != ''" }]
   const rule = validatingDocument({ validations })

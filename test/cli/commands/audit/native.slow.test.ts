@@ -8,7 +8,15 @@ import { labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
 import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
 import type { Setup } from './setup.ts'
-import { cluster, deployed, startForecasts, summarize, web } from './verified-list-setup.ts'
+import {
+  cluster,
+  deployed,
+  exception,
+  PINNED,
+  startForecasts,
+  summarize,
+  web,
+} from './verified-list-setup.ts'
 
 const { BARE, policy, run, signed, unsigned } = await startForecasts()
 
@@ -83,6 +91,7 @@ test.each<[string, JsonObject[], string, Setup?]>([
   ['a label that a MutatingAdmissionPolicy adds', [WEB, ...changing(ADD_TEAM), ...requiring(HAS_TEAM)], PASSES],
   ['a label that is not added in an outage', [WEB, ...requiring(HAS_TEAM)], '0; 0 of 1, native-refusal native', { policies: [policy(), ADDS_TEAM] }],
   ['a digest that is not added in an outage', [...deployed(OTHER, [`${OTHER}@${signed.digest}`]), ...PINNED_ONLY], '0; 0 of 1, native-refusal native'],
+  ["an exempt sidecar's digest that is not added in an outage", [...deployed(signed.pinned, [signed.pinned, `${unsigned.tagged}@${unsigned.digest}`], PINNED), ...PINNED_ONLY], '0 skip; 0 of 1, native-refusal native', { policies: [policy(), exception({ images: [`${unsigned.reference}*`] })] }],
   ['a digest that admission may add', [web(OTHER), ...PINNED_ONLY], '0 undecided; 0 of 1, native-refusal native'],
   ['a rewrite to a signed image', [web(unsigned.pinned), ...replacing(unsigned.pinned, signed.pinned)], PASSES],
   ['a rewrite to an unsigned image', [NIGHTLY, ...replacing(signed.pinned, unsigned.pinned)], '1 fail; 0 of 1, rejected signed'],

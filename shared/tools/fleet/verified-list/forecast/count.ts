@@ -8,6 +8,7 @@ import type { HashPort } from '../../../../ports.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { selectPolicies, toWebhookOptions } from '../../../webhook/cluster-options.ts'
 import { findVerifiedLists } from '../../../webhook/verified-list/cluster.ts'
+import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import { parseMinor } from '../../../webhook/version.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../../audit/listing.ts'
@@ -17,6 +18,7 @@ import type { ExpectedPod } from '../expected-pod.ts'
 import { getValidity } from '../role.ts'
 import { listReplacedWorkloads, type ReplacedWorkload } from '../workloads.ts'
 import { type CallFinder, createCallFinder } from './calls.ts'
+import { forecastWithBareTags, listExemptTags, withBareTags } from './exempt-tags.ts'
 import { createImageForecast, type ImageForecast } from './images.ts'
 import { createListLookup } from './lookup.ts'
 import { createNativeForecast } from './native.ts'
@@ -35,6 +37,9 @@ interface SkippableWebhook<Forecaster> {
 interface Run {
   cluster: ClusterConfig
   listing: Listing
+  lists: readonly ImageList[]
+  /** Epoch milliseconds. */
+  now: number
   images: readonly SkippableWebhook<ImageForecast>[]
   passing: readonly SkippableWebhook<PassingForecast>[]
   obstacles: readonly Obstacle[]
@@ -64,6 +69,8 @@ export async function forecastOutage(
   const run: Run = {
     cluster,
     listing,
+    lists,
+    now: clock.now,
     obstacles,
     images: await Promise.all(
       lists.map(async (list) => ({
@@ -87,7 +94,10 @@ export async function forecastOutage(
     (await listReplacedWorkloads(listing, ports)).map(async (workload) => {
       const all = await forecastWorkload(workload, run)
       const blocks = addNativeBlocks(
-        workload,
+        {
+          ...workload,
+          next: workload.next.map((pod) => withBareTags(pod, findExemptTags(pod, run))),
+        },
         all.flatMap((each) => each.blocks),
       )
       return { workload, blocks, risks: all.flatMap(({ risks = [] }) => risks) }
@@ -183,11 +193,18 @@ async function forecastPod(
   const mayLackMutation =
     workload.running.includes(pod.object) && passing.length > 0 && skippedMutations.length > 0
   const mutations = skippedMutations.map(policyKey).join(', ')
+  const tags = findExemptTags(pod, run)
   return [
     { blocks, risks: mayLackMutation ? [toRisk('stored-mutation', cluster.name, mutations)] : [] },
     ...(await Promise.all(images.map(({ forecast }) => forecast(workload, pod)))),
-    ...passing.map(({ forecast }) => forecast(pod, user)),
+    ...passing.map(({ forecast }) =>
+      forecastWithBareTags(pod, tags, cluster.name, (each) => forecast(each, user)),
+    ),
   ]
+}
+
+function findExemptTags(pod: ExpectedPod, { lists, now }: Run): string[] {
+  return lists.flatMap((list) => listExemptTags(list, pod, now))
 }
 
 function forecastJob(job: JsonObject, run: Run): Forecast[] {

@@ -15,6 +15,7 @@ import { getImage, listImageItems, listImages, mapImages } from '../pod-images.t
 import type { EntryVerdict } from '../verdicts.ts'
 import { createNameVerifier, type NameVerifier } from '../verify-entry.ts'
 import type { ReplacedWorkload } from '../workloads.ts'
+import { explainMissingTwin, listExemptTags, pinTags } from './exempt-tags.ts'
 import { adviseOnTag, type Block, type Risk, toBlock, toRisk } from './reasons.ts'
 import {
   createExceptionFinder,
@@ -68,7 +69,11 @@ async function forecast(each: PodForecastInput): Promise<Forecast> {
   const presence = lookup.find({ list, name, object: pod.object, user: getUser(pod) })
   if (presence !== 'listed' && verdict.status !== 'pass')
     return { blocks: [toBlock('unavailable', cluster.name, { detail: verdict.message })] }
-  return { blocks: explainPresence(presence, each), risks: await findRisks(name, each) }
+  const tags = listExemptTags(list, pod, each.now)
+  return {
+    blocks: [...explainPresence(presence, each), ...explainMissingTwin(list, tags)],
+    risks: await findRisks(name, each),
+  }
 }
 
 function getName(
@@ -187,8 +192,10 @@ async function explainTag(
   const pinned = workload.running.flatMap(listImages).find((image) => image.startsWith(`${tag}@`))
   if (ofException && (pinned === undefined || (await failsWithoutException(pinned, each))))
     return ofException
-  if (pod.foreign.some((image) => withoutDigest(image) === tag))
-    return toBlock('foreign-tag', cluster.name, { policy, detail: tag })
+  if (pod.foreign.some((image) => withoutDigest(image) === tag)) {
+    const isMutated = listExemptTags(list, pod, each.now).length > 0
+    return toBlock('foreign-tag', cluster.name, { policy, detail: tag, isMutated })
+  }
   const isPinning = list.policies.some((one) => policyKey(one) === policy && one.mutateDigest)
   return adviseOnTag({ policy, detail: tag }, workload, isPinning && cluster.mode !== 'audit')
 }
@@ -202,7 +209,11 @@ async function findRisks(name: string, each: PodForecastInput): Promise<Risk[]> 
   const sidecars = listImageItems(pod.object).filter((item) =>
     pod.injected?.includes(String(item.name)),
   )
+  const namedTags = listExemptTags(list, pod, now).filter(
+    (tag) => getName(pinTags(pod.object, [tag]), each) !== name,
+  )
   return [
+    ...namedTags.map((tag) => toRisk('exception-names-tag', cluster.name, tag)),
     ...(verdicts.some(isRejection)
       ? [describeEnding(findExceptions(pod.object, getUser(pod)), each)]
       : []),

@@ -21,6 +21,8 @@ interface ReasonDetails {
    */
   mayExempt?: boolean
   maxItems?: number | undefined
+  /** True if mutate gets the Pod even once it is listed, so that any digest may be mutate's. */
+  isMutated?: boolean
 }
 
 type Texts = (
@@ -45,9 +47,15 @@ const TEXTS: Record<
     `policy ${policy} is evaluated for each new Job, and the API server cannot do that by itself`,
     'remove jobs from its resourceRules, or under autogen from podControllers. Only the Pods of a Job are then checked, and only if the policy matches Pods',
   ],
-  'foreign-tag': ({ policy }) => [
+  'foreign-tag': ({ policy, isMutated }) => [
     `another webhook or an operator sets an image that policy ${policy} covers, and may set it without a digest`,
-    "configure that webhook or operator with the image's digest, and restart the Pods. After the next refresh, restart one Pod again, so that the audit can see that the Pod arrives with the digest",
+    isMutated
+      ? "configure that webhook or operator with the image's digest and no tag, as IMAGE@sha256:…, and restart the Pods. The audit can then see that the Pod arrives with the digest"
+      : "configure that webhook or operator with the image's digest, and restart the Pods. After the next refresh, restart one Pod again, so that the audit can see that the Pod arrives with the digest",
+  ],
+  'exempt-tag': ({ policy }) => [
+    `the Pod passes policy ${policy} only with the digest of an exempt tag, which is not pinned during an outage`,
+    `write the digest into the template or the injector's settings, as IMAGE@sha256:…, and exempt 'IMAGE@*' unless the exception matches that already`,
   ],
   'too-large': ({ maxItems }) => [
     maxItems === undefined
@@ -105,6 +113,10 @@ const RISKS: Record<RiskReason, Texts> = {
   'exception-ends': () => [
     'it depends on an exception that expires within replacements.validHours',
     `make the workload pass without the exception, or extend the exception's expiresAt, ${DEPLOY_AND_SYNC}`,
+  ],
+  'exception-names-tag': () => [
+    'its exception names a tag, so once that tag is pinned, the functions verify all images of the Pod, which fails while a key service or another registry is down',
+    `write the patterns 'REPOSITORY:*' and 'REPOSITORY@*', which exempt every image of that repository, ${DEPLOY_AND_SYNC}`,
   ],
   'stored-mutation': () => [
     'its running Pod may pass the ValidatingPolicies only because of a MutatingPolicy, which does not run during an outage',
