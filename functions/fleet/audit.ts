@@ -18,6 +18,7 @@ import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { waitOutPauses } from '#shared/tools/fleet/audit/wait-out.ts'
 import { createEntryVerifier } from '#shared/tools/fleet/verified-list/entries.ts'
+import { countRefreshed } from '#shared/tools/fleet/verified-list/forecast/refreshed.ts'
 import type { EntryVerifier } from '#shared/tools/fleet/verified-list/verdicts.ts'
 
 interface Options extends Omit<AuditOptions, 'live' | 'context' | 'now'> {
@@ -71,7 +72,14 @@ export function openAudit(
   const getPlan = createPlanner(listed, undefined)
   const list = once(() => listTarget(target, all, { getPlan, onProgress: options.onProgress }))
   return {
-    verifyEntries: async (...call) => createEntryVerifier(list, await getPorts())(...call),
+    async verifyEntries(...call) {
+      const ports = await getPorts()
+      const results = await createEntryVerifier(list, ports)(...call)
+      return {
+        ...results,
+        count: (files, entries) => countRefreshed(files, { entries, results }, list, ports),
+      }
+    },
     audit: async () =>
       auditFleet(all, [target], { ...(await getPorts()), ...(willAudit && { getListing: list }) }),
   }

@@ -72,8 +72,8 @@ your files but denies no image has the status "audit-only" or "covers-nothing". 
 denies unsigned images but does not match your files has the status "differs". One that denies
 what cannot be verified during an outage has the status "fails-closed".
 
-For a cluster with a verified list, status also says when the list expires, and which policies
-would block the listed Pods during an outage.
+For a cluster with a verified list, status also says how many workloads would come back during an
+outage, as of the last refresh, when the list expires, and which policies would block listed Pods.
 
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 

@@ -45,7 +45,7 @@ export interface AuditOptions extends Omit<ClusterOptions, 'getPlan' | 'tally'> 
   isUndeployed?: boolean
   /**
    * Counts the workloads whose Pods could be replaced during an outage. Only the command line
-   * passes this function, because it has to load the model of the API server.
+   * passes this function. The controller's refresh makes that count for `status`.
    */
   forecastOutage?:
     | ((

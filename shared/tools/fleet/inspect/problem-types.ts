@@ -312,6 +312,11 @@ const TABLE = {
     meaning: 'The list has no entry',
     advice: 'Refresh, and run an audit',
   },
+  'replacements-none': {
+    ...about('list', ['note'], 'gap'),
+    meaning: 'The last refresh found that no workload would come back',
+    advice: 'Run an audit, change what it names, and refresh',
+  },
   'replacements-outdated': {
     ...about('list', ['note'], 'plain'),
     meaning: 'Entries were made for other policies or settings',

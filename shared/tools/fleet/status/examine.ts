@@ -33,7 +33,7 @@ import { pickTestImage } from '../test-image.ts'
 import { listSettingsProblems } from './differences.ts'
 import type { ClusterStatus, ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
-import { examineVerifiedList, STATIC_WEBHOOKS_IGNORE_LIST } from './verified-list.ts'
+import { examineVerifiedList, noteForecast, STATIC_WEBHOOKS_IGNORE_LIST } from './verified-list.ts'
 import { examineWebhooks } from './webhooks.ts'
 
 /** The time for a direct call that only explains a failure, in milliseconds. */
@@ -77,7 +77,8 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
     noteVersion(client, cluster),
   ])
   record({ problems: notes.flat() })
-  record(await checkVerifiedList(run, applied))
+  const { ofList, ofForecast } = await checkVerifiedList(run, applied)
+  record(ofList)
   const token = applied.listed?.token
   const { caBundle, ...ofCaFile } = await getCaBundle(run, applied)
   record(ofCaFile)
@@ -98,6 +99,7 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
   const { state, problems } = examineWebhooks(applied, wanted, differences, run)
   const ofPlatform = notePlatformExclusions(namespaces, applied.own, { platform, wanted })
   record({ webhooks: state, problems: [...problems, ...ofBreakGlass, ...ofPlatform] })
+  if (differences.changes.length === 0 && !notLast) record(ofForecast)
   const comparison = await testStoredWebhooks(run, applied, namespaces, caBundle)
   record(describeComparison(run, comparison))
   if (comparison.state === 'down') return
@@ -135,11 +137,22 @@ async function getCaBundle(
   }
 }
 
-async function checkVerifiedList(run: Run, { own }: Applied): Promise<Findings> {
+/** `ofForecast` holds only for webhooks that match the files, since the refresh has assumed those. */
+async function checkVerifiedList(
+  run: Run,
+  { own }: Applied,
+): Promise<Record<'ofList' | 'ofForecast', Findings>> {
   const { cluster, obstacles } = run
-  if (cluster.replacements === undefined) return {}
-  const { list, problems } = await examineVerifiedList(run, cluster.replacements, own)
-  return { replacements: { ...list, obstacles }, problems }
+  if (cluster.replacements === undefined) return { ofList: {}, ofForecast: {} }
+  const { list, problems, forecast } = await examineVerifiedList(run, cluster.replacements, own)
+  const ofForecast = forecast && {
+    replacements: { ...list, forecast, obstacles },
+    problems: noteForecast(forecast, run, problems),
+  }
+  return {
+    ofList: { replacements: { ...list, obstacles }, problems },
+    ofForecast: ofForecast ?? {},
+  }
 }
 
 /**

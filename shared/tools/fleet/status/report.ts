@@ -3,6 +3,7 @@ import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import type { ObstacleReason } from '../../webhook/verified-list/obstacles.ts'
 import type { CheckFinding } from '../inspect/check/findings.ts'
 import type { Problem } from '../inspect/problems.ts'
+import type { RecordedForecast } from '../verified-list/recorded-forecast.ts'
 
 /** What `countersign status -o json` prints. */
 export interface StatusReport {
@@ -89,6 +90,11 @@ export interface ListStatus {
   outdated?: number
   /** When the first of `entries` expires, RFC 3339. */
   until?: string
+  /**
+   * How many workloads would come back, as the last refresh has counted. It is absent unless that
+   * count was made for the present entries, webhooks and files.
+   */
+  forecast?: RecordedForecast
   /** The policies that stop listed Pods during an outage. */
   obstacles: { kind: string; policy: string; reason: ObstacleReason }[]
 }

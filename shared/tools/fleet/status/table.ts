@@ -63,7 +63,9 @@ export function summarizeStatus(clusters: readonly ClusterStatus[]): string {
 
 /** Lists the columns of the status table, for a terminal and for the audit's page. */
 export function listStatusColumns(clusters: readonly ClusterStatus[]): readonly string[] {
-  return clusters.some(({ replacements }) => replacements) ? [...COLUMNS, 'Listed'] : COLUMNS
+  return clusters.some(({ replacements }) => replacements)
+    ? [...COLUMNS, 'Come back', 'Listed']
+    : COLUMNS
 }
 
 /** Lists one cluster's cells for all columns that a table can have. An unknown value is a dash. */
@@ -90,6 +92,7 @@ export function listStatusCells(cluster: ClusterStatus): string[] {
     ...counts,
     describeCoverage(cluster),
     ends,
+    describeForecast(cluster),
     describeList(cluster),
   ]
 }
@@ -100,6 +103,13 @@ function describeCoverage({ coverage }: ClusterStatus): string {
   const sampled = isSample ? ' sampled' : ''
   const more = partly > 0 ? ` (${numberText(partly)} partly)` : ''
   return `${numberText(denying)} of ${numberText(images)}${sampled}${more}`
+}
+
+function describeForecast({ replacements }: ClusterStatus): string {
+  if (replacements?.forecast === undefined) return '-'
+  const { comeBack, workloads, time, ignoresNativePolicies } = replacements.forecast
+  const bound = ignoresNativePolicies && comeBack > 0 ? 'up to ' : ''
+  return `${bound}${numberText(comeBack)} of ${numberText(workloads)} at ${time.replace(/:\d\dZ$/, 'Z')}`
 }
 
 function describeList({ replacements: list }: ClusterStatus): string {

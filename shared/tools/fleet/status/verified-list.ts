@@ -19,6 +19,7 @@ import { formatSetupCommand } from '../rbac/verified-list.ts'
 import { asksFor, listVerifiedListConditions } from '../verified-list/conditions.ts'
 import { type Grant, reviewGrant } from '../verified-list/grant.ts'
 import { isUsable, type Lists, listHashes } from '../verified-list/hashes.ts'
+import { type RecordedForecast, readForecast } from '../verified-list/recorded-forecast.ts'
 import { getAlarmSeconds } from '../verified-list/remaining.ts'
 import {
   findFirstEnd,
@@ -49,6 +50,8 @@ interface Reader extends Subject {
 interface ExaminedList {
   list: Omit<ListStatus, 'obstacles'>
   problems: Problem[]
+  /** It holds only if the stored webhooks are those of the files. */
+  forecast?: RecordedForecast | undefined
 }
 
 /**
@@ -129,7 +132,26 @@ export async function examineVerifiedList(
   return {
     list: isUsed ? list : { ...list, state: 'unused' },
     problems: [...(ofGrant ? [ofGrant] : []), ...problems],
+    // If every policy needs the functions, no webhook has a list to ask for.
+    forecast: isUsed || hashes.length === 0 ? readForecast(reader, files, found) : undefined,
   }
+}
+
+/** Says so if no workload would come back, unless `problems` has an empty list as the cause. */
+export function noteForecast(
+  { workloads, comeBack, time }: RecordedForecast,
+  { cluster, commands }: Pick<Reader, 'cluster' | 'commands'>,
+  problems: readonly Problem[],
+): Problem[] {
+  const isSaid = problems.some(({ type }) => type === 'replacements-empty')
+  if (workloads === 0 || comeBack > 0 || isSaid) return []
+  return [
+    note(
+      'replacements-none',
+      `0 of ${counted(workloads, 'workload')} would come back during an outage, as of the refresh at ${time}`,
+      `run \`countersign audit --cluster ${cluster.name}\`, change what it names for each workload, and run \`${commands.sync} --refresh-only\``,
+    ),
+  ]
 }
 
 /**

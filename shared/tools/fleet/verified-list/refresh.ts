@@ -5,6 +5,7 @@ import { CURRENT_NAME, VERIFIED_BINDING } from '../../webhook/verified-list/name
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
 import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
 import { isLate } from './late.ts'
+import { formatForecast } from './recorded-forecast.ts'
 import { isUnverified, type ListResult, listChanges } from './result.ts'
 import {
   type Entry,
@@ -18,7 +19,7 @@ import {
 import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from './store.ts'
 import { describeUnsynced, findUnsynced } from './unsynced.ts'
 import { dropRejected, findNeededUntil, listUnused, updateEntries } from './update.ts'
-import type { EntryResult, EntryResults, EntryVerifier } from './verdicts.ts'
+import type { EntryResult, EntryResults, EntryVerifier, WorkloadCount } from './verdicts.ts'
 
 /** How many times a refresh is attempted if another refresh writes in the meantime. */
 const MAX_ROUNDS = 2
@@ -83,6 +84,7 @@ interface Round {
   leftOut: Entry[]
   neededUntil: number | undefined
   unsynced: string | undefined
+  forecast: string | undefined
   /** The list has entries, but at least one hash that the project's files need has none. */
   lacksOwnHash: boolean
 }
@@ -138,7 +140,7 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
     // write below fails with a conflict and cannot restore that entry.
     const stored = await read()
     if (mode !== 'dry-run') await store.checkRight()
-    const round = await verifyRound(run, files, stored)
+    const round = await verifyRound(run, files, stored, warn)
     const isConfirmed = round.functions.refusal === undefined
     const running = isConfirmed ? describeRunning(run) : stored.running
     if (mode === 'dry-run' || (await store.write(stored, { ...round, running })))
@@ -160,7 +162,12 @@ function describeFailure(thrown: unknown, { known }: ListStore): Outcome {
   return { entries, neededUntil: known?.neededUntil, problems: [{ level, message }] }
 }
 
-async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<Round> {
+async function verifyRound(
+  run: Run,
+  files: Lists,
+  stored: StoredList,
+  warn: (message: string) => void,
+): Promise<Round> {
   const clock = run.store.clock()
   const hashes = new Set(stored.entries.map(({ hash }) => hash))
   const inUse = [...hashes].filter((hash) => run.isAsked?.(hash) ?? true)
@@ -170,24 +177,56 @@ async function verifyRound(run: Run, files: Lists, stored: StoredList): Promise<
     await run.verify(all.lists, carried).catch(toEmptyResults),
     all,
   )
+  const update = (kept: readonly Entry[], isConfirmed: boolean) => {
+    // The command line may lack the functions' credentials, and an unconfirmed refresh could not add
+    // a removed entry again. In both cases, missing credentials remove nothing.
+    const results = run.isOptional || !isConfirmed ? treatMissingLoginAsOutage(found) : found
+    const validity = isConfirmed ? getValidity(clock) : undefined
+    const changed = updateEntries(kept, { results, hashes: listHashes(files), validity })
+    const neededUntil = findNeededUntil(changed.entries, results, stored.neededUntil)
+    return { ...changed, results, neededUntil }
+  }
+  const known = listHashes(all)
+  const renewed = update(
+    carried.filter(({ hash }) => known.includes(hash)),
+    true,
+  )
+  const count = run.mode === 'dry-run' ? undefined : await countWorkloads(run, renewed, warn)
   // The functions are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
-  // The command line may lack the functions' credentials, and an unconfirmed refresh could not add
-  // a removed entry again. In both cases, missing credentials remove nothing.
-  const results =
-    run.isOptional || functions.refusal !== undefined ? treatMissingLoginAsOutage(found) : found
   const running = describeRunning(run)
-  const isDeployedHash = createHashFilter(functions, stored, { hashes: listHashes(all), running })
+  const isDeployedHash = createHashFilter(functions, stored, { hashes: known, running })
   const isConfirmed = functions.refusal === undefined
-  const kept = (isConfirmed ? carried : stored.entries).filter(({ hash }) => isDeployedHash(hash))
-  const validity = isConfirmed ? getValidity(clock) : undefined
-  const updated = updateEntries(kept, { results, hashes: listHashes(files), validity })
-  const neededUntil = findNeededUntil(updated.entries, results, stored.neededUntil)
+  const updated = isConfirmed
+    ? renewed
+    : update(
+        stored.entries.filter(({ hash }) => isDeployedHash(hash)),
+        false,
+      )
+  // While the functions are down, the last count stays, and is valid as long as its entries are.
+  const forecast = isConfirmed
+    ? count &&
+      formatForecast(run, files, { ...renewed, count }, { stored: stored.forecast, now: clock.now })
+    : stored.forecast
   const served = new Set(updated.entries.map(({ hash }) => hash))
   const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
   const unsynced = await findUnsynced(run, files, { ...updated, stored, functions })
-  const known = { stored, results, functions, isDeployedHash }
-  return { ...updated, ...known, neededUntil, unsynced, lacksOwnHash }
+  return { ...updated, unsynced, forecast, lacksOwnHash, stored, functions, isDeployedHash }
+}
+
+/** A count that fails must not keep the entries from being renewed or revoked. */
+async function countWorkloads(
+  run: Run,
+  { entries, results }: Pick<Round, 'entries' | 'results'>,
+  warn: (message: string) => void,
+): Promise<WorkloadCount | undefined> {
+  try {
+    return await results.count?.(run, entries)
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, 'counting')
+    warn(`the workloads that would come back were not counted: ${message}`)
+    return undefined
+  }
 }
 
 /**

@@ -36,6 +36,9 @@ export const NEEDED_ANNOTATION = 'countersign.dev/needed-until'
  */
 export const UNSYNCED_ANNOTATION = 'countersign.dev/unsynced-since'
 
+/** Records how many workloads would come back. recorded-forecast.ts has its format. */
+export const FORECAST_ANNOTATION = 'countersign.dev/forecast'
+
 const RBAC = { apiVersion: 'rbac.authorization.k8s.io/v1', namespace: '' }
 export const CLUSTER_ROLES = { ...RBAC, resource: 'clusterroles' }
 export const CLUSTER_ROLE_BINDINGS = { ...RBAC, resource: 'clusterrolebindings' }
@@ -60,6 +63,8 @@ export interface StoredList {
   neededUntil?: number | undefined
   /** The value of `UNSYNCED_ANNOTATION`. */
   unsynced?: string | undefined
+  /** The value of `FORECAST_ANNOTATION`, which may be outdated. */
+  forecast?: string | undefined
   /**
    * Describes content of the role that no refresh would write. `entries` leaves that content out.
    */
@@ -140,6 +145,7 @@ export function parseRole(role: JsonObject, clock: ListClock): StoredList {
     role,
     running: read(RUNNING_ANNOTATION),
     unsynced: read(UNSYNCED_ANNOTATION) || undefined,
+    forecast: read(FORECAST_ANNOTATION) || undefined,
   }
   if (role.aggregationRule != null)
     return { ...recorded, entries: [], edited: 'an aggregationRule' }

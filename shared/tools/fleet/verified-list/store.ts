@@ -17,6 +17,7 @@ import { formatSetupCommand } from '../rbac/verified-list.ts'
 import {
   CLUSTER_ROLES,
   type Entry,
+  FORECAST_ANNOTATION,
   formatEnd,
   formatRules,
   type ListClock,
@@ -43,7 +44,10 @@ interface StoreOptions {
   now: () => number
 }
 
-export type ListContents = Pick<StoredList, 'entries' | 'running' | 'neededUntil' | 'unsynced'>
+export type ListContents = Pick<
+  StoredList,
+  'entries' | 'running' | 'neededUntil' | 'unsynced' | 'forecast'
+>
 
 /** Reads and updates a cluster's verified list. It never creates the role. */
 export class ListStore {
@@ -102,7 +106,7 @@ export class ListStore {
    */
   async write(
     stored: StoredList,
-    { entries, running, neededUntil, unsynced }: ListContents,
+    { entries, running, neededUntil, unsynced, forecast }: ListContents,
   ): Promise<boolean> {
     const { client, cluster } = this.#options
     const { aggregationRule, ...role } = stored.role
@@ -111,6 +115,7 @@ export class ListStore {
       aggregationRule == null &&
       isJsonEqual(objectsAt(role, 'rules'), rules) &&
       unsynced === stored.unsynced &&
+      forecast === stored.forecast &&
       ((running === stored.running && neededUntil === stored.neededUntil) || rules.length === 0)
     if (isSame) {
       const now = await client.get(CLUSTER_ROLES, VERIFIED_ROLE, { metadataOnly: true })
@@ -122,6 +127,7 @@ export class ListStore {
         [RUNNING_ANNOTATION]: running,
         [NEEDED_ANNOTATION]: neededUntil === undefined ? undefined : formatEnd(neededUntil),
         [UNSYNCED_ANNOTATION]: unsynced,
+        [FORECAST_ANNOTATION]: forecast,
       }).flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const])),
     )
     try {

@@ -1,4 +1,6 @@
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
+import type { Subject } from '../inspect/wanted.ts'
+import type { Entry } from './role.ts'
 
 /**
  * `pass`: every policy of the list has passed these images. `unavailable`: a registry or a key
@@ -44,6 +46,14 @@ export interface EntryResult {
   isUnused?: boolean
 }
 
+/** How many of a cluster's workloads would come back during an outage. */
+export interface WorkloadCount {
+  workloads: number
+  comeBack: number
+  /** The cluster's own admission policies could not be read, and may stop some of those. */
+  ignoresNativePolicies?: true
+}
+
 /** What a refresh learns from a cluster's Pods and templates. */
 export interface EntryResults {
   /** There is one result for each hash and name. */
@@ -54,6 +64,11 @@ export interface EntryResults {
   gaps: readonly string[]
   /** Why some entries are late, and what to do about it. */
   whyLate?: string | undefined
+  /**
+   * Counts the workloads that would come back with these entries, as an audit would. It gives
+   * undefined if not every workload was looked at.
+   */
+  count?: (files: Subject, entries: readonly Entry[]) => Promise<WorkloadCount | undefined>
 }
 
 /**

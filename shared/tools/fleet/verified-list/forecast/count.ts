@@ -1,3 +1,4 @@
+import pLimit from 'p-limit'
 import type { ClusterConfig } from '../../../../deployment/config.ts'
 import type { Deployment } from '../../../../deployment/deployment.ts'
 import { stringAt } from '../../../../json/fields.ts'
@@ -11,6 +12,7 @@ import { findVerifiedLists } from '../../../webhook/verified-list/cluster.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import { parseMinor } from '../../../webhook/version.ts'
+import { CONCURRENT_PODS } from '../../audit/evaluate-pod.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../../audit/listing.ts'
 import type { OutageForecast, WorkloadGroup } from '../../audit/report.ts'
 import { CRON_JOB_CONTROLLER } from '../../audit/templates/mutations.ts'
@@ -24,7 +26,7 @@ import { createListLookup } from './lookup.ts'
 import { createNativeForecast } from './native.ts'
 import { createPassingForecast, type PassingForecast } from './passing.ts'
 import { type Block, fromObstacle, type Reason, toBlock, toRisk } from './reasons.ts'
-import type { Forecast } from './shared.ts'
+import type { Forecast, Refreshed } from './shared.ts'
 
 /**
  * A webhook that the API server can skip by using the verified list, and the webhook's policies.
@@ -54,6 +56,7 @@ export async function forecastOutage(
   files: { deployment: Deployment; cluster: ClusterConfig; hash: HashPort },
   listing: Listing,
   ports: ListingPorts,
+  refreshed?: Refreshed,
 ): Promise<OutageForecast | undefined> {
   const { deployment, cluster, hash } = files
   if (cluster.replacements === undefined) return undefined
@@ -64,8 +67,8 @@ export async function forecastOutage(
     ...(minor !== undefined && { minor }),
   })
   const clock = { ...cluster.replacements, now: ports.now() }
-  const lookup = await createListLookup(listing, clock)
-  const shared = { cluster, lookup, now: clock.now, until: getValidity(clock).until }
+  const lookup = await createListLookup(listing, clock, refreshed?.entries)
+  const shared = { cluster, lookup, refreshed, now: clock.now, until: getValidity(clock).until }
   const run: Run = {
     cluster,
     listing,
@@ -90,8 +93,10 @@ export async function forecastOutage(
     }),
   }
   const addNativeBlocks = createNativeForecast(listing)
-  const found = await Promise.all(
-    (await listReplacedWorkloads(listing, ports)).map(async (workload) => {
+  const found = await pLimit(CONCURRENT_PODS).map(
+    await listReplacedWorkloads(listing, ports),
+    async (workload) => {
+      await ports.onProgress?.('evaluated', 0)
       const all = await forecastWorkload(workload, run)
       const blocks = addNativeBlocks(
         {
@@ -101,7 +106,7 @@ export async function forecastOutage(
         all.flatMap((each) => each.blocks),
       )
       return { workload, blocks, risks: all.flatMap(({ risks = [] }) => risks) }
-    }),
+    },
   )
   const back = found.filter(({ blocks }) => blocks.length === 0)
   const atRisk = groupByReason(back.map(({ workload, risks }) => [workload, risks]))

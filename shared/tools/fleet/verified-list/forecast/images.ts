@@ -12,6 +12,7 @@ import type { ListingPorts } from '../../audit/listing.ts'
 import { readEntryPod } from '../entry-pod.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { getImage, listImageItems, listImages, mapImages } from '../pod-images.ts'
+import { getEntryKey } from '../role.ts'
 import type { EntryVerdict } from '../verdicts.ts'
 import { createNameVerifier, type NameVerifier } from '../verify-entry.ts'
 import type { ReplacedWorkload } from '../workloads.ts'
@@ -53,7 +54,10 @@ export async function createImageForecast(
   run: ForecastRun,
   ports: ListingPorts,
 ): Promise<ImageForecast> {
-  const verify = await createNameVerifier(list, ports)
+  const verifyAnew = await createNameVerifier(list, ports)
+  const verify: NameVerifier = async (name, examples) =>
+    run.refreshed?.verdicts.get(getEntryKey({ hash: list.hash, name })) ??
+    verifyAnew(name, examples)
   const findExceptions = await createExceptionFinder(list.policies, run)
   return (workload, pod) => forecast({ ...run, list, verify, findExceptions, workload, pod })
 }

@@ -41,14 +41,16 @@ export interface ListLookup {
 }
 
 /**
- * Reads the verified list. If the match conditions of the cluster's webhooks are unknown, they are
- * assumed to be those that the project's files describe.
+ * Reads the verified list, unless a refresh passes the entries that it will write. If the match
+ * conditions of the cluster's webhooks are unknown, they are assumed to be those that the project's
+ * files describe.
  */
 export async function createListLookup(
   { client, listConditions }: Listing,
   clock: ListClock,
+  next?: readonly Entry[],
 ): Promise<ListLookup> {
-  const stored = await readStored(client, clock)
+  const stored = next ? { entries: [...next] } : await readStored(client, clock)
   const entries = 'entries' in stored ? stored.entries : []
   const keys = new Set(entries.map(getEntryKey))
   const applied =

@@ -5,15 +5,24 @@ import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
 import { createView } from '../../../../policy/request-view.ts'
 import type { CompiledException, CompiledPolicy } from '../../../../policy/types.ts'
 import { JOBS, PODS, readObject } from '../../audit/objects/stored.ts'
-import { formatEnd } from '../role.ts'
+import { type Entry, formatEnd } from '../role.ts'
+import type { EntryVerdict } from '../verdicts.ts'
 import type { ListLookup, Presence } from './lookup.ts'
 import { type Block, type Risk, toBlock, toRisk } from './reasons.ts'
 
 // These are the parts that the forecasts for image policies and for ValidatingPolicies share.
 
+/** What a refresh knows before it writes the role. */
+export interface Refreshed {
+  entries: readonly Entry[]
+  /** By `getEntryKey`. These entries are not verified again. */
+  verdicts: ReadonlyMap<string, EntryVerdict>
+}
+
 export interface ForecastRun {
   cluster: ClusterConfig
   lookup: ListLookup
+  refreshed?: Refreshed | undefined
   /** Epoch milliseconds. */
   now: number
   /** When an entry that is renewed now expires, epoch milliseconds. No outage is covered past that. */

@@ -21,7 +21,8 @@ import { cluster } from './table-setup.ts'
 
 // Programs read these names in the JSON of status, so none may change.
 const DIFFERENCES = 'webhooks-drifted paused token other-policies other-mode other-config'
-const GAPS = 'unused-selector excluded-images missing-policy skipped-policy exception-too-wide'
+const GAPS = `unused-selector excluded-images missing-policy skipped-policy exception-too-wide
+  replacements-none`
 const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass cluster-unread
   other-cluster ca-file not-tested later-webhook platform platform-excludes kubernetes-version
   functions-down other-build functions-too-old bundle-not-loaded login-fails login-not-tried

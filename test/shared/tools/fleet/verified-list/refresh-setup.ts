@@ -111,12 +111,12 @@ export async function start(images: Record<string, string>) {
 
   /** The webhooks from Git call every policy, and those of a sync the routes that it wrote. */
   async function createPod(pod: string) {
-    const urls = [...objects.values()]
-      .flatMap((each) => objectsAt(each, 'webhooks'))
-      .map((each) => new URL(String(Object(each.clientConfig).url)).pathname)
+    const webhooks = [...objects.values()].flatMap((each) => objectsAt(each, 'webhooks'))
+    const urls = webhooks.map((each) => new URL(String(Object(each.clientConfig).url)).pathname)
     const paths = ['mutate', 'validate'].map((phase) => `/v1/prod/${TOKEN}/ivpol/${phase}`)
     if (state.isDown) {
-      const message = `failed calling webhook "ivpol.mutate.countersign.dev": Post "${paths[0]}": EOF`
+      const [{ name } = { name: 'ivpol.mutate.countersign.dev' }] = webhooks
+      const message = `failed calling webhook "${name}": Post "${paths[0]}": EOF`
       return Response.json({ kind: 'Status', message }, { status: 500 })
     }
     const headers = new Headers()
@@ -146,6 +146,8 @@ export async function start(images: Record<string, string>) {
     state.requests.push(`${method} ${path}`)
     const other = await state.interfere(`${method} ${path}`)
     if (other !== undefined) return other
+    // No login of `countersign rbac` may ask about another user's rights.
+    if (path.endsWith('/subjectaccessreviews')) return refuse(403)
     if (path.endsWith('reviews')) return Response.json({ status: { allowed: state.mayUpdate } })
     if (method === 'POST') return createPod(String(body))
     if (method === 'DELETE') return objects.delete(path) ? Response.json({}) : refuse(404)

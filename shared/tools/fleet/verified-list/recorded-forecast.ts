@@ -1,0 +1,81 @@
+import { readFields } from '../../../admission/dry-run/report.ts'
+import { toHex, utf8 } from '../../../bytes.ts'
+import { objectsAt, stringsAt } from '../../../json/fields.ts'
+import { canonicalJson, type JsonObject } from '../../../json.ts'
+import type { Subject } from '../inspect/wanted.ts'
+import { describeRunning } from './confirm.ts'
+import { type Lists, listHashes } from './hashes.ts'
+import { findFirstEnd, formatEnd, formatRules, HOUR_MS, type StoredList } from './role.ts'
+import type { WorkloadCount } from './verdicts.ts'
+
+// A refresh records in the role how many workloads would come back, and `status` shows that. Other
+// writers keep the annotation while they change the rules, so the record names what it was made for.
+
+export interface RecordedForecast extends WorkloadCount {
+  /** When the workloads were counted, RFC 3339. */
+  time: string
+}
+
+/** 48 bits, since the hash only has to notice changes. Whoever can forge it can write the rules. */
+const BASIS_CHARS = 12
+
+type Counted = Pick<StoredList, 'entries' | 'neededUntil'> & { count: WorkloadCount }
+
+/**
+ * Returns the annotation for a count of these entries. It is the stored one if only its time would
+ * change, so that the role is written no more often than its entries are renewed.
+ */
+export function formatForecast(
+  subject: Subject,
+  files: Lists,
+  { entries, neededUntil, count }: Counted,
+  { stored, now }: { stored: string | undefined; now: number },
+): string {
+  const hashes = listHashes(files)
+  const own = entries.filter(({ hash }) => hashes.includes(hash))
+  const end = findFirstEnd(own, neededUntil)
+  const figures = Object.entries({
+    ...count,
+    ...(end !== undefined && { until: formatEnd(end) }),
+    basis: hashBasis(subject, files, formatRules(own)),
+  })
+    .map((field) => field.join('='))
+    .join(' ')
+  const time = readFields(stored ?? '').get('time') ?? ''
+  // Without entries nothing is renewed, and the time would never advance.
+  const isRecent = own.length > 0 || now - Date.parse(time) < HOUR_MS
+  if (isRecent && stored === `time=${time} ${figures}`) return stored
+  return `time=${formatEnd(now - (now % 1000))} ${figures}`
+}
+
+/**
+ * Returns the role's record if it was made for these files and the present rules, and no entry that
+ * it relies on has expired.
+ */
+export function readForecast(
+  subject: Subject & { now: number },
+  files: Lists,
+  { role, forecast = '', edited }: StoredList,
+): RecordedForecast | undefined {
+  const fields = readFields(forecast)
+  const readNumber = (key: string) => Number(/^\d+$/.exec(fields.get(key) ?? '')?.[0])
+  const [workloads, comeBack] = [readNumber('workloads'), readNumber('comeBack')]
+  const [time, until] = [Date.parse(fields.get('time') ?? ''), fields.get('until')]
+  const isValid =
+    edited === undefined &&
+    comeBack <= workloads &&
+    !Number.isNaN(time) &&
+    (until === undefined || Date.parse(until) > subject.now) &&
+    fields.get('basis') === hashBasis(subject, files, objectsAt(role, 'rules'))
+  if (!isValid) return undefined
+  const count = { workloads, comeBack, time: formatEnd(time) }
+  return fields.has('ignoresNativePolicies') ? { ...count, ignoresNativePolicies: true } : count
+}
+
+/** Rules under other hashes are left out, because the webhooks of these files do not read them. */
+function hashBasis(subject: Subject, files: Lists, rules: readonly JsonObject[]): string {
+  const hashes = listHashes(files)
+  const own = rules.filter((rule) => stringsAt(rule, 'resources').some((it) => hashes.includes(it)))
+  const text = canonicalJson([describeRunning(subject), hashes, own])
+  return toHex(subject.hash.sha256(utf8(text))).slice(0, BASIS_CHARS)
+}
