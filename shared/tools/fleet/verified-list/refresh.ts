@@ -1,63 +1,27 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { counted } from '../../../numbers.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
-import { CURRENT_NAME, VERIFIED_BINDING } from '../../webhook/verified-list/names.ts'
-import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
-import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
+import { VERIFIED_BINDING } from '../../webhook/verified-list/names.ts'
+import { describeRunning } from './confirm.ts'
 import { isLate } from './late.ts'
-import { formatForecast } from './recorded-forecast.ts'
 import { isUnverified, type ListResult, listChanges } from './result.ts'
 import {
   type Entry,
   findFirstEnd,
   formatEnd,
   getEntryKey,
-  getValidity,
   isListBound,
   type StoredList,
 } from './role.ts'
+import { type RefreshOptions, type Round, type Run, verifyRound } from './round.ts'
 import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from './store.ts'
-import { describeUnsynced, findUnsynced } from './unsynced.ts'
-import { dropRejected, findNeededUntil, listUnused, updateEntries } from './update.ts'
-import type { EntryResult, EntryResults, EntryVerifier, WorkloadCount } from './verdicts.ts'
+import { describeUnsynced } from './unsynced.ts'
+import { dropRejected, listUnused } from './update.ts'
+
+export type { RefreshOptions, RefreshPorts } from './round.ts'
 
 /** How many times a refresh is attempted if another refresh writes in the meantime. */
 const MAX_ROUNDS = 2
-
-/** What a refresh needs besides the files and the cluster. */
-export interface RefreshPorts extends Pick<ConfirmOptions, 'version' | 'build' | 'fetchKeys'> {
-  /** Each call must verify again, and must not use verdicts that were cached before the call. */
-  verify: EntryVerifier
-  /** Epoch milliseconds. */
-  now: () => number
-  /**
-   * Set for a sync from the command line, whose main job is the webhooks. Some failures are then
-   * only warnings: the sync may come before the deployment, its login may leave the verified list
-   * to the controller, or the binding may have been deleted on purpose.
-   */
-  isOptional?: boolean
-}
-
-export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
-  /**
-   * `dry-run` verifies the images, but writes nothing. `check` only reads the verified list.
-   * Defaults to `apply`.
-   */
-  mode?: 'apply' | 'dry-run' | 'check'
-  /**
-   * Whether one of the cluster's webhooks looks up this hash. If the function is absent, every
-   * stored hash is assumed to be in use.
-   */
-  isAsked?: ((hash: string) => boolean) | undefined
-  /** This run has brought the cluster's webhooks to the files. */
-  isSynced?: boolean | undefined
-  /** This run writes the webhooks next, so it does not advise a sync. */
-  willSync?: boolean | undefined
-}
-
-interface Run extends RefreshOptions {
-  store: ListStore
-}
 
 interface RefreshProblem {
   /** An `excusable` problem is only a warning if `isOptional` is set, and otherwise an error. */
@@ -71,22 +35,6 @@ interface Outcome {
   neededUntil?: number | undefined
   summary?: Partial<ListResult>
   problems: RefreshProblem[]
-}
-
-/** What one verification has found, and the entries that follow from it. */
-interface Round {
-  stored: StoredList
-  results: EntryResults
-  functions: Confirmation
-  /** Whether the functions still run the policies of a hash. */
-  isDeployedHash: (hash: string) => boolean
-  entries: Entry[]
-  leftOut: Entry[]
-  neededUntil: number | undefined
-  unsynced: string | undefined
-  forecast: string | undefined
-  /** The list has entries, but at least one hash that the project's files need has none. */
-  lacksOwnHash: boolean
 }
 
 /**
@@ -160,119 +108,6 @@ function describeFailure(thrown: unknown, { known }: ListStore): Outcome {
   const level = thrown instanceof NoRightError ? 'excusable' : 'error'
   const entries = known === null ? [] : known?.entries
   return { entries, neededUntil: known?.neededUntil, problems: [{ level, message }] }
-}
-
-async function verifyRound(
-  run: Run,
-  files: Lists,
-  stored: StoredList,
-  warn: (message: string) => void,
-): Promise<Round> {
-  const clock = run.store.clock()
-  const hashes = new Set(stored.entries.map(({ hash }) => hash))
-  const inUse = [...hashes].filter((hash) => run.isAsked?.(hash) ?? true)
-  const all = await addOlderLists(files, inUse)
-  const carried = carryOver(stored.entries, files.lists, clock.now)
-  const found = addValidatingPolicyEntries(
-    await run.verify(all.lists, carried).catch(toEmptyResults),
-    all,
-  )
-  const update = (kept: readonly Entry[], isConfirmed: boolean) => {
-    // The command line may lack the functions' credentials, and an unconfirmed refresh could not add
-    // a removed entry again. In both cases, missing credentials remove nothing.
-    const results = run.isOptional || !isConfirmed ? treatMissingLoginAsOutage(found) : found
-    const validity = isConfirmed ? getValidity(clock) : undefined
-    const changed = updateEntries(kept, { results, hashes: listHashes(files), validity })
-    const neededUntil = findNeededUntil(changed.entries, results, stored.neededUntil)
-    return { ...changed, results, neededUntil }
-  }
-  const known = listHashes(all)
-  const renewed = update(
-    carried.filter(({ hash }) => known.includes(hash)),
-    true,
-  )
-  const count = run.mode === 'dry-run' ? undefined : await countWorkloads(run, renewed, warn)
-  // The functions are asked last, because a deployment may replace them while images are verified.
-  const functions = await confirmFiles(run)
-  const running = describeRunning(run)
-  const isDeployedHash = createHashFilter(functions, stored, { hashes: known, running })
-  const isConfirmed = functions.refusal === undefined
-  const updated = isConfirmed
-    ? renewed
-    : update(
-        stored.entries.filter(({ hash }) => isDeployedHash(hash)),
-        false,
-      )
-  // While the functions are down, the last count stays, and is valid as long as its entries are.
-  const forecast = isConfirmed
-    ? count &&
-      formatForecast(run, files, { ...renewed, count }, { stored: stored.forecast, now: clock.now })
-    : stored.forecast
-  const served = new Set(updated.entries.map(({ hash }) => hash))
-  const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
-  const unsynced = await findUnsynced(run, files, { ...updated, stored, functions })
-  return { ...updated, unsynced, forecast, lacksOwnHash, stored, functions, isDeployedHash }
-}
-
-/** A count that fails must not keep the entries from being renewed or revoked. */
-async function countWorkloads(
-  run: Run,
-  { entries, results }: Pick<Round, 'entries' | 'results'>,
-  warn: (message: string) => void,
-): Promise<WorkloadCount | undefined> {
-  try {
-    return await results.count?.(run, entries)
-  } catch (thrown) {
-    const { message } = toAdmissionError(thrown, 'counting')
-    warn(`the workloads that would come back were not counted: ${message}`)
-    return undefined
-  }
-}
-
-/**
- * Adds a passing entry for each webhook of ValidatingPolicies. The API server evaluates those
- * policies itself, so the entry only confirms that the functions still run them.
- */
-function addValidatingPolicyEntries(results: EntryResults, { passing }: Lists): EntryResults {
-  const verdict = { status: 'pass', isUncovered: true } as const
-  const current = passing.map(({ hash }) => ({ hash, name: CURRENT_NAME, workloads: [], verdict }))
-  return { ...results, entries: [...results.entries, ...current] }
-}
-
-/** Treats missing credentials as an outage, which keeps an entry but does not renew it. */
-function treatMissingLoginAsOutage(results: EntryResults): EntryResults {
-  const entries = results.entries.map((entry): EntryResult => {
-    const { verdict } = entry
-    return verdict.status === 'rejected' && verdict.lacksLogin
-      ? { ...entry, verdict: { ...verdict, status: 'unavailable' } }
-      : entry
-  })
-  return { ...results, entries }
-}
-
-/**
- * Turns a failure into an empty result, because entries of replaced policies must still be removed.
- */
-function toEmptyResults(thrown: unknown): EntryResults {
-  const { message } = toAdmissionError(thrown, 'verifying')
-  return { entries: [], isComplete: false, gaps: [message] }
-}
-
-/**
- * Returns a test of whether the functions still run the policies of a hash. They do not report
- * those hashes. But the stored hashes are current as long as the functions report the same policy
- * set and settings as when the role was written.
- */
-function createHashFilter(
-  { running, refusal }: Confirmation,
-  stored: StoredList,
-  files: { hashes: readonly string[]; running: string },
-): Round['isDeployedHash'] {
-  if (refusal === undefined) return (hash) => files.hashes.includes(hash)
-  return (hash) =>
-    running.every(
-      (each) => each === stored.running || (each === files.running && files.hashes.includes(hash)),
-    )
 }
 
 function dropRevoked(current: StoredList, { stored, results, isDeployedHash }: Round): Entry[] {
