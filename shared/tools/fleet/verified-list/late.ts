@@ -30,7 +30,7 @@ export function describeShortage({ reason }: AbortSignal, command: string): stri
   const elsewhere = `schedule \`countersign ${command}\``
   return reason instanceof OutOfRequests
     ? `has used the ${reason.count} registry requests that fit one run of a Worker. If that keeps happening, run the controller on a server, or ${elsewhere}`
-    : `ran out of time. If that keeps happening, give the controller a longer timeout, or ${elsewhere}, which has no time limit`
+    : `ran out of time. If that keeps happening, ${elsewhere}, which has no time limit, or on Lambda raise the controller's timeout`
 }
 
 /** Marks the entries whose registry has asked for too long a wait, and says why any entry is late. */
