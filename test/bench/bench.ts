@@ -3,6 +3,7 @@ import { printAudit } from './audit.ts'
 import { benchBeside } from './beside.ts'
 import { celReport, printCel } from './cel.ts'
 import { printColdPod } from './cold-pod/budget.ts'
+import { printController } from './controller.ts'
 import { printDeploy } from './deploy.ts'
 import { growthError, growthRows } from './growth.ts'
 import { benchLarge } from './large/large.ts'
@@ -22,6 +23,7 @@ else if (args.includes('--large')) process.exitCode = await benchLarge(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
 else if (args[0] === '--cold-pod') process.exitCode = (await printColdPod()) ? 0 : 1
 else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1
+else if (args[0] === '--controller') process.exitCode = (await printController()) ? 0 : 1
 else if (args[0] === '--status') process.exitCode = (await printStatus()) ? 0 : 1
 else if (args[0] === '--deploy') process.exitCode = (await printDeploy()) ? 0 : 1
 else if (args[0] === '--validating') process.exitCode = (await printPolicies('validating')) ? 0 : 1
