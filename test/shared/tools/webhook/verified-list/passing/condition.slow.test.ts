@@ -335,6 +335,17 @@ describe('the cost limit is not reached by', () => {
     expect(createPassingTest(list)(createPod(maxItems + 1), USER, NOW)).toEqual([{ kind: 'too-large', maxItems }])
   })
 
+  test.each(['Pod', 'Job'])('an exception that searches the labels of a %s', async (kind) => {
+    const search = `object.metadata.labels.exists(k, k.matches(${PATTERN}))`
+    const { send, list } = await start([rule('true'), exception(search, LATER)])
+    const create = (items: number) => {
+      const labelled = pod(Object.fromEntries(times(items, (at) => [`${at}`.padEnd(99, 'k'), 'a'])))
+      return kind === 'Pod' ? labelled : workload(kind, labelled)
+    }
+    const maxItems = findMaxItems(list.members.map(({ copy }) => copy))
+    expect([await send(create(maxItems)), await send(create(maxItems + 1))]).toEqual([SKIPPED, SENT])
+  })
+
   const NO_SECRETS = `.spec.containers.all(c, c.args.all(a, !a.matches(${PATTERN})))`
   const withArgs = (args: string[]) => ownedPod(container({ args }))
 
