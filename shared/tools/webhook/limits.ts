@@ -1,4 +1,5 @@
 import { utf8 } from '../../bytes.ts'
+import { WRITE_TIMEOUT_MS } from '../../limits/api-server.ts'
 import { KIB } from '../../limits/units.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
 import { NOT_PASSING } from '../apiserver/verified-list.ts'
@@ -39,9 +40,6 @@ export function checkClientCount({ kind, webhooks }: WebhookConfiguration): Webh
   const message = `${called.size} webhooks are more than the ${WEBHOOK_CLIENTS} that an API server keeps connections for: policies without timeouts, match conditions and matchPolicy of their own share one`
   return [{ path: kind, message }]
 }
-
-/** An API server ends the write of a configuration after this time. */
-const WRITE_TIMEOUT_MS = 34_000
 
 /**
  * Reports match conditions that an API server would be slow to compile. Those of the verified list
