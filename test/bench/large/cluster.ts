@@ -21,10 +21,17 @@ import {
   printServer,
   printSize,
 } from './report.ts'
-import { createWorkloads, fillCluster, NEW_LABEL } from './workloads.ts'
+import { createWorkloads, fillCluster, NEW_LABEL, UNLABELLED_EVERY } from './workloads.ts'
 
 const CLUSTER = 'large'
+const NEW_POLICY = 'new-label'
 const RBAC = '/apis/rbac.authorization.k8s.io/v1'
+
+/**
+ * Some of the library's policies fail the roles that every cluster has, or end in an error on them.
+ * So it is the report that shows whether an audit did its job.
+ */
+const AUDIT_CODES = [0, 1, 2]
 
 /** The default timeout of `status` must not end a run on a busy machine. */
 export const STATUS = ['status', '--timeout=30m', '--output=json']
@@ -56,10 +63,7 @@ async function measureIn(
     webhooks: { caFile: workspace.write('ca.pem', tls.ca) },
   }
   writeProject(workspace, { documents, registry, port, clusters: [CLUSTER], cluster })
-  const added = createPodPolicy(
-    'new-label',
-    `'${NEW_LABEL}' in object.metadata.?labels.orValue({})`,
-  )
+  const added = createPodPolicy(NEW_POLICY, `'${NEW_LABEL}' in object.metadata.?labels.orValue({})`)
   writeDocuments(workspace, 'policies-next', [...documents, added])
   // Go's collector has its default setting, as in a cluster.
   workspace.env.GOGC = '100'
@@ -99,11 +103,17 @@ async function measureIn(
   await measure('sync', ['sync'])
   await measure('refresh', ['sync', '--refresh-only'])
   const status: StatusReport = JSON.parse(await measure('status', STATUS))
-  // Some of the library's policies fail the roles and service accounts that every cluster has.
-  const audit: AuditReport = JSON.parse(await measure('audit', ['audit', '--output=json'], [0, 1]))
-  await measure('what-if', ['audit', '--policies=policies-next', '--output=json'], [1])
+  const runAudit = async (name: string, ...args: string[]): Promise<AuditReport> =>
+    JSON.parse(await measure(name, ['audit', '--output=json', ...args], AUDIT_CODES))
+  const audit = await runAudit('audit')
+  const whatIf = await runAudit('what-if', '--policies=policies-next')
   const listed = await measurePod(plane, pods)
   if (audit.clusters[0]?.pods !== size.pods) failures.push('the audit did not see every Pod')
+  const failing = whatIf.clusters[0]?.workloads.filter(({ findings }) =>
+    findings.some(({ type, policy }) => type === 'fail' && policy === NEW_POLICY),
+  )
+  if (failing?.length !== Math.ceil(size.workloads / UNLABELLED_EVERY))
+    failures.push(`the what-if found ${failing?.length} workloads that fail its new policy`)
   const { entries = 0, obstacles = [] } = status.clusters[0]?.replacements ?? {}
   if (entries < size.workloads) failures.push(`the verified list has only ${entries} entries`)
   const server = {
