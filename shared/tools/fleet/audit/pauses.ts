@@ -157,15 +157,19 @@ export class Pauses {
     const now = this.#options.now()
     if (status !== 429 && status !== 503) {
       this.#pausesByUrl.delete(url)
-      if (status < 400) Object.assign(host, { pauses: 0, isTooLong: false })
+      // An answer that was under way must not make anybody wait for a pause that outlasts the run.
+      if (status < 400 && host.until <= this.#endsAt)
+        Object.assign(host, { pauses: 0, isTooLong: false })
       return false
     }
     const askedMs = retryAfter(headers, now) ?? (status === 429 ? SHORT_PAUSE_MS : 0)
     const earlier = this.#pausesByUrl.get(url) ?? 0
     if (askedMs === 0 || earlier >= MAX_PAUSES_OF_A_URL) return false
+    host.isTooLong = now + askedMs >= this.#endsAt
+    // A host that redirects to ever new URLs stays below both counts, so only the time stops it.
+    if (now + SHORT_PAUSE_MS > this.#endsAt) return false
     this.#pausesByUrl.set(url, earlier + 1)
     if (host.until <= now) host.pauses++
-    host.isTooLong = now + askedMs >= this.#endsAt
     // A wait that does not fit may be about one repository, so the others still get a few tries.
     const pauseMs = host.isTooLong && isAwaited(host) ? SHORT_PAUSE_MS : askedMs
     Object.assign(host, { status, until: Math.max(host.until, now + pauseMs) })

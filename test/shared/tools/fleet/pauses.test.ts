@@ -63,6 +63,25 @@ test.each<[string, (at: number) => string, number]>([
   expect(run.now - START).toBe(waits * 30_000)
 })
 
+test('a host that redirects each request to a new URL, and refuses that, is not awaited for ever', async () => {
+  const run = start(429, '30')
+  let isWorthRepeating = true
+  for (let at = 0; at < 1000 && isWorthRepeating; at++) {
+    await run.fetch('https://a.test/free', {})
+    isWorthRepeating = await run.ask(`https://a.test/busy/${at}`)
+  }
+  expect([isWorthRepeating, run.pauses.listTooLong()]).toEqual([false, ['a.test']])
+  expect(run.now - START).toBeLessThanOrEqual(600_000)
+})
+
+test('a slow answer from a host that was given up starts no wait past the end', async () => {
+  const run = start(429, '86400')
+  for (let at = 0; at < 5; at++) await run.ask(`https://a.test/busy/${at}`)
+  await Promise.all(['busy', 'free'].map((path) => run.fetch(`https://a.test/${path}`, {})))
+  expect(await run.ask('https://a.test/free')).toBe(false)
+  expect([run.now - START, run.pauses.listTooLong()]).toEqual([5000, ['a.test']])
+})
+
 test("a command's last cluster has as much time to wait as its first", async () => {
   const run = start(429, '400')
   await run.ask('https://busy.test/a')
