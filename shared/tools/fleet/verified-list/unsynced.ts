@@ -27,8 +27,7 @@ export async function findUnsynced(
   const { stored, functions } = refreshed
   if (functions.refusal !== undefined) return stored.unsynced
   const running = describeRunning(run)
-  const since =
-    stored.unsynced ?? (needsOtherHashes(files, refreshed, running) ? stored.running : undefined)
+  const since = stored.unsynced ?? findChange(files, refreshed, running)
   if (since === undefined || run.isSynced || isStaticCluster(run.cluster)) return undefined
   // A URL shows which policies its webhook was generated from, but not which settings.
   const hasSameSettings = parseRunning(since).settings === parseRunning(running).settings
@@ -36,16 +35,21 @@ export async function findUnsynced(
   return (await haveWebhooksFollowed(run, files)) ? undefined : since
 }
 
-function needsOtherHashes(files: Lists, { stored, entries }: Refreshed, running: string): boolean {
-  if (stored.running === '' || stored.running === running) return false
+/** If the files need other hashes than the role had, returns what its hashes were made for. */
+function findChange(files: Lists, { stored, entries }: Refreshed, running: string) {
+  if (stored.running === '') return undefined
   const [before, after] = [listStoredHashes(stored.entries), listStoredHashes(entries)]
-  if (!before.every((hash) => isUsable(hash, files))) return true
-  // Another version of Countersign may give the same policies further hashes, beside the old ones.
-  const hasSamePolicies = parseRunning(stored.running).policySet === parseRunning(running).policySet
-  if (hasSamePolicies && before.length > 0) return false
-  return [...files.lists, ...files.passing].some(
+  const hasLost = !before.every((hash) => isUsable(hash, files))
+  const hasNew = [...files.lists, ...files.passing].some(
     (list) => after.includes(list.hash) && !before.some((hash) => isHashCompatible(hash, list)),
   )
+  const { policySet } = parseRunning(running)
+  // A key such as `forceIgnore` regroups the policies, and neither the functions nor a URL show it.
+  if (stored.running === running)
+    return hasLost && hasNew ? `policySet=${policySet} settings=other` : undefined
+  // Another version of Countersign may give the same policies further hashes, beside the old ones.
+  const mayBeUpgrade = parseRunning(stored.running).policySet === policySet && before.length > 0
+  return hasLost || (hasNew && !mayBeUpgrade) ? stored.running : undefined
 }
 
 function listStoredHashes(entries: readonly Entry[]): string[] {

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { packageVersion } from '#cli/common/package.ts'
 import { openAudit } from '#functions/fleet/audit.ts'
 import { refreshCluster, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/verified-list/refresh.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
+import { policyText } from '#test/fakes/world.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { type Files, load, refuse, signal, start, useWorld, world } from './refresh-setup.ts'
 
@@ -71,6 +73,17 @@ test.each<[string, Files]>([
   expect(cluster.listWrites()).toEqual([])
   expect(await sync(files)).toMatchObject({ status: 'synced', replacements: REFRESHED })
   expect(await refresh(files)).toMatchObject({ ...REFRESHED, written: false })
+})
+
+test('if only the config regroups the policies, a refresh advises a sync until one has run', async () => {
+  const spec = `  matchImageReferences: [{glob: "${world.registry.host}/*"}]\n  failurePolicy: Ignore\n`
+  const open = parse(policyText(world.keys, { name: 'open', spec, attestors: ['release'] }))
+  const usual = { documents: [open], cluster: { webhooks: { forceIgnore: true } } }
+  const { refresh, sync } = await startSynced(usual)
+  const apart = { cluster: { webhooks: { forceIgnore: false } } }
+  expect([await refresh(apart), await refresh(apart)]).toMatchObject([NEEDS_SYNC, NEEDS_SYNC])
+  await sync(apart)
+  expect(await refresh(apart)).toMatchObject(REFRESHED)
 })
 
 test('the advice ends by itself once the webhooks from Git have followed', async () => {
