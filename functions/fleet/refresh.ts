@@ -32,7 +32,8 @@ export function limitVerifying(run: AbortSignal, runMs: number, platform: Platfo
   const timer = setTimeout(() => controller.abort(), runMs * VERIFYING_SHARE)
   const forget = onAbort(run, () => controller.abort())
   // Waits end early in any run, because an audit that is cut off reports nothing.
-  const pauses = new Pauses({ now, wait, endsAt: now() + runMs * VERIFYING_SHARE })
+  const endsAt = now() + runMs * VERIFYING_SHARE
+  const pauses = new Pauses({ now, wait, endsAt, signal: controller.signal })
   let requests = 0
   const fetch: FetchPort = (url, init) => {
     if (++requests === maxVerifyingRequests) controller.abort(new OutOfRequests(requests))
@@ -43,6 +44,7 @@ export function limitVerifying(run: AbortSignal, runMs: number, platform: Platfo
     early: { signal: controller.signal, pauses, platform: counting } satisfies Allowance,
     whole: { signal: run, pauses, platform } satisfies Allowance,
     release() {
+      controller.abort()
       clearTimeout(timer)
       forget()
     },

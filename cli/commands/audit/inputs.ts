@@ -81,7 +81,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
       : { cluster, connect: () => connect(cluster), getWebhooks: () => webhooks.get(cluster.name) },
   )
   const saved = await readSavedLogins({ config, file: options.config }, io.env)
-  const pauses = new Pauses({ now: Date.now })
+  const pauses = new Pauses({ now: Date.now, signal: io.signal })
   const { platform, live, notes } = await createAuditPorts(io, deployment, first, { saved }, pauses)
   const hasNamespaces = dump?.some(({ kind }) => kind === 'Namespace') ?? true
   const lacking =

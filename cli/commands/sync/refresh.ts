@@ -66,7 +66,7 @@ export function createRefresher(
     },
     async verify(...call) {
       const missing = new Map<string, string>()
-      const pauses = new Pauses({ now: Date.now })
+      const pauses = new Pauses({ now: Date.now, signal: io.signal })
       const logins = {
         saved: await readSavedLogins({ config: deployment.config, file }, io.env),
         onMissing: (host: string, why: string) => missing.set(host, why),

@@ -27,6 +27,8 @@ export interface PauseOptions {
   now: () => number
   /** When the run has to stop verifying, epoch milliseconds. A command has no such time. */
   endsAt?: number | undefined
+  /** Aborts when the run is over. It ends the waits of calls whose answers were not needed. */
+  signal: AbortSignal
   /** Ends after `ms`, or throws when the signal aborts. */
   wait?: ((ms: number, signal: AbortSignal) => Promise<void>) | undefined
 }
@@ -98,12 +100,13 @@ export class Pauses {
    * repeating. An error does not always name that host, for example after a redirect, so `name`
    * only has precedence.
    */
-  async waitOut(mark: number, name: string | undefined, signal: AbortSignal): Promise<boolean> {
+  async waitOut(mark: number, name: string | undefined, ofCall: AbortSignal): Promise<boolean> {
     const named = this.#hosts.get(name ?? '')
     const stopping = [...this.#hosts.values()].filter(({ stoppedAt }) => stoppedAt > mark)
     const host = stopping.find((each) => each === named) ?? stopping[0]
     if (host === undefined) return false
     const { now, wait: sleep = wait } = this.#options
+    const signal = AbortSignal.any([ofCall, this.#options.signal])
     this.#waiting++
     // Answers that were under way can make the pause longer.
     while (host.until > now() && isAwaited(host) && !signal.aborted) {

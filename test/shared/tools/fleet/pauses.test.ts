@@ -10,6 +10,7 @@ afterEach(() => vi.useRealTimers())
 function start(status: number, retryAfter?: string) {
   const state = { now: START, sent: [] as string[] }
   const pauses = new Pauses({
+    signal,
     now: () => state.now,
     wait: async (ms) => {
       state.now += ms
@@ -97,7 +98,7 @@ test.each([
   ['work without a wait ends at', false, 'verifying: no answer in 60000 ms'],
 ])("%s a Pod's timeout", async (_, isPaused, expected) => {
   vi.useFakeTimers()
-  const pauses = new Pauses({ now: Date.now })
+  const pauses = new Pauses({ now: Date.now, signal })
   const headers = { 'retry-after': '200' }
   const fetch = pauses.watch(async () => new Response(null, { status: 429, headers }))
   const work = async (own: AbortSignal) => {

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { startKms } from '#cli/emulators/kms/server.ts'
 import { kmsSigner } from '#cli/emulators/publish/evidence.ts'
@@ -20,11 +21,11 @@ async function startMany() {
   for (let at = 0; at < COUNT; at++)
     images[`app-${at}`] = (await world.push(`app-${at}`, ['release'])).pinned
   const cluster = await start(images)
-  const wait = async (ms: number) => {
+  const wait = async (ms: number, own: AbortSignal) => {
     const until = world.clock.now + ms
     // Requests that are under way arrive first.
     await cluster.platform.fetch(`${world.registry.url}/v2/`, {})
-    world.clock.now = Math.max(world.clock.now, until)
+    if (!own.aborted) world.clock.now = Math.max(world.clock.now, until)
   }
   const run = async (more: Partial<Platform>, files?: Files) =>
     createController(await load(files), { ...cluster.platform, wait, ...more })('prod', signal)
@@ -100,6 +101,20 @@ test('a repository that always answers 429 keeps no other off the list', async (
   const headers = { 'retry-after': '3600' }
   world.registry.failures.add({ kind: 'status', status: 429, headers }, { on: /\/app-0\// })
   expect(await cluster.run({})).toMatchObject({ errors: [], replacements: { entries: COUNT - 1 } })
+})
+
+test('the wait of a call whose answer was not needed ends with the run', async () => {
+  const cluster = await start({ web: (await world.push('web', ['release'])).pinned })
+  const headers = { 'retry-after': '400' }
+  world.registry.failures.add({ kind: 'status', status: 429, headers }, { on: /\/referrers\// })
+  const waits: AbortSignal[] = []
+  // Only the first wait, which is that for the referrers, takes its time.
+  const wait = async (_: number, own: AbortSignal) => {
+    if (waits.push(own) === 1) await once(own, 'abort')
+  }
+  const run = createController(await load(), { ...cluster.platform, wait })
+  expect(await run('prod', signal)).toMatchObject({ errors: [], replacements: { entries: 1 } })
+  expect(waits[0]?.aborted).toBe(true)
 })
 
 test('a refresh waits for a key service', async () => {
