@@ -38,9 +38,10 @@ export async function createPassingForecast(
   const [list] = lists
   const tests = lists.map(createPassingTest)
   const test: PassingTest = (...request) => tests.flatMap((each) => each(...request))
-  const findExceptions = await createExceptionFinder(
-    lists.flatMap(({ policies }) => policies),
-    run,
+  const policies = lists.flatMap((each) => each.policies)
+  const findExceptions = await createExceptionFinder(policies, run)
+  const hasEnding = policies.some(({ exceptions }) =>
+    exceptions.some(({ expiresAt }) => expiresAt !== undefined && expiresAt < until),
   )
   return ({ object: made, sample, mutated }, user) => {
     const passes = (each: JsonObject) => test(toCreated(each), user, now).length === 0
@@ -54,7 +55,7 @@ export async function createPassingForecast(
     const faults = isRepaired ? [] : ofMade
     if (faults.length > 0)
       return { blocks: faults.map((each) => explainFault(each, { object, mutated }, cluster.name)) }
-    const endsSoon = test(object, user, until).length > 0
+    const endsSoon = hasEnding && test(object, user, until).length > 0
     return {
       blocks: explainPresence(lookup.find({ list, name: CURRENT_NAME, object, user }), run),
       risks: endsSoon ? [describeEnding(findExceptions(object, user), run)] : [],
