@@ -36,11 +36,18 @@ const AUDIT_CODES = [0, 1, 2]
 /** The default timeout of `status` must not end a run on a busy machine. */
 export const STATUS = ['status', '--timeout=30m', '--output=json']
 
+interface Setup {
+  scale: number
+  /** The scale of the policies and exceptions, if it differs from that of the workloads. */
+  ofPolicies?: number
+  library: string | undefined
+}
+
 /** Fills a real API server, and measures it and each command. */
-export async function measureCluster(scale: number, library: string | undefined): Promise<Figures> {
+export async function measureCluster(setup: Setup): Promise<Figures> {
   const [world, workspace] = [await createWorld(), new Workspace()]
   try {
-    return await measureIn(world, workspace, scale, library)
+    return await measureIn(world, workspace, setup)
   } finally {
     await Promise.all([world.close(), workspace.close()])
   }
@@ -49,12 +56,16 @@ export async function measureCluster(scale: number, library: string | undefined)
 async function measureIn(
   world: World,
   workspace: Workspace,
-  scale: number,
-  library: string | undefined,
+  { scale, ofPolicies = scale, library }: Setup,
 ): Promise<Figures> {
-  const [size, registry] = [getSize(scale), world.registry.host]
+  const [size, registry] = [getSize(scale, ofPolicies), world.registry.host]
   const publicKey = world.keys.release
-  const { documents, fromLibrary } = createDocuments({ scale, library, registry, publicKey })
+  const { documents, fromLibrary } = createDocuments({
+    scale: ofPolicies,
+    library,
+    registry,
+    publicKey,
+  })
   printSize(size, fromLibrary)
   const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
   const port = await freePort()

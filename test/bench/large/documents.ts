@@ -35,8 +35,12 @@ const OWN_RULES = Object.entries({
   'memory-limit': forContainers('c.?resources.?limits.?memory.hasValue()'),
 })
 
-export function getSize(scale: number): Size {
-  const scaled = Object.entries(LARGE).map(([name, count]) => [name, Math.round(count * scale)])
+/** `ofPolicies` is the scale of the policies and exceptions. */
+export function getSize(scale: number, ofPolicies = scale): Size {
+  const scaled = Object.entries(LARGE).map(([name, count]) => [
+    name,
+    Math.round(count * (['policies', 'exceptions'].includes(name) ? ofPolicies : scale)),
+  ])
   return Object.fromEntries(scaled)
 }
 

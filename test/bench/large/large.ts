@@ -27,12 +27,17 @@ export async function benchLarge(args: string[]): Promise<number> {
   const { scales, cases, library } = options
   const results: boolean[] = []
   let smaller: Figures | undefined
-  for (const scale of cases.includes('cluster') ? scales : []) {
-    const figures = await measureCluster(scale, library)
+  const measure = async (scale: number, ofPolicies = scale) => {
+    const figures = await measureCluster({ scale, ofPolicies, library })
     results.push(printVerdicts(figures.failures.map((text) => ({ text, isMet: false }))))
-    if (smaller !== undefined) {
+    return figures
+  }
+  for (const scale of cases.includes('cluster') ? scales : []) {
+    const between = smaller && (await measure(smaller.scale, scale))
+    const figures = await measure(scale)
+    if (smaller && between) {
       console.log(`\nGrowth from scale ${smaller.scale} to ${scale}`)
-      results.push(printVerdicts(checkGrowth(smaller, figures)))
+      results.push(printVerdicts(checkGrowth(smaller, between, figures)))
     }
     smaller = figures
   }

@@ -10,7 +10,7 @@ const withSync = (changes: Partial<CommandFigures>) => ({ commands: [{ ...SYNC, 
 describe('the targets of the large cluster', () => {
   it.each<[string, Partial<Figures>, string[]]>([
     ['linear growth meets them', withSync({ cpu: 20, registryRequests: 500 }), []],
-    ['quadratic CPU misses one', withSync({ cpu: 200 }), ['sync, CPU seconds']],
+    ['quadratic CPU misses one', withSync({ cpu: 200 }), ['sync, CPU with more workloads']],
     [
       'requests where there were none miss one',
       withSync({ apiRequests: 1 }),
@@ -23,9 +23,18 @@ describe('the targets of the large cluster', () => {
       ['accepting the webhooks'],
     ],
   ])('%s', (_, changes, missed) => {
-    const verdicts = checkGrowth(SMALL, { ...SMALL, scale: 1, ...changes })
+    const verdicts = checkGrowth(SMALL, SMALL, { ...SMALL, scale: 1, ...changes })
     const names = verdicts.filter(({ isMet }) => !isMet).map(({ text }) => text.split(':')[0])
     expect(names).toEqual(missed)
+  })
+
+  it.each([
+    ['CPU that grows with policies times workloads meets them', 20, true],
+    ['CPU that is quadratic in the policies misses one', 200, false],
+  ])('%s', (_, cpu, isMet) => {
+    const large = { ...SMALL, scale: 1, ...withSync({ cpu: 200 }) }
+    const verdicts = checkGrowth(SMALL, { ...SMALL, ...withSync({ cpu }) }, large)
+    expect(verdicts.every((each) => each.isMet)).toBe(isMet)
   })
 
   it.each([

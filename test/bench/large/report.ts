@@ -80,8 +80,12 @@ export function printServer(server: ServerFigures): void {
   console.log(`  Policies that block listed Pods in an outage: ${blocking.join(', ') || 'none'}`)
 }
 
-/** Nothing may grow faster than the cluster. A figure that was not measured misses its target. */
-export function checkGrowth(small: Figures, large: Figures): Verdict[] {
+/**
+ * Nothing may grow faster than the cluster. Each policy is evaluated for each workload, so a command's
+ * CPU is compared in two steps: `between` has the policies of `large` and the workloads of `small`.
+ * A figure that was not measured misses its target.
+ */
+export function checkGrowth(small: Figures, between: Figures, large: Figures): Verdict[] {
   const limit = (large.scale / small.scale) * NOISE
   const check = (what: string, before = Number.NaN, after = Number.NaN): Verdict => {
     const growth = before === 0 && after === 0 ? 1 : after / before
@@ -90,10 +94,16 @@ export function checkGrowth(small: Figures, large: Figures): Verdict[] {
   }
   return [
     ...small.commands.flatMap((before) => {
-      const after = large.commands.find(({ name }) => name === before.name)
-      return MEASURES.map((measure) =>
-        check(`${before.name}, ${COLUMNS[measure]}`, before[measure], after?.[measure]),
+      const [middle, after] = [between, large].map(({ commands }) =>
+        commands.find(({ name }) => name === before.name),
       )
+      return [
+        check(`${before.name}, CPU with more policies`, before.cpu, middle?.cpu),
+        check(`${before.name}, CPU with more workloads`, middle?.cpu, after?.cpu),
+        ...MEASURES.filter((measure) => measure !== 'cpu').map((measure) =>
+          check(`${before.name}, ${COLUMNS[measure]}`, before[measure], after?.[measure]),
+        ),
+      ]
     }),
     check('accepting the webhooks', small.server.acceptingMs, large.server.acceptingMs),
     check('a listed Pod', small.server.listedMs, large.server.listedMs),
