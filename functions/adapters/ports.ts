@@ -29,6 +29,8 @@ export interface Platform extends VariablePlatform {
   maxClusterMemoryBytes?: number
   /** Requests to registries and key services in one run of a controller; unlimited when absent. */
   maxVerifyingRequests?: number
+  /** Workloads times policies that a controller's refresh counts for `status`; unlimited when absent. */
+  maxCountedChecks?: number
   /** Epoch milliseconds; the system clock when absent. */
   now?: () => number
   /** How a controller waits for a host that asks for a pause; a timer when absent. */

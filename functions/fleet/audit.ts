@@ -75,9 +75,11 @@ export function openAudit(
     async verifyEntries(...call) {
       const ports = await getPorts()
       const results = await createEntryVerifier(list, ports)(...call)
+      const { maxCountedChecks: maxChecks } = options.platform
       return {
         ...results,
-        count: (files, entries) => countRefreshed(files, { entries, results }, list, ports),
+        count: (files, entries) =>
+          countRefreshed(files, { entries, results, maxChecks }, list, ports),
       }
     },
     audit: async () =>

@@ -17,6 +17,9 @@ import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
  */
 const MAX_VERIFYING_REQUESTS = 8000
 
+/** A refresh counts what would come back before it writes, so the count gets about 3 of those seconds. */
+const MAX_COUNTED_CHECKS = 20_000
+
 const deployment = parseDeployment(text)
 
 /** Made with the first trigger, which brings the bindings. */
@@ -34,6 +37,7 @@ export default {
       hash: portableHash,
       maxBodyBytes: MAX_BODY_BYTES,
       maxVerifyingRequests: MAX_VERIFYING_REQUESTS,
+      maxCountedChecks: MAX_COUNTED_CHECKS,
       maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
       maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES,
     })

@@ -50,7 +50,7 @@ interface Run {
 
 /**
  * Counts the workloads whose next Pods an API server would admit without calling the functions.
- * Undefined without `replacements`.
+ * Undefined without `replacements`, and if a refresh cannot afford the count.
  */
 export async function forecastOutage(
   files: { deployment: Deployment; cluster: ClusterConfig; hash: HashPort },
@@ -60,6 +60,10 @@ export async function forecastOutage(
 ): Promise<OutageForecast | undefined> {
   const { deployment, cluster, hash } = files
   if (cluster.replacements === undefined) return undefined
+  const policies = selectPolicies(deployment, cluster, hash)
+  const workloads = await listReplacedWorkloads(listing, ports)
+  const checks = workloads.length * policies.filter(({ autogen }) => autogen === undefined).length
+  if (checks > (refreshed?.maxChecks ?? checks)) return undefined
   const { lists, passing, obstacles } = await findVerifiedLists(files)
   const minor = parseMinor(cluster.kubernetes)
   const options = toWebhookOptions(deployment, cluster, hash, {
@@ -87,27 +91,24 @@ export async function forecastOutage(
         forecast: await createPassingForecast(same, shared),
       })),
     ),
-    findCalls: await createCallFinder(selectPolicies(deployment, cluster, hash), options, {
+    findCalls: await createCallFinder(policies, options, {
       namespaces: listing.contents.namespaces,
       isAuditOnly: cluster.mode === 'audit',
     }),
   }
   const addNativeBlocks = createNativeForecast(listing)
-  const found = await pLimit(CONCURRENT_PODS).map(
-    await listReplacedWorkloads(listing, ports),
-    async (workload) => {
-      await ports.onProgress?.('evaluated', 0)
-      const all = await forecastWorkload(workload, run)
-      const blocks = addNativeBlocks(
-        {
-          ...workload,
-          next: workload.next.map((pod) => withBareTags(pod, findExemptTags(pod, run))),
-        },
-        all.flatMap((each) => each.blocks),
-      )
-      return { workload, blocks, risks: all.flatMap(({ risks = [] }) => risks) }
-    },
-  )
+  const found = await pLimit(CONCURRENT_PODS).map(workloads, async (workload) => {
+    await ports.onProgress?.('evaluated', 0)
+    const all = await forecastWorkload(workload, run)
+    const blocks = addNativeBlocks(
+      {
+        ...workload,
+        next: workload.next.map((pod) => withBareTags(pod, findExemptTags(pod, run))),
+      },
+      all.flatMap((each) => each.blocks),
+    )
+    return { workload, blocks, risks: all.flatMap(({ risks = [] }) => risks) }
+  })
   const back = found.filter(({ blocks }) => blocks.length === 0)
   const atRisk = groupByReason(back.map(({ workload, risks }) => [workload, risks]))
   return {

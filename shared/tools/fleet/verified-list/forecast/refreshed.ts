@@ -2,9 +2,10 @@ import { wait } from '../../../../timeout.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import type { Subject } from '../../inspect/wanted.ts'
 import { isLate } from '../late.ts'
-import { type Entry, getEntryKey } from '../role.ts'
+import { getEntryKey } from '../role.ts'
 import type { EntryResults, WorkloadCount } from '../verdicts.ts'
 import { forecastOutage } from './count.ts'
+import type { Refreshed } from './shared.ts'
 
 /** After this many steps, timers get their turn, so that the end of the run's time is noticed. */
 const STEPS_PER_PAUSE = 100
@@ -15,7 +16,7 @@ const STEPS_PER_PAUSE = 100
  */
 export async function countRefreshed(
   files: Subject,
-  { entries, results }: { entries: readonly Entry[]; results: EntryResults },
+  { results, ...refreshed }: Omit<Refreshed, 'verdicts'> & { results: EntryResults },
   list: () => Promise<Listing>,
   ports: ListingPorts,
 ): Promise<WorkloadCount | undefined> {
@@ -31,7 +32,7 @@ export async function countRefreshed(
       files,
       listing,
       { ...ports, onProgress },
-      { entries, verdicts },
+      { ...refreshed, verdicts },
     )
     if (found === undefined || signal.aborted) return undefined
     const { workloads, comeBack, ignoresNativePolicies } = found

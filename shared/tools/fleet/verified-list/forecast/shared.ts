@@ -17,6 +17,8 @@ export interface Refreshed {
   entries: readonly Entry[]
   /** By `getEntryKey`. These entries are not verified again. */
   verdicts: ReadonlyMap<string, EntryVerdict>
+  /** The most workloads times policies that may be counted. */
+  maxChecks?: number | undefined
 }
 
 export interface ForecastRun {

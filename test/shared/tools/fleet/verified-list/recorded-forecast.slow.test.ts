@@ -188,6 +188,13 @@ describe('status shows no count', () => {
         createController(await load(), { ...platform, maxVerifyingRequests: 1 })('prod', signal),
     ],
     [
+      'if the count would take more CPU than the platform has',
+      async ({ platform }) => {
+        const control = createController(await load(), { ...platform, maxCountedChecks: 1 })
+        expect(await control('prod', signal)).toMatchObject({ errors: [] })
+      },
+    ],
+    [
       'if a refresh without a confirmation has revoked an entry',
       async (it) => {
         it.isDown = true
