@@ -139,10 +139,10 @@ export const DIGITAL_SIGNATURE = 0
 export const KEY_CERT_SIGN = 5
 export const CRL_SIGN = 6
 
-/** The default validity period. */
+/** The default validity period. Some tests read the real clock, so it ends as late as a UTCTime can. */
 export const VALID: readonly [Date, Date] = [
   new Date('2025-01-01T00:00:00Z'),
-  new Date('2027-01-01T00:00:00Z'),
+  new Date('2049-01-01T00:00:00Z'),
 ]
 
 /** For certificates that are also checked by the real clock, whenever the tests run. */

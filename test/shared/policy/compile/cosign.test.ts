@@ -382,15 +382,15 @@ describe('an operator is told', () => {
     { name: 'nothing of a pinned certificate that is valid', year: 2026, chain: {}, says: [] },
     {
       name: 'that a pinned certificate has expired and counts',
-      year: 2028,
+      year: 2050,
       chain: {},
-      says: [/^the certificate expired at 2027-01-01.*, but its key is still accepted/],
+      says: [/^the certificate expired at 2049-01-01.*, but its key is still accepted/],
     },
     {
       name: 'that a certificate with its chain has expired',
-      year: 2028,
+      year: 2050,
       chain: { certChain: { value: CA } },
-      says: [/^the certificate expired at 2027-01-01.*: only signatures with a trusted time/],
+      says: [/^the certificate expired at 2049-01-01.*: only signatures with a trusted time/],
     },
   ])('$name', async ({ year, chain, says }) => {
     const document = documentOf({ certificate: { cert: { value: LEAF }, ...chain } })

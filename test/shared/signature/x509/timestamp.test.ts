@@ -252,7 +252,7 @@ describe('a timestamp token', () => {
     },
     {
       name: 'after its authority',
-      options: { genTime: '20280101000000Z' },
+      options: { genTime: '20490601000000Z' },
       expected: 'a certificate of its authority was not valid at its time',
     },
     {

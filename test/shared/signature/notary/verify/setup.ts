@@ -3,11 +3,11 @@ import type { NotaryPolicy, NotaryVerification } from '#shared/signature/notary/
 import { verifyNotary } from '#shared/signature/notary/verify.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import { ARTIFACT, type EnvelopeOptions, mintEnvelope } from '#test/fakes/notary.ts'
-import { type Minted, mint, mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
+import { type Minted, mint, mintIntermediate, mintRoot, VALID } from '#test/fakes/pki.ts'
 import { mintToken, mintTsa } from '#test/fakes/tsa.ts'
 
 export const NOW = Date.parse('2026-06-01T00:00:00Z')
-export const AFTER = Date.parse('2030-01-01T00:00:00Z')
+export const AFTER = VALID[1].getTime() + 86_400_000
 
 export const root = mintRoot()
 export const intermediate = mintIntermediate(root)

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { EnvelopeOptions } from '#test/fakes/notary.ts'
+import { VALID } from '#test/fakes/pki.ts'
 import { mintToken, mintTsa } from '#test/fakes/tsa.ts'
 import { AFTER, type Rules, stamped, tsa, verdict, verify } from './setup.ts'
 
@@ -26,7 +27,7 @@ describe('time', () => {
     },
     {
       name: 'without a timestamp authority, a signature is verified in the last instant of its certificates',
-      now: Date.parse('2027-01-01T00:00:00Z'),
+      now: VALID[1].getTime(),
       expected: 'verified',
     },
     {
@@ -89,10 +90,10 @@ describe('time', () => {
   const outside = 'rejected: a certificate was not valid at the time of the timestamp'
   test.each([
     { name: 'in the first instant', genTime: '20250101000000Z', expected: 'verified' },
-    { name: 'in the last instant', genTime: '20270101000000Z', expected: 'verified' },
+    { name: 'in the last instant', genTime: '20490101000000Z', expected: 'verified' },
     {
       name: 'a fraction after the last instant',
-      genTime: '20270101000000.0001Z',
+      genTime: '20490101000000.0001Z',
       expected: outside,
     },
     { name: 'a second before the first instant', genTime: '20241231235959Z', expected: outside },
@@ -104,20 +105,20 @@ describe('time', () => {
     },
     {
       name: 'less than its accuracy before the last instant',
-      genTime: '20261231235959Z',
+      genTime: '20481231235959Z',
       seconds: 2,
       expected: outside,
     },
     {
       name: 'its accuracy before the last instant',
-      genTime: '20261231235959Z',
+      genTime: '20481231235959Z',
       seconds: 1,
       expected: 'verified',
     },
   ])(
     'a timestamp $name of the signer’s certificates: $expected',
     async ({ genTime, seconds, expected }) => {
-      const wide = [new Date('2020-01-01'), new Date('2040-01-01')] as const
+      const wide = [new Date('2020-01-01'), new Date('2049-12-31')] as const
       const authority = mintTsa({ validity: wide }, { validity: wide })
       const accuracy = seconds === undefined ? {} : { accuracy: [Uint8Array.of(2, 1, seconds)] }
       const token = (message: Uint8Array) =>
