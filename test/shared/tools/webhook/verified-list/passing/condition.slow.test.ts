@@ -343,7 +343,10 @@ describe('the cost limit is not reached by', () => {
       return kind === 'Pod' ? labelled : workload(kind, labelled)
     }
     const maxItems = findMaxItems(list.members.map(({ copy }) => copy))
-    expect([await send(create(maxItems)), await send(create(maxItems + 1))]).toEqual([SKIPPED, SENT])
+    expect([await send(create(maxItems)), await send(create(maxItems + 1))]).toEqual([
+      SKIPPED,
+      SENT,
+    ])
   })
 
   const NO_SECRETS = `.spec.containers.all(c, c.args.all(a, !a.matches(${PATTERN})))`
