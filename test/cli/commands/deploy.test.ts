@@ -45,7 +45,7 @@ async function startLambda() {
   return { account, login }
 }
 
-/** A project whose only programs are these scripts. Each notes its call. */
+/** A project whose only programs are these scripts. Each notes a call that runs in its folder. */
 async function createProject(flags: string, scripts: Record<string, string>) {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   onTestFinished(() => rm(folder, { recursive: true }))
@@ -57,7 +57,7 @@ async function createProject(flags: string, scripts: Record<string, string>) {
     writeFile(path.join(folder, name), text, { mode: 0o700 })
   await mkdir(path.join(folder, 'bin'))
   for (const [name, script] of Object.entries({ npm: '', ...scripts }))
-    await write(`bin/${name}`, `#!/bin/sh\necho ${name} "$@" >> calls\n${script}\n`)
+    await write(`bin/${name}`, `#!/bin/sh\ntest -f calls && echo ${name} "$@" >> calls\n${script}\n`)
   const { account, login } = await startLambda()
   return {
     folder,
