@@ -57,7 +57,10 @@ async function createProject(flags: string, scripts: Record<string, string>) {
     writeFile(path.join(folder, name), text, { mode: 0o700 })
   await mkdir(path.join(folder, 'bin'))
   for (const [name, script] of Object.entries({ npm: '', ...scripts }))
-    await write(`bin/${name}`, `#!/bin/sh\ntest -f calls && echo ${name} "$@" >> calls\n${script}\n`)
+    await write(
+      `bin/${name}`,
+      `#!/bin/sh\ntest -f calls && echo ${name} "$@" >> calls\n${script}\n`,
+    )
   const { account, login } = await startLambda()
   return {
     folder,
