@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { createDryRunPod } from '#shared/tools/fleet/inspect/dry-run/pod.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { whileAsking } from './parts/load.ts'
 import { describeCluster, stage } from './parts/suite.ts'
 import { testChanges } from './parts/verified-list/changes.ts'
@@ -81,10 +82,13 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
   })
 
   if (SERVER_MINOR >= 36)
-    test('a refresh lists the image that a MutatingAdmissionPolicy gives a CronJob', () =>
-      shop.withRules((rules) => rules, listRewrittenName))
+    test(
+      'a refresh lists the image that a MutatingAdmissionPolicy gives a CronJob',
+      FULL_ONLY,
+      () => shop.withRules((rules) => rules, listRewrittenName),
+    )
 
-  test('status and audit notice a grant that answers before the list', noticeOtherGrant)
+  test('status and audit notice a grant that answers before the list', FULL_ONLY, noticeOtherGrant)
 
   describe('in an outage', testOutages)
 
@@ -103,7 +107,7 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     expect(await shop.findNeeded(pod)).toEqual([])
   })
 
-  describe('a refresh', () => {
+  describe('a refresh', FULL_ONLY, () => {
     testChanges()
     testKeyless()
   })

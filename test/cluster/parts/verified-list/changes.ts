@@ -1,6 +1,5 @@
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/verified-list/filter/plan.ts'
-import { FULL_ONLY } from '#test/runner/full.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import type { KubeObject, Metadata } from '../objects.ts'
 import { exception, matching, trusting } from '../policies.ts'
@@ -50,7 +49,7 @@ export function testChanges(): void {
     expect(await shop.findNeeded(owned(pushed.web.pinned))).toEqual([])
   })
 
-  test('an older refresh does not bring back what a newer one has revoked', FULL_ONLY, async () => {
+  test('an older refresh does not bring back what a newer one has revoked', async () => {
     const [first, second] = [await shop.push('first'), await shop.push('second')]
     await deploy(hardened('CronJob', first.tag, { name: 'first' }))
     await shop.refresh()
@@ -98,7 +97,7 @@ export function testChanges(): void {
     expect(await shop.findNeeded(owned(pushed.web.pinned))).toEqual([])
   })
 
-  test('what got in under break-glass is not listed', FULL_ONLY, async () => {
+  test('what got in under break-glass is not listed', async () => {
     const close = await labelShop('countersign.dev/break-glass=true')
     await expect.poll(() => shop.tryPod(owned(pushed.unsigned.pinned))).toBe('admitted')
     await deploy(hardened('ReplicaSet', pushed.unsigned.pinned, { name: 'hotfix' }))
@@ -164,7 +163,7 @@ export function testChanges(): void {
     await stage.project.countersign('status')
   })
 
-  describe('under other policies', FULL_ONLY, () => {
+  describe('under other policies', () => {
     afterAll(() => release({}))
 
     const isHotfix = "object.metadata.?labels.?app.orValue('') == 'hotfix'"

@@ -120,7 +120,7 @@ export function testConditions(): void {
     }),
   )
 
-  test('a rule without names lasts only until the next refresh', async () => {
+  test('a rule without names lasts only until the next refresh', FULL_ONLY, async () => {
     const pod = owned(pushed.unsigned.pinned)
     const [rule] = await shop.readRules()
     await shop.withRules(

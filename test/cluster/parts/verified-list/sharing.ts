@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
-import { testVariants } from '#test/runner/variants.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { whileAsking } from '../load.ts'
 import type { KubeObject } from '../objects.ts'
 import { exception } from '../policies.ts'
@@ -76,7 +76,7 @@ export function testSharing(): void {
     return wrong
   }
 
-  testVariants<[string, 'deploy' | 'sync', Partial<Setup>]>([
+  test.each<[string, 'deploy' | 'sync', Partial<Setup>]>([
     ['with the list', 'deploy', { cluster: ON }],
     ['with the list', 'sync', { cluster: ON }],
     ['with the list and none of its keys', 'deploy', { cluster: ON, ...WITHOUT_KEYS }],
@@ -87,6 +87,7 @@ export function testSharing(): void {
     ['without the list and with none of its keys', 'sync', WITHOUT_KEYS],
   ])(
     '%s, %s first, no verdict is wrong, and a Pod then costs two calls',
+    FULL_ONLY,
     async (_, first, setup) => {
       const { project, neighbours } = stage
       const { signed } = images
