@@ -10,6 +10,7 @@ import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { withEarlierWebhooks } from '../seal/record.ts'
+import { answerMark, NOTHING_RESOLVED, type Resolved } from './answer-mark.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
@@ -81,7 +82,10 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
           })
         : admitted()
     } catch (thrown) {
-      return unmutated(request, toAdmissionError(thrown, 'mutating'))
+      const error = toAdmissionError(thrown, 'mutating')
+      const decision = unmutated(request, error)
+      // After an error that may pass, mutate has decided nothing, so the digest map may step in.
+      return error.transient ? decision : withAnswer(decision, request)
     }
   }
 }
@@ -135,9 +139,11 @@ async function recordManagers(
 
 async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDecision> {
   if (await addsNoImage(view, run))
-    return mustStayAsSent(view.request, run) ? admitted() : keepAnnotations(view.request)
+    return mustStayAsSent(view.request, run)
+      ? admitted()
+      : withAnswer(keepAnnotations(view.request), view.request)
   const matched = await matchPolicies(view, run)
-  if (matched === undefined) return admitted()
+  if (matched === undefined) return withAnswer(admitted(), view.request)
   const incoming = await openEarlierSeal(view.request, run)
   const key = startFetchingKey(matched, incoming, run)
   const callCache = new CallCache(incoming.facts, { isSealed: () => false })
@@ -145,7 +151,19 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   const pinned = await pinTags(matched, view, incoming, runWithCache)
   const evaluation = await evaluatePolicies(matched, pinned, incoming, runWithCache)
   const sealed = await sealFacts(evaluation, pinned, { incoming, key }, run)
-  return respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
+  const decision = respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
+  const tags = pinned.pins.map(({ image }) => image)
+  return withAnswer(decision, view.request, { tags, errors: pinned.errors })
+}
+
+/** Adds mutate's answer to the mark of the digest map, if the Pod has one. */
+function withAnswer(
+  decision: EngineDecision,
+  request: AdmissionRequest,
+  resolved = NOTHING_RESOLVED,
+): EngineDecision {
+  const answer = answerMark(request, resolved)
+  return answer.length === 0 ? decision : { ...decision, patch: [...decision.patch, ...answer] }
 }
 
 /**
@@ -181,7 +199,7 @@ function startFetchingKey(
   return options.keyRing && startEarly(options.keyRing.current(options.now(), call.signal))
 }
 
-interface Pinned extends Pinning {
+interface Pinned extends Pinning, Pick<Resolved, 'errors'> {
   pins: readonly Pin[]
   /** The object with all digests, those that are not written included. */
   view: RequestView
