@@ -121,7 +121,11 @@ export interface ClusterConfig {
     safeSelectors?: boolean
   }
   /** If present, the webhooks skip listed Pods, and mutate pins the old tags of a changed template. */
-  replacements?: { validHours: number }
+  replacements?: {
+    validHours: number
+    /** A refresh writes the digest map, so that workloads that name tags come back too. */
+    tags?: boolean
+  }
   /** Its presence, even if empty, enables image reviews. */
   imageReview?: ImageReviewConfig
   /** When the cluster's access expires, RFC 3339. */

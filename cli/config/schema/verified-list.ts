@@ -22,6 +22,12 @@ export const VERIFIED_LIST = z.strictObject({
     .describe(
       'How long a Pod stays on the verified list after the last refresh that verified its images.',
     ),
+  tags: z
+    .boolean()
+    .exactOptional()
+    .describe(
+      'Workloads that name tags come back in an outage too, because the API server writes the digests of the last refresh into their Pods. It needs Kubernetes 1.36.',
+    ),
 })
 
 /** Checks that `replacements` is consistent with the `controller` and `outcomes` keys. */

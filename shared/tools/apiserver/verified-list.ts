@@ -21,6 +21,9 @@ export const NOT_PASSING = 'countersign.dev/not-passing'
 /** The name of the match condition that selects the Pods of a pinning webhook's twin. */
 export const FOR_TWIN = 'countersign.dev/for-twin'
 
+/** The name of the match condition that leaves the Pods of the digest map to a twin. */
+export const NOT_MARKED = 'countersign.dev/not-marked'
+
 /**
  * A term of `NOT_LISTED` and `NOT_PASSING`. It mentions `managedFields` only to ignore them, so it does not
  * count as reading them.
@@ -45,6 +48,8 @@ export function describeSkip(
   }
   if (condition === FOR_TWIN)
     return { reason: "this twin gets only a controller's Pod that still has an exempt tag" }
+  if (condition === NOT_MARKED)
+    return { reason: "the digest map has marked this Pod, so it goes to the webhook's twin" }
   if (condition !== NOT_LISTED) return { reason: `match condition ${condition} is false` }
   return describeListed(operation)
 }

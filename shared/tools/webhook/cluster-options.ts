@@ -49,6 +49,7 @@ export function toWebhookOptions(
           formerSettings: hashFormerVerdictSettings(deployment.config, cluster, hash),
           exceptions: cluster.exceptions && new Set(cluster.exceptions),
           isAuditMode: cluster.mode === 'audit',
+          ...(cluster.replacements.tags && { hasDigestMap: true as const }),
         },
       }),
     timeouts,

@@ -31,11 +31,11 @@ import { createUrlSegments } from './url-segment.ts'
 import { validateOnce } from './validate-once.ts'
 import { addSettings } from './verified-list/add-settings.ts'
 import { planWithinBudget } from './verified-list/budget.ts'
-import { planExemptTags } from './verified-list/exempt-tags.ts'
 import { findList, type planLists } from './verified-list/lists.ts'
 import { noteObstacle } from './verified-list/obstacles.ts'
 import { type PassingList, planPassing, splitByLists } from './verified-list/passing/plan.ts'
 import { splitOffPinning } from './verified-list/pinning.ts'
+import { planTwins } from './verified-list/plan-twins.ts'
 import { buildTwins, isTwin } from './verified-list/twin.ts'
 import { buildWebhook, type Run } from './webhook.ts'
 
@@ -93,7 +93,7 @@ const planShared = sharePlans(async (policies, options) => {
   const pinning = inMutate(prepared, options)
   const copied = await planPassing(prepared, options)
   const { passing, ...lists } = await planWithinBudget(prepared, pinning, copied, options)
-  const plan = { ...(await planExemptTags(lists, prepared, pinning, options)), passing }
+  const plan = { ...(await planTwins(lists, prepared, pinning, options)), passing }
   return { sources, prepared, plan, notes, errors, compiled: new Set<string>() }
 })
 

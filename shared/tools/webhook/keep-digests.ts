@@ -1,4 +1,5 @@
 import { CONTROLLERS } from '../../admission/workloads.ts'
+import { NOT_MARKED } from '../apiserver/verified-list.ts'
 import { keepDigestsName } from './names.ts'
 import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { notOwned } from './owned.ts'
@@ -68,7 +69,7 @@ export async function keepDigestsWebhooks(
  */
 function maySkipImageChanges({ matchConditions = [] }: Webhook): boolean {
   return matchConditions
-    .filter((each) => !skipsOnlyOwnRequests(each) && each.name !== NOT_LISTED)
+    .filter((each) => !skipsOnlyOwnRequests(each) && ![NOT_LISTED, NOT_MARKED].includes(each.name))
     .some(
       ({ expression }) =>
         /operation|userInfo/.test(expression) ||

@@ -18,6 +18,8 @@ export function listTraits(policy: CompiledPolicy, options: WebhookOptions): unk
     // The functions rely on a webhook's selector only if all of its policies have written the same.
     selectorKey(policy.matchConstraints.namespaceSelector),
     ...(options.replacements && isImagePolicy(policy) ? listOutageTraits(policy) : []),
+    // A policy that admits bare tags would take the twin for marked Pods away from the others.
+    ...(options.replacements?.hasDigestMap && isImagePolicy(policy) ? [policy.verifyDigest] : []),
   ]
 }
 

@@ -108,6 +108,8 @@ export interface WebhookOptions extends TrialSetting {
      * where its error would deny the request.
      */
     isAuditMode?: boolean
+    /** The cluster has a digest map, so marked Pods go to twins that fail open. */
+    hasDigestMap?: true
     /** Omits the match condition by which image webhooks skip Pods on the verified list. */
     skipsNoPod?: true
   }

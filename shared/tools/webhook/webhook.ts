@@ -1,5 +1,6 @@
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
+import { NOT_MARKED_CONDITION } from './digest-map/conditions.ts'
 import { type Entry, getTimeout } from './entries.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
@@ -80,6 +81,11 @@ function getClientConfig(
   return { service: { namespace, name, path: below(target.path ?? ''), port }, ...ca }
 }
 
+/** Two webhooks that pin can look up the same list, and only one of them may have the twin. */
+function isMapped({ digestMap }: PlannedList, sources: readonly PolicySource[]): boolean {
+  return sources.every(({ base }) => digestMap?.policies.includes(base))
+}
+
 function getConditions(
   { conditions, identity, sources, rules, selectors }: Entry,
   phase: WebhookPhase,
@@ -96,6 +102,7 @@ function getConditions(
     ownedCondition(sources, phase),
     notTheListCondition(rules, options),
     list && notListedCondition(list, phase),
+    list && phase === 'mutate' && isMapped(list, sources) ? NOT_MARKED_CONDITION : undefined,
     matchesOwnedWorkloads(rules) ? findPassingList(passing, sources)?.condition : undefined,
   ].filter((each) => each !== undefined)
 }

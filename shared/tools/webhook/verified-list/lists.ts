@@ -52,6 +52,15 @@ export interface ImageList
   widestHash: string
   /** The MutatingPolicies of new Pods, in the order in which they run. `rewriting` is among them. */
   mutating: readonly CompiledPolicy[]
+  /** Present if the digest map may supply the digests of listed Pods. */
+  digestMap?: MappedWebhook
+}
+
+/** A webhook that pins, and leaves the Pods that the digest map has marked to its twin. */
+export interface MappedWebhook {
+  /** Its policies. Only a tag that one of them would pin belongs into the map. */
+  policies: readonly CompiledPolicy[]
+  twinSeconds: number
 }
 
 /** A list, and what the condition of its webhooks needs to know. */

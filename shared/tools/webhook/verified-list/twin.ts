@@ -1,11 +1,16 @@
-import { FOR_TWIN } from '../../apiserver/verified-list.ts'
+import { FOR_TWIN, NOT_MARKED } from '../../apiserver/verified-list.ts'
+import { IS_MARKED } from '../digest-map/conditions.ts'
 import { twinName } from '../names.ts'
 import type { Webhook } from '../types.ts'
-import { findNotListed, hasExemptTag, type ListTerms, NOT_LISTED } from './conditions.ts'
+import { findNotListed, hasExemptTag, NOT_LISTED } from './conditions.ts'
+import type { PlannedList } from './lists.ts'
 
 // A listed Pod skips the webhook that pins, but other policies have to see its exempt tags with
 // their digests. So a twin of that webhook pins them, and fails open. Validate does not depend on
 // it: whatever the twin leaves undone is either exempt, or keeps the Pod from being skipped there.
+//
+// The twin also takes every Pod that the digest map has marked, in place of the webhook itself. If
+// it fails, the map supplies the digests. A tag that stays bare is denied by validate.
 //
 // The twin comes after all webhooks that pin, and does not look up the verified list. Two lookups
 // could disagree while a refresh writes, and a Pod would then skip both webhooks. A Pod that is not
@@ -14,12 +19,20 @@ import { findNotListed, hasExemptTag, type ListTerms, NOT_LISTED } from './condi
 /** Returns the twin of a webhook that pins, if it has one. `list` is the one that the webhook looks up. */
 export async function buildTwins(
   webhook: Webhook,
-  list: ListTerms | undefined,
+  list: PlannedList | undefined,
   baseName: string,
 ): Promise<Webhook[]> {
-  if (list?.exemptTags?.twinSeconds === undefined || !findNotListed(webhook)) return []
+  if (list === undefined || !findNotListed(webhook)) return []
+  const { matchConditions = [] } = webhook
+  const { filter, exemptTags } = list
+  const mapped = matchConditions.some(({ name }) => name === NOT_MARKED) && list.digestMap
+  const timeoutSeconds = mapped ? mapped.twinSeconds : exemptTags?.twinSeconds
+  if (timeoutSeconds === undefined) return []
   // Any one of these sends a Pod to the twin.
-  const reasons = [hasExemptTag(list.filter, list.exemptTags)]
+  const reasons = [
+    ...(mapped ? [IS_MARKED] : []),
+    ...(exemptTags?.twinSeconds === undefined ? [] : [hasExemptTag(filter, exemptTags)]),
+  ]
   const twin: Webhook = {
     ...webhook,
     name: await twinName(webhook.name, baseName),
@@ -33,10 +46,12 @@ export async function buildTwins(
       },
     ],
     failurePolicy: 'Ignore',
-    timeoutSeconds: list.exemptTags.twinSeconds,
-    matchConditions: (webhook.matchConditions ?? []).map((each) =>
-      each.name === NOT_LISTED ? { name: FOR_TWIN, expression: reasons.join(' || ') } : each,
-    ),
+    timeoutSeconds,
+    matchConditions: matchConditions
+      .filter(({ name }) => name !== NOT_MARKED)
+      .map((each) =>
+        each.name === NOT_LISTED ? { name: FOR_TWIN, expression: reasons.join(' || ') } : each,
+      ),
   }
   return [twin]
 }

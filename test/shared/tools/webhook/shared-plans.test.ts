@@ -45,6 +45,7 @@ const OF_REPLACEMENTS: Changes<Replacements> = {
   formerSettings: ['d', 'shares'],
   exceptions: [new Set(), 'plans anew'],
   isAuditMode: [true, 'plans anew'],
+  hasDigestMap: [true, 'plans anew'],
   skipsNoPod: [true, 'plans anew'],
 }
 

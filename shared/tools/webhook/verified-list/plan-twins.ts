@@ -25,13 +25,18 @@ interface Plan {
 }
 
 /**
- * Decides how the exempt tags of listed Pods get their digests. A webhook that fails open takes
- * such Pods itself. One that fails closed gets a twin, unless a silent network would then make the
- * request time out. In that case it takes them itself too, and its policies are obstacles.
+ * Decides which webhooks that pin get a twin that fails open.
+ *
+ * For the exempt tags of listed Pods, a webhook that fails open needs none. One that fails closed
+ * gets a twin, unless a silent network would then make the request time out. In that case it takes
+ * those Pods itself, and its policies are obstacles.
+ *
+ * For the Pods that the digest map has marked, a webhook gets a twin only if validate denies each
+ * tag that the twin leaves bare.
  *
  * @param inMutate those of `policies` that get a mutating webhook
  */
-export async function planExemptTags(
+export async function planTwins(
   plan: Plan,
   policies: readonly Prepared[],
   inMutate: readonly Prepared[],
@@ -40,13 +45,15 @@ export async function planExemptTags(
   // In audit mode, mutate pins nothing.
   if (plan.lists.length === 0 || options.replacements?.isAuditMode) return plan
   const pinning = await groupIntoEntries(inMutate.filter(({ source }) => checksImages(source)))
-  const exempting = pinning.flatMap((entry) => {
+  const wanted = pinning.flatMap((entry) => {
     const list = findList(plan.lists, entry.sources)
-    const terms = list ? listPinnedTerms(list, entry) : []
-    return list && terms.length > 0 ? [{ entry, list, terms }] : []
+    if (list === undefined) return []
+    const terms = listPinnedTerms(list, entry)
+    const mayMap = options.replacements?.hasDigestMap === true && deniesBareTags(entry)
+    return terms.length > 0 || mayMap ? [{ entry, list, terms, mayMap }] : []
   })
-  if (exempting.length === 0) return plan
-  const closed = exempting.map(({ entry }) => entry).filter((entry) => !failsOpen(entry))
+  if (wanted.length === 0) return plan
+  const closed = wanted.map(({ entry }) => entry).filter((entry) => !failsOpen(entry))
   const open = {
     mutating: groupInOrder(policies.filter(({ source }) => mutates(source))).filter(failsOpen),
     pinning: pinning.filter(failsOpen),
@@ -54,14 +61,22 @@ export async function planExemptTags(
       failsOpen,
     ),
   }
-  const planned = exempting.map(({ entry, list, terms }) => {
-    const twinSeconds = failsOpen(entry) ? undefined : fitTimeout(entry, closed, open, options)
+  const planned = wanted.map(({ entry, list, terms, mayMap }) => {
+    const isOpen = failsOpen(entry)
+    const twinSeconds = isOpen
+      ? getTimeout(entry, 'mutate', options)
+      : fitTimeout(entry, closed, open, options)
     const exemptTags = {
       terms,
-      twinSeconds,
-      failsOpen: failsOpen(entry) || twinSeconds !== undefined,
+      twinSeconds: isOpen ? undefined : twinSeconds,
+      failsOpen: twinSeconds !== undefined,
     }
-    return { entry, list, exemptTags }
+    const policies = entry.sources.map(({ base }) => base)
+    const changes = {
+      ...(terms.length > 0 && { exemptTags }),
+      ...(mayMap && twinSeconds !== undefined && { digestMap: { policies, twinSeconds } }),
+    }
+    return { entry, list, exemptTags, changes }
   })
   const blocking = planned
     .filter(({ exemptTags }) => !exemptTags.failsOpen)
@@ -72,12 +87,16 @@ export async function planExemptTags(
     )
     .filter(({ policy }) => plan.obstacles.every((each) => each.policy !== policy))
   return {
-    lists: plan.lists.map((list) => {
-      const own = planned.find((each) => each.list === list)
-      return own ? { ...list, exemptTags: own.exemptTags } : list
-    }),
+    lists: plan.lists.map((list) => ({
+      ...list,
+      ...planned.find((each) => each.list === list)?.changes,
+    })),
     obstacles: [...plan.obstacles, ...blocking],
   }
+}
+
+function deniesBareTags({ sources }: Entry): boolean {
+  return sources.every(({ base }) => base.verifyDigest && base.validationActions.includes('Deny'))
 }
 
 /** The terms that leave a tag out of an entry although this webhook would pin it. */

@@ -1,0 +1,87 @@
+import { findController } from '../../../admission/owner.ts'
+import { objectsAt, stringAt, stringsAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { compareTexts } from '../../../policy/types.ts'
+import { groupsOf } from '../../grouped.ts'
+import { VERIFIED_GROUP } from '../verified-list/names.ts'
+
+// The digest map is stored in a ClusterRole that is bound to nobody. A refresh writes it, and the
+// policy in policy.ts reads it. docs/reference/formats.md describes the format.
+
+/** The name of the ClusterRole, of the MutatingAdmissionPolicy and of its binding. */
+export const DIGEST_MAP = 'countersign-digests'
+
+/** The first minor version of Kubernetes that serves MutatingAdmissionPolicy v1. */
+export const DIGEST_MAP_MINOR = 36
+
+const MAP_VERB = 'hint'
+
+/** Each revision of a StatefulSet or DaemonSet gives its Pods another value of this label. */
+export const REVISION_LABEL = 'controller-revision-hash'
+
+/** The end of the name of a CronJob's Job, which is the scheduled time in minutes. */
+export const SCHEDULED_TIME = '-[0-9]{8}$'
+
+export const DIGEST = 'sha256:[0-9a-f]{64}'
+
+/** The digest that one tag gets in the new Pods of one owner. */
+export interface MappedTag {
+  namespace: string
+  /** One of the keys that `listOwnerKeys` gives. */
+  owner: string
+  /** The image exactly as the Pod names it. */
+  tag: string
+  digest: string
+}
+
+/**
+ * The keys under which the policy looks for a Pod's digests, the preferred one first. The second
+ * serves a revision whose label no Pod has shown yet. Empty for a Pod without a controller.
+ */
+export function listOwnerKeys(pod: JsonObject): string[] {
+  const owner = findController(pod)
+  if (owner === undefined) return []
+  const time = new RegExp(SCHEDULED_TIME)
+  if (owner.kind === 'Job' && time.test(owner.name)) return [owner.name.replace(time, '')]
+  const revision = stringAt(pod, 'metadata', 'labels', REVISION_LABEL)
+  const uid = owner.uid ?? ''
+  return revision === '' ? [uid] : [`${uid}/${revision}`, uid]
+}
+
+/**
+ * The resource of the rule that holds an owner's tags. The first character of the key splits a
+ * large namespace, since the policy's time grows with the square of a rule's length.
+ */
+function getResource({ namespace, owner }: MappedTag): string {
+  return `${namespace}.${owner.charAt(0)}`
+}
+
+export function formatMapRules(tags: readonly MappedTag[]): JsonObject[] {
+  const named = tags
+    .map((each) => ({
+      resource: getResource(each),
+      name: `${each.owner} ${each.tag}@${each.digest}`,
+    }))
+    .sort((a, b) => compareTexts(a.resource, b.resource) || compareTexts(a.name, b.name))
+  return groupsOf(named, ({ resource }) => resource).map((same) => ({
+    verbs: [MAP_VERB],
+    apiGroups: [VERIFIED_GROUP],
+    resources: [same[0].resource],
+    resourceNames: same.map(({ name }) => name),
+  }))
+}
+
+const NAME = new RegExp(`^(\\S+) ([^\\s@]+)@(${DIGEST})$`)
+
+/** Reads the tags of the map's ClusterRole. It leaves out what the policy would not use. */
+export function parseMap(role: JsonObject): MappedTag[] {
+  return objectsAt(role, 'rules').flatMap((rule) => {
+    const [resource = ''] = stringsAt(rule, 'resources')
+    const [namespace = ''] = resource.split('.')
+    return stringsAt(rule, 'resourceNames').flatMap((name) => {
+      const [, owner = '', tag = '', digest] = NAME.exec(name) ?? []
+      const mapped = digest === undefined ? undefined : { namespace, owner, tag, digest }
+      return mapped && getResource(mapped) === resource ? [mapped] : []
+    })
+  })
+}
