@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+import { IS_FULL } from '#test/runner/full.ts'
 import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import { type Result, succeeded } from '../workspace.ts'
 import { sortNames, tryNextPods } from './invariants.ts'
@@ -47,6 +48,9 @@ export async function deployOrUpload(...[story, change, options]: Parameters<typ
   await story.project.upload()
   await story.project.sync(options)
 }
+
+/** For a step whose deployment a full run proves in both variants. */
+export const deployInFullRun = IS_FULL ? deploy : deployOrUpload
 
 /** A Pod that waits for a change starts as soon as the functions have it, so this comes first. */
 function intend(story: Story, change: Partial<Intent>): void {

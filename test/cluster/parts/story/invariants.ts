@@ -24,17 +24,24 @@ export async function pushIntruders(story: Story): Promise<void> {
     await story.builds.push(nameIntruder(story, repository), key)
 }
 
-/**
- * Checks what has to hold after every step. A broken invariant fails the step, and the story goes on.
- * With `tools`, only those apply again.
- */
-export async function checkInvariants(story: Story, tools?: readonly ToolName[]): Promise<void> {
+export interface Checks {
+  /** Only these tools apply again. */
+  tools?: readonly ToolName[]
+  /** The step changes no policy and holds the commands to what they foretell, so `audit` and `status` do not run again. */
+  hasOwnForecast?: boolean
+}
+
+/** Checks what has to hold after every step. A broken invariant fails the step, and the story goes on. */
+export async function checkInvariants(
+  story: Story,
+  { tools, hasOwnForecast = false }: Checks,
+): Promise<void> {
   await story.settle()
   // New functions and the audit call KMS with a short timeout, so the tools do not run beside them.
   await checkIntruders(story)
   await checkToolsApplyAgain(story, tools)
-  const audit = await checkForecasts(story)
-  if (story.intent?.hasList) await checkOutageForecast(story, audit!)
+  const audit = hasOwnForecast ? undefined : await checkForecasts(story)
+  if (audit !== undefined && story.intent?.hasList) await checkOutageForecast(story, audit)
   // The tools may have restarted something just now.
   await story.settle()
   checkStartedImages(story)

@@ -6,18 +6,13 @@ import type { Outside } from '../outside.ts'
 import { isMissing } from '../programs.ts'
 import { describeCluster, stage } from '../suite.ts'
 import { LACKS_TERRAFORM } from '../terraform.ts'
-import { checkInvariants } from './invariants.ts'
+import { type Checks, checkInvariants } from './invariants.ts'
 import { type Pin, Story, type Variant } from './story.ts'
-import type { ToolName } from './workloads.ts'
 
-interface StepOptions {
+/** Its `Checks` count only outside a full run, which checks everything after every step. */
+export interface StepOptions extends Checks {
   /** The step is only for the variant that starts with this way of pinning, or only for a full run. */
   only?: Pin | 'full'
-  /**
-   * A step that changes neither policies nor pinning names the tools whose workloads it changes. Only
-   * those apply again afterwards, except in a full run.
-   */
-  tools?: readonly ToolName[]
 }
 
 export type Step = [name: string, take: (story: Story) => Promise<void>, options?: StepOptions]
@@ -55,13 +50,13 @@ function tellVariant(variant: Variant, steps: readonly Step[]): void {
       story = await Story.open(stage, cloud, variant)
     })
 
-    for (const [name, take, { only = pin, tools } = {}] of steps) {
+    for (const [name, take, { only = pin, ...checks } = {}] of steps) {
       if (only !== pin && only !== 'full') continue
       test(name, only === 'full' ? FULL_ONLY : {}, async () => {
         if (unfinished !== undefined) throw new Error(`the story has ended at "${unfinished}"`)
         unfinished = name
         await take(story)
-        await checkInvariants(story, IS_FULL ? undefined : tools)
+        await checkInvariants(story, IS_FULL ? {} : checks)
         unfinished = undefined
       })
     }

@@ -10,7 +10,7 @@ import {
 } from './arriving.ts'
 import { translateRules } from './migrating.ts'
 
-/** Takes the cluster to where story.test.ts leaves it, with one deployment and without the releases. */
+/** Takes the cluster to where the first half leaves it, with one deployment and without the releases. */
 export async function catchUp(story: Story): Promise<void> {
   const { builds, workloads, project } = story
   await pushFirstBuilds(story)

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import { succeeded } from '../../workspace.ts'
-import { deploy, expectStop } from '../deploying.ts'
+import { deployInFullRun, expectStop } from '../deploying.ts'
 import { listFailing } from '../invariants.ts'
 import { POLICY } from '../project.ts'
 import type { Story } from '../story.ts'
@@ -36,7 +36,7 @@ async function leaveOlderImagesIdle(story: Story): Promise<void> {
   await story.settle()
 }
 
-/** Somebody removes the older key twice too early: at first, and then once all that runs has the new signature. */
+/** Somebody removes the older key too early, and then signs all that runs with the new one. */
 export async function removeKeyTooEarly(story: Story): Promise<void> {
   const { project, builds } = story
   await leaveOlderImagesIdle(story)
@@ -46,6 +46,12 @@ export async function removeKeyTooEarly(story: Story): Promise<void> {
   removeOlderKey(story)
   await expectStop(story, ['auth', 'backup', 'export'])
   await builds.sign(builds.find(story.find('auth').image), 'image-signing')
+  trustBothKeys(story)
+}
+
+/** It is still too early, because of the workloads without Pods. */
+export async function removeKeyAgain(story: Story): Promise<void> {
+  removeOlderKey(story)
   await expectStop(story, ['backup', 'export'])
   trustBothKeys(story)
 }
@@ -62,7 +68,7 @@ export async function rotateKey(story: Story): Promise<void> {
   for (const { image } of listed) await builds.sign(builds.find(image), 'image-signing')
 
   await expectCleanWhatIf(story)
-  await deploy(story, { keys: ['image-signing'] })
+  await deployInFullRun(story, { keys: ['image-signing'] })
   const idle = story.find('export')
   idle.replicas = 1
   story.ask(idle)

@@ -7,7 +7,7 @@ import { locate, renderManifest, type Workload } from '../workloads.ts'
 import { byEditingFiles, type Tool } from './tool.ts'
 
 /** A sync costs 25 requests with their reviews. Most steps take longer than either pause, so the tool syncs in the middle of them. */
-const SYNC_MS = IS_FULL ? 3000 : 10_000
+const SYNC_MS = IS_FULL ? 3000 : 15_000
 
 /** Applies the last commit on the server, again and again, and takes fields from other managers as Flux and Argo CD do. */
 export function startGitOps({ plane, workspace }: Stage, workloads: readonly Workload[]): Tool {
