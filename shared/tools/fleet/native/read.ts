@@ -26,7 +26,7 @@ export interface NativePolicy {
 export async function readPolicies(
   source: ObjectSource,
   kinds: readonly NativeKind[],
-): Promise<{ policies: NativePolicy[]; unread: UnreadPolicies[] }> {
+): Promise<{ policies: NativePolicy[]; unread: UnreadPolicies[]; servesMutating: boolean }> {
   const discovery = await discoverGroup(source, ADMISSION_GROUP)
   const policies: NativePolicy[] = []
   const unread: UnreadPolicies[] = []
@@ -39,7 +39,10 @@ export async function readPolicies(
     if (typeof found === 'string') unread.push({ kind, message: found })
     else policies.push(...found)
   }
-  return { policies, unread }
+  const servesMutating = discovery.resources.some(
+    ({ kind, version }) => kind === MUTATING_KIND && version === 'v1',
+  )
+  return { policies, unread, servesMutating }
 }
 
 /** Like `source.discover`, but an error is returned as a failure of the whole group. */
