@@ -47,9 +47,15 @@ export function describeSkip(
     return { reason, mismatch: { kind: 'listed' } }
   }
   if (condition === FOR_TWIN)
-    return { reason: "this twin gets only a controller's Pod that still has an exempt tag" }
+    return {
+      reason:
+        "this twin gets only a controller's Pod that waits for the digest map, or still has an exempt tag",
+    }
   if (condition === NOT_MARKED)
-    return { reason: "the digest map has marked this Pod, so it goes to the webhook's twin" }
+    return {
+      reason:
+        "the digest map has marked this Pod, so it goes to the webhook's twin, which fails open",
+    }
   if (condition !== NOT_LISTED) return { reason: `match condition ${condition} is false` }
   return describeListed(operation)
 }

@@ -8,6 +8,7 @@ import type { ChainPorts, ChainRequest, Simulation } from '../types.ts'
 import { describeLostLabels, describeTooLarge } from './client-side.ts'
 import { GrowingCluster, getIdentity, givenObjects, placed } from './cluster.ts'
 import { idleSetting, isWorkload, listControllerRequests, scaledUp } from './controllers.ts'
+import { describeMapGaps, withDumpedUid } from './digest-map.ts'
 import type { SimulationInput } from './options.ts'
 import { StoredCharges } from './quota-charges.ts'
 import { QuotaLedger, updateQuotaStatus } from './quota-ledger.ts'
@@ -50,6 +51,7 @@ class Submission {
   readonly #ports: ChainPorts
   readonly #collections = new Set<string>()
   readonly #ledger: QuotaLedger
+  readonly #dumpedUids: ReadonlySet<string>
   /** By identity, the last write of each workload and its version from before the first. */
   readonly #workloads = new Map<string, { last: Simulation; old: JsonObject | null }>()
 
@@ -63,6 +65,8 @@ class Submission {
     this.#ledger = new QuotaLedger(() => cluster.state, stored)
     this.#input = input
     this.#ports = ports
+    const given = [...input.manifests, ...input.cluster, ...(input.old ?? [])]
+    this.#dumpedUids = new Set(given.map(({ object }) => stringAt(object, 'metadata', 'uid')))
   }
 
   async run(): Promise<Simulation[]> {
@@ -104,14 +108,15 @@ class Submission {
     )
   }
 
-  async #play(request: ChainRequest): Promise<Simulation> {
+  async #play(request: ChainRequest, dumpedUids?: ReadonlySet<string>): Promise<Simulation> {
     const { state } = this.#cluster
     await this.#input.onRequest?.(state)
-    return {
+    const simulation = {
       title: formatTitle(request, state),
       request,
       result: await this.#cluster.admit(request, this.#ports, this.#ledger.getUse),
     }
+    return withAssumptions(simulation, describeMapGaps(simulation, state, dumpedUids))
   }
 
   #withApplyNotes(simulation: Simulation, manifest: InputObject): Simulation {
@@ -155,7 +160,9 @@ class Submission {
     const stored = storedBy(simulation)
     if (!stored) return scaledUp(simulation, { ...this.#ports, cluster: this.#cluster.state })
     const written = this.#workloads.get(getIdentity(stored.object))
-    return written?.last === simulation ? { ...stored, old: written.old } : undefined
+    if (written?.last !== simulation) return undefined
+    const object = withDumpedUid(stored.object, simulation, this.#cluster.state)
+    return { ...stored, object, old: written.old }
   }
 
   async #withDependents(simulation: Simulation): Promise<Simulation[]> {
@@ -188,7 +195,7 @@ class Submission {
       let made: InputObject | undefined
       let title = ''
       const isAdmitted = await this.#ledger.chargeReplicas(request, rollout, async (replica) => {
-        const simulation = await this.#play(request)
+        const simulation = await this.#play(request, this.#dumpedUids)
         title = replica ? `${simulation.title} (${replica})` : simulation.title
         made = storedBy(simulation)
         played.push({ ...simulation, title, owner })

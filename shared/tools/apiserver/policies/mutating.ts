@@ -7,6 +7,7 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../context.ts'
+import { DIGEST_MAP, describeMapPass, describeMapSkip } from '../digest-map.ts'
 import type { ExpressionInput } from '../expressions/activation.ts'
 import { Evaluator } from '../expressions/evaluate.ts'
 import { convertBack } from '../patched.ts'
@@ -156,8 +157,10 @@ class MutatingPass {
       evaluator,
       shownInput(input, this.#context),
     )
-    if (outcome === 'no-match')
-      return { outcome: 'skipped', reason: `match condition ${message} is false` }
+    if (outcome === 'no-match') {
+      const own = policy.name === DIGEST_MAP && describeMapSkip(message, input.request.object)
+      return { outcome: 'skipped', reason: own || `match condition ${message} is false` }
+    }
     if (outcome === 'error') return { ...this.#fail(invocation, 'matchConditions', message), fault }
     const id = `${label.name} ${label.parent} ${label.param}`
     const skipReason = this.#reinvocation.skipReason(id)
@@ -197,7 +200,9 @@ class MutatingPass {
     }
     const changes = findChanges(input.request.object, request.object)
     const ending = failures[0] ?? (changes.length > 0 ? CHANGED : UNCHANGED)
-    return { ...ending, reason: [ending.reason, ...notes].join('; '), changes }
+    const isMapPass = invocation.policy.name === DIGEST_MAP && failures.length === 0
+    const reason = isMapPass ? describeMapPass(input.request.object, request.object) : ending.reason
+    return { ...ending, reason: [reason, ...notes].join('; '), changes }
   }
 
   #fail({ label, policy }: PolicyInvocation, where: string, error: string): Ending {

@@ -8,8 +8,7 @@ import { VERIFIED_GROUP } from '../verified-list/names.ts'
 // The digest map is stored in a ClusterRole that is bound to nobody. A refresh writes it, and the
 // policy in policy.ts reads it. docs/reference/formats.md describes the format.
 
-/** The name of the ClusterRole, of the MutatingAdmissionPolicy and of its binding. */
-export const DIGEST_MAP = 'countersign-digests'
+export { DIGEST_MAP } from '../../apiserver/digest-map.ts'
 
 /** The first minor version of Kubernetes that serves MutatingAdmissionPolicy v1. */
 export const DIGEST_MAP_MINOR = 36
