@@ -10,9 +10,11 @@ import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Account } from '#shared/tools/fleet/rbac/account.ts'
+import { createMap } from '#shared/tools/fleet/rbac/digest-map.ts'
 import { CONTROLLER_TASKS } from '#shared/tools/fleet/rbac/tasks.ts'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
+import { DIGEST_MAP } from '#shared/tools/webhook/digest-map/format.ts'
 import {
   VERIFIED_ACCOUNT,
   VERIFIED_BINDING,
@@ -67,6 +69,8 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
       `--name ${flags.name}: expected lower-case letters, digits, - and ., at most 63 characters`,
     )
   if (cluster.replacements !== undefined) refuseNamesOfList(flags)
+  if (cluster.replacements?.tags && flags.name === DIGEST_MAP)
+    throw badInput(`--name ${flags.name} belongs to the digest map: choose another name`)
   const tasks = flags.for && CONTROLLER_TASKS.filter((task) => flags.for?.includes(task))
   const needsPolicies =
     login === 'controller'
@@ -93,6 +97,7 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     notes.push(
       `this includes ClusterRoleBinding ${VERIFIED_BINDING}: if that was deleted to revoke the list, applying this restores it`,
     )
+    if (cluster.replacements?.tags) objects.push(...Object.values(createMap(cluster)))
   } else if (
     cluster.replacements !== undefined &&
     flags.name !== undefined &&
@@ -149,7 +154,8 @@ For scripts of version 0.3.0, the roles are also bound to that version's account
 which gets no token. --service-account countersign-system/NAME leaves that account out.
 
 The task replacements refreshes the verified list. With it, the output also has the list's
-empty role and its binding.
+empty role and its binding. With replacements.tags, it has the digest map's empty role, its
+MutatingAdmissionPolicy and that policy's binding too.
 
 The roles cover what the policies match and read. Apply them again when that changes.
 \`countersign clusters add --with\` applies them for you, and \`clusters remove\` deletes them.

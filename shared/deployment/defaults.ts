@@ -20,6 +20,8 @@ const SINCE = {
   checkKustomization: '0.7',
   /** What `lint` has learned to find since 0.6 is a warning, and otherwise a note. */
   newLintWarnings: '0.7',
+  /** `clusters add` gives a new verified list `replacements.tags`, if the cluster can have it. */
+  digestMap: '0.7',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

@@ -6,6 +6,11 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { parse, parseAllDocuments } from 'yaml'
 import { hashToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import {
+  DIGEST_MAP,
+  DIGEST_MAP_MINOR,
+  formatMapRules,
+} from '#shared/tools/webhook/digest-map/format.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { serveMoto } from '#test/clients/parts/moto.ts'
 import { CLUSTERS_SAYS } from '#test/sentences/clusters.ts'
@@ -16,7 +21,7 @@ import { signedPolicy, trusting } from './parts/policies.ts'
 import { closedPort } from './parts/ports.ts'
 import { isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { installReportCrd } from './parts/reports.ts'
-import { SERVER_VERSION } from './parts/version.ts'
+import { SERVER_MINOR, SERVER_VERSION } from './parts/version.ts'
 import { AWS_ENV, succeeded, Workspace } from './parts/workspace.ts'
 
 const ARN = 'arn:aws:eks:eu-west-1:123456789012:cluster/Shop_EU'
@@ -29,6 +34,10 @@ spec:
   validations:
     - expression: "resource.Get('v1', 'configmaps', 'default', 'allowed').kind == 'ConfigMap'"
 `
+
+/** The key in a cluster's entry, and in its controller. */
+const REPLACEMENTS = /^ +replacements:.*\n( +(validHours|tags):.*\n)*/gm
+const HAS_MAP = SERVER_MINOR >= DIGEST_MAP_MINOR
 
 const [home, first, second] = [new Workspace(), new Workspace(), new Workspace()]
 const project = path.join(home.folder, 'project')
@@ -69,7 +78,8 @@ function snapshot(): Record<string, string> {
 async function listOurs(): Promise<string[]> {
   const kinds =
     'clusterroles,clusterrolebindings,roles,rolebindings,secrets,serviceaccounts,mutatingwebhookconfigurations,validatingwebhookconfigurations'
-  return (await kubectl(`get ${kinds} -A -o name`))
+  const ofMap = HAS_MAP ? ',mutatingadmissionpolicies,mutatingadmissionpolicybindings' : ''
+  return (await kubectl(`get ${kinds}${ofMap} -A -o name`))
     .split('\n')
     .filter((name) => name.includes('countersign'))
 }
@@ -85,6 +95,43 @@ async function finishNamespace(): Promise<void> {
 
 async function applyWebhooks(): Promise<void> {
   await kubectl('apply -f -', await succeeds('webhooks --cluster shop-eu'))
+}
+
+/** Tries the controller's rights on the digest map, and has `line` repair the map's policy. */
+async function checkMap(line: string): Promise<void> {
+  const send = apiSender(server, ca, variable('controller.env', 'SHOP_EU_CONTROLLER_TOKEN'))
+  const stored = async (where: string) => JSON.parse((await eu.send('GET', where)).text)
+  const role = `/apis/rbac.authorization.k8s.io/v1/clusterroles/${DIGEST_MAP}`
+  const put = async (rules: object[]) =>
+    (await send('PUT', role, { ...(await stored(role)), rules })).code
+  const digest = `sha256:${'a'.repeat(64)}`
+  const rules = formatMapRules([{ namespace: 'shop', owner: 'a', tag: 'web:1', digest }])
+  await expect.poll(() => put(rules)).toBe(200)
+  expect(await put([{ apiGroups: [''], resources: ['secrets'], verbs: ['get'] }])).toBe(403)
+  const [policies, bindings] = ['policies', 'policybindings'].map(
+    (each) => `/apis/admissionregistration.k8s.io/v1/mutatingadmission${each}`,
+  ) as [string, string]
+  for (const all of [policies, bindings]) {
+    const where = `${all}/${DIGEST_MAP}`
+    const object = await stored(where)
+    const answers = [
+      await send('GET', where),
+      await send('PUT', where, object),
+      await send('POST', all, object),
+      await send('DELETE', where),
+    ]
+    expect(answers.map(({ code }) => code)).toEqual([200, 403, 403, 403])
+  }
+  expect(await succeeds(line)).toMatch(/^shop-eu: unchanged/)
+
+  const where = `${policies}/${DIGEST_MAP}`
+  const { spec, ...policy } = await stored(where)
+  const matchConditions = [...spec.matchConditions, { name: 'off', expression: 'false' }]
+  await eu.api('PUT', where, { ...policy, spec: { ...spec, matchConditions } })
+  await succeeds(line)
+  expect((await stored(where)).spec).toEqual(spec)
+  await kubectl('apply -f -', await succeeds('rbac --cluster shop-eu'))
+  expect((await stored(role)).rules).toEqual(rules)
 }
 
 describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add and remove', () => {
@@ -409,7 +456,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     ])
     await kubectl('apply -f -', libraries)
     await expect.poll(tryIt).toContain(CLUSTERS_SAYS.createsList)
-    expect(await tryIt()).toContain(CLUSTERS_SAYS.tagsDoNotComeBack)
+    expect((await tryIt()).includes(CLUSTERS_SAYS.tagsDoNotComeBack)).toBe(!HAS_MAP)
     edit(/^pin: pods$/m, 'pin: workloads')
     expect(await tryIt()).not.toContain('pin: pods')
     await succeeds('clusters add shop-eu --with controller --yes')
@@ -450,9 +497,9 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     ])
 
     const withKey = read('countersign.yaml')
-    edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
+    edit(REPLACEMENTS, '')
     await succeeds('clusters add shop-eu --with controller --yes')
-    expect((await listOurs()).join()).not.toMatch(/verified|replacements/)
+    expect((await listOurs()).join()).not.toMatch(/verified|replacements|digests/)
     home.write('project/countersign.yaml', withKey)
     await succeeds('clusters add shop-eu --with controller --yes')
     expect((await eu.send('GET', binding)).code).toBe(200)
@@ -473,6 +520,22 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     expect(await listBindings()).toBe('')
   })
 
+  test('the digest map is set up and repaired where the server can have it, and no login may write its policy', async () => {
+    const line = 'clusters add shop-eu --with controller,replacements --yes'
+    await succeeds(line)
+    expect(entries()[0].replacements).toEqual({ validHours: 24, ...(HAS_MAP && { tags: true }) })
+    if (HAS_MAP) await checkMap(line)
+    else {
+      edit(/^ +kubernetes:.*\n/m, '')
+      edit(/^( +)validHours.*$/m, '$1tags: true')
+      const { code, out } = await run(line)
+      expect([code, out]).toEqual([2, expect.stringContaining(CLUSTERS_SAYS.tooOldForMap)])
+    }
+    await succeeds('clusters remove shop-eu --yes')
+    await finishNamespace()
+    expect(await listOurs()).toEqual([])
+  })
+
   test("a second project neither takes nor deletes the list of the cluster's first", async () => {
     await succeeds('clusters add shop-eu --with replacements --yes')
     const webhook = {
@@ -489,7 +552,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     await eu.api('POST', where, { metadata, webhooks: [webhook] })
     const { code, out } = await run('clusters add shop-eu --with replacements --yes')
     expect([code, out]).toEqual([2, expect.stringContaining(CLUSTERS_SAYS.oneList)])
-    edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
+    edit(REPLACEMENTS, '')
     await succeeds('clusters add shop-eu --with controller --yes')
     expect((await listOurs()).filter((name) => name.endsWith('-verified'))).toHaveLength(2)
     await kubectl(`delete validatingwebhookconfiguration ${metadata.name}`)
@@ -500,7 +563,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
   test('the advice to deploy is left out if neither the functions nor a controller change', async () => {
     const getNext = async (flags: string) =>
       CLUSTERS_SAYS.next.exec(await succeeds(`clusters add shop-eu ${flags}--yes`))?.[1]
-    const dropKey = () => edit(/^ +replacements:.*\n( +validHours.*\n)?/gm, '')
+    const dropKey = () => edit(REPLACEMENTS, '')
     expect(await getNext('')).toBe('deploy')
     expect(await getNext('--with replacements ')).toBe('deploy')
     dropKey()

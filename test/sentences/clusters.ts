@@ -23,6 +23,7 @@ export const CLUSTERS_SAYS = {
   createsList: 'create ClusterRoleBinding countersign-verified',
   tagsDoNotComeBack: 'under pin: pods, a workload that names a tag',
   restoreList: /to restore it, run `countersign (.*)`/,
+  tooOldForMap: 'does not serve MutatingAdmissionPolicy v1',
   oneList: 'a cluster can hold only one',
   /** Matches the first word of the next step. */
   next: /^Next: (\w+)/m,

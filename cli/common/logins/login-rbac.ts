@@ -119,6 +119,7 @@ function getRights(
     policies,
     webhooks,
     hasList: cluster.replacements !== undefined,
+    hasMap: cluster.replacements?.tags === true,
     testNamespace: options.testNamespace,
     sinkReports: !config.events?.sinks.some((sink) => 'reports' in sink && sink.reports === 'none'),
   })

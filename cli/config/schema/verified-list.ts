@@ -1,6 +1,7 @@
 import * as z from 'zod'
 import { valueAt } from '#shared/json/fields.ts'
 import { getMinValiditySeconds } from '#shared/tools/fleet/verified-list/remaining.ts'
+import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'
 import { type Issue, integer } from './values.ts'
 
 /**
@@ -30,7 +31,7 @@ export const VERIFIED_LIST = z.strictObject({
     ),
 })
 
-/** Checks that `replacements` is consistent with the `controller` and `outcomes` keys. */
+/** Checks that `replacements` is consistent with the `controller`, `kubernetes` and `outcomes` keys. */
 export function checkVerifiedList({ clusters, outcomes }: Record<string, unknown>): Issue[] {
   return (Array.isArray(clusters) ? clusters : []).flatMap((cluster: unknown, at): Issue[] => {
     if (valueAt(cluster, 'replacements') === undefined) {
@@ -43,8 +44,17 @@ export function checkVerifiedList({ clusters, outcomes }: Record<string, unknown
     const isDenying = valueAt(outcomes, 'onMissing') === 'deny'
     return isDenying
       ? [{ path: ['clusters', at, 'replacements'], message }]
-      : checkInterval(cluster, at)
+      : [...checkInterval(cluster, at), ...checkTags(cluster, at)]
   })
+}
+
+function checkTags(cluster: unknown, at: number): Issue[] {
+  const kubernetes = valueAt(cluster, 'kubernetes')
+  const minor = typeof kubernetes === 'string' ? /^1\.(\d+)$/.exec(kubernetes)?.[1] : undefined
+  const isTooOld = Number(minor) < DIGEST_MAP_MINOR
+  if (valueAt(cluster, 'replacements', 'tags') !== true || !isTooOld) return []
+  const message = `the digest map needs MutatingAdmissionPolicy v1, which came with Kubernetes 1.${DIGEST_MAP_MINOR}, and the cluster has ${kubernetes}: correct kubernetes, or remove this key`
+  return [{ path: ['clusters', at, 'replacements', 'tags'], message }]
 }
 
 /**

@@ -1,6 +1,7 @@
 import pLimit from 'p-limit'
 import { isForbidden, type KubeClient, KubeStatusError } from '../../cluster/kube-client.ts'
 import type { Collection } from '../../cluster/types.ts'
+import type { ClusterConfig } from '../../deployment/config.ts'
 import {
   getCollectionOf,
   getCollection as getReportCollection,
@@ -12,6 +13,7 @@ import { getName, objectAt, objectsAt, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { counted } from '../../numbers.ts'
 import { LIBRARY_LABEL } from '../controls/control.ts'
+import { listMapObjects } from './inspect/cluster/digest-map.ts'
 import { BINDING, getCollection } from './inspect/cluster/objects.ts'
 import { MANAGED_BY, type Manifest, OWN_NAMESPACE } from './rbac/account.ts'
 import {
@@ -47,10 +49,10 @@ export interface Leftovers {
 /** Finds the leftovers. `others` has the names under which other deployments know this cluster. */
 export async function findLeftovers(
   client: KubeClient,
-  cluster: string,
+  cluster: ClusterConfig,
   others: readonly string[],
 ): Promise<Leftovers> {
-  const own = others.includes(cluster) ? [] : await listOwnObjects(client, { cluster })
+  const own = others.includes(cluster.name) ? [] : await listLabelled(client, cluster)
   if (others.length > 0) {
     const what =
       own.length === 0 ? 'accounts, roles and reports' : `reports and namespace ${OWN_NAMESPACE}`
@@ -60,6 +62,7 @@ export async function findLeftovers(
     return { objects: own, reports: 0, isShared: true, kept }
   }
   const all = [...own, ...(await listUnlabelled(client))]
+  // The kinds of the digest map's policy are not among these, so they stay first.
   const objects = all.toSorted(
     (a, b) => ACCOUNT_KINDS.indexOf(a.kind) - ACCOUNT_KINDS.indexOf(b.kind),
   )
@@ -103,6 +106,13 @@ export async function describeLibraries(client: KubeClient, kubectl: string): Pr
       `this login may not list ${BINDING}s, so those of the library may stay in force: to delete them, ${remove} as an administrator`,
     ]
   }
+}
+
+async function listLabelled(client: KubeClient, cluster: ClusterConfig): Promise<Manifest[]> {
+  const ofMap = await listMapObjects(client, cluster)
+  // The map's role has the labels of a login's.
+  const policies = ofMap.filter(({ kind }) => !ACCOUNT_KINDS.includes(kind))
+  return [...policies, ...(await listOwnObjects(client, { cluster: cluster.name }))]
 }
 
 async function listUnlabelled(client: KubeClient): Promise<Manifest[]> {

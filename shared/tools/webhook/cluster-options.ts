@@ -21,6 +21,23 @@ export function selectPolicies(
   return deployment.policies.filter((policy) => granted.has(policyKey(policy)))
 }
 
+/** The selectors that all of a cluster's webhooks have. */
+export function getSelectors({
+  platform,
+  webhooks = {},
+}: Pick<ClusterConfig, 'platform' | 'webhooks'>): Pick<
+  WebhookOptions,
+  'namespaceSelector' | 'objectSelector'
+> {
+  const { objectSelector, safeSelectors = true } = webhooks
+  const safe = safeSelectors ? getSafeSelector(platform) : undefined
+  const namespaceSelector = mergeSelectors(webhooks.namespaceSelector, safe)
+  return {
+    ...(namespaceSelector !== undefined && { namespaceSelector }),
+    ...(objectSelector !== undefined && { objectSelector }),
+  }
+}
+
 /** What the generator needs to know of a cluster. `more` is what the config alone does not say. */
 export function toWebhookOptions(
   deployment: Deployment,
@@ -29,14 +46,11 @@ export function toWebhookOptions(
   more: Pick<WebhookOptions, 'target' | 'minor' | 'caBundle' | 'isStatic'>,
 ): WebhookOptions {
   const { name, webhooks = {}, timeouts } = cluster
-  const { baseName, forceIgnore, objectSelector, excludeBootstrap, safeSelectors = true } = webhooks
-  const safe = safeSelectors ? getSafeSelector(cluster.platform) : undefined
-  const namespaceSelector = mergeSelectors(webhooks.namespaceSelector, safe)
+  const { baseName, forceIgnore, excludeBootstrap } = webhooks
   return {
     ...more,
     ...(baseName !== undefined && { baseName }),
-    ...(namespaceSelector !== undefined && { namespaceSelector }),
-    ...(objectSelector !== undefined && { objectSelector }),
+    ...getSelectors(cluster),
     ...(forceIgnore !== undefined && { forceIgnore }),
     ...(excludeBootstrap !== undefined && { excludeBootstrap }),
     // Static webhooks do not use the verified list. They are called before the webhooks that may

@@ -192,6 +192,12 @@ describe('rbac', () => {
       '--for replacements --service-account countersign-system/verified-images',
       'belongs to the verified list',
     ],
+    [{ replacements: { tags: true } }, '--for audit --name countersign-digests', 'digest map'],
+    [
+      { replacements: { tags: true }, kubernetes: '1.35' },
+      '--for sync',
+      'came with Kubernetes 1.36',
+    ],
     [{}, '--for audit --name A', 'expected lower-case letters'],
     [
       { cidrs: ['203.0.113.0/24'], pullSecrets },
@@ -292,6 +298,25 @@ describe('rbac with replacements', () => {
       rules: [],
     })
     expect([await listRights(withTasks({ audit: true })), names.length]).toEqual([[], 4])
+  })
+
+  test('replacements.tags adds the digest map, and no right to write its policy', async () => {
+    const plain = withTasks({ sync: true, replacements: true })
+    const cluster = { ...plain, replacements: { tags: true } }
+    const before = await listRights(plain)
+    expect((await listRights(cluster)).filter((right) => !before.includes(right))).toEqual([
+      'countersign-controller get clusterroles.rbac.authorization.k8s.io countersign-digests',
+      'countersign-controller get mutatingadmissionpolicies,mutatingadmissionpolicybindings.admissionregistration.k8s.io countersign-digests',
+      'countersign-controller get,update clusterroles.rbac.authorization.k8s.io countersign-digests',
+    ])
+    const objects = (await rbac(cluster)).objects.slice(-3)
+    expect(objects.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual([
+      'ClusterRole countersign-digests',
+      'MutatingAdmissionPolicy countersign-digests',
+      'MutatingAdmissionPolicyBinding countersign-digests',
+    ])
+    expect(objects[0]).not.toHaveProperty('rules')
+    expect((await rbac(plain)).out).not.toContain('digests')
   })
 
   test.each(['events', 'api'])('the key changes nothing for %s', async (task) => {

@@ -125,10 +125,14 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
       entry === undefined && flags.exclusions,
     ),
   )
-  const { keys: ofList, addsTask } = describeVerifiedList(plan, { ...entry, ...keys }, flags)
+  const before = checkConfig(run.planned)
+  const { keys: ofList, addsTask } = await describeVerifiedList(
+    plan,
+    { ...entry, ...keys },
+    { found, config: before, flags },
+  )
   Object.assign(keys, ofList)
   const logins = await describeLogins(plan, found, { ...entry, ...keys }, flags)
-  const before = checkConfig(run.planned)
   const store = flags.store ?? chooseStore(before, flags.config)
   const wanted: Wanted = { name, keys, logins, addsTask, store, replaces }
   const { yaml, config } = preview(run.planned, listChanges(run.planned, wanted))
@@ -144,8 +148,15 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
   const job = { io, flags, found, policies: run.policies, config, cluster }
   const steps: Awaited<ReturnType<typeof planLogin>>[] = []
   for (const word of listWantedLogins(flags)) steps.push(await planLogin(plan, job, word))
-  steps.push(await planList(plan, job))
-  if (listWantedLogins(flags).length > 0 || needsDeploy(before, config, cluster))
+  const list = await planList(plan, job)
+  steps.push(list.step)
+  // A deployed controller may not know `replacements.tags` yet, and would remove the twins.
+  const isControllerBehind = list.createsMap && cluster.controller !== undefined
+  if (
+    listWantedLogins(flags).length > 0 ||
+    isControllerBehind ||
+    needsDeploy(before, config, cluster)
+  )
     run.toDeploy.add(name)
   run.planned = yaml
 

@@ -31,10 +31,17 @@ import { DEFAULT_BASE_NAME, lastConfigurationName } from '#shared/tools/webhook/
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '#shared/tools/webhook/verified-list/names.ts'
 import type { Plan } from '../carry-out.ts'
 import type { Entry } from '../entries.ts'
+import { applyMap, checkMapKey, choosesMap, planMap } from './digest-map.ts'
 import type { Inspected } from './inspect.ts'
 import type { AddFlags } from './types.ts'
 
 // Sets up the verified list in a cluster.
+
+interface Job {
+  found: Inspected
+  config: Config
+  flags: AddFlags
+}
 
 /** The ValidatingAdmissionPolicy of the built-in control GP-11, as the API server quotes it. */
 const WILDCARD_POLICY = "'countersign-rbac-wildcards'"
@@ -44,7 +51,8 @@ const SECOND_ROLE = getAccountName('controller') + VERIFIED_LIST_SUFFIX
 const PINNING_GUIDE = 'docs/guides/outage.md#pin-the-workloads'
 
 /** The command only proposes `pin: workloads`, because it cannot know which tools write the workloads. */
-function warnOfTags({ name, pin }: ClusterConfig): string[] {
+function warnOfTags({ name, pin, replacements }: ClusterConfig): string[] {
+  if (replacements?.tags) return []
   if (pin !== 'pods')
     return [
       `a workload that still names a tag does not come back in an outage until a change of its template pins it: \`countersign audit --cluster ${name}\` names them (${PINNING_GUIDE})`,
@@ -56,11 +64,12 @@ function warnOfTags({ name, pin }: ClusterConfig): string[] {
 }
 
 /** The keys that `--with replacements` adds to an entry. */
-export function describeVerifiedList(
+export async function describeVerifiedList(
   plan: Plan,
   entry: Partial<Entry>,
-  flags: AddFlags,
-): { keys: Partial<Entry>; addsTask: boolean } {
+  { found, config, flags }: Job,
+): Promise<{ keys: Partial<Entry>; addsTask: boolean }> {
+  if (entry.replacements?.tags) await checkMapKey(found)
   if (!flags.with?.includes('replacements')) return { keys: {}, addsTask: false }
   const withController = flags.with.includes('controller')
   const addsTask =
@@ -70,33 +79,34 @@ export function describeVerifiedList(
   plan.changes.push(
     `set replacements, so that Pods stay on the verified list for ${DEFAULT_VALID_HOURS} hours`,
   )
+  const tags = await choosesMap(plan, found, config)
+  if (tags)
+    plan.changes.push('set replacements.tags, so that workloads that name tags come back too')
   if (!withController)
     plan.warnings.push(
       entry.controller?.sync
         ? "the controller's sync fails until it may write a third webhook configuration: run this with --with controller,replacements"
         : 'the verified list expires unless it is refreshed: run `countersign sync --refresh-only` on a schedule, or run this with --with controller,replacements',
     )
-  return { keys: { replacements: { validHours: DEFAULT_VALID_HOURS } }, addsTask }
+  return {
+    keys: { replacements: { validHours: DEFAULT_VALID_HOURS, ...(tags && { tags }) } },
+    addsTask,
+  }
 }
 
-/** Adds the role and its binding to the plan, or their deletion. Returns the step that does it. */
+/** Adds the objects of the list and of the digest map to the plan, or their deletion. */
 export async function planList(
   plan: Plan,
-  {
-    found: { client },
-    config,
-    cluster,
-    flags,
-  }: { found: Inspected; config: Config; cluster: ClusterConfig; flags: AddFlags },
-): Promise<() => Promise<void>> {
+  { found: { client }, config, cluster, flags }: Job & { cluster: ClusterConfig },
+): Promise<{ step: () => Promise<void>; createsMap?: boolean }> {
   const isAsked = flags.with?.includes('replacements') === true
-  if (!isAsked && !flags.with?.includes('controller')) return async () => {}
+  if (!isAsked && !flags.with?.includes('controller')) return { step: async () => {} }
   const other = await findOtherList(client, {
     deployment: { config, policies: [], hash: '' },
     cluster,
     hash: nodeHash,
   })
-  if (other !== undefined && cluster.replacements === undefined) return async () => {}
+  if (other !== undefined && cluster.replacements === undefined) return { step: async () => {} }
   if (other !== undefined)
     throw badInput(
       `the webhooks ${other} of another deployment use the verified list, and a cluster can hold only one: take replacements out of one of the two configs`,
@@ -106,8 +116,22 @@ export async function planList(
     cluster.replacements === undefined
       ? await planRemoval(client, cluster)
       : await planCreation(plan, client, cluster, isAsked)
-  plan.changes.push(...writes.map(describeWrite))
-  return () => applyAccount(client, writes)
+  const ofMap = await planMap(plan, client, cluster, isAsked || writes.some(createsRole))
+  const createsMap = ofMap.some(createsRole)
+  if (createsMap && cluster.controller?.replacements && !flags.with?.includes('controller'))
+    plan.warnings.push(
+      "the controller's refresh fails until it may write the digest map: run this with --with controller,replacements",
+    )
+  plan.changes.push(...[...writes, ...ofMap].map(describeWrite))
+  const step = async () => {
+    await applyAccount(client, writes)
+    await applyMap(client, ofMap)
+  }
+  return { step, createsMap }
+}
+
+function createsRole({ action, object }: Write): boolean {
+  return action === 'create' && object.kind === 'ClusterRole'
 }
 
 /**
@@ -134,8 +158,7 @@ async function planCreation(
 ): Promise<Write[]> {
   const { role, binding } = createList(name)
   const writes = await planAccount(client, [role, binding], [])
-  const isNew = writes.some(({ action, object }) => object === role && action === 'create')
-  if (isNew || !writes.some(({ object }) => object === binding)) return writes
+  if (writes.some(createsRole) || !writes.some(({ object }) => object === binding)) return writes
   if (isAsked) {
     plan.warnings.push(
       `with ClusterRoleBinding ${VERIFIED_BINDING}, every entry of the verified list is valid again: if you revoked an image or a key, run \`countersign sync --cluster ${name} --refresh-only\` first`,

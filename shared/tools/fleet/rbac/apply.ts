@@ -8,7 +8,14 @@ import { canonicalJson, isRecord, type JsonObject } from '../../../json.ts'
 import { wait } from '../../../timeout.ts'
 import { toPlural } from '../../plural.ts'
 import { CLUSTER_LABEL } from '../../webhook/names.ts'
-import { LOGIN_LABEL, MANAGED_BY, type Manifest, OWN_NAMESPACE, RBAC_GROUP } from './account.ts'
+import {
+  ADMISSION_GROUP,
+  LOGIN_LABEL,
+  MANAGED_BY,
+  type Manifest,
+  OWN_NAMESPACE,
+  RBAC_GROUP,
+} from './account.ts'
 
 // These functions apply the objects of a login to a cluster, and read its token.
 
@@ -45,8 +52,12 @@ export function describeWrite({ action, object }: Write): string {
 }
 
 export function getCollection(kind: string, namespace = ''): Collection {
-  const apiVersion = kind.includes('Role') ? `${RBAC_GROUP}/v1` : 'v1'
-  return { apiVersion, resource: toPlural(kind), namespace }
+  return { apiVersion: getApiVersion(kind), resource: toPlural(kind), namespace }
+}
+
+function getApiVersion(kind: string): string {
+  if (kind.includes('Admission')) return `${ADMISSION_GROUP}/v1`
+  return kind.includes('Role') ? `${RBAC_GROUP}/v1` : 'v1'
 }
 
 /** The objects of a kind, by their metadata alone, so that no Secret's value is read. */

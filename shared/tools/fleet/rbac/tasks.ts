@@ -20,6 +20,7 @@ import {
   WRITE_REPORTS_RULES,
 } from '../reports/rights.ts'
 import type { Grant, Rights, Rule } from './account.ts'
+import { MAP_RULES } from './digest-map.ts'
 import { ENTRIES_RULE, LIST_RULES, VERIFIED_LIST_SUFFIX } from './verified-list.ts'
 
 export const CONTROLLER_TASKS = ['sync', 'audit', 'reports', 'replacements'] as const
@@ -34,6 +35,8 @@ export interface RbacOptions {
   webhooks: { baseName?: string; companion?: boolean }
   /** Whether the cluster has `replacements`. */
   hasList: boolean
+  /** Whether it has `replacements.tags`. */
+  hasMap: boolean
   /** Where sync and a refresh may create their dry-run Pod. RBAC cannot limit a right to dry runs. */
   testNamespace: string
   /** Whether the event sink writes reports too. */
@@ -152,7 +155,7 @@ const AUDIT_RULES = AUDIT_RESOURCES.map(({ group, resource, verbs }) => ({
 }))
 
 function getRules(task: RbacTask, options: RbacOptions): readonly Rule[] {
-  const { sinkReports, policies, hasList } = options
+  const { sinkReports, policies, hasList, hasMap } = options
   const needsClusterScope = policies.some(({ kind }) => kind === 'ValidatingPolicy')
   switch (task) {
     case 'sync':
@@ -161,11 +164,12 @@ function getRules(task: RbacTask, options: RbacOptions): readonly Rule[] {
           limitToOwnObjects(rule, options),
         ),
         ...(hasList ? LIST_RULES.sync : []),
+        ...(hasMap ? MAP_RULES.sync : []),
       ]
     case 'audit':
       return AUDIT_RULES
     case 'replacements':
-      return [...AUDIT_RULES, ...LIST_RULES.replacements]
+      return [...AUDIT_RULES, ...LIST_RULES.replacements, ...(hasMap ? MAP_RULES.replacements : [])]
     case 'reports':
       return [...WRITE_REPORTS_RULES, ...(needsClusterScope ? WRITE_CLUSTER_REPORTS_RULES : [])]
     case 'events':

@@ -7,6 +7,9 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { getName } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { createMap } from '#shared/tools/fleet/rbac/digest-map.ts'
+import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
+import { toPlural } from '#shared/tools/plural.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
 import { CLUSTERS_SAYS } from '#test/sentences/clusters.ts'
@@ -27,24 +30,32 @@ interface Given {
   /** Why the API server refuses a write. */
   refusal?: string
   answer?: string
+  /** Members of the config. */
+  config?: object
+  /** What the API server answers at `/version`. */
+  version?: object
+  servesMap?: boolean
 }
 
 const namespace = (name: string) => storedNamespace(name, { [NAME]: name })
 
 /** The contexts `prod` and `alias` lead to one cluster, `lab` to another, and `gone` to none. */
-async function run(line: string, { objects = [], entry, refusal, answer }: Given = {}) {
+async function run(line: string, given: Given = {}) {
+  const { objects = [], entry, refusal, answer, config, version, servesMap = true } = given
   const api = createServer(tls, async (request, response) => {
     const path = request.url!.split('?')[0]!
     const send = (body: unknown, status = 200) =>
       response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body))
     const fail = (code: number, message: string, reason?: string) =>
       send({ kind: 'Status', code, message, reason, details: { name: 'any' } }, code)
-    if (path.endsWith('/version')) return send({ gitVersion: 'v1.36.0' })
+    if (path.endsWith('/version')) return send({ gitVersion: 'v1.36.0', ...version })
+    if (path.endsWith('/admissionregistration.k8s.io/v1'))
+      return send({ resources: servesMap ? [{ name: 'mutatingadmissionpolicies' }] : [] })
     if (request.method === 'POST') return send({ status: { allowed: true } })
     if (request.method !== 'GET') return refusal ? fail(422, refusal) : send(await json(request))
     const system = { kind: 'Namespace', metadata: { name: 'kube-system', uid: path.split('/')[1] } }
     const all = [system, namespace('default'), ...objects] as JsonObject[]
-    const toCollection = ({ kind }: JsonObject) => `/${kind}s`.toLowerCase()
+    const toCollection = ({ kind }: JsonObject) => `/${toPlural(String(kind))}`
     const found = all.find((each) => path.endsWith(`${toCollection(each)}/${getName(each)}`))
     if (found) return send(found)
     if (!/\/[a-z]+s$/.test(path)) return fail(404, 'not found', 'NotFound')
@@ -69,6 +80,7 @@ esac
       policies: 'policies',
       endpoint: 'https://admission.test',
       pin: 'pods',
+      ...config,
       outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
       clusters: [
         { name: 'prod', tokens: [hashOf(TOKEN)], ...entry },
@@ -134,6 +146,8 @@ test.each<[string, string | RegExp, Given?]>([
   ['add prod --with controller,replacements --dry-run', CLUSTERS_SAYS.earlierLibrary, { refusal: GP_11 }],
   [LIST, CLUSTERS_SAYS.createsList],
   [LIST, CLUSTERS_SAYS.tagsDoNotComeBack],
+  [LIST, CLUSTERS_SAYS.tooOldForMap, { entry: { replacements: { tags: true } }, servesMap: false }],
+  [LIST, 'replacements.tags is not set, because the cluster refuses', { config: { defaults: '0.7' }, refusal: 'no' }],
   [LIST, CLUSTERS_SAYS.oneList, { objects: [WITH_LIST] }],
   ['add prod --with controller --dry-run', CLUSTERS_SAYS.restoreList, { entry: LISTED, objects: [{ kind: 'ClusterRole', metadata: { name: 'countersign-verified' } }] }],
   ['remove nowhere', CLUSTERS_SAYS.noCluster('nowhere')],
@@ -168,4 +182,47 @@ test.each([
 ])('the step after clusters %s is to %s', async (line, next, entry) => {
   const said = await run(line, { entry })
   expect(CLUSTERS_SAYS.next.exec(said)?.[1], said).toBe(next)
+})
+
+const NEW = { config: { defaults: '0.7' } }
+const MAPPED = { replacements: { tags: true } }
+const MAP = createMap({ name: 'prod' })
+const OF_LIST = Object.values(createList('prod'))
+const having = (...objects: object[]) => ({ objects: [...OF_LIST, ...objects] as JsonObject[] })
+const ALL = having(...Object.values(MAP))
+const [ROLE, POLICY, BINDING] = Object.values(MAP).map(({ kind }) => kind)
+const CREATED = [`create ${ROLE}`, `create ${POLICY}`, `create ${BINDING}`]
+const DELETED = [`delete ${BINDING}`, `delete ${POLICY}`, `delete ${ROLE}`]
+const SETS_KEY = 'set replacements.tags'
+const CONTROLLER = 'add prod --with controller --dry-run'
+const WIDENED = { ...MAP.policy, spec: { ...(MAP.policy.spec as object), more: 'yes' } }
+/** This platform has a namespace that the webhooks leave out. */
+const SELECTING = { platform: 'rancher' }
+
+// biome-ignore format: one row per line
+test.each<[string, string, Given, string[]]>([
+  ['a new list gets the digest map', LIST, NEW, [SETS_KEY, ...CREATED]],
+  ['a new list gets no map without defaults', LIST, {}, []],
+  ['a new list gets no map on an older cluster', LIST, { ...NEW, servesMap: false }, []],
+  ['a new list gets no map under an emulated version', LIST, { ...NEW, version: { emulationMinor: '35' } }, []],
+  ['a new list gets no map where the policy is refused', LIST, { ...NEW, refusal: 'no' }, []],
+  ['a list that exists gets no map', LIST, { ...NEW, entry: LISTED }, []],
+  ['the key brings the map without defaults', LIST, { entry: MAPPED, ...having() }, CREATED],
+  ['a complete map stays', LIST, { entry: MAPPED, ...ALL }, []],
+  ['a policy with a further field is repaired', LIST, { entry: MAPPED, ...having(MAP.role, WIDENED, MAP.binding) }, [`update ${POLICY}`]],
+  ['the binding follows the selectors', LIST, { entry: { ...MAPPED, ...SELECTING }, ...ALL }, [`update ${BINDING}`]],
+  ['a deleted binding is restored on request', LIST, { entry: MAPPED, ...having(MAP.role, MAP.policy) }, [`create ${BINDING}`]],
+  ['a deleted binding is not restored otherwise', CONTROLLER, { entry: MAPPED, ...having(MAP.role, MAP.policy) }, []],
+  ['the map goes with its key', LIST, { entry: LISTED, ...ALL }, DELETED],
+  ['the map goes with the list', CONTROLLER, ALL, DELETED],
+  ['the map goes with the cluster', 'remove prod --dry-run', { entry: MAPPED, ...ALL }, DELETED],
+  ['an older cluster loses only the role', 'remove prod --dry-run', { entry: MAPPED, ...ALL, servesMap: false }, [`delete ${ROLE}`]],
+])('%s', async (_, line, given, changes) => {
+  const said = await run(line, given)
+  expect(said).toMatch(/^prod(?!: failed)/)
+  expect(said.match(/(?<=^ {2})(set replacements\.tags|\w+ \w+(?= countersign-digests$))/gm) ?? []).toEqual(changes)
+})
+
+test('with the digest map, clusters add does not propose to pin workloads', async () => {
+  expect(await run(LIST, NEW)).not.toContain('pin')
 })
