@@ -12,7 +12,7 @@ const GROUPS: Record<ProblemGroup, [heading: string, introduction?: string]> = {
   expiry: ['Things that expire'],
   list: [
     'The verified list',
-    'These apply only to a cluster with a [verified list](../guides/outage.md). To refresh the list, run `countersign sync --refresh-only`.',
+    'These apply only to a cluster that has or had a [verified list](../guides/outage.md). To refresh the list, run `countersign sync --refresh-only`.',
   ],
 }
 

@@ -20,9 +20,10 @@ import { policyDocument } from '#test/shared/policy/documents.ts'
 import { cluster } from './table-setup.ts'
 
 // Programs read these names in the JSON of status, so none may change.
-const DIFFERENCES = 'webhooks-drifted paused token other-policies other-mode other-config'
+const DIFFERENCES = `webhooks-drifted paused token other-policies other-mode other-config
+  digest-map-no-twin`
 const GAPS = `unused-selector excluded-images missing-policy skipped-policy exception-too-wide
-  replacements-none`
+  replacements-none digest-map-full`
 const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass cluster-unread
   other-cluster ca-file not-tested later-webhook platform platform-excludes kubernetes-version
   functions-down other-build functions-too-old bundle-not-loaded login-fails login-not-tried
@@ -30,7 +31,8 @@ const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass clust
   audit-only unused-policy rewrite-not-verified access-ends login-ends bundle-ends exception-ends
   exception-ended trusted-root certificate replacements-missing replacements-edited
   replacements-end replacements-not-granted replacements-unread replacements-empty
-  replacements-outdated replacements-blocked`
+  replacements-outdated replacements-blocked digest-map-unsupported digest-map-missing
+  digest-map-changed digest-map-left-over`
 
 const listTypes = (names: string) => names.split(/\s+/) as ProblemType[]
 const ALL = [DIFFERENCES, GAPS, OTHERS].flatMap(listTypes)

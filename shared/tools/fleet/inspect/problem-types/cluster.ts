@@ -1,0 +1,95 @@
+import { about, type ProblemDescription } from './description.ts'
+
+/** The problems of a cluster and its webhooks. */
+export const CLUSTER_PROBLEMS = {
+  'webhooks-missing': {
+    ...about('webhooks', ['fail'], 'plain'),
+    webhooks: 'missing',
+    meaning: 'A webhook configuration is missing',
+    advice: 'Sync, or install the static files',
+  },
+  'webhooks-drifted': {
+    ...about('webhooks', ['fail'], 'difference'),
+    webhooks: 'drifted',
+    meaning:
+      'A configuration differs from your files, or is stored although the config says `flavour: static`',
+    advice:
+      'Sync, or [delete the stored webhooks](docs/guides/api-server.md#replace-stored-webhooks)',
+  },
+  'webhooks-flavour': {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning: 'Static webhooks answer, but the config does not say that the cluster has them',
+    advice:
+      '[Set `webhooks.flavour: static`](docs/guides/api-server.md#load-the-webhooks-from-static-files)',
+  },
+  'failing-open': {
+    ...about('webhooks', ['fail', 'note'], 'plain'),
+    webhooks: 'failing-open',
+    meaning: 'A validating webhook fails open. It is a note if your files say so, as in a trial.',
+    advice: 'Sync',
+  },
+  paused: {
+    ...about('webhooks', ['fail'], 'difference'),
+    webhooks: 'paused',
+    meaning: 'The controller is paused',
+    advice: '[Resume it](docs/guides/controller.md#pause-the-controller)',
+  },
+  token: {
+    ...about('webhooks', ['fail', 'note'], 'difference'),
+    webhooks: 'drifted',
+    meaning:
+      "The config lacks the webhooks' token. It is a note for the older token of a rotation.",
+    advice: 'Sync with the current token',
+  },
+  'break-glass': {
+    ...about('webhooks', ['fail'], 'plain'),
+    meaning: 'A namespace has the break-glass label',
+    advice: 'Remove the label',
+  },
+  'cluster-unread': {
+    ...about('webhooks', ['unknown'], 'plain'),
+    meaning:
+      'The cluster is down, refuses your login, or has the webhooks of another cluster or deployment',
+    advice: 'Check the context, or raise `--timeout`',
+  },
+  'other-cluster': {
+    ...about('webhooks', ['unknown'], 'plain'),
+    meaning: 'Static webhooks call the functions as another cluster',
+    advice: 'Correct `clusters[].context`',
+  },
+  'ca-file': {
+    ...about('webhooks', ['unknown'], 'plain'),
+    meaning: '`webhooks.caFile` is missing, invalid or expired',
+    advice: 'Replace the file',
+  },
+  'not-tested': {
+    ...about('webhooks', ['unknown', 'note'], 'plain'),
+    meaning:
+      'No dry-run Pod reached the functions. It is a note if only some webhooks were not tested.',
+    advice: '[Let the Pod pass](docs/guides/sync.md#when-something-else-refuses-the-pod)',
+  },
+  'later-webhook': {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning:
+      "Another webhook runs after Countersign's, and rewrites pinned images or disables the verified list",
+    advice: 'Give its configuration a name that sorts earlier',
+  },
+  platform: {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning:
+      'The config does not name the [platform](docs/guides/clusters.md#platforms), or has a setting that cannot work there',
+    advice: "Correct the cluster's entry",
+  },
+  'platform-excludes': {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning:
+      "The named namespaces are not verified, because they have a platform's label or match an exclusion that it added",
+    advice: "Check that they are the platform's own",
+  },
+  'kubernetes-version': {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning:
+      'The cluster runs another version than the config says. For an API server with `--emulated-version`, the emulated version counts, although the server keeps the CEL behaviour of its own.',
+    advice: 'Run `clusters add` again',
+  },
+} satisfies Record<string, ProblemDescription>
