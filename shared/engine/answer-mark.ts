@@ -1,17 +1,19 @@
 import { formatMark, MARK, MARK_ANNOTATION, type Mark, readMark } from '../admission/digest-mark.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../admission/types.ts'
 import { isPod } from '../admission/workloads.ts'
-import type { AdmissionError } from '../errors.ts'
+import { type AdmissionError, isOutage } from '../errors.ts'
+import { deniesBareTags } from '../policy/bare-tags.ts'
 import { setAnnotation } from '../seal/annotation.ts'
+import type { Pin } from './pinning.ts'
 
 /** What one call of mutate has found out about a Pod's tags. */
 export interface Resolved {
-  /** The tags that it has tried to pin. */
-  tags: readonly string[]
+  pins: readonly Pin[]
+  digests: ReadonlyMap<string, string>
   errors: readonly { image: string; error: AdmissionError }[]
 }
 
-export const NOTHING_RESOLVED: Resolved = { tags: [], errors: [] }
+export const NOTHING_RESOLVED: Resolved = { pins: [], digests: new Map(), errors: [] }
 
 /**
  * Says in a new Pod's mark which tags the digest map may supply: only those whose registry could
@@ -25,14 +27,19 @@ export function answerMark(request: AdmissionRequest, resolved: Resolved): JsonP
   return setAnnotation(object, MARK_ANNOTATION, formatMark(toAnswer(mark, resolved)))
 }
 
-function toAnswer(earlier: Mark, { tags, errors }: Resolved): Mark {
-  if (errors.some(({ error }) => !error.transient)) return { state: MARK.refused, tags: [] }
+function toAnswer(earlier: Mark, { pins, digests, errors }: Resolved): Mark {
+  // A tag that may stay bare neither needs the map, nor keeps it from the other tags.
+  const required = pins.filter(
+    (pin) => pin.isWritten && !pin.isExempt && deniesBareTags(pin.policy),
+  )
+  const failed = errors.filter(({ image }) => required.some((pin) => pin.image === image))
+  if (failed.some(({ error }) => !isOutage(error))) return { state: MARK.refused, tags: [] }
   // Another webhook of this request may have left tags to the map that this one does not cover.
   const ofOthers = earlier.state === MARK.needed ? earlier.tags : []
-  const needed = [
-    ...ofOthers.filter((tag) => !tags.includes(tag)),
-    ...errors.map(({ image }) => image),
-  ]
+  const needed = new Set([
+    ...ofOthers.filter((tag) => !digests.has(tag)),
+    ...failed.map(({ image }) => image),
+  ])
   // The tags are sorted, so that a call that finds out nothing new changes nothing.
-  return { state: needed.length > 0 ? MARK.needed : MARK.notNeeded, tags: needed.sort() }
+  return { state: needed.size > 0 ? MARK.needed : MARK.notNeeded, tags: [...needed].sort() }
 }

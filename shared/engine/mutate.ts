@@ -2,7 +2,7 @@ import { applyPatch } from '../admission/patch.ts'
 import { isPatchable } from '../admission/patchable.ts'
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
-import { toAdmissionError } from '../errors.ts'
+import { isOutage, toAdmissionError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
 import { lazy, startEarly } from '../lazy.ts'
 import { decide } from '../policy/decide.ts'
@@ -41,7 +41,6 @@ import { checkMirroredTags } from './mirrored-tags.ts'
 import { annotationsOn, keepAnnotations, unmutated } from './own-annotations.ts'
 import {
   leavesTagsToPods,
-  type Pin,
   type Pinning,
   patchView,
   planPins,
@@ -85,7 +84,7 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
       const error = toAdmissionError(thrown, 'mutating')
       const decision = unmutated(request, error)
       // After an error that may pass, mutate has decided nothing, so the digest map may step in.
-      return error.transient ? decision : withAnswer(decision, request)
+      return isOutage(error) ? decision : withAnswer(decision, request)
     }
   }
 }
@@ -152,8 +151,7 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   const evaluation = await evaluatePolicies(matched, pinned, incoming, runWithCache)
   const sealed = await sealFacts(evaluation, pinned, { incoming, key }, run)
   const decision = respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
-  const tags = pinned.pins.map(({ image }) => image)
-  return withAnswer(decision, view.request, { tags, errors: pinned.errors })
+  return withAnswer(decision, view.request, pinned)
 }
 
 /** Adds mutate's answer to the mark of the digest map, if the Pod has one. */
@@ -199,8 +197,7 @@ function startFetchingKey(
   return options.keyRing && startEarly(options.keyRing.current(options.now(), call.signal))
 }
 
-interface Pinned extends Pinning, Pick<Resolved, 'errors'> {
-  pins: readonly Pin[]
+interface Pinned extends Pinning, Resolved {
   /** The object with all digests, those that are not written included. */
   view: RequestView
 }

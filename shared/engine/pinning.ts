@@ -28,6 +28,8 @@ export interface Pin extends ImagePlace {
   isWritten: boolean
   /** True if a node may pull by the tag. False if the tag is kept only because of a trial. */
   staysTag: boolean
+  /** True if an exception covers the tag. */
+  isExempt: boolean
   /** True if an exception covers the digest only while the origin's tag points to it. */
   isExemptByTag: boolean
 }
@@ -113,13 +115,14 @@ export function planPins(
     if (isWritten && !policy.mutateDigest) return []
     const staysTag =
       call.pin === 'nothing' || (isControllerOwned(view.request) && !isOnTrial(policy, call))
-    const isExempt = (image: string) => exemptions.get(prepared)?.exemptsTag(image) === true
+    const exempts = (image: string) => exemptions.get(prepared)?.exemptsTag(image) === true
     return findTags(prepared, view)
       .filter((place) => !isWritten || isNewAt(prepared, view, place))
-      .filter(({ image }) => isPod(view.request) || !isExempt(image))
+      .filter(({ image }) => isPod(view.request) || !exempts(image))
       .map(({ image, pointer }) => {
-        const isExemptByTag = isExempt(image) && !isExempt(`${image}@${ANY_DIGEST}`)
-        return { image, pointer, policy, isWritten, staysTag, isExemptByTag }
+        const isExempt = exempts(image)
+        const isExemptByTag = isExempt && !exempts(`${image}@${ANY_DIGEST}`)
+        return { image, pointer, policy, isWritten, staysTag, isExempt, isExemptByTag }
       })
   })
 }
