@@ -47,19 +47,22 @@ export function listOwnerKeys(pod: JsonObject): string[] {
   return revision === '' ? [uid] : [`${uid}/${revision}`, uid]
 }
 
+/** The resource of a rule is this, followed by the first character of its owners' keys. */
+export const RESOURCE_PREFIX = 'owners-'
+
 /**
- * The resource of the rule that holds an owner's tags. The first character of the key splits a
- * large namespace, since the policy's time grows with the square of a rule's length.
+ * The policy's time grows with the square of the longest list that it searches. The first character
+ * of a UID is random, so it keeps both the rules few and each of them short, whatever the namespaces.
  */
-function getResource({ namespace, owner }: MappedTag): string {
-  return `${namespace}.${owner.charAt(0)}`
+function getResource({ owner: [first = ''] }: MappedTag): string {
+  return RESOURCE_PREFIX + first
 }
 
 export function formatMapRules(tags: readonly MappedTag[]): JsonObject[] {
   const named = tags
     .map((each) => ({
       resource: getResource(each),
-      name: `${each.owner} ${each.tag}@${each.digest}`,
+      name: `${each.namespace} ${each.owner} ${each.tag}@${each.digest}`,
     }))
     .sort((a, b) => compareTexts(a.resource, b.resource) || compareTexts(a.name, b.name))
   return groupsOf(named, ({ resource }) => resource).map((same) => ({
@@ -70,17 +73,16 @@ export function formatMapRules(tags: readonly MappedTag[]): JsonObject[] {
   }))
 }
 
-const NAME = new RegExp(`^(\\S+) ([^\\s@]+)@(${DIGEST})$`)
+const NAME = new RegExp(`^(\\S+) (\\S+) ([^\\s@]+)@(${DIGEST})$`)
 
 /** Reads the tags of the map's ClusterRole. It leaves out what the policy would not use. */
 export function parseMap(role: JsonObject): MappedTag[] {
   return objectsAt(role, 'rules').flatMap((rule) => {
-    const [resource = ''] = stringsAt(rule, 'resources')
-    const [namespace = ''] = resource.split('.')
+    const resources = stringsAt(rule, 'resources')
     return stringsAt(rule, 'resourceNames').flatMap((name) => {
-      const [, owner = '', tag = '', digest] = NAME.exec(name) ?? []
+      const [, namespace = '', owner = '', tag = '', digest] = NAME.exec(name) ?? []
       const mapped = digest === undefined ? undefined : { namespace, owner, tag, digest }
-      return mapped && getResource(mapped) === resource ? [mapped] : []
+      return mapped && resources.includes(getResource(mapped)) ? [mapped] : []
     })
   })
 }

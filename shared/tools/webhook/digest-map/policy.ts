@@ -1,10 +1,9 @@
 import { MARK, MARK_ANNOTATION } from '../../../admission/digest-mark.ts'
 import { escapePointer } from '../../../admission/pointer.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../seal/annotation.ts'
-import { HAS_CONTROLLER } from '../owned.ts'
 import type { WebhookOptions } from '../types.ts'
 import { MAX_LISTED_ITEMS } from '../verified-list/names.ts'
-import { DIGEST, DIGEST_MAP, REVISION_LABEL, SCHEDULED_TIME } from './format.ts'
+import { DIGEST, DIGEST_MAP, RESOURCE_PREFIX, REVISION_LABEL, SCHEDULED_TIME } from './format.ts'
 
 // The API server runs a MutatingAdmissionPolicy before the webhooks, and both once more if the Pod
 // has changed. The first time, this policy marks a Pod whose owner is in the digest map. The second
@@ -17,14 +16,31 @@ const MARK_TEXT = `object.metadata.?annotations[?'${MARK_ANNOTATION}'].orValue('
 /** A Pod with more is not marked, since the API server might then refuse it for their size. */
 const MAX_ANNOTATION_BYTES = 100_000
 
+/** Nor is a Pod with more annotations, since a loop's time grows with the square of its length. */
+const MAX_ANNOTATIONS = 500
+
 const LISTS = {
   containers: 'object.spec.containers',
   initContainers: 'object.spec.?initContainers.orValue([])',
   volumes: 'object.spec.?volumes.orValue([])',
 }
 
+const ALL_OWNERS = 'object.metadata.?ownerReferences.orValue([])'
+const OWNERS = `${ALL_OWNERS}.filter(owner, owner.?controller.orValue(false))`
+const REVISION = `object.metadata.?labels[?'${REVISION_LABEL}'].orValue('')`
+
+/** This CEL must give the same keys as `listOwnerKeys`. */
+const KEYS = `owner.kind == 'Job' && owner.name.matches('${SCHEDULED_TIME}') ? [owner.name.substring(0, size(owner.name) - 9)] : ${REVISION} == '' ? [string(owner.uid)] : [string(owner.uid) + '/' + ${REVISION}, string(owner.uid)]`
+
+/** A role without rules has null in their place. */
+const RULES = '(has(params.rules) && params.rules != null ? params.rules : [])'
+
+/** CEL for the images that the map has for the Pod's owner, each as tag@digest. */
+const KNOWN = `size(${ALL_OWNERS}) > ${MAX_LISTED_ITEMS} || size(${OWNERS}) != 1 ? [] : ${OWNERS}.map(owner, ${KEYS}).flatten().map(key, ${RULES}.filter(rule, '${RESOURCE_PREFIX}' + key.charAt(0) in rule.?resources.orValue([])).map(rule, [request.namespace + ' ' + key + ' '].map(start, rule.?resourceNames.orValue([]).map(name, name.startsWith(start), name.substring(size(start)))))).flatten(3)`
+
+// A Pod that these conditions leave out is not patched, so it costs no second round of admission.
+// They cannot use variables, and the API server evaluates each of them whatever the others give.
 const MATCH_CONDITIONS = [
-  { name: 'owned', expression: HAS_CONTROLLER },
   {
     name: 'small',
     expression: `${Object.values(LISTS)
@@ -34,23 +50,14 @@ const MATCH_CONDITIONS = [
   {
     // Outcomes without a mark mean that mutate has answered, and another webhook has removed the mark.
     name: 'undecided',
-    expression: `[${MARK_TEXT}].all(mark, mark == '' ? !('${OUTCOMES_ANNOTATION}' in ${ANNOTATIONS}) : mark == '${MARK.waiting}' || mark.startsWith('${MARK.needed} '))`,
+    expression: `[${MARK_TEXT}].all(mark, mark == '' ? !('${OUTCOMES_ANNOTATION}' in ${ANNOTATIONS}) && size(${KNOWN}) > 0 : mark == '${MARK.waiting}' || mark.startsWith('${MARK.needed} '))`,
   },
 ]
 
 const toPath = (annotation: string) => `/metadata/annotations/${escapePointer(annotation)}`
 
 const VARIABLES = {
-  owner: 'object.metadata.ownerReferences.filter(owner, owner.?controller.orValue(false))[0]',
-  revision: `object.metadata.?labels[?'${REVISION_LABEL}'].orValue('')`,
-  // This CEL must give the same keys as `listOwnerKeys`.
-  keys: `variables.owner.kind == 'Job' && variables.owner.name.matches('${SCHEDULED_TIME}') ? [variables.owner.name.substring(0, size(variables.owner.name) - 9)] : variables.revision == '' ? [string(variables.owner.uid)] : [string(variables.owner.uid) + '/' + variables.revision, string(variables.owner.uid)]`,
-  resource: "request.namespace + '.' + variables.keys[0].charAt(0)",
-  names:
-    'params.?rules.orValue([]).filter(rule, rule.resources[0] == variables.resource).map(rule, rule.resourceNames).flatten()',
-  // The owner's images, each as tag@digest.
-  known:
-    "variables.keys.map(key, variables.names.filter(name, name.startsWith(key + ' ')).map(name, name.substring(size(key) + 1))).flatten()",
+  known: KNOWN,
   mark: MARK_TEXT,
   // The path and the image of each container and image volume.
   places: [
@@ -63,7 +70,7 @@ const VARIABLES = {
   open: `variables.places.filter(place, !place[1].contains('@') && (variables.mark == '${MARK.waiting}' || place[1] in variables.mark.split(' ')))`,
   // The same, followed by the map's images for that tag. The map cannot name another repository.
   found: `variables.open.map(place, place + variables.known.filter(image, image.startsWith(place[1] + '@') && image.substring(size(place[1]) + 1).matches('^${DIGEST}$'))).filter(place, size(place) > 2)`,
-  hasRoom: `${ANNOTATIONS}.map(key, size(key) + size(bytes(string(object.metadata.annotations[key])))).sum() < ${MAX_ANNOTATION_BYTES}`,
+  hasRoom: `size(${ANNOTATIONS}) <= ${MAX_ANNOTATIONS} && ${ANNOTATIONS}.map(key, size(key) + size(bytes(string(object.metadata.annotations[key])))).sum() < ${MAX_ANNOTATION_BYTES}`,
 }
 
 const ADD_MARK = `has(object.metadata.annotations) ? [JSONPatch{op: 'add', path: '${toPath(MARK_ANNOTATION)}', value: '${MARK.waiting}'}] : [JSONPatch{op: 'add', path: '/metadata/annotations', value: {'${MARK_ANNOTATION}': '${MARK.waiting}'}}]`
@@ -75,7 +82,7 @@ const WRITE_DIGESTS = [
   `['${OUTCOMES_ANNOTATION}', '${SEAL_ANNOTATION}'].filter(key, key in object.metadata.annotations).map(key, JSONPatch{op: 'remove', path: '/metadata/annotations/' + jsonpatch.escapeKey(key)})`,
 ].join(' + ')
 
-const PATCH = `size(variables.known) == 0 ? [] : variables.mark == '' ? (!variables.hasRoom ? [] : ${ADD_MARK}) : size(variables.found) == 0 ? [] : ${WRITE_DIGESTS}`
+const PATCH = `variables.mark == '' ? (!variables.hasRoom ? [] : ${ADD_MARK}) : size(variables.found) == 0 ? [] : ${WRITE_DIGESTS}`
 
 const API_VERSION = 'admissionregistration.k8s.io/v1'
 
