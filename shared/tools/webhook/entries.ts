@@ -3,7 +3,7 @@ import type { Environment } from '../../cel/compile/environment.ts'
 import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, isValidatingKind } from '../../policy/types.ts'
-import { NOT_PASSING } from '../apiserver/verified-list.ts'
+import { NOT_MARKED, NOT_PASSING } from '../apiserver/verified-list.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { selectConditions } from './conditions.ts'
 import type { EntryIdentity } from './names.ts'
@@ -11,7 +11,7 @@ import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './o
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
-import { listTraits, mayTrustOthers } from './sharing.ts'
+import { costsTwin, listTraits, mayTrustOthers } from './sharing.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
 import type {
   WebhookCondition,
@@ -63,6 +63,8 @@ export interface Prepared {
   selectors: Selectors
   /** SHA-256 hex of the selectors. */
   hash: string
+  /** It admits bare tags, and would cost the policies that it shared a webhook with their twin. */
+  costsTwin?: true
 }
 
 /** Resolves each policy's selectors and match conditions, appending to `notes` and `errors`. */
@@ -72,7 +74,7 @@ export async function preparePolicies(
   options: WebhookOptions,
   { notes, errors }: { notes: WebhookNote[]; errors: WebhookNote[] },
 ): Promise<Prepared[]> {
-  return Promise.all(
+  const prepared = await Promise.all(
     sources.map(async (source): Promise<Prepared> => {
       const { base } = source
       const path = describePolicy(source)
@@ -104,6 +106,7 @@ export async function preparePolicies(
       ].flatMap((each) => each?.name ?? [])
       if (options.replacements && !mutates(source))
         reserved.push(checksImages(source) ? NOT_LISTED : NOT_PASSING)
+      if (options.replacements?.hasDigestMap && checksImages(source)) reserved.push(NOT_MARKED)
       const offloaded = selectConditions(source, environment, reserved)
       const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
       for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
@@ -135,6 +138,23 @@ export async function preparePolicies(
       }
     }),
   )
+  if (!options.replacements?.hasDigestMap) return prepared
+  const basic = prepared.filter(({ isFineGrained }) => !isFineGrained)
+  return prepared.map((each) => {
+    const peers = basic.filter((other) => isPeer(each, other)).map(({ source }) => source)
+    return basic.includes(each) && costsTwin(each.source, peers, options)
+      ? { ...each, costsTwin: true }
+      : each
+  })
+}
+
+/** True if the two policies share a webhook, provided that neither is fine-grained. */
+function isPeer(one: Prepared, other: Prepared): boolean {
+  return (
+    one.source.route === other.source.route &&
+    one.hash === other.hash &&
+    one.failure === other.failure
+  )
 }
 
 function isExact({ matchConstraints }: CompiledPolicy): boolean {
@@ -145,8 +165,8 @@ function isExact({ matchConstraints }: CompiledPolicy): boolean {
  * Groups policies into webhooks: one per fine-grained policy, or per group of those with the same
  * match conditions, and one for all others with the same kind, selectors and failure policy. A path
  * names only its own entry's policies, whereas Kyverno lists those of both failure policies in both
- * paths and evaluates them twice. A shadowed policy (see `isShadowed`) shares an entry only with
- * policies that have the same rules.
+ * paths and evaluates them twice. A shadowed policy (see `isShadowed`), or one with `costsTwin`,
+ * shares an entry only with such policies that have the same rules.
  */
 export async function groupIntoEntries(policies: readonly Prepared[]): Promise<Entry[]> {
   const entries = [...new Set(policies.map(({ source }) => source.route))]
@@ -155,13 +175,13 @@ export async function groupIntoEntries(policies: readonly Prepared[]): Promise<E
       const ofRoute = policies.filter(({ source }) => source.route === route)
       const fine = ofRoute.filter(({ isFineGrained }) => isFineGrained)
       const basic = ofRoute.filter(({ isFineGrained }) => !isFineGrained)
-      const shadowed = basic.filter((policy) => isShadowedInGroup(policy, basic))
-      const shared = basic.filter((policy) => !shadowed.includes(policy))
+      const apart = basic.filter((policy) => policy.costsTwin || isShadowedInGroup(policy, basic))
+      const shared = basic.filter((policy) => !apart.includes(policy))
       return [
         ...fine.filter(({ traits }) => traits === undefined).map(fineEntry),
         ...(await groupByConditions(fine.filter(({ traits }) => traits !== undefined))),
         ...basicEntries(shared),
-        ...(await shadowedEntries(shadowed)),
+        ...(await groupByRules(apart)),
       ]
     })
   return (await Promise.all(entries)).flat()
@@ -203,8 +223,8 @@ function basicEntries(policies: readonly Prepared[]): Entry[] {
   })
 }
 
-/** Groups shadowed policies by selectors and rules. */
-async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> {
+/** Groups policies by selectors and rules. */
+async function groupByRules(policies: readonly Prepared[]): Promise<Entry[]> {
   const groups = await groupByHash(policies, ({ hash, source }) => [
     hash,
     toWebhookRules(getForms(source)),

@@ -1,5 +1,6 @@
 import { listNeeds } from '../../policy/analysis/list-needs.ts'
 import { mayTakeEvidence } from '../../policy/analysis/own-evidence.ts'
+import { deniesBareTags } from '../../policy/bare-tags.ts'
 import { selectorKey } from '../../policy/selector.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../policy/types.ts'
@@ -47,5 +48,27 @@ export function mayTrustOthers(source: PolicySource, group: readonly PolicySourc
       (other) =>
         other !== source && getForms(source).some((form) => mayTakeEvidence(form, other.base)),
     )
+  )
+}
+
+/**
+ * True if this policy admits bare tags in a webhook that pins, and so would keep the others of
+ * `group` from getting a twin for the digest map. It stays with them if one relies on another's
+ * signers, since parting them would change verdicts.
+ */
+export function costsTwin(
+  source: PolicySource,
+  group: readonly PolicySource[],
+  { onMissing }: WebhookOptions,
+): boolean {
+  const pinning = group.filter(
+    (each) => checksImages(each) && (each.base.mutateDigest || onMissing === 'deny'),
+  )
+  return (
+    pinning.includes(source) &&
+    !deniesBareTags(source.base) &&
+    pinning.some(({ base }) => deniesBareTags(base)) &&
+    !mayTrustOthers(source, group) &&
+    !group.some((other) => mayTrustOthers(other, [source]))
   )
 }

@@ -2,6 +2,7 @@ import { compile } from '../../../cel/compile/compile.ts'
 import { loadRegex } from '../../../cel/regex/load.ts'
 import { PIN_ANNOTATION } from '../../../policy/pin-scope.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../seal/annotation.ts'
+import { NOT_MARKED } from '../../apiserver/verified-list.ts'
 import { webhookEnvironment } from '../conditions.ts'
 import { keepsDigestsOnly } from '../keep-digests.ts'
 import { appliesMutations } from '../mutating.ts'
@@ -88,7 +89,8 @@ export async function generateCompanionPolicies(
 function mayLeaveOutUpdates({ rules, matchConditions = [], objectSelector }: Webhook): boolean {
   const isPartial =
     matchConditions.some(
-      ({ name }) => ![NOT_OWNED, NOT_API_SERVER, NOT_LISTED, NOT_THE_LIST].includes(name),
+      ({ name }) =>
+        ![NOT_OWNED, NOT_API_SERVER, NOT_LISTED, NOT_MARKED, NOT_THE_LIST].includes(name),
     ) || Object.keys(objectSelector).length > 0
   return isPartial && rules.some(hasUpdate)
 }

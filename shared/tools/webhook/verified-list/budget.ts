@@ -1,6 +1,7 @@
 import { utf8 } from '../../../bytes.ts'
 import { KIB } from '../../../limits/units.ts'
 import { estimateCompileMs, MAX_COMPILE_MS } from '../compile-time.ts'
+import { NOT_MARKED_CONDITION } from '../digest-map/conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared } from '../entries.ts'
 import { checksImages, mutates, type PolicySource } from '../sources.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
@@ -83,10 +84,11 @@ async function findOverBudget(
     const ofImages = entries.flatMap((entry): Claim[] => {
       const list = findList(lists, entry.sources)
       if (list === undefined) return []
-      const asking = notListedCondition(list, phase)
+      const isMapped = phase === 'mutate' && options.replacements?.hasDigestMap
+      const asking = [notListedCondition(list, phase), ...(isMapped ? [NOT_MARKED_CONDITION] : [])]
       // A webhook that pins may have a twin, whose conditions are no longer than its own.
-      const twin = phase === 'mutate' ? [asking, ...listOwn(entry, phase)] : []
-      return [{ sources: entry.sources, ...measure([asking, ...twin]) }]
+      const twin = phase === 'mutate' ? [...asking, ...listOwn(entry, phase)] : []
+      return [{ sources: entry.sources, ...measure([...asking, ...twin]) }]
     })
     const own = measure(entries.flatMap((entry) => listOwn(entry, phase)))
     return listLeftOut([...ofImages, ...others], own)

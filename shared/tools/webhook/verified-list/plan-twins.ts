@@ -1,4 +1,5 @@
 import { WRITE_TIMEOUT_MS } from '../../../limits/api-server.ts'
+import { deniesBareTags } from '../../../policy/bare-tags.ts'
 import { policyId } from '../../../policy/types.ts'
 import { type Entry, getTimeout, groupIntoEntries, type Prepared } from '../entries.ts'
 import { groupInOrder, isReinvoked } from '../mutating.ts'
@@ -45,15 +46,16 @@ export async function planTwins(
   // In audit mode, mutate pins nothing.
   if (plan.lists.length === 0 || options.replacements?.isAuditMode) return plan
   const pinning = await groupIntoEntries(inMutate.filter(({ source }) => checksImages(source)))
-  const wanted = pinning.flatMap((entry) => {
+  const candidates = pinning.flatMap((entry) => {
     const list = findList(plan.lists, entry.sources)
     if (list === undefined) return []
     const terms = listPinnedTerms(list, entry)
-    const mayMap = options.replacements?.hasDigestMap === true && deniesBareTags(entry)
+    const mayMap =
+      options.replacements?.hasDigestMap === true &&
+      entry.sources.every(({ base }) => deniesBareTags(base))
     return terms.length > 0 || mayMap ? [{ entry, list, terms, mayMap }] : []
   })
-  if (wanted.length === 0) return plan
-  const closed = wanted.map(({ entry }) => entry).filter((entry) => !failsOpen(entry))
+  if (candidates.length === 0) return plan
   const open = {
     mutating: groupInOrder(policies.filter(({ source }) => mutates(source))).filter(failsOpen),
     pinning: pinning.filter(failsOpen),
@@ -61,6 +63,16 @@ export async function planTwins(
       failsOpen,
     ),
   }
+  const listClosed = (some: typeof candidates) =>
+    some.map(({ entry }) => entry).filter((entry) => !failsOpen(entry))
+  // The twins of the digest map must not take the time that those of exempt tags need.
+  const crowded = listClosed(candidates.filter(({ terms }) => terms.length > 0)).filter(
+    (entry) => fitTimeout(entry, listClosed(candidates), open, options) === undefined,
+  )
+  const wanted = candidates.filter(
+    ({ entry, terms }) => terms.length > 0 || !crowded.some((other) => maySharePod(other, entry)),
+  )
+  const closed = listClosed(wanted)
   const planned = wanted.map(({ entry, list, terms, mayMap }) => {
     const isOpen = failsOpen(entry)
     const twinSeconds = isOpen
@@ -93,10 +105,6 @@ export async function planTwins(
     })),
     obstacles: [...plan.obstacles, ...blocking],
   }
-}
-
-function deniesBareTags({ sources }: Entry): boolean {
-  return sources.every(({ base }) => base.verifyDigest && base.validationActions.includes('Deny'))
 }
 
 /** The terms that leave a tag out of an entry although this webhook would pin it. */

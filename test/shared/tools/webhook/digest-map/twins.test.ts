@@ -1,0 +1,113 @@
+import { describe, expect, test } from 'vitest'
+import { createChain } from '#cli/emulators/apiserver/server.ts'
+import { parseWebhookPath } from '#functions/middleware/review.ts'
+import { MARK_ANNOTATION } from '#shared/admission/digest-mark.ts'
+import { objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { pastContext, toCreateRequest } from '#shared/tools/apiserver/server/stored.ts'
+import { NOT_MARKED } from '#shared/tools/apiserver/verified-list.ts'
+import { readHooks } from '#shared/tools/apiserver/webhooks/hook.ts'
+import { selectHook } from '#shared/tools/apiserver/webhooks/select.ts'
+import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { covering, exempting, NOW, toSpec } from '../verified-list/filter-setup.ts'
+import { ownedPod } from '../verified-list/requests.ts'
+import { type Settings, subjectOf, withCondition } from '../verified-list/setup.ts'
+
+const ON = { replacements: { tags: true }, kubernetes: '1.37' }
+const LENIENT = { validationConfigurations: { verifyDigest: false } }
+const policy = (name: string, spec: object = {}) => covering([`${name}.test/*`], spec, name)
+
+async function generate(documents: object[], { config = {}, cluster }: Settings = {}) {
+  const subject = await subjectOf(documents, { config, cluster: { ...ON, ...cluster } })
+  const { wanted } = await generateObjects(subject, 'token', undefined)
+  return { subject, wanted: wanted.filter(({ kind }) => kind === 'MutatingWebhookConfiguration') }
+}
+
+const getPolicies = (webhook: JsonObject) =>
+  parseWebhookPath(new URL(stringAt(webhook, 'clientConfig', 'url')).pathname).policies.join('+')
+const isTwin = (webhook: JsonObject) => stringAt(webhook, 'name').startsWith('twin-')
+
+/** The mutating webhooks that get a new Pod with this mark, each as its policies and its failure policy. */
+async function findCalled(mark: string | undefined, ...inputs: Parameters<typeof generate>) {
+  const { wanted } = await generate(...inputs)
+  const { cluster } = await createChain([])
+  const annotations = mark === undefined ? {} : { [MARK_ANNOTATION]: mark }
+  const pod = withMetadata(ownedPod(toSpec(['p.test/web:1'])), { annotations })
+  const request = toCreateRequest(pod, cluster.catalog.resourceOf('v1', 'Pod')!)
+  const names = readHooks(
+    wanted.map((object) => ({ object })),
+    'validate',
+    cluster.minor,
+  )
+    .filter((hook) => selectHook(hook, request, pastContext(cluster, NOW)))
+    .map(({ name }) => name)
+  return wanted
+    .flatMap(getWebhooks)
+    .filter((each) => names.includes(stringAt(each, 'name')))
+    .map((each) => `${isTwin(each) ? 'twin ' : ''}${getPolicies(each)} ${each.failurePolicy}`)
+    .sort()
+}
+
+test.each([
+  [undefined, 'p Fail'],
+  ['', 'p Fail'],
+  ['waiting', 'twin p Ignore'],
+  ['not-needed', 'twin p Ignore'],
+  ['anything else', 'twin p Ignore'],
+  ['used p.test/web:1', 'p Fail'],
+])('a Pod with the mark %j goes to exactly one of a webhook and its twin', async (mark, called) => {
+  expect(await findCalled(mark, [policy('p')])).toEqual([called])
+})
+
+describe('a marked Pod', () => {
+  const when = withCondition("request.namespace == 'default'")
+  const shared = { config: { defaults: '0.7' } }
+  const overlapping = covering(['p.test/*'], LENIENT, 'q')
+  const unpinning = { validationConfigurations: { mutateDigest: false, verifyDigest: false } }
+
+  // biome-ignore format: one row per line
+  test.each<[string, object[], Settings, string[]]>([
+    ['meets one twin for policies that share a webhook', [policy('p'), policy('q')], {}, ['twin p+q Ignore']],
+    ['meets the twin of a webhook that fails open', [policy('p', { failurePolicy: 'Ignore' })], {}, ['twin p Ignore']],
+    ['meets none for a policy that admits bare tags', [policy('p', LENIENT)], {}, ['p Fail']],
+    ['meets none for one that only audits', [policy('p', { validationActions: ['Audit'] })], {}, ['p Fail']],
+    ['meets none in audit mode', [policy('p')], { cluster: { mode: 'audit' } }, ['p Fail']],
+    ['meets none without the key', [policy('p')], { cluster: { replacements: {} } }, ['p Fail']],
+    ['meets policies that admit bare tags in a webhook of their own', [policy('p'), policy('q', LENIENT), policy('r', LENIENT)], {}, ['q+r Fail', 'twin p Ignore']],
+    ['does so if they have the same match conditions', [policy('p', when), policy('q', { ...when, ...LENIENT })], shared, ['q Fail', 'twin p Ignore']],
+    ['meets no twin where parting them would take a signer from a policy', [policy('p'), overlapping], {}, ['p+q Fail']],
+    ['meets the twin beside a policy that pins nothing', [policy('p'), policy('q', unpinning)], {}, ['twin p Ignore']],
+  ])('%s', async (_, documents, settings, called) => {
+    expect(await findCalled('waiting', documents, settings)).toEqual(called)
+  })
+})
+
+test('the twins of the map take no time that exempt tags need', async () => {
+  const timed = { webhookConfiguration: { timeoutSeconds: 10 } }
+  const others = [...'abcde'].map((name) => policy(name, timed))
+  const { subject, wanted } = await generate([policy('p'), exempting(['p.test/*']), ...others])
+  expect(wanted.flatMap(getWebhooks).filter(isTwin).map(getPolicies)).toEqual(['p'])
+  expect((await findVerifiedLists(subject)).obstacles).toEqual([])
+})
+
+test("a policy's own conditions leave room for the one about marks", async () => {
+  const matchConditions = Array.from({ length: 64 }, (_, at) => ({
+    name: `c${at}`,
+    expression: 'true',
+  }))
+  const autogen = { podControllers: { controllers: ['none'] } }
+  const { wanted } = await generate([policy('p', { matchConditions, autogen })])
+  const conditions = objectsAt(wanted.flatMap(getWebhooks)[0], 'matchConditions')
+  expect([conditions.length, conditions.at(-1)?.name]).toEqual([64, NOT_MARKED])
+})
+
+test('without the key, policies share their webhook as ever, and nothing mentions the mark', async () => {
+  const documents = [policy('p'), policy('q', LENIENT), exempting(['p.test/*'])]
+  const absent = await generate(documents, { cluster: { replacements: {} } })
+  const off = await generate(documents, { cluster: { replacements: { tags: false } } })
+  expect(off.wanted.flatMap(getWebhooks)).toEqual(absent.wanted.flatMap(getWebhooks))
+  expect(absent.wanted.flatMap(getWebhooks).map(getPolicies)).toEqual(['p+q', 'p+q'])
+  expect(JSON.stringify(absent.wanted)).not.toContain(MARK_ANNOTATION)
+})
