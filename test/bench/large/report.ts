@@ -6,6 +6,9 @@ export const EQUAL_CLUSTERS = 30
 /** `status` for all of those may take this many times the CPU for one. */
 const MAX_FLEET_RATIO = 2
 
+/** A Pod may cost the API server this many times as much with the digest map's policy as without. */
+const MAX_MAP_RATIO = 4
+
 /** A figure may grow by this factor more than the cluster does, for noise. */
 const NOISE = 1.25
 
@@ -42,6 +45,13 @@ export interface Figures {
 export interface FleetFigures {
   one: number
   all: number
+}
+
+/** The API server's milliseconds of CPU for a Pod, with and without the digest map's policy. */
+export interface MapFigures {
+  name: string
+  withMs: number
+  withoutMs: number
 }
 
 const COLUMNS = {
@@ -114,4 +124,10 @@ export function checkFleet({ one, all }: FleetFigures): Verdict {
   const ratio = all / one
   const text = `${EQUAL_CLUSTERS} equal clusters take ${all.toFixed(1)} s of CPU, and one ${one.toFixed(1)} s: ×${ratio.toFixed(2)}, at most ${MAX_FLEET_RATIO}`
   return { text, isMet: ratio > 0 && ratio <= MAX_FLEET_RATIO }
+}
+
+export function checkMap({ name, withMs, withoutMs }: MapFigures): Verdict {
+  const ratio = withMs / withoutMs
+  const text = `${name}: ${withMs.toFixed(1)} ms, and ${withoutMs.toFixed(1)} ms without the policy: ×${ratio.toFixed(1)}, at most ${MAX_MAP_RATIO}`
+  return { text, isMet: ratio > 0 && ratio <= MAX_MAP_RATIO }
 }

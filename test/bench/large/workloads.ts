@@ -34,7 +34,7 @@ export async function createWorkloads(world: World, size: Size): Promise<Workloa
 }
 
 /** The Pods pass every policy of `createDocuments`. */
-function describeWorkload(at: number, size: Size, images: readonly string[]) {
+export function describeWorkload(at: number, size: Size, images: readonly string[]) {
   const name = `app-${at}`
   const labels = {
     app: name,
