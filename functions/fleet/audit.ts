@@ -78,8 +78,8 @@ export function openAudit(
       const { maxCountedChecks: maxChecks } = options.platform
       return {
         ...results,
-        count: (files, entries) =>
-          countRefreshed(files, { entries, results, maxChecks }, list, ports),
+        count: (files, entries, mapped) =>
+          countRefreshed(files, { entries, mapped, results, maxChecks }, list, ports),
       }
     },
     audit: async () =>

@@ -1,5 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
+import { counted } from '#shared/numbers.ts'
 import type { Change } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
 import { describeEntries, describeList } from '#shared/tools/fleet/verified-list/result.ts'
@@ -35,6 +36,9 @@ export function formatResult(io: Io, result: SyncResult, { showsDiff }: View): s
     ),
     ...(tested ? ['the functions answered a dry-run Pod'] : []),
     ...(listed === undefined ? [] : [`verified list: ${listed}`]),
+    ...(list?.mappedTags === undefined
+      ? []
+      : [`digest map: ${counted(list.mappedTags, 'tag', 'tags')}`]),
     ...warnings.map((warning) => `${yellow('warning:')} ${warning}`),
     ...errors.map((each) => `${red('error:')} ${each}`),
   ]

@@ -2,9 +2,10 @@ import { findController, hasCustomController, type Owner } from '../../../admiss
 import { fieldAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
-import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
+import { listOwnerKeys, REVISION_LABEL } from '../../webhook/digest-map/format.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { needsPods } from '../needs.ts'
+import { mayHaveAddedDigests } from './added-digests.ts'
 import { PODS, readObject, type StoredObject } from './objects/stored.ts'
 import { getOwnerKey, type Owned, readOwned } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
@@ -26,6 +27,8 @@ export interface PodGroup extends Replacement {
 
 export interface ListedPod extends Owned {
   name: string
+  /** The creation time in RFC 3339, which sorts correctly as text. */
+  created: string
   group: PodGroup
   isSelected: boolean
   /** Which version of a StatefulSet's or DaemonSet's template it was made from. */
@@ -34,13 +37,13 @@ export interface ListedPod extends Owned {
   isEdited: boolean
   /** A controller would create another Pod in its place. */
   isReplaced: boolean
-  /** The Pod has the outcomes annotation, so mutate may have added the digests of its images. */
+  /** Mutate or the digest map may have added the digests of its images. */
   hasOutcomes: boolean
   /** The stored Pod. It is kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
   /**
    * The Pod, if `needsNextPods` is set and a controller would replace the Pod. Pods with
-   * the same controller and images share one object.
+   * the same controller, revision and images share one object.
    */
   owned: JsonObject | undefined
 }
@@ -78,12 +81,13 @@ export async function listPods(
     const isSelected = matchesLabels(webhooks?.objectSelector ?? {}, labelsIn(stored))
     return {
       name: pod.name,
+      created: stringAt(stored, 'metadata', 'creationTimestamp'),
       group,
       isSelected,
       revision: readRevision(stored),
       isEdited: isEdited(stored),
       isReplaced: findReplacer(stored) !== undefined,
-      hasOutcomes: getAnnotation(stored, OUTCOMES_ANNOTATION) !== undefined,
+      hasOutcomes: mayHaveAddedDigests(stored),
       ...readOwned(stored, pod.namespace),
       stored: isNeeded ? readObject(stored, PODS) : undefined,
       owned: keepOwned?.(pod),
@@ -109,7 +113,8 @@ function createOwnedKeeper(): (pod: RunningPod) => JsonObject | undefined {
     const key = JSON.stringify([
       getOwnerKey(namespace, controller),
       toEntryName(namespace, objectAt(object, 'spec')),
-      getAnnotation(object, OUTCOMES_ANNOTATION) === undefined,
+      mayHaveAddedDigests(object),
+      listOwnerKeys(object),
     ])
     if (!kept.has(key)) kept.set(key, object)
     return kept.get(key)
@@ -118,7 +123,7 @@ function createOwnedKeeper(): (pod: RunningPod) => JsonObject | undefined {
 
 function readRevision(pod: JsonObject): string {
   const labels = objectAt(pod, 'metadata', 'labels')
-  return stringAt(labels, 'pod-template-generation') || stringAt(labels, 'controller-revision-hash')
+  return stringAt(labels, 'pod-template-generation') || stringAt(labels, REVISION_LABEL)
 }
 
 /**

@@ -1,8 +1,12 @@
 import { toAdmissionError } from '../../../errors.ts'
-import { getName } from '../../../json/fields.ts'
+import { getName, objectsAt } from '../../../json/fields.ts'
+import { NOT_MARKED } from '../../apiserver/verified-list.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/verified-list/names.ts'
+import { EMPTY_MAP } from '../digest-map/refresh.ts'
+import { MapStore } from '../digest-map/store.ts'
 import type { Applied, Change } from '../inspect/cluster/applied.ts'
+import { getWebhooks } from '../inspect/cluster/objects.ts'
 import type { Deployed } from '../inspect/functions/compare.ts'
 import { chooseToken } from '../inspect/wanted.ts'
 import { asksFor, listVerifiedListConditions } from '../verified-list/conditions.ts'
@@ -56,6 +60,7 @@ export async function prepareList(
   reports: readonly Deployed[],
 ): Promise<Findings> {
   const { cluster, refresher } = run
+  if (!cluster.replacements?.tags) await emptyMap(run, applied)
   if (cluster.replacements === undefined)
     return listVerifiedListConditions(applied.own).length > 0
       ? { warnings: await emptyList(run) }
@@ -126,6 +131,16 @@ async function emptyList(run: SyncRun): Promise<string[]> {
     if (store.known === null) return []
     return [`clusters[].replacements is not set, and ${THE_ROLE} was not emptied: ${DELETE}`]
   }
+}
+
+/**
+ * Empties the digest map once `replacements.tags` is turned off, if the webhooks show that it was on.
+ * A failure is ignored, because the sync tells how to delete the map in any case.
+ */
+async function emptyMap(run: SyncRun, { own }: Applied): Promise<void> {
+  const conditions = own.flatMap(getWebhooks).flatMap((each) => objectsAt(each, 'matchConditions'))
+  if (!conditions.some(({ name }) => name === NOT_MARKED)) return
+  await new MapStore(run).update(async () => EMPTY_MAP).catch(() => undefined)
 }
 
 const DELETE = `run \`kubectl delete clusterrolebinding/${VERIFIED_BINDING} clusterrole/${VERIFIED_ROLE}\` in that cluster`

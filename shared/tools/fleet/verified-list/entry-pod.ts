@@ -11,8 +11,8 @@ export interface EntryPod extends RunningPod {
 
 /** Builds the Pod of an entry. Returns undefined if no Pod could have an entry with this name. */
 export function readEntryPod(name: string): EntryPod | undefined {
-  const [namespace = '', ...parts] = name.split(' ')
-  const lists = parts.map((part) => part.replace(/^\d+=/, '').split(',').filter(Boolean))
+  const [namespace = ''] = name.split(' ')
+  const lists = splitImages(name)
   const [containers = [], initContainers = [], volumes = []] = lists
   const toContainers = (images: readonly string[], prefix: string) =>
     images.map((image, at) => ({ name: `${prefix}-${at}`, image }))
@@ -31,6 +31,16 @@ export function readEntryPod(name: string): EntryPod | undefined {
   if (toEntryName(namespace, spec) !== name) return undefined
   const pod = readPod({ metadata: { name: 'replacement', namespace }, spec })
   return pod && { ...pod, images: lists.flat() }
+}
+
+function splitImages(name: string): string[][] {
+  const [, ...parts] = name.split(' ')
+  return parts.map((part) => part.replace(/^\d+=/, '').split(',').filter(Boolean))
+}
+
+/** The images in an entry's name. */
+export function listEntryReferences(name: string): string[] {
+  return splitImages(name).flat()
 }
 
 const EVERY_POD = {

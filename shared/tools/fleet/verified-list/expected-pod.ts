@@ -2,8 +2,8 @@ import { isPinned } from '../../../image/pin.ts'
 import { objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
-import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
 import { grouped } from '../../grouped.ts'
+import { mayHaveAddedDigests } from '../audit/added-digests.ts'
 import { getRepository } from '../audit/pod-images.ts'
 import type { Origin } from '../native/next-pod.ts'
 import { getImage, listImageItems, listImages, mapImages } from './pod-images.ts'
@@ -32,12 +32,16 @@ export interface ExpectedPod {
   mutated?: JsonObject | undefined
   /** What the controller sends, before any admission. Absent if no template is known. */
   origin?: Origin
+  /**
+   * The key under which the digest map has its tags, one of `listOwnerKeys(object)`. Absent if its
+   * controller does not exist yet, and for a template's Pod in a cluster without a map.
+   */
+  ownerKey?: string | undefined
 }
 
 /**
  * Describes a Pod that a controller may create. A digest in a `foreign` image may have been added
- * by mutate, unless a running Pod without the outcomes annotation has it: mutate never saw that
- * Pod.
+ * by admission, unless a running Pod has it to which admission has added none.
  */
 export function expectPod(
   object: JsonObject,
@@ -45,7 +49,7 @@ export function expectPod(
   foreign: readonly string[],
   running: readonly JsonObject[],
 ): ExpectedPod {
-  const unpinned = running.filter((pod) => getAnnotation(pod, OUTCOMES_ANNOTATION) === undefined)
+  const unpinned = running.filter((pod) => !mayHaveAddedDigests(pod))
   const asWritten = unpinned.flatMap(listImages)
   const maybeTags = foreign.filter(
     (image) => isPinned(image) && /:[^/]*@/.test(image) && !asWritten.includes(image),

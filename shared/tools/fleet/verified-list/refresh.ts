@@ -2,9 +2,10 @@ import { toAdmissionError } from '../../../errors.ts'
 import { counted } from '../../../numbers.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { VERIFIED_BINDING } from '../../webhook/verified-list/names.ts'
+import { MapRefresh } from '../digest-map/refresh.ts'
 import { describeRunning } from './confirm.ts'
 import { isLate } from './late.ts'
-import { isUnverified, type ListResult, listChanges } from './result.ts'
+import { isUnverified, type ListResult, listChanges, type RefreshProblem } from './result.ts'
 import {
   type Entry,
   findFirstEnd,
@@ -23,12 +24,6 @@ export type { RefreshOptions, RefreshPorts } from './round.ts'
 /** How many times a refresh is attempted if another refresh writes in the meantime. */
 const MAX_ROUNDS = 2
 
-interface RefreshProblem {
-  /** An `excusable` problem is only a warning if `isOptional` is set, and otherwise an error. */
-  level: 'warning' | 'excusable' | 'error'
-  message: string
-}
-
 /** The entries of the verified list after the last attempt, and the problems of that attempt. */
 interface Outcome {
   entries: readonly Entry[] | undefined
@@ -38,46 +33,60 @@ interface Outcome {
 }
 
 /**
- * Verifies a cluster's workloads, and writes what has passed into its verified list. The rules are
- * in docs/guides/outage.md. It reports failures and never throws.
+ * Verifies a cluster's workloads, and writes what has passed into its verified list and its digest
+ * map. The rules are in docs/guides/outage.md. It reports failures and never throws.
  */
 export async function refreshList(options: RefreshOptions): Promise<ListResult> {
   const store = new ListStore(options)
-  const run = { ...options, store }
+  const run = { ...options, store, map: new MapRefresh(options) }
   // These warnings are collected separately, so that they are reported even if a later step throws.
   const early: RefreshProblem[] = []
   const warn = (message: string) => early.push({ level: 'warning', message })
-  const { entries, neededUntil, summary, problems } = await refresh(run, warn).catch(
+  // What was rejected leaves the map even if the list could not be written.
+  const rounds: Round[] = []
+  const { entries, neededUntil, summary, problems } = await refresh(run, warn, rounds).catch(
     (thrown: unknown) => describeFailure(thrown, store),
   )
+  const map = await run.map.finish(rounds.at(-1), store)
   const isBound = store.known ? await isListBound(run.client).catch(() => undefined) : undefined
-  const all = [...early, ...problems, ...(isBound === false ? [describeUnbound(run)] : [])]
+  const unbound = isBound === false ? [describeUnbound(run)] : []
+  const all = [...early, ...problems, ...unbound, ...map.problems]
   const isWarning = ({ level }: RefreshProblem) =>
     level === 'warning' || run.mode === 'check' || (level === 'excusable' && run.isOptional)
   const errors = all.filter((each) => !isWarning(each)).map(({ message }) => message)
   const end = findFirstEnd(entries ?? [], neededUntil)
   return {
     status: 'skipped',
-    written: store.hasWritten,
+    written: store.hasWritten || map.hasWritten,
     warnings: all.filter(isWarning).map(({ message }) => message),
     errors,
     ...summary,
+    ...(summary?.status && map.problems.length > 0 && { status: 'partial' }),
     ...(errors.length > 0 && { status: 'failed' }),
     ...(isBound !== undefined && { isBound }),
     ...(entries && { entries: entries.length }),
     ...(end !== undefined && { until: formatEnd(end) }),
+    ...(map.contents && { mappedTags: map.contents.tags.length }),
   }
 }
 
-async function refresh(run: Run, warn: (message: string) => void): Promise<Outcome> {
-  const { store, mode } = run
+async function refresh(
+  run: Run,
+  warn: (message: string) => void,
+  rounds: Round[],
+): Promise<Outcome> {
+  const { store, map, mode } = run
   const read = async () => {
     const stored = await store.read()
     if (stored.edited !== undefined)
       warn(`${THE_ROLE} was found with ${stored.edited}, which a refresh removes`)
     return stored
   }
-  if (mode === 'check') return { ...(await read()), problems: [] }
+  if (mode === 'check') {
+    const stored = await read()
+    await map.open()
+    return { ...stored, problems: [] }
+  }
   const files = await findVerifiedLists(run)
   if (files.lists.length + files.passing.length === 0)
     warn(
@@ -88,7 +97,9 @@ async function refresh(run: Run, warn: (message: string) => void): Promise<Outco
     // write below fails with a conflict and cannot restore that entry.
     const stored = await read()
     if (mode !== 'dry-run') await store.checkRight()
+    await map.open()
     const round = await verifyRound(run, files, stored, warn)
+    rounds.push(round)
     const isConfirmed = round.functions.refusal === undefined
     const running = isConfirmed ? describeRunning(run) : stored.running
     if (mode === 'dry-run' || (await store.write(stored, { ...round, running })))

@@ -30,12 +30,19 @@ export interface ListChanges {
   leftOut: NamedEntry[]
 }
 
+export interface RefreshProblem {
+  /** An `excusable` problem is only a warning if `isOptional` is set, and otherwise an error. */
+  level: 'warning' | 'excusable' | 'error'
+  message: string
+}
+
 /** The result of refreshing a cluster's verified list. */
 export interface ListResult extends Partial<ListChanges> {
   /**
    * `partial`: the list was renewed, except for the entries in `unverified` and `leftOut`, or it
-   * `needsSync`. `failed`: there are `errors`, although some entries may have been renewed. `skipped`: the list
-   * was not renewed, and that is not an error for this run.
+   * `needsSync`, or the digest map is full or was not written. `failed`: there are `errors`, although
+   * some entries may have been renewed. `skipped`: the list was not renewed, and that is not an error
+   * for this run.
    */
   status: 'refreshed' | 'partial' | 'failed' | 'skipped'
   written: boolean
@@ -43,6 +50,8 @@ export interface ListResult extends Partial<ListChanges> {
   entries?: number
   /** When the first entry expires, RFC 3339. Absent if there is none. */
   until?: string
+  /** The number of tags in the digest map, each once for each owner. Absent if no map was read. */
+  mappedTags?: number
   /** Whether the role's binding is there. Absent if that is not known. */
   isBound?: boolean
   /** The deployed policies need other webhooks than the cluster is known to have. */

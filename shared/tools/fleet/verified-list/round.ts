@@ -1,5 +1,6 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { CURRENT_NAME } from '../../webhook/verified-list/names.ts'
+import type { MapRefresh } from '../digest-map/refresh.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
 import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
 import { formatForecast } from './recorded-forecast.ts'
@@ -44,10 +45,12 @@ export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
 
 export interface Run extends RefreshOptions {
   store: ListStore
+  map: MapRefresh
 }
 
 /** What one verification has found, and the entries that follow from it. */
 export interface Round {
+  files: Lists
   stored: StoredList
   results: EntryResults
   functions: Confirmation
@@ -74,7 +77,7 @@ export async function verifyRound(
   const all = await addOlderLists(files, inUse)
   const carried = carryOver(stored.entries, files.lists, clock.now)
   const found = addValidatingPolicyEntries(
-    await run.verify(all.lists, carried).catch(toEmptyResults),
+    await run.verify(all.lists, carried, run.map.tags).catch(toEmptyResults),
     all,
   )
   const update = (kept: readonly Entry[], isConfirmed: boolean) => {
@@ -91,7 +94,8 @@ export async function verifyRound(
     carried.filter(({ hash }) => known.includes(hash)),
     true,
   )
-  const count = run.mode === 'dry-run' ? undefined : await countWorkloads(run, renewed, warn)
+  const count =
+    run.mode === 'dry-run' ? undefined : await countWorkloads(run, { ...renewed, files }, warn)
   // The functions are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
   const running = describeRunning(run)
@@ -111,17 +115,18 @@ export async function verifyRound(
   const served = new Set(updated.entries.map(({ hash }) => hash))
   const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
   const unsynced = await findUnsynced(run, files, { ...updated, stored, functions })
-  return { ...updated, unsynced, forecast, lacksOwnHash, stored, functions, isDeployedHash }
+  return { ...updated, unsynced, forecast, lacksOwnHash, files, stored, functions, isDeployedHash }
 }
 
 /** A count that fails must not keep the entries from being renewed or revoked. */
 async function countWorkloads(
   run: Run,
-  { entries, results }: Pick<Round, 'entries' | 'results'>,
+  { entries, results, files }: Pick<Round, 'entries' | 'results' | 'files'>,
   warn: (message: string) => void,
 ): Promise<WorkloadCount | undefined> {
   try {
-    return await results.count?.(run, entries)
+    const mapped = run.map.foresee({ entries, results, hashes: listHashes(files) })
+    return await results.count?.(run, entries, mapped)
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'counting')
     warn(`the workloads that would come back were not counted: ${message}`)

@@ -78,13 +78,7 @@ export class ListStore {
         `${THE_ROLE} is missing: ${describeSetup(cluster)}`,
       )
     }
-    if (!isOwn(stored.role, cluster)) {
-      const owner = stringAt(stored.role, 'metadata', 'labels', CLUSTER_LABEL)
-      throw new AdmissionError(
-        'CONFIG_INVALID',
-        `${THE_ROLE} belongs to cluster ${owner}: check that your kubeconfig or login points to ${cluster.name}. If the cluster was renamed, ${describeSetup(cluster)}`,
-      )
-    }
+    refuseIfForeign(stored.role, cluster, THE_ROLE)
     this.known = stored
     return stored
   }
@@ -166,12 +160,12 @@ export class ListStore {
   }
 }
 
-/** The login has no right to refresh the verified list. */
+/** The login has no right to refresh the verified list, or the digest map. */
 export class NoRightError extends AdmissionError {
-  constructor({ name }: ClusterConfig) {
+  constructor({ name }: ClusterConfig, role = THE_ROLE) {
     super(
       'CLUSTER_REFUSED',
-      `this login may not refresh ${THE_ROLE}. Unless another login refreshes the verified list, run \`countersign rbac --cluster ${name}\` for this login again, with replacements added to --for, and apply the output`,
+      `this login may not refresh ${role}. Unless another login refreshes the verified list, run \`countersign rbac --cluster ${name}\` for this login again, with replacements added to --for, and apply the output`,
     )
   }
 }
@@ -186,6 +180,16 @@ export function describeSetup({ name }: ClusterConfig): string {
 /** False if the role or binding has the label of another cluster. */
 export function isOwn(object: JsonObject, { name }: ClusterConfig): boolean {
   return ['', name].includes(stringAt(object, 'metadata', 'labels', CLUSTER_LABEL))
+}
+
+/** Throws if a role has the label of another cluster. `what` names the role. */
+export function refuseIfForeign(role: JsonObject, cluster: ClusterConfig, what: string): void {
+  if (isOwn(role, cluster)) return
+  const owner = stringAt(role, 'metadata', 'labels', CLUSTER_LABEL)
+  throw new AdmissionError(
+    'CONFIG_INVALID',
+    `${what} belongs to cluster ${owner}: check that your kubeconfig or login points to ${cluster.name}. If the cluster was renamed, ${describeSetup(cluster)}`,
+  )
 }
 
 function getVersion(object: JsonObject | undefined): string {

@@ -12,6 +12,10 @@ export interface Turn {
   isUnused: boolean
 }
 
+export interface Task extends Turn {
+  run: () => Promise<void>
+}
+
 /**
  * The queues that each of eight workers serves. A worker leaves a queue only when that is empty, so
  * slow entries in one queue take no time from another.

@@ -1,4 +1,6 @@
+import type { MappedTag } from '../../webhook/digest-map/format.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
+import type { OwnerChoices } from '../digest-map/update.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import type { Entry } from './role.ts'
 
@@ -62,20 +64,31 @@ export interface EntryResults {
   isComplete: boolean
   /** One sentence for each resource that could not be listed. */
   gaps: readonly string[]
+  /** The owners whose next Pods name tags that belong into the digest map. */
+  choices?: readonly OwnerChoices[]
   /** Why some entries are late, and what to do about it. */
   whyLate?: string | undefined
   /**
-   * Counts the workloads that would come back with these entries, as an audit would. It gives
-   * undefined if not every workload was looked at.
+   * Counts the workloads that would come back with these entries and mapped tags, as an audit
+   * would. It gives undefined if not every workload was looked at.
    */
-  count?: (files: Subject, entries: readonly Entry[]) => Promise<WorkloadCount | undefined>
+  count?: (
+    files: Subject,
+    entries: readonly Entry[],
+    mapped?: readonly MappedTag[],
+  ) => Promise<WorkloadCount | undefined>
 }
+
+/** An entry of the stored list. `until` is its expiry. */
+export type StoredEntry = Pick<EntryResult, 'hash' | 'name'> & { until?: number }
 
 /**
  * Lists a cluster and verifies the entries that it needs. `stored` has the entries of its verified
- * list. Those are verified too, so that revoked ones are removed. `until` is their expiry.
+ * list. Those are verified too, so that revoked ones are removed. `mapped` has the tags of its
+ * digest map.
  */
 export type EntryVerifier = (
   lists: readonly ImageList[],
-  stored?: readonly (Pick<EntryResult, 'hash' | 'name'> & { until?: number })[],
+  stored?: readonly StoredEntry[],
+  mapped?: readonly MappedTag[],
 ) => Promise<EntryResults>

@@ -4,6 +4,7 @@ import { objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
+import { listOwnerKeys } from '../../webhook/digest-map/format.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { CONCURRENT_PODS } from '../audit/evaluate-pod.ts'
 import { pinsOnlyPods } from '../audit/followed-tags.ts'
@@ -14,9 +15,11 @@ import {
   toRunPorts,
 } from '../audit/listing.ts'
 import { getOwnerKey } from '../audit/owners.ts'
+import type { ListedPod } from '../audit/pod-groups.ts'
 import { getTemplate, type Template } from '../audit/templates/list.ts'
 import { createPodMutator, type PodMutator } from '../audit/templates/mutations.ts'
 import { createNextPod } from '../audit/templates/next-pod.ts'
+import { withControllers } from '../digest-map/controllers.ts'
 import type { NativeAdmission } from '../native/admission.ts'
 import { mutateNatively, toOrigin } from '../native/next-pod.ts'
 import { type ExpectedPod, expectPod, withNewestSidecars } from './expected-pod.ts'
@@ -28,6 +31,8 @@ export interface ReplacedWorkload {
   owner: Owner
   /** Its running Pods, one for each set of images. */
   running: readonly JsonObject[]
+  /** All of its running Pods. */
+  pods: readonly ListedPod[]
   /** The Pods that its templates would create or, if no template is known, its running Pods. */
   next: readonly ExpectedPod[]
   /** The Jobs that a CronJob has to create first. */
@@ -52,7 +57,7 @@ export async function listReplacedWorkloads(
     ...contents.templates.map((template) => ({ ...template, template, pod: undefined })),
     ...contents.pods
       .filter(({ owned }) => owned)
-      .map((pod) => ({ ...pod, owner: findTopOwner(pod), template: undefined, pod: pod.owned })),
+      .map((pod) => ({ ...pod, owner: findTopOwner(pod), template: undefined, pod })),
   ]
   const byOwner = grouped(members, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   const sorted = [...byOwner].sort(([a], [b]) => compareTexts(a, b))
@@ -62,22 +67,30 @@ export async function listReplacedWorkloads(
       await options.onProgress?.('evaluated', 0)
       const [{ namespace, owner }] = own
       const templates = own.flatMap(({ template }) => template ?? [])
-      const running = [...new Set(own.flatMap(({ pod }) => (pod ? [pod] : [])))]
+      const pods = own.flatMap(({ pod }) => pod ?? [])
+      const running = [...new Set(pods.flatMap(({ owned }) => (owned ? [owned] : [])))]
       const exclusion = namespaces.findExclusion(namespace, cluster)
       const isMutated = !exclusion || exclusion.isBreakGlass
       const made = await Promise.all(
-        templates.map((each) =>
-          listTemplatePods(each, { templates, running }, isMutated ? mutate : undefined, native),
-        ),
+        templates.map(async (each) => {
+          const mutator = isMutated ? mutate : undefined
+          const found = await listTemplatePods(each, { templates, running }, mutator, native)
+          if (!cluster.replacements?.tags) return found
+          return { ...found, pods: found.pods.flatMap((pod) => withControllers(pod, each)) }
+        }),
       )
       const hasTemplate = templates.length > 0
       return {
         namespace,
         owner,
         running,
+        pods,
         next: hasTemplate
           ? made.flatMap(({ pods }) => pods)
-          : running.map((pod) => expectPod(pod, owner.kind, listImages(pod), running)),
+          : running.map((pod) => ({
+              ...expectPod(pod, owner.kind, listImages(pod), running),
+              ownerKey: listOwnerKeys(pod)[0],
+            })),
         jobs: made.flatMap(({ job }) => (job ? [job] : [])),
         pinsOnlyPods: pinsOnlyPods(templates, cluster),
         hasOwnedTemplate: templates.every(({ object }) => findController(object) !== undefined),
@@ -85,6 +98,10 @@ export async function listReplacedWorkloads(
     },
   )
   return withNewestSidecars(workloads)
+}
+
+export function formatWorkload({ namespace, owner }: ReplacedWorkload): string {
+  return `${namespace}/${owner.kind}/${owner.name}`
 }
 
 interface Members {

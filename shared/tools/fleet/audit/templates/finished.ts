@@ -2,7 +2,7 @@ import { findController } from '../../../../admission/owner.ts'
 import { isForbidden, type KubeClient, type ListOptions } from '../../../../cluster/kube-client.ts'
 import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../../seal/annotation.ts'
+import { mayHaveAddedDigests } from '../added-digests.ts'
 import { getOwnerKey } from '../owners.ts'
 import type { PodFinding, RunningImage } from '../report.ts'
 
@@ -43,7 +43,7 @@ export function recordFinishedPod(kept: FinishedPods, stored: JsonObject): void 
   const key = getOwnerKey(stringAt(metadata, 'namespace') || 'default', controller)
   const created = stringAt(metadata, 'creationTimestamp')
   if (created < (kept.get(key)?.created ?? '')) return
-  const mayBePinned = getAnnotation(stored, OUTCOMES_ANNOTATION) !== undefined
+  const mayBePinned = mayHaveAddedDigests(stored)
   const toSent = (container: JsonObject) => {
     const image = stringAt(container, 'image')
     const tag = mayBePinned ? image.replace(/(:[^/@]+)@.*/, '$1') : image

@@ -8,6 +8,7 @@ import { canonicalJson } from '../../../../json/write.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { jobLabels, TEMPLATE_GENERATION } from '../../../apiserver/kinds/strategy/workloads.ts'
 import { grouped } from '../../../grouped.ts'
+import { REVISION_LABEL } from '../../../webhook/digest-map/format.ts'
 import { hasJobEnded } from '../objects/stored.ts'
 import { getOwnerKey } from '../owners.ts'
 import type { ListedPod } from '../pod-groups.ts'
@@ -28,6 +29,13 @@ interface Workload {
   object: JsonObject
 }
 
+/** A workload that has a template. */
+export interface Maker {
+  self: Owner
+  /** The value of `REVISION_LABEL` in its Pods of that template. Empty if no Pod shows one. */
+  revision: string
+}
+
 /** One of the Pod templates of a top owner, which has several during a rollout. */
 export interface Template extends Workload {
   /**
@@ -39,6 +47,8 @@ export interface Template extends Workload {
    * containers.
    */
   finished?: InjectedPod
+  /** The workloads of the top owner that have this template, such as a Deployment and its ReplicaSet. */
+  makers: readonly Maker[]
 }
 
 export interface ListedTemplates {
@@ -55,6 +65,8 @@ export function reserveTemplates(
   options: { cluster: string; isWhatIf: boolean },
 ): (pods: readonly ListedPod[]) => Promise<ListedTemplates> {
   const paused = new Set<string>()
+  /** The template key of each Deployment without replicas, which would scale that ReplicaSet up. */
+  const idle = new Map<string, string>()
   const newest = new Map<string, InjectedPod>()
   const readers = WORKLOAD_RESOURCES.map(({ group, resource, kind }) => ({
     kind,
@@ -64,7 +76,13 @@ export function reserveTemplates(
       const owner = getOwnerKey(workload.namespace, workload.owner)
       noteFinished(newest, workload, finishedPods)
       if (fieldAt(item, 'spec', 'paused') === true) paused.add(owner)
-      return mayMakePods(item) && (!isOld(workload) || paused.has(owner)) ? [workload] : []
+      if (kind === 'Deployment' && fieldAt(item, 'spec', 'replicas') === 0)
+        idle.set(owner, getTemplateKey(workload))
+      const isKept =
+        !isOld(workload) ||
+        paused.has(owner) ||
+        (idle.has(owner) && idle.get(owner) === getTemplateKey(workload))
+      return mayMakePods(item) && isKept ? [workload] : []
     }),
   }))
   return async (pods) => {
@@ -158,15 +176,21 @@ function explainFailure(
  */
 function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPod[]): Template[] {
   const podsByOwner = grouped(pods, ({ namespace, owner }) => getOwnerKey(namespace, owner))
-  const findSamples = (workload: Workload) =>
+  const findPods = (workload: Workload) =>
     (podsByOwner.get(getOwnerKey(workload.namespace, workload.self)) ?? []).filter((pod) =>
       isMadeFrom(pod, workload),
     )
+  const toMaker = (workload: Workload): Maker => {
+    const [pod] = findPods(workload)
+    const revision = stringAt(pod?.owned, 'metadata', 'labels', REVISION_LABEL)
+    return { self: workload.self, revision }
+  }
   const byOwner = grouped(workloads, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   return [...byOwner.values()].flatMap((own) =>
     [...grouped(dropOld(own), getTemplateKey).values()].map((same) => ({
       ...same[0],
-      sample: same.flatMap(findSamples)[0],
+      sample: same.flatMap(findPods).find(({ isEdited }) => !isEdited),
+      makers: same.map(toMaker),
     })),
   )
 }
@@ -202,8 +226,7 @@ function getOwnMetadata(object: JsonObject): JsonObject[] {
  * True if the Pod was created from the workload's current template. For a bare ReplicaSet or a
  * ReplicationController that cannot be known, because their Pods record no revision.
  */
-function isMadeFrom({ revision, isEdited }: ListedPod, { self, owner, object }: Workload): boolean {
-  if (isEdited) return false
+function isMadeFrom({ revision }: ListedPod, { self, owner, object }: Workload): boolean {
   if (self.kind === 'Job' || self !== owner) return true
   const isObserved =
     fieldAt(object, 'status', 'observedGeneration') === fieldAt(object, 'metadata', 'generation')

@@ -4,6 +4,7 @@ import type { JsonObject } from '../../../../json.ts'
 import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
 import { createView } from '../../../../policy/request-view.ts'
 import type { CompiledException, CompiledPolicy } from '../../../../policy/types.ts'
+import type { MappedTag } from '../../../webhook/digest-map/format.ts'
 import { JOBS, PODS, readObject } from '../../audit/objects/stored.ts'
 import { type Entry, formatEnd } from '../role.ts'
 import type { EntryVerdict } from '../verdicts.ts'
@@ -15,6 +16,8 @@ import { type Block, type Risk, toBlock, toRisk } from './reasons.ts'
 /** What a refresh knows before it writes the role. */
 export interface Refreshed {
   entries: readonly Entry[]
+  /** The tags that the digest map will have. Absent if the refresh does not write it. */
+  mapped?: readonly MappedTag[] | undefined
   /** By `getEntryKey`. These entries are not verified again. */
   verdicts: ReadonlyMap<string, EntryVerdict>
   /** The most workloads times policies that may be counted. */

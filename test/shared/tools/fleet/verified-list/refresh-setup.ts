@@ -130,9 +130,9 @@ export async function start(images: Record<string, string>) {
   function list(path: string): JsonObject[] {
     if (path.endsWith('/namespaces'))
       return ['default', 'shop'].map((name) => storedNamespace(name))
-    if (path !== '/api/v1/pods')
-      return [...objects].flatMap(([at, object]) => (at.startsWith(`${path}/`) ? [object] : []))
-    return Object.entries(state.images).map(([name, image]) => {
+    const stored = [...objects].flatMap(([at, each]) => (at.startsWith(`${path}/`) ? [each] : []))
+    if (path !== '/api/v1/pods') return stored
+    const ofImages = Object.entries(state.images).map(([name, image]) => {
       const owner = { apiVersion: 'shop.test/v1', kind: 'App', name, uid: name, controller: true }
       return {
         metadata: { name, namespace: 'shop', ownerReferences: [owner] },
@@ -140,6 +140,7 @@ export async function start(images: Record<string, string>) {
         status: { phase: 'Running' },
       }
     })
+    return [...stored, ...ofImages]
   }
 
   async function answer(path: string, { method = 'GET', body }: FetchInit): Promise<Response> {
@@ -181,6 +182,7 @@ export async function start(images: Record<string, string>) {
 
   return Object.assign(state, {
     objects,
+    put,
     platform,
     logged,
     getRules,

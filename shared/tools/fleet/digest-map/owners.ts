@@ -1,0 +1,105 @@
+import { pinnedDigest, withoutDigest } from '../../../image/pin.ts'
+import type { JsonObject } from '../../../json.ts'
+import { compareTexts } from '../../../policy/types.ts'
+import { grouped } from '../../grouped.ts'
+import { listOwnerKeys } from '../../webhook/digest-map/format.ts'
+import type { ListedPod } from '../audit/pod-groups.ts'
+import { type ExpectedPod, expectPod } from '../verified-list/expected-pod.ts'
+import { listImages, mapImages } from '../verified-list/pod-images.ts'
+import { formatWorkload, type ReplacedWorkload } from '../verified-list/workloads.ts'
+import type { PinnedTags, TagFinder } from './pinned-tags.ts'
+
+/** Digests by tag. */
+export type Digests = ReadonlyMap<string, string>
+
+/** A Pod that reaches mutate with tags. */
+export interface SentPod {
+  tags: PinnedTags
+  /** The Pod after mutate or the map has written these digests. */
+  pin: (digests: Digests) => JsonObject
+}
+
+export interface RunningDigest {
+  digest: string
+  /** It is known only from `imageID`, because the Pod names the bare tag. */
+  isReported: boolean
+}
+
+/** A controller, or one of its revisions, whose next Pods name tags. */
+export interface TagOwner {
+  namespace: string
+  /** Its key in the map. */
+  owner: string
+  /** Its top owner, as `namespace/Kind/name`. */
+  workload: string
+  pods: readonly SentPod[]
+  /** For each tag, what the newest Pod with that tag runs. */
+  running: ReadonlyMap<string, RunningDigest>
+}
+
+export function listTagOwners(workload: ReplacedWorkload, findTags: TagFinder): TagOwner[] {
+  const { namespace } = workload
+  const podsByKey = grouped(workload.pods, ({ owned = {} }) => listOwnerKeys(owned)[0])
+  const next = [...workload.next, ...listOlderRevisions(workload)]
+  return [...grouped(next, ({ ownerKey }) => ownerKey)].flatMap(([owner, expected]) => {
+    if (!owner) return []
+    const pods = expected
+      .map((pod) => toSentPod(pod, (sent) => findTags(namespace, sent, pod.sender)))
+      .filter(({ tags }) => tags.size > 0)
+    if (pods.length === 0) return []
+    const running = findRunningDigests(podsByKey.get(owner) ?? [], expected)
+    return { namespace, owner, workload: formatWorkload(workload), pods, running }
+  })
+}
+
+function toSentPod(
+  { object, maybeTags }: ExpectedPod,
+  findTags: (sent: JsonObject) => PinnedTags,
+): SentPod {
+  const toSent = (image: string) => (maybeTags.includes(image) ? withoutDigest(image) : image)
+  const tags = findTags(mapImages(object, toSent))
+  const pin = (digests: Digests) =>
+    mapImages(object, (image) => {
+      const tag = toSent(image)
+      if (!tags.has(tag)) return image
+      return digests.has(tag) ? `${tag}@${digests.get(tag)}` : tag
+    })
+  return { tags, pin }
+}
+
+/**
+ * A StatefulSet creates Pods of its older revision until a rollout has reached them. That template
+ * is not listed, so the running Pods stand for it.
+ */
+function listOlderRevisions(workload: ReplacedWorkload): ExpectedPod[] {
+  const { owner, running, next, pinsOnlyPods } = workload
+  if (owner.kind !== 'StatefulSet' && owner.kind !== 'DaemonSet') return []
+  const known = new Set(next.map(({ ownerKey }) => ownerKey))
+  const sent = next.flatMap(({ object, maybeTags }) => [
+    ...listImages(object),
+    ...maybeTags.map(withoutDigest),
+  ])
+  const mayBeTag = (image: string) =>
+    sent.includes(withoutDigest(image)) || (pinsOnlyPods && !sent.includes(image))
+  return running.flatMap((pod) => {
+    const [ownerKey] = listOwnerKeys(pod)
+    if (known.has(ownerKey)) return []
+    return { ...expectPod(pod, owner.kind, listImages(pod).filter(mayBeTag), running), ownerKey }
+  })
+}
+
+/** An expected Pod has a digest that none of the owner's Pods has if an injector got a new tag. */
+function findRunningDigests(pods: readonly ListedPod[], expected: readonly ExpectedPod[]) {
+  const found = new Map<string, RunningDigest>()
+  const note = (image: string, reported?: string) => {
+    const [tag, written] = [withoutDigest(image), pinnedDigest(image)]
+    const digest = written ?? reported
+    if (digest && !found.has(tag)) found.set(tag, { digest, isReported: written === undefined })
+  }
+  for (const { owned = {}, group } of pods.toSorted((a, b) => compareTexts(b.created, a.created))) {
+    for (const image of listImages(owned))
+      note(image, group.images.find((each) => each.image === image)?.digest)
+  }
+  for (const image of expected.flatMap(({ maybeTags }) => maybeTags)) note(image)
+  return found
+}

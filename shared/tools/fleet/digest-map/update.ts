@@ -1,0 +1,113 @@
+import { grouped, groupsOf } from '../../grouped.ts'
+import type { MappedTag } from '../../webhook/digest-map/format.ts'
+import { listEntryReferences } from '../verified-list/entry-pod.ts'
+import { type Entry, getEntryKey } from '../verified-list/role.ts'
+import type { EntryResults } from '../verified-list/verdicts.ts'
+import { fitOwners, type MapContents } from './fit.ts'
+import type { Digests } from './owners.ts'
+
+// These functions compute the digest map from the results of a refresh and the list that it leaves.
+
+/** One of an owner's next Pods, with a digest for each of its tags. */
+export interface PinnedPod {
+  digests: Digests
+  /** The entries that it looks up. Those of the policies that pin its tags are required. */
+  needs: readonly (Pick<Entry, 'hash' | 'name'> & { isRequired: boolean })[]
+}
+
+/** An owner's next Pods with the digests of its newest Pod, of the stored map and of today. */
+export interface OwnerChoices
+  extends Pick<MappedTag, 'namespace' | 'owner'>,
+    Record<'running' | 'stored' | 'today', readonly PinnedPod[]> {
+  /** Every tag was resolved, and the Pods in `running` and `today` have passed or failed. */
+  isSettled: boolean
+}
+
+export interface MapUpdate {
+  results: EntryResults
+  /** The entries that the verified list has after the refresh. */
+  entries: readonly Entry[]
+  /** The hashes that the project's files need. If this is undefined, nothing is added. */
+  hashes: readonly string[] | undefined
+}
+
+export function getOwnerId({ namespace, owner }: Pick<MappedTag, 'namespace' | 'owner'>): string {
+  return `${namespace} ${owner}`
+}
+
+export function updateMap(stored: MapContents, update: MapUpdate): MapContents {
+  const { results, hashes } = update
+  const seen = new Map(results.choices?.map((each) => [getOwnerId(each), each]))
+  const list = readList(update)
+  const keep = (owners: readonly MappedTag[][]) =>
+    owners.map((own) => keepListed(own, own[0] && seen.get(getOwnerId(own[0])), list))
+  const before = groupsOf(stored.tags, getOwnerId)
+  if (hashes === undefined) return { tags: keep(before).flat(), leftOut: stored.leftOut }
+  const unseen = results.isComplete ? [] : before.filter(([first]) => !seen.has(getOwnerId(first)))
+  const chosen = [...seen.values()].map((each) => choose(each, list, hashes))
+  const mapped = new Set(stored.tags.map(getOwnerId))
+  const fitted = fitOwners([...keep(unseen), ...chosen], (tag) => mapped.has(getOwnerId(tag)))
+  // An owner that did not fit is only counted again if this refresh has got to it.
+  const hasSeenAll = results.isComplete && [...seen.values()].every(({ isSettled }) => isSettled)
+  return hasSeenAll ? fitted : { ...fitted, leftOut: Math.max(fitted.leftOut, stored.leftOut) }
+}
+
+type List = ReturnType<typeof readList>
+
+function readList({ entries, results }: MapUpdate) {
+  const verdicts = new Map(results.entries.map((each) => [getEntryKey(each), each.verdict.status]))
+  const kept = entries.filter((entry) => verdicts.get(getEntryKey(entry)) !== 'rejected')
+  const images = kept.flatMap(({ name }) => {
+    const [namespace] = name.split(' ')
+    return listEntryReferences(name).map((image) => `${namespace} ${image}`)
+  })
+  return { verdicts, keys: new Set(kept.map(getEntryKey)), images: new Set(images) }
+}
+
+/**
+ * Takes the digests under which most of the owner's Pods are listed. New digests must have passed in
+ * this refresh. The stored ones come before today's, so that an outage changes nothing.
+ */
+function choose(owner: OwnerChoices, list: List, hashes: readonly string[]): MappedTag[] {
+  const rate = (pods: readonly PinnedPod[], isNew: boolean) => {
+    const isMet = (need: PinnedPod['needs'][number]) =>
+      list.keys.has(getEntryKey(need)) &&
+      (!isNew || list.verdicts.get(getEntryKey(need)) === 'pass')
+    const listed = pods
+      .map((pod) => ({ ...pod, needs: pod.needs.filter(({ hash }) => hashes.includes(hash)) }))
+      .filter(({ needs }) => needs.every((need) => !need.isRequired || isMet(need)))
+    return { listed, score: listed.flatMap(({ needs }) => needs.filter(isMet)).length }
+  }
+  const { listed } = [
+    rate(owner.running, true),
+    rate(owner.isSettled ? [] : owner.stored, false),
+    rate(owner.today, true),
+  ].reduce((best, each) => (each.score > best.score ? each : best))
+  return [...new Map(listed.flatMap(({ digests }) => [...digests]))].map(([tag, digest]) => ({
+    namespace: owner.namespace,
+    owner: owner.owner,
+    tag,
+    digest,
+  }))
+}
+
+/**
+ * Keeps the tags of an owner's Pods whose mapped images are all still in an entry, under any hash.
+ * The tags of which no Pod is known count as those of one Pod.
+ */
+function keepListed(tags: MappedTag[], seen: OwnerChoices | undefined, list: List): MappedTag[] {
+  const byTag = grouped(tags, ({ tag }) => tag)
+  const known = (seen?.stored ?? []).map(({ digests, needs }) => ({
+    own: [...digests.keys()].flatMap((tag) => byTag.get(tag) ?? []),
+    isRejected: needs.some(
+      (need) => need.isRequired && list.verdicts.get(getEntryKey(need)) === 'rejected',
+    ),
+  }))
+  const placed = new Set(known.flatMap(({ own }) => own))
+  const isNamed = ({ namespace, tag, digest }: MappedTag) =>
+    list.images.has(`${namespace} ${tag}@${digest}`)
+  const kept = [...known, { own: tags.filter((tag) => !placed.has(tag)), isRejected: false }]
+    .filter(({ own, isRejected }) => !isRejected && own.every(isNamed))
+    .flatMap(({ own }) => own)
+  return [...new Set(kept)]
+}
