@@ -3,7 +3,13 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isImageScope, isMutatingScope } from '#shared/policy/types.ts'
 import { adviseUpdate, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
-import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/gaps.ts'
+import { hasNotMarked } from '#shared/tools/webhook/digest-map/conditions.ts'
+import {
+  findGaps,
+  findNarrowingTerms,
+  hasMarkedTwin,
+  termText,
+} from '#shared/tools/webhook/gaps.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import { isPlatformTerm } from '#shared/tools/webhook/platforms.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
@@ -20,8 +26,14 @@ const WITH_KUBECTL = 'if you apply the webhooks yourself, use `kubectl replace -
 
 const LIST_UNUSED = 'the verified list is not used, so no Pod comes back during an outage'
 const OTHER_TWIN = 'the twin is missing or changed, so listed Pods may keep their exempt tags'
+const MAP_UNUSED =
+  'the digest map is not used, so no Pod that names a tag comes back during an outage'
+const OTHER_MARKED_TWIN =
+  'the twin is changed, so a Pod that the digest map has marked may be denied'
 const TWIN_FAILS_CLOSED =
   'the twin fails closed, so no Pod with an exempt tag comes back during an outage'
+const MARKED_TWIN_FAILS_CLOSED =
+  'the twin fails closed, so no Pod that names a tag comes back during an outage'
 const OUTDATED_POLICY_COPY =
   'the API server uses an outdated copy of the policies or exceptions to admit objects that have an owner'
 
@@ -152,13 +164,21 @@ function findOtherList({ webhook }: NeededWebhook, webhooks: readonly WebhookRea
 }
 
 /** Reports a twin that is missing or changed, beside a webhook that skips listed Pods. */
-function findOtherTwin({ twin }: NeededWebhook, webhooks: readonly WebhookReach[]): string[] {
+function findOtherTwin(
+  { twin, webhook }: NeededWebhook,
+  webhooks: readonly WebhookReach[],
+): string[] {
   if (twin === undefined || !webhooks.some(findNotListed)) return []
+  const isMapped = hasNotMarked(webhook)
+  if (isMapped && !webhooks.some(hasNotMarked)) return [MAP_UNUSED]
+  // `findGaps` has reported that, as requests that are missed.
+  if (isMapped && !hasMarkedTwin(webhooks)) return []
   const twins = webhooks.filter(isTwin)
-  if (twins.some(({ failurePolicy }) => failurePolicy === 'Fail')) return [TWIN_FAILS_CLOSED]
+  if (twins.some(({ failurePolicy }) => failurePolicy === 'Fail'))
+    return [isMapped ? MARKED_TWIN_FAILS_CLOSED : TWIN_FAILS_CLOSED]
   // `findGaps` ignores twins, so these are compared as ordinary webhooks.
   const { unsent, weaker } = findGaps(toOrdinary(twin), twins.map(toOrdinary))
-  return unsent.length + weaker.length > 0 ? [OTHER_TWIN] : []
+  return unsent.length + weaker.length > 0 ? [isMapped ? OTHER_MARKED_TWIN : OTHER_TWIN] : []
 }
 
 function toOrdinary<Each extends Pick<Webhook, 'matchConditions'>>(twin: Each): Each {

@@ -92,7 +92,13 @@ export async function warnAboutManyCalls(
 /** Lists the calls that a Pod causes, once for each group of clusters with the same settings. */
 async function listClusterCosts(deployment: Deployment) {
   const alike = groupsOf(deployment.config.clusters, (each) =>
-    JSON.stringify([each.policies, each.webhooks, each.trialUntilDeny, !each.replacements]),
+    JSON.stringify([
+      each.policies,
+      each.webhooks,
+      each.trialUntilDeny,
+      !each.replacements,
+      each.replacements?.tags,
+    ]),
   )
   return Promise.all(
     alike.map(async ([cluster]) => {

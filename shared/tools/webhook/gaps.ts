@@ -1,16 +1,13 @@
 import { contradiction, covers, isKnownNamespaced } from '../../policy/document/unmatchable.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { LabelSelector, ResourceRule } from '../../policy/types.ts'
+import { hasNotMarked, IS_MARKED } from './digest-map/conditions.ts'
 import { keepsDigestsOnly } from './keep-digests.ts'
 import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { ownedWorkloads } from './owned.ts'
 import type { WebhookReach } from './reach.ts'
 import type { Webhook } from './types.ts'
-import {
-  differOnlyInHash,
-  matchesTheList,
-  NOT_THE_LIST_CONDITION,
-} from './verified-list/conditions.ts'
+import { differOnlyInHash, matchesTheList, skipsOnlyTheList } from './verified-list/conditions.ts'
 import { identifyCopy } from './verified-list/passing/condition.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import { isTwin } from './verified-list/twin.ts'
@@ -48,10 +45,20 @@ export function findGaps(needed: Needed, applied: readonly WebhookReach[]): Webh
     else found.push(nearest)
   }
   const rules = lacking.length === 0 ? [] : [`rules lack ${rulesText(lacking)}`]
+  const isAlone = enforcing.every(hasNotMarked) && !hasMarkedTwin(applied)
+  const marked = isAlone ? ['no twin gets the Pods that the digest map has marked'] : []
   return {
-    unsent: [...new Set([...rules, ...found.flatMap(({ unsent }) => unsent)])],
+    unsent: [...new Set([...rules, ...marked, ...found.flatMap(({ unsent }) => unsent)])],
     weaker: [...new Set(found.flatMap(({ weaker }) => weaker))],
   }
+}
+
+/** True if one of the webhooks is a twin that gets the Pods which the digest map has marked. */
+export function hasMarkedTwin(webhooks: readonly WebhookReach[]): boolean {
+  return webhooks.some(
+    (each) =>
+      isTwin(each) && each.matchConditions.some(({ expression }) => expression.includes(IS_MARKED)),
+  )
 }
 
 const OPERATIONS = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
@@ -125,7 +132,7 @@ function skipping(applied: WebhookReach, needed: Needed, rule: ResourceRule): st
     const asked = identifyCopy(condition)
     const isOtherList = own.some((each) => (identifyCopy(each) ?? asked) !== asked)
     if (asked !== undefined && (isOtherList || !matchesOwnedWorkloads([rule]))) return []
-    if (condition.expression === NOT_THE_LIST_CONDITION.expression && !matchesTheList([rule]))
+    if (skipsOnlyTheList(condition) && (!matchesTheList([rule]) || own.some(skipsOnlyTheList)))
       return []
     // Of a shared webhook, this condition also lists the workloads of other policies.
     const isHarmless =

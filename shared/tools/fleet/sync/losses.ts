@@ -1,5 +1,6 @@
 import { isForbidden } from '../../../cluster/kube-client.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
+import { NOT_MARKED } from '../../apiserver/verified-list.ts'
 import { findGaps } from '../../webhook/gaps.ts'
 import { keepsDigestsOnly } from '../../webhook/keep-digests.ts'
 import { readReach } from '../../webhook/reach.ts'
@@ -79,7 +80,9 @@ function readWebhooks(objects: readonly JsonObject[]) {
     const [scope, phase, ...names] = getRoute(webhook)
     const reach = readReach(webhook)
     if (scope === undefined || keepsDigestsOnly(reach) || isTwin(reach)) return []
-    return [{ route: `${scope}/${phase}`, names, reach }]
+    // The Pods that this condition leaves out go to a twin, and validate denies what that leaves bare.
+    const matchConditions = reach.matchConditions.filter(({ name }) => name !== NOT_MARKED)
+    return [{ route: `${scope}/${phase}`, names, reach: { ...reach, matchConditions } }]
   })
 }
 

@@ -139,7 +139,9 @@ async function failedOpenWarning(
   webhook: Webhook,
   options: WebhookOptions,
 ): Promise<(CompanionPolicy | CompanionBinding)[]> {
-  const { name, matchPolicy, namespaceSelector, objectSelector, matchConditions } = webhook
+  const { name, matchPolicy, namespaceSelector, objectSelector } = webhook
+  // A marked Pod goes to the webhook's twin, which can miss it too.
+  const matchConditions = webhook.matchConditions?.filter((each) => each.name !== NOT_MARKED)
   const resourceRules = webhook.rules.flatMap((rule): WebhookRule[] => {
     const resources = mainResources(rule)
     return resources.length === 0 ? [] : [{ ...rule, resources }]

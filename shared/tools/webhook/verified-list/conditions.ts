@@ -2,6 +2,7 @@ import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
 import type { ResourceRule } from '../../../policy/types.ts'
 import { FIELDS_TIME, MAY_DIFFER, NOT_LISTED } from '../../apiserver/verified-list.ts'
 import { enclose } from '../condition-forms.ts'
+import { DIGEST_MAP } from '../digest-map/format.ts'
 import { HAS_CONTROLLER } from '../owned.ts'
 import { matchesResource } from '../rules.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
@@ -177,28 +178,37 @@ export function differOnlyInHash(one: WebhookCondition, other: WebhookCondition)
 const RBAC = 'rbac.authorization.k8s.io'
 
 /**
- * CEL that is true for a request about the verified list's ClusterRole or binding. It checks their
- * content too, or else any role or binding could bypass the policies by using these names.
+ * Skips a request about the verified list's binding, or about a ClusterRole for which `isNamed`
+ * holds. It checks their content too, or else any role or binding could bypass the policies by using
+ * these names.
  */
-const IS_THE_LIST = all([
-  `request.resource.group == '${RBAC}'`,
-  `(${[
-    all([
-      "request.resource.resource == 'clusterroles'",
-      `request.?name.orValue('') == '${VERIFIED_ROLE}'`,
-      `(object == null || !has(object.aggregationRule) && (!has(object.rules) || object.rules == null || object.rules.all(r, r.?apiGroups.orValue([]) == ['${VERIFIED_GROUP}'])))`,
-    ]),
-    all([
-      "request.resource.resource == 'clusterrolebindings'",
-      `request.?name.orValue('') == '${VERIFIED_BINDING}'`,
-      `(object == null || object.roleRef.name == '${VERIFIED_ROLE}')`,
-    ]),
-  ].join(' || ')})`,
-])
+function createNotTheList(isNamed: string): WebhookCondition {
+  const isTheList = all([
+    `request.resource.group == '${RBAC}'`,
+    `(${[
+      all([
+        "request.resource.resource == 'clusterroles'",
+        `request.?name.orValue('') ${isNamed}`,
+        `(object == null || !has(object.aggregationRule) && (!has(object.rules) || object.rules == null || object.rules.all(r, r.?apiGroups.orValue([]) == ['${VERIFIED_GROUP}'])))`,
+      ]),
+      all([
+        "request.resource.resource == 'clusterrolebindings'",
+        `request.?name.orValue('') == '${VERIFIED_BINDING}'`,
+        `(object == null || object.roleRef.name == '${VERIFIED_ROLE}')`,
+      ]),
+    ].join(' || ')})`,
+  ])
+  return { name: NOT_THE_LIST, expression: `!(${isTheList})` }
+}
 
-export const NOT_THE_LIST_CONDITION: WebhookCondition = {
-  name: NOT_THE_LIST,
-  expression: `!(${IS_THE_LIST})`,
+const WITHOUT_MAP = createNotTheList(`== '${VERIFIED_ROLE}'`)
+
+/** The API server sends no webhook the digest map's policy or binding, so only its role is named. */
+const WITH_MAP = createNotTheList(`in ['${VERIFIED_ROLE}', '${DIGEST_MAP}']`)
+
+/** True for both forms of the condition that `notTheListCondition` returns. */
+export function skipsOnlyTheList({ expression }: WebhookCondition): boolean {
+  return [WITHOUT_MAP, WITH_MAP].some((each) => each.expression === expression)
 }
 
 export function matchesTheList(rules: readonly ResourceRule[]): boolean {
@@ -208,12 +218,14 @@ export function matchesTheList(rules: readonly ResourceRule[]): boolean {
 }
 
 /**
- * The match condition that skips the verified list's ClusterRole and binding, so that they can be
- * updated or deleted while the functions are down. Undefined if the rules match neither object.
+ * The match condition that skips the verified list's ClusterRole and binding, and the digest map's
+ * ClusterRole, so that they can be updated or deleted while the functions are down. Undefined if the
+ * rules match none of them.
  */
 export function notTheListCondition(
   rules: readonly ResourceRule[],
   { replacements }: WebhookOptions,
 ): WebhookCondition | undefined {
-  return replacements && matchesTheList(rules) ? NOT_THE_LIST_CONDITION : undefined
+  if (!replacements || !matchesTheList(rules)) return undefined
+  return replacements.hasDigestMap ? WITH_MAP : WITHOUT_MAP
 }

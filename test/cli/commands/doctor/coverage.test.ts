@@ -286,6 +286,25 @@ describe('under replacements', () => {
     expect(await diagnose(checkCoverage, JSON.stringify({ items }))).toMatch(expected)
   })
 
+  const same: Change = (twin) => [twin]
+
+  // biome-ignore format: one row per line
+  test.each<[string, boolean, Change, RegExp]>([
+    ['current webhooks cover all', true, same, /^ok/],
+    ['webhooks from before the key get a warning', false, same, /^warn: .*the digest map is not used/],
+    ['a webhook without its twin fails', true, () => [], /^fail: .*no twin gets the Pods/],
+    ['a twin that fails closed is named', true, (twin) => [{ ...twin, failurePolicy: 'Fail' }], /^warn: .*no Pod that names a tag/],
+  ])('under replacements.tags, %s', async (_, tags, change, expected) => {
+    const write = (isOn: boolean) =>
+      writeFile(path.join(folder, 'countersign.yaml'), `${CONFIG}    replacements: {tags: ${isOn}}\n`)
+    await Promise.all([edit(PINNING, NAMESPACED, ['verifyDigest: false', 'verifyDigest: true']), write(tags)])
+    const [pinning, ...others] = JSON.parse(await webhooks('-o', 'json')).items
+    const changed = pinning.webhooks.flatMap((each: Webhook) => (isTwin(each) ? change(each) : each))
+    await write(true)
+    const items = [{ ...pinning, webhooks: changed }, ...others]
+    expect(await diagnose(checkCoverage, JSON.stringify({ items }))).toMatch(expected)
+  })
+
   test.each([
     ['vault', []],
     ['zzzz', [expect.stringMatching(`${SYNC_SAYS.staysUnpinned('inject.example.com', 'zzzz')}$`)]],

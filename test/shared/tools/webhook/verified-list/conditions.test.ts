@@ -6,10 +6,12 @@ import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { MAX_MATCH_CONDITIONS } from '#shared/limits/webhook.ts'
 import { pastContext } from '#shared/tools/apiserver/server/stored.ts'
 import { StatusError } from '#shared/tools/apiserver/status.ts'
+import { NOT_MARKED } from '#shared/tools/apiserver/verified-list.ts'
 import { readHooks } from '#shared/tools/apiserver/webhooks/hook.ts'
 import { selectHook } from '#shared/tools/apiserver/webhooks/select.ts'
 import { getWebhooks, MUTATING } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { DIGEST_MAP } from '#shared/tools/webhook/digest-map/format.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { NOT_LISTED } from '#shared/tools/webhook/verified-list/conditions.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
@@ -30,8 +32,8 @@ const NOW = Date.parse('2026-12-28T09:30:00Z')
 const listed = (hash: string) => [listingRole(hash, NOW), listingBinding()]
 
 /** Returns a function that says what each webhook does with a request: `skipped`, `sent` or `refused`. */
-async function start(documents: object[], getRbac = listed) {
-  const subject = await subjectOf(documents)
+async function start(documents: object[], getRbac = listed, settings?: Settings) {
+  const subject = await subjectOf(documents, settings)
   const { wanted } = await generateObjects(subject, 'token', undefined)
   const { lists } = await findVerifiedLists(subject)
   const { cluster } = await createChain(getRbac(lists[0]?.hash ?? '0'))
@@ -134,6 +136,37 @@ describe('a policy about roles', async () => {
   test('cannot stop the deletion of the binding', () => {
     expect(ask(null, listingBinding())).toEqual(['skipped'])
   })
+
+  test("skips the digest map's role only with its key, and only with harmless rules", async () => {
+    const cluster = { replacements: { tags: true } }
+    const withMap = await start([policyDocument({ isValidating: true, spec })], listed, { cluster })
+    const [map, wide] = [{}, { apiGroups: ['*'] }].map((rule) =>
+      withMetadata(listingRole('shop.a', 0, rule), { name: DIGEST_MAP }),
+    ) as [JsonObject, JsonObject]
+    expect([withMap(map), withMap(null, map), withMap(wide), ask(map)].flat()).toEqual([
+      'skipped',
+      'skipped',
+      'sent',
+      'sent',
+    ])
+    expect(RBAC_WRITES.flatMap(([, object]) => withMap(object))).toEqual(
+      RBAC_WRITES.map(([, , fate]) => fate),
+    )
+  })
+})
+
+test('the companion policy of a webhook that fails open also watches the Pods of its twin', async () => {
+  const cluster = { replacements: { tags: true }, webhooks: { companion: true } }
+  const subject = await subjectOf([imagePolicy({ failurePolicy: 'Ignore' })], { cluster })
+  const { wanted } = await generateObjects(subject, 'token', undefined)
+  const listMarked = (kind: string) =>
+    wanted
+      .filter((each) => each.kind === kind)
+      .map((each) => JSON.stringify(each).includes(NOT_MARKED))
+  expect([listMarked(MUTATING), listMarked('ValidatingAdmissionPolicy')]).toEqual([
+    expect.arrayContaining([true]),
+    [false],
+  ])
 })
 
 describe('the configurations', () => {
