@@ -25,6 +25,7 @@ import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import { describeApplied, loadAppliedWebhooks } from './applied.ts'
 import { runChecks } from './checks.ts'
+import { checkDigestMap } from './digest-map.ts'
 import { checkLaterWebhooks } from './later-webhooks.ts'
 import { diagnoseLogin } from './logins.ts'
 import { checkMirrors } from './mirrors.ts'
@@ -87,6 +88,7 @@ async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
     ...(await checkMirrors(config, options.image, io)),
     ...(await runChecks(target, image)),
     ...(await checkLaterWebhooks(io, options, target, image)),
+    ...(await checkDigestMap(io, options, target)),
   ]
   const { name } = target.cluster
   const data = { cluster: name, endpoint, checks: diagnoses }

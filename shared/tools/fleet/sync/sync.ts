@@ -9,6 +9,7 @@ import type { Deployed } from '../inspect/functions/compare.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { generateObjects } from '../inspect/wanted.ts'
+import { planMapRemoval, refuseUnsupportedMap, removeMap, warnOfLeftMap } from './digest-map.ts'
 import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
 import {
   dropOlderHashes,
@@ -46,7 +47,11 @@ export function syncCluster(
     try {
       const status = await syncWebhooks(run, applied, result)
       isSynced = status === 'synced' || status === 'unchanged'
-      return status
+      if (status === 'synced') record(result, { warnings: await warnOfLeftMap(run, applied) })
+      const final = await refuseUnsupportedMap(run, result, status)
+      if (isSynced && final === 'failed')
+        record(result, { warnings: ['the webhooks are up to date all the same'] })
+      return final
     } finally {
       // Revoked images must leave the verified list even if the sync fails or is paused.
       record(result, await finishList(run, applied, result.replacements, isSynced))
@@ -68,8 +73,8 @@ export function refreshCluster(
     const run = { ...options, mask, deployment, cluster, client }
     record(result, await refresh(run, options.mode ?? 'apply'))
     const { status, written } = result.replacements ?? {}
-    if (status === 'failed') return 'failed'
-    return written ? 'synced' : 'unchanged'
+    const unlessFailed = written ? 'synced' : 'unchanged'
+    return refuseUnsupportedMap(run, result, status === 'failed' ? status : unlessFailed)
   })
 }
 
@@ -86,9 +91,11 @@ export function removeWebhooks(
     record(result, describeApplied(applied))
     if (isStaticCluster(cluster)) record(result, { warnings: [describeKeptStatic(cluster)] })
     const ofList = await planListRemoval(run, applied)
+    const ofMap = await planMapRemoval(run, applied)
+    record(result, { warnings: ofMap.warnings })
     const { changes } = compareObjects(applied, [], cluster)
     if ((options.mode ?? 'apply') !== 'apply') {
-      record(result, { ...ofList, changes: [...changes, ...ofList.changes] })
+      record(result, { ...ofList, changes: [...changes, ...ofList.changes, ...ofMap.changes] })
       return result.changes.length === 0 ? 'unchanged' : 'drift'
     }
     record(result, { ...ofList, changes })
@@ -96,6 +103,8 @@ export function removeWebhooks(
     if (result.error !== undefined) return 'failed'
     const removed = await removeList(run, ofList.changes)
     record(result, { ...removed, changes: [...changes, ...removed.changes] })
+    const { changes: deleted, warnings } = await removeMap(run, ofMap.changes)
+    record(result, { warnings, changes: [...result.changes, ...deleted] })
     return result.changes.length === 0 ? 'unchanged' : 'synced'
   })
 }

@@ -1,5 +1,6 @@
-import { isForbidden, type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
+import { type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../../deployment/config.ts'
+import { AdmissionError } from '../../../../errors.ts'
 import { isServed } from '../../../../events/report-store.ts'
 import { getName } from '../../../../json/fields.ts'
 import { isRecord, type JsonObject } from '../../../../json.ts'
@@ -39,7 +40,7 @@ export async function checkMapSupport(
 
 /**
  * Lists the cluster's own objects of the map, in the order in which they are deleted. Without
- * `replacements.tags`, a login is not expected to have a right on them, so a refusal is no error.
+ * `replacements.tags`, a login is not expected to have a right on them, so a failure is no error.
  */
 export async function listMapObjects(
   client: KubeClient,
@@ -55,7 +56,7 @@ export async function listMapObjects(
         found.push({ apiVersion: collection.apiVersion, kind, metadata: { name: DIGEST_MAP } })
     }
   } catch (thrown) {
-    if (cluster.replacements?.tags || !isForbidden(thrown)) throw thrown
+    if (cluster.replacements?.tags || !(thrown instanceof AdmissionError)) throw thrown
   }
   return found
 }

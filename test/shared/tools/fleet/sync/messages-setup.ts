@@ -10,6 +10,8 @@ import type { FetchPort } from '#shared/ports.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
+import { toPlural } from '#shared/tools/plural.ts'
+import { DIGEST_MAP } from '#shared/tools/webhook/digest-map/format.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
@@ -31,6 +33,10 @@ export interface Scene {
   /** Why the API server cannot call the first webhook. */
   failure?: string
   hasConflict?: true
+  /** Whether the API server has MutatingAdmissionPolicies. */
+  servesMap?: boolean
+  /** Matches the method and the path of the requests that the login may not make. */
+  forbidden?: RegExp
   options?: Partial<SyncOptions>
 }
 
@@ -58,8 +64,14 @@ export function connect(scene: Scene) {
   ]
   return new KubeClient(async (address, { method = 'GET', body }) => {
     const path = address.split('?')[0]!
-    const toCollection = ({ kind }: JsonObject) => `/${kind}s`.toLowerCase()
+    const toCollection = ({ kind }: JsonObject) => `/${toPlural(String(kind))}`
     const isNamed = (each: JsonObject) => path.endsWith(`${toCollection(each)}/${getName(each)}`)
+    if (scene.forbidden?.test(`${method} ${path}`)) return refuse(403, 'forbidden')
+    if (path === '/apis/admissionregistration.k8s.io/v1')
+      return Response.json({
+        resources: scene.servesMap ? [{ name: 'mutatingadmissionpolicies' }] : [],
+      })
+    if (path.endsWith(`/${DIGEST_MAP}`) && !stored.some(isNamed)) return refuse(404, 'not found')
     if (path === '/version') return Response.json({ gitVersion: version })
     if (path === '/apis') return Response.json({ groups: groups.map((name) => ({ name })) })
     if (method === 'POST' && failure) {

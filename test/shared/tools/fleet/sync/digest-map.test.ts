@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest'
+import type { JsonObject } from '#shared/json.ts'
+import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { createMap } from '#shared/tools/fleet/rbac/digest-map.ts'
+import { findWeakenedPolicies } from '#shared/tools/fleet/sync/losses.ts'
+import { removeWebhooks } from '#shared/tools/fleet/sync/sync.ts'
+import { TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { CLUSTERS_SAYS } from '#test/sentences/clusters.ts'
+import { POD_RULE } from '#test/shared/tools/webhook/policies.ts'
+import { connect, createSubject, type Scene, sync } from './messages-setup.ts'
+
+const MAPPED = { replacements: { tags: true } }
+const LISTED = { replacements: {} }
+const KINDS = ['MutatingAdmissionPolicyBinding', 'MutatingAdmissionPolicy', 'ClusterRole']
+const COMMAND = `kubectl delete ${KINDS.join().toLowerCase()} countersign-digests`
+
+/** No dry-run Pod is sent for a policy about Deployments, so a sync passes without an API server. */
+const rule = (group: string, resource: string) => ({
+  isValidating: true,
+  spec: {
+    matchConstraints: {
+      resourceRules: [{ ...POD_RULE, apiGroups: [group], resources: [resource] }],
+    },
+  },
+})
+const policies = [rule('apps', 'deployments')]
+
+test('a sync writes the webhooks of a cluster that is too old for the map, and then fails', async () => {
+  const { status, error, warnings, changes } = await sync({ cluster: MAPPED, policies })
+  expect([status, error]).toEqual(['failed', expect.stringContaining(CLUSTERS_SAYS.tooOldForMap)])
+  expect(warnings).toContain('the webhooks are up to date all the same')
+  expect(changes).not.toEqual([])
+  expect((await sync({ cluster: MAPPED, policies, servesMap: true })).status).toBe('synced')
+})
+
+test.each([
+  [true, [expect.stringContaining(COMMAND)]],
+  [false, []],
+])(
+  'the sync that removes the twins names the map if its kinds are served: %s',
+  async (servesMap, said) => {
+    const { wanted } = await generateObjects(await createSubject(MAPPED), TOKEN, undefined)
+    const { warnings } = await sync({ cluster: LISTED, policies, objects: wanted, servesMap })
+    expect(warnings.filter((each) => each.includes('digest map'))).toEqual(said)
+  },
+)
+
+test('turning the map on or off weakens no policy', async () => {
+  const all = [{}, rule('rbac.authorization.k8s.io', 'clusterroles')].map((each, at) => ({
+    ...each,
+    name: `p${at}`,
+  }))
+  const generate = async (members: object) =>
+    (await generateObjects(await createSubject(members, all), TOKEN, undefined)).wanted
+  const [on, off] = [await generate(MAPPED), await generate(LISTED)]
+  expect([findWeakenedPolicies(on, off), findWeakenedPolicies(off, on)]).toEqual([[], []])
+})
+
+// biome-ignore format: one row per line
+test.each<[string, Scene, string[], unknown[]]>([
+  ['deletes the map, its binding first', {}, KINDS, []],
+  ['deletes a map without its key', { cluster: {} }, KINDS, []],
+  ['deletes only the role on an older cluster', { servesMap: false }, ['ClusterRole'], []],
+  ['names the command if the login may only read', { forbidden: /^DELETE/ }, [], [expect.stringContaining(COMMAND)]],
+  ['says nothing to a login without the key and its rights', { cluster: {}, forbidden: /digests/ }, [], []],
+])('a removal %s', async (_, scene, kinds, said) => {
+  const { deployment, cluster, hash } = await createSubject(scene.cluster ?? MAPPED, [])
+  const objects = Object.values(createMap(cluster)) as unknown as JsonObject[]
+  const client = connect({ objects, servesMap: true, ...scene })
+  const { signal } = new AbortController()
+  const result = await removeWebhooks(deployment, cluster, client, { hash, signal, settleMs: 0 })
+  expect([result.error, result.changes.map(({ kind }) => kind), result.warnings]).toEqual([undefined, kinds, said])
+})
