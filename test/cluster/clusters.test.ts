@@ -531,6 +531,16 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
       const { code, out } = await run(line)
       expect([code, out]).toEqual([2, expect.stringContaining(CLUSTERS_SAYS.tooOldForMap)])
     }
+    await applyWebhooks()
+    const [status] = JSON.parse((await run('status -o json')).out).clusters
+    const { checks } = JSON.parse((await run('doctor --cluster shop-eu -o json')).out)
+    expect([
+      status.replacements.mappedTags,
+      JSON.stringify(status.problems).match(/digest-map-[a-z-]+/g),
+      checks.filter(({ check }: { check: string }) => check === 'digest map'),
+    ]).toMatchObject(
+      HAS_MAP ? [1, null, []] : [undefined, ['digest-map-unsupported'], [{ status: 'fail' }]],
+    )
     await succeeds('clusters remove shop-eu --yes')
     await finishNamespace()
     expect(await listOurs()).toEqual([])

@@ -31,7 +31,8 @@ import { describeEndedTrial, noteUnstatedFlavour } from '../inspect/static-probl
 import { generateObjects } from '../inspect/wanted.ts'
 import { pickTestImage } from '../test-image.ts'
 import { listSettingsProblems } from './differences.ts'
-import type { ClusterStatus, ListStatus } from './report.ts'
+import { examineDigestMap, findMissingTwins } from './digest-map.ts'
+import { type ClusterStatus, getStatus, type ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
 import { examineVerifiedList, noteForecast, STATIC_WEBHOOKS_IGNORE_LIST } from './verified-list.ts'
 import { examineWebhooks } from './webhooks.ts'
@@ -98,7 +99,8 @@ export async function examine(run: Run, record: Recorder): Promise<void> {
   const differences = compareObjects(applied, wanted, cluster)
   const { state, problems } = examineWebhooks(applied, wanted, differences, run)
   const ofPlatform = notePlatformExclusions(namespaces, applied.own, { platform, wanted })
-  record({ webhooks: state, problems: [...problems, ...ofBreakGlass, ...ofPlatform] })
+  const ofTwins = findMissingTwins(applied.own, wanted, commands)
+  record({ webhooks: state, problems: [...problems, ...ofTwins, ...ofBreakGlass, ...ofPlatform] })
   if (differences.changes.length === 0 && !notLast) record(ofForecast)
   const comparison = await testStoredWebhooks(run, applied, namespaces, caBundle)
   record(describeComparison(run, comparison))
@@ -143,15 +145,21 @@ async function checkVerifiedList(
   { own }: Applied,
 ): Promise<Record<'ofList' | 'ofForecast', Findings>> {
   const { cluster, obstacles } = run
-  if (cluster.replacements === undefined) return { ofList: {}, ofForecast: {} }
-  const { list, problems, forecast } = await examineVerifiedList(run, cluster.replacements, own)
-  const ofForecast = forecast && {
-    replacements: { ...list, forecast, obstacles },
-    problems: noteForecast(forecast, run, problems),
-  }
+  if (cluster.replacements === undefined)
+    return { ofList: await examineDigestMap(run), ofForecast: {} }
+  const { forecast, ...examined } = await examineVerifiedList(run, cluster.replacements, own)
+  const { problems: ofMap, ...mapped } = await examineDigestMap(run, examined.list.state)
+  const list = { ...examined.list, ...mapped }
+  const problems = [...examined.problems, ...ofMap]
+  // The map may have been broken after the refresh has counted on it.
+  const ofForecast = forecast &&
+    getStatus(ofMap) === 'protected' && {
+      replacements: { ...list, forecast, obstacles },
+      problems: noteForecast(forecast, run, problems),
+    }
   return {
     ofList: { replacements: { ...list, obstacles }, problems },
-    ofForecast: ofForecast ?? {},
+    ofForecast: ofForecast || {},
   }
 }
 

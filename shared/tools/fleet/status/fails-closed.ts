@@ -9,6 +9,9 @@ const LIST_FAILURES: readonly ProblemType[] = [
   'replacements-missing',
   'replacements-end',
   'replacements-not-granted',
+  'digest-map-unsupported',
+  'digest-map-missing',
+  'digest-map-no-twin',
 ]
 
 interface Found extends Pick<ClusterStatus, 'enforcement' | 'files' | 'problems'> {

@@ -88,6 +88,8 @@ export interface ListStatus {
   entries?: number
   /** The number of entries that were made for other policies or settings. */
   outdated?: number
+  /** The number of tags in the digest map, each counted once for each owner. It needs `replacements.tags`. */
+  mappedTags?: number
   /** When the first of `entries` expires, RFC 3339. */
   until?: string
   /**

@@ -234,11 +234,15 @@ function examineEntries(
   return { list: { state, entries: entries.length, outdated, ...(until && { until }) }, problems }
 }
 
-function describeUnread(what: string, { name }: ClusterConfig): Problem {
+export function describeUnread(
+  what: string,
+  { name }: ClusterConfig,
+  tasks = 'sync or replacements',
+): Problem {
   return unknown(
     'replacements-unread',
     `this login may not read ${what}, so status could not tell whether Pods come back during an outage`,
-    `apply this login's roles again, from \`countersign rbac --cluster ${name}\` with the same options as before. Its tasks must include sync or replacements`,
+    `apply this login's roles again, from \`countersign rbac --cluster ${name}\` with the same options as before. Its tasks must include ${tasks}`,
   )
 }
 
