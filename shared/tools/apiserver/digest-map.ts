@@ -1,5 +1,6 @@
 import { MARK, readMark } from '../../admission/digest-mark.ts'
 import type { JsonObject } from '../../json.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 
 // The model runs the policy of Countersign's digest map like any other MutatingAdmissionPolicy, and
 // only words its explanations differently.
@@ -10,7 +11,7 @@ export const DIGEST_MAP = 'countersign-digests'
 /** Says what a pass of the policy has made of a Pod. */
 export function describeMapPass(before: JsonObject | null, after: JsonObject | null): string {
   const [old, mark] = [readMark(before), readMark(after)]
-  if (mark === undefined) return "the digest map does not have the Pod's owner"
+  if (mark === undefined) return "the Pod's annotations leave no room for the digest map's mark"
   if (old === undefined && mark.state === MARK.waiting)
     return "the digest map has the Pod's owner, so it marks the Pod, and leaves the tags to mutate for now"
   if (mark.state !== MARK.used)
@@ -22,9 +23,11 @@ export function describeMapPass(before: JsonObject | null, after: JsonObject | n
 
 /** Says why the policy skips a Pod when the named match condition is false. */
 export function describeMapSkip(condition: string, pod: JsonObject | null): string | undefined {
-  if (condition === 'owned') return "the digest map serves only a controller's Pods"
   if (condition !== 'undecided') return undefined
-  return readMark(pod)?.state === MARK.refused
+  const mark = readMark(pod)
+  if (mark === undefined && getAnnotation(pod, OUTCOMES_ANNOTATION) === undefined)
+    return "the digest map does not have the Pod's owner"
+  return mark?.state === MARK.refused
     ? 'mutate has refused a tag, and the digest map does not overrule that'
     : 'mutate has answered, so the digest map is not needed'
 }
