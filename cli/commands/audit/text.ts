@@ -203,9 +203,9 @@ function printWarnings(out: Printer, { workloads }: ClusterAudit): void {
     out.line(`    ${message}`)
     out.line(`    To fix it, ${fix}`)
   }
-  for (const each of all) if (each.type !== 'unchecked-digest') print(each)
+  for (const each of all) if (!each.type.startsWith('unchecked-')) print(each)
   // One registry that does not answer would otherwise fill the screen.
-  const unchecked = all.filter(({ type }) => type === 'unchecked-digest')
+  const unchecked = all.filter(({ type }) => type.startsWith('unchecked-'))
   out.list(unchecked, MAX_NAMED, '  ', print)
 }
 

@@ -18,6 +18,7 @@ import {
   refuseIfNothingAudited,
   toRunPorts,
 } from './listing.ts'
+import { warnOfMappedPods } from './mapped-pods.ts'
 import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectEvaluator } from './objects/evaluate.ts'
 import type { StoredObject } from './objects/stored.ts'
@@ -57,7 +58,7 @@ export async function auditCluster(
   const objects = contents.objects && (await evaluateObjects(contents.objects, run))
   const next = await evaluateTemplates(contents.templates, run)
   const templates = next.filter(({ isShown }) => !isShown)
-  const ofOperators = run.isWhatIf ? await warnOfOperators(listing, run.ports) : []
+  const warnings = await (run.isWhatIf ? warnOfOperators : warnOfMappedPods)(listing, run.ports)
   if (run.ports.signal.aborted)
     throw new AdmissionError('DEADLINE_EXCEEDED', 'the audit did not finish in time')
   const validated = pods.flatMap((pod) =>
@@ -65,7 +66,7 @@ export async function auditCluster(
   )
   const running = groupByOwner(pods)
   const stored = objects ? addObjects(running, validated, objects) : running
-  const workloads = addWarnings(addTemplates(stored, templates), ofOperators)
+  const workloads = addWarnings(addTemplates(stored, templates), warnings)
   const digests = await checkDigests({ pods, templates: next }, shared.plan, run.ports)
   const { unlisted, notInDump } = contents
   const ofTemplates = templates.flatMap((each) => [each, ...each.validated])

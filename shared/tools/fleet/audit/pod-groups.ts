@@ -6,6 +6,7 @@ import { listOwnerKeys, REVISION_LABEL } from '../../webhook/digest-map/format.t
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { needsPods } from '../needs.ts'
 import { mayHaveAddedDigests } from './added-digests.ts'
+import { listMappedImages } from './mapped-pods.ts'
 import { PODS, readObject, type StoredObject } from './objects/stored.ts'
 import { getOwnerKey, type Owned, readOwned } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
@@ -35,6 +36,8 @@ export interface ListedPod extends Owned {
   revision: string
   /** Its labels, annotations or spec were changed after its creation. */
   isEdited: boolean
+  /** The images whose digests came from the digest map. */
+  mappedImages: readonly string[]
   /** A controller would create another Pod in its place. */
   isReplaced: boolean
   /** Mutate or the digest map may have added the digests of its images. */
@@ -85,6 +88,7 @@ export async function listPods(
       group,
       isSelected,
       revision: readRevision(stored),
+      mappedImages: listMappedImages(stored),
       isEdited: isEdited(stored),
       isReplaced: findReplacer(stored) !== undefined,
       hasOutcomes: mayHaveAddedDigests(stored),

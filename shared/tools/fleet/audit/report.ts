@@ -72,6 +72,8 @@ export interface OutageForecast {
   comeBack: number
   /** Why the verified list could not be read. `comeBack` then counts what a refresh would list. */
   listUnread?: string
+  /** Why the digest map could not be read. `comeBack` then counts what a refresh would map. */
+  mapUnread?: string
   /** Some of the cluster's own admission policies were not read, so `comeBack` is no promise. */
   ignoresNativePolicies?: true
   /** The largest group comes first. A workload with several reasons is in several groups. */
@@ -103,6 +105,17 @@ export type BlockReason =
   | 'not-asked'
   | 'not-granted'
   | 'no-list'
+  | 'not-mapped'
+  | 'no-owner'
+  | 'no-map'
+  | 'map-not-synced'
+  | 'map-skipped'
+  | 'map-full'
+  | 'map-policy'
+  | 'map-timeouts'
+  | 'map-mark'
+  | 'missing-tag'
+  | 'moved-tags'
 
 export type RiskReason =
   | 'exception-ends'
@@ -175,9 +188,16 @@ export interface AuditedWorkload {
 /**
  * `operator-tag`: proposed policies would pin a tag in the Pods of a custom controller.
  * `untagged-digest`: no tag points to a digest that new Pods need. `unchecked-digest`: the audit
- * could not find out whether such a digest exists and has a tag.
+ * could not find out whether such a digest exists and has a tag. `moved-tag`: Pods got a digest from
+ * the digest map that their tag no longer points to. `unchecked-tag`: the audit could not resolve
+ * such a tag.
  */
-export type AuditWarningType = 'operator-tag' | 'untagged-digest' | 'unchecked-digest'
+export type AuditWarningType =
+  | 'operator-tag'
+  | 'untagged-digest'
+  | 'unchecked-digest'
+  | 'moved-tag'
+  | 'unchecked-tag'
 
 export interface AuditWarning {
   type: AuditWarningType
@@ -189,6 +209,10 @@ export interface AuditWarning {
   fix: string
   /** The exceptions that have to name the digest too, as `namespace/name`. */
   exceptions?: readonly string[]
+  /** The names of the Pods that got their digest from the digest map. */
+  pods?: readonly string[]
+  /** The digest that their tag points to now. */
+  tagDigest?: string
 }
 
 export interface RunningImage {
