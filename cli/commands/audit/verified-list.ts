@@ -3,17 +3,17 @@ import type { OutageForecast, WorkloadGroup } from '#shared/tools/fleet/audit/re
 
 /** Says how many workloads would get new Pods in an outage, and whether the list was unreadable. */
 export function describeCount(forecast: OutageForecast): string[] {
-  const { workloads, comeBack, listUnread, ignoresNativePolicies } = forecast
+  const { workloads, comeBack, listUnread, mapUnread, ignoresNativePolicies } = forecast
   const unless = ignoresNativePolicies
     ? ", unless the cluster's own admission policies stop them"
     : ''
   const count = `${numberText(comeBack)} of ${counted(workloads, 'workload')} would come back in an outage`
-  return listUnread === undefined
-    ? [`${count}${unless}`]
-    : [
-        `${count}, once a refresh has put them on the verified list${unless}`,
-        `the verified list was not read: ${listUnread}`,
-      ]
+  const unread = [
+    ...(listUnread === undefined ? [] : [`the verified list was not read: ${listUnread}`]),
+    ...(mapUnread === undefined ? [] : [`the digest map was not read: ${mapUnread}`]),
+  ]
+  const once = unread.length > 0 ? ', once a refresh has put them on the verified list' : ''
+  return [`${count}${once}${unless}`, ...unread]
 }
 
 /**

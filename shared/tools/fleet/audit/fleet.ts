@@ -161,7 +161,8 @@ export async function listTarget(
   const native = await openNativePolicies(source, NATIVE_KINDS, cluster.kubernetes)
   const audited: AuditedCluster = { ...cluster, mode, reviewed, addedTerms }
   const listing = await listCluster(audited, source, options, native)
-  return { ...listing, webhooks, listConditions: applied?.listConditions }
+  const { listConditions, mappedHashes } = applied ?? {}
+  return { ...listing, webhooks, listConditions, mappedHashes }
 }
 
 async function auditTarget(

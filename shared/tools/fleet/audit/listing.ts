@@ -22,7 +22,7 @@ export type ListingPorts = EvaluationPorts & Pick<ListingOptions, 'onProgress'>
 /** What has been read of a cluster, for the policies of a plan. */
 export interface Listing
   extends Pick<ObjectSource, 'client'>,
-    Pick<AppliedWebhooks, 'listConditions'> {
+    Pick<AppliedWebhooks, 'listConditions' | 'mappedHashes'> {
   cluster: AuditedCluster
   shared: SharedPlan
   contents: Contents

@@ -11,6 +11,8 @@ export interface Fault {
   policy?: { kind: NativeKind; name: string } | undefined
   /** The policy's message, or why the model cannot tell. */
   message: string
+  /** The model cannot tell because an object was not read. */
+  isUnread?: true
 }
 
 /** What is known of a policy before any request. */
@@ -63,7 +65,14 @@ export class FaultCollector {
     const { parent } = step
     const isDeciding = parent === undefined ? known.deciding.size > 0 : known.deciding.has(parent)
     if (doubt !== undefined) {
-      if (isDeciding) this.faults.push({ isRefusal: false, policy, message: doubt })
+      const isUnread = [...known.unread.values()].includes(doubt)
+      if (isDeciding)
+        this.faults.push({
+          isRefusal: false,
+          policy,
+          message: doubt,
+          ...(isUnread && { isUnread }),
+        })
     } else if (step.outcome === 'denied' || step.outcome === 'failed')
       this.faults.push({ isRefusal: true, policy, message: step.reason })
   }

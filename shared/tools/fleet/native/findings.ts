@@ -1,6 +1,7 @@
 import { groupsOf } from '../../grouped.ts'
 import type { Listing, ListingPorts } from '../audit/listing.ts'
 import { getOwnerKey } from '../audit/owners.ts'
+import { listWorkloadsOnce } from '../audit/replaced.ts'
 import type { AuditFinding, ClusterAudit, UndecidedPolicy } from '../audit/report.ts'
 import { WorkloadIndex } from '../audit/workloads.ts'
 import { listReplacedWorkloads, type ReplacedWorkload } from '../verified-list/workloads.ts'
@@ -56,7 +57,7 @@ async function listFaults(
   const getKey = ({ namespace, owner }: ReplacedWorkload) => getOwnerKey(namespace, owner)
   const current = new Map((await listCurrent(listing, ports)).map((each) => [getKey(each), each]))
   const found: Found[] = []
-  for (const workload of await listReplacedWorkloads(listing, ports)) {
+  for (const workload of await listWorkloadsOnce(listing, ports)) {
     await ports.onProgress?.('evaluated', 0)
     const before = current.get(getKey(workload))
     // No running Pod excuses a refusal here, so that only the MutatingPolicies make the difference.

@@ -171,7 +171,8 @@ function startRequest(
     if (resource === undefined) throw new TypeError('only Pods and Jobs are asked about')
     const request = { ...toCreateRequest(object, resource), user }
     if (getNamespace(request.namespace) === undefined) {
-      giveUp(`namespace ${request.namespace} was not listed`)
+      const message = `namespace ${request.namespace} was not listed`
+      collector.faults.push({ isRefusal: false, message, isUnread: true })
       return undefined
     }
     try {

@@ -1,5 +1,7 @@
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { NOT_MARKED } from '../../apiserver/verified-list.ts'
+import { findAskedHash } from '../../webhook/verified-list/conditions.ts'
 import { VERIFIED_GROUP } from '../../webhook/verified-list/names.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 
@@ -18,4 +20,14 @@ export function listVerifiedListConditions(objects: readonly JsonObject[]): stri
 /** True if one of these webhooks looks Pods up in the verified list under this hash. */
 export function asksFor(objects: readonly JsonObject[], hash: string): boolean {
   return listVerifiedListConditions(objects).some((expression) => expression.includes(`'${hash}'`))
+}
+
+/** Lists the hashes that are looked up by a webhook which leaves marked Pods to its twin. */
+export function listMappedHashes(objects: readonly JsonObject[]): string[] {
+  return objects
+    .flatMap(getWebhooks)
+    .map((webhook) => objectsAt(webhook, 'matchConditions'))
+    .filter((conditions) => conditions.some(({ name }) => name === NOT_MARKED))
+    .flat()
+    .flatMap((condition) => findAskedHash(stringAt(condition, 'expression')) ?? [])
 }

@@ -4,7 +4,7 @@ import { objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { Term } from '../../../webhook/platforms.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
-import { listVerifiedListConditions } from '../../verified-list/conditions.ts'
+import { listMappedHashes, listVerifiedListConditions } from '../../verified-list/conditions.ts'
 import type { Subject } from '../wanted.ts'
 import { listOtherDeployments } from './applied.ts'
 import { runsMutations } from './objects.ts'
@@ -28,6 +28,8 @@ export interface AppliedWebhooks {
    * if they could not be read.
    */
   listConditions?: readonly string[] | undefined
+  /** The hashes of the lists whose webhooks leave the digest map's Pods to a twin. */
+  mappedHashes?: readonly string[] | undefined
 }
 
 /**
@@ -45,9 +47,7 @@ export async function checkWebhooks(
   const applied = await listWebhooks(client, subject)
   if (applied === undefined) return { state: 'unknown' }
   const own = applied.filter((each) => each.cluster === cluster.name)
-  const ofList = cluster.replacements && {
-    listConditions: await readListConditions(client, subject),
-  }
+  const ofList = cluster.replacements && (await readListConditions(client, subject))
   if (own.length > 0)
     return { state: 'present', addedTerms: own.map(({ added }) => added), ...ofList }
   const called = applied.map((each) => each.cluster)
@@ -102,7 +102,8 @@ async function readListConditions(client: KubeClient, subject: Subject) {
     const lists = [WEBHOOKS.resource, MUTATING_RESOURCE].map((each) =>
       listOwn(client, subject, each),
     )
-    return listVerifiedListConditions((await Promise.all(lists)).flat())
+    const all = (await Promise.all(lists)).flat()
+    return { listConditions: listVerifiedListConditions(all), mappedHashes: listMappedHashes(all) }
   } catch (thrown) {
     if (isForbidden(thrown)) return undefined
     throw thrown

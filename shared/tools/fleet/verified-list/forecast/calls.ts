@@ -16,6 +16,8 @@ import type { Namespaces } from '../../audit/coverage.ts'
 export interface Calls {
   /** The policies that would deny the request during an outage if there were no verified list. */
   called: CompiledPolicy[]
+  /** Those of `called` whose mutating webhook fails closed. */
+  closedInMutate: CompiledPolicy[]
   /**
    * The policies whose match conditions fail in the API server, each with the error. The verified
    * list does not help there.
@@ -81,7 +83,15 @@ export async function createCallFinder(
       }
     })
     const skipped = mutating.filter(({ hook }) => selectHook(hook, request, context) !== undefined)
-    return { called: listPolicies(reached), refusals, skippedMutations: listPolicies(skipped) }
+    const closed = reached.filter(
+      ({ hook }) => hook.phase === 'mutate' && hook.failurePolicy === 'Fail',
+    )
+    return {
+      called: listPolicies(reached),
+      closedInMutate: listPolicies(closed),
+      refusals,
+      skippedMutations: listPolicies(skipped),
+    }
   }
 }
 

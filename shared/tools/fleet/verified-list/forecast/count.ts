@@ -8,21 +8,25 @@ import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import type { HashPort } from '../../../../ports.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { selectPolicies, toWebhookOptions } from '../../../webhook/cluster-options.ts'
+import { DIGEST_MAP_MINOR } from '../../../webhook/digest-map/format.ts'
 import { findVerifiedLists } from '../../../webhook/verified-list/cluster.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import { parseMinor } from '../../../webhook/version.ts'
 import { CONCURRENT_PODS } from '../../audit/evaluate-pod.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../../audit/listing.ts'
+import { listWorkloadsOnce } from '../../audit/replaced.ts'
 import type { OutageForecast, WorkloadGroup } from '../../audit/report.ts'
 import { CRON_JOB_CONTROLLER } from '../../audit/templates/mutations.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { getValidity } from '../role.ts'
-import { listReplacedWorkloads, type ReplacedWorkload } from '../workloads.ts'
+import type { ReplacedWorkload } from '../workloads.ts'
 import { type CallFinder, createCallFinder } from './calls.ts'
+import { createOutageFinder, type OutagePods } from './digest-map.ts'
 import { forecastWithBareTags, listExemptTags, withBareTags } from './exempt-tags.ts'
 import { createImageForecast, type ImageForecast } from './images.ts'
 import { createListLookup } from './lookup.ts'
+import { forecastWithMark, mergeBlocks } from './map-blocks.ts'
 import { createNativeForecast } from './native.ts'
 import { createPassingForecast, type PassingForecast } from './passing.ts'
 import { type Block, fromObstacle, type Reason, toBlock, toRisk } from './reasons.ts'
@@ -61,7 +65,7 @@ export async function forecastOutage(
   const { deployment, cluster, hash } = files
   if (cluster.replacements === undefined) return undefined
   const policies = selectPolicies(deployment, cluster, hash)
-  const workloads = await listReplacedWorkloads(listing, ports)
+  const workloads = await listWorkloadsOnce(listing, ports)
   const checks = workloads.length * policies.filter(({ autogen }) => autogen === undefined).length
   if (checks > (refreshed?.maxChecks ?? checks)) return undefined
   const { lists, passing, obstacles } = await findVerifiedLists(files)
@@ -72,12 +76,15 @@ export async function forecastOutage(
   })
   const clock = { ...cluster.replacements, now: ports.now() }
   const lookup = await createListLookup(listing, clock, refreshed?.entries)
-  const shared = { cluster, lookup, refreshed, now: clock.now, until: getValidity(clock).until }
+  const isNewEnough = listing.native.servesMutating || (minor ?? 0) >= DIGEST_MAP_MINOR
+  const mayAddMap = isNewEnough && !cluster.replacements.tags
+  const { now } = clock
+  const shared = { cluster, lookup, refreshed, mayAddMap, now, until: getValidity(clock).until }
   const run: Run = {
     cluster,
     listing,
     lists,
-    now: clock.now,
+    now,
     obstacles,
     images: await Promise.all(
       lists.map(async (list) => ({
@@ -96,15 +103,19 @@ export async function forecastOutage(
       isAuditOnly: cluster.mode === 'audit',
     }),
   }
+  const { findOutagePods, mapUnread } = await createOutageFinder(
+    workloads.flatMap(({ next }) => next),
+    { ...run, options, refreshed },
+    ports,
+  )
   const addNativeBlocks = createNativeForecast(listing)
   const found = await pLimit(CONCURRENT_PODS).map(workloads, async (workload) => {
     await ports.onProgress?.('evaluated', 0)
-    const all = await forecastWorkload(workload, run)
+    const next = workload.next.map(findOutagePods)
+    const all = await forecastWorkload(workload, next, run)
+    const pods = next.flatMap((each) => each.pods)
     const blocks = addNativeBlocks(
-      {
-        ...workload,
-        next: workload.next.map((pod) => withBareTags(pod, findExemptTags(pod, run))),
-      },
+      { ...workload, next: pods.map((pod) => withBareTags(pod, findExemptTags(pod, run))) },
       all.flatMap((each) => each.blocks),
     )
     return { workload, blocks, risks: all.flatMap(({ risks = [] }) => risks) }
@@ -115,6 +126,7 @@ export async function forecastOutage(
     workloads: found.length,
     comeBack: back.length,
     ...(lookup.unread !== undefined && { listUnread: lookup.unread }),
+    ...(mapUnread !== undefined && { mapUnread }),
     ...(listing.native.unread.length > 0 && { ignoresNativePolicies: true }),
     blocked: groupByReason(found.map(({ workload, blocks }) => [workload, blocks])),
     ...(atRisk.length > 0 && { atRisk }),
@@ -139,7 +151,11 @@ function groupByReason<Name extends string>(
     .sort((a, b) => b.workloads.length - a.workloads.length || compareTexts(a.message, b.message))
 }
 
-async function forecastWorkload(workload: ReplacedWorkload, run: Run): Promise<Forecast[]> {
+async function forecastWorkload(
+  workload: ReplacedWorkload,
+  next: readonly OutagePods[],
+  run: Run,
+): Promise<Forecast[]> {
   const { namespaces } = run.listing.contents
   // These obstacles stop a Pod when it is bound to a node or its images are reviewed, so they apply
   // whichever webhooks are called for its creation.
@@ -150,8 +166,34 @@ async function forecastWorkload(workload: ReplacedWorkload, run: Run): Promise<F
     )
     .map(fromObstacle)
   blocks.push(...workload.next.flatMap((pod) => forecastDeletion(pod, run)))
-  const ofPods = await Promise.all(workload.next.map((pod) => forecastPod(workload, pod, run)))
-  return [{ blocks }, ...ofPods.flat(), ...workload.jobs.flatMap((job) => forecastJob(job, run))]
+  const ofPods = await Promise.all(next.map((pods) => forecastOutages(workload, pods, run)))
+  return [{ blocks }, ...ofPods, ...workload.jobs.flatMap((job) => forecastJob(job, run))]
+}
+
+async function forecastOutages(
+  workload: ReplacedWorkload,
+  outages: OutagePods,
+  run: Run,
+): Promise<Forecast> {
+  const { pods, sent } = outages
+  const found = await Promise.all(pods.map((pod) => forecastPod(workload, pod, run)))
+  const ofSent = sent ? await forecastBeforeMap(workload, sent, run) : []
+  const ofPods = [...found, ofSent].map((all) => all.flatMap(({ blocks }) => blocks))
+  return {
+    blocks: mergeBlocks(outages, ofPods, run.cluster.name),
+    risks: found.flat().flatMap(({ risks = [] }) => risks),
+  }
+}
+
+/** A mutating webhook without a twin gets the Pod before the digest map has supplied anything. */
+function forecastBeforeMap(workload: ReplacedWorkload, sent: ExpectedPod, run: Run) {
+  const { closedInMutate } = run.findCalls(sent.object, creatorsOf(sent.sender)[0])
+  const twinless = closedInMutate.filter((policy) =>
+    run.lists.every(({ digestMap }) => !digestMap?.policies.includes(policy)),
+  )
+  return Promise.all(
+    selectCalled(run.images, twinless).map((each) => each.forecast(workload, sent)),
+  )
 }
 
 /** These controllers create a Pod only once the old one is gone. */
@@ -197,14 +239,16 @@ async function forecastPod(
   // Without a template, only the stored Pod is known. It may already have been mutated, and the Pod
   // that the operator sends during an outage will not be.
   const mayLackMutation =
-    workload.running.includes(pod.object) && passing.length > 0 && skippedMutations.length > 0
+    pod.origin === undefined && passing.length > 0 && skippedMutations.length > 0
   const mutations = skippedMutations.map(policyKey).join(', ')
   const tags = findExemptTags(pod, run)
   return [
     { blocks, risks: mayLackMutation ? [toRisk('stored-mutation', cluster.name, mutations)] : [] },
     ...(await Promise.all(images.map(({ forecast }) => forecast(workload, pod)))),
     ...passing.map(({ forecast }) =>
-      forecastWithBareTags(pod, tags, cluster.name, (each) => forecast(each, user)),
+      forecastWithBareTags(pod, tags, cluster.name, (each) =>
+        forecastWithMark(each, cluster.name, (one) => forecast(one, user)),
+      ),
     ),
   ]
 }

@@ -42,7 +42,7 @@ export function withBareTags(pod: ExpectedPod, tags: readonly string[]): Expecte
   return changePods(pod, (each) => mapImages(each, unpin))
 }
 
-function changePods(pod: ExpectedPod, change: (pod: JsonObject) => JsonObject): ExpectedPod {
+export function changePods(pod: ExpectedPod, change: (pod: JsonObject) => JsonObject): ExpectedPod {
   const { object, sample, mutated } = pod
   return {
     ...pod,

@@ -1,6 +1,7 @@
 import { withoutDigest } from '../../../../image/pin.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
+import { deniesBareTags } from '../../../../policy/bare-tags.ts'
 import { policyKey } from '../../../../policy/types.ts'
 import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import { listNames, toListedName } from '../../../webhook/verified-list/filter/apply.ts'
@@ -17,7 +18,15 @@ import type { EntryVerdict } from '../verdicts.ts'
 import { createNameVerifier, type NameVerifier } from '../verify-entry.ts'
 import type { ReplacedWorkload } from '../workloads.ts'
 import { explainMissingTwin, listExemptTags, pinTags } from './exempt-tags.ts'
-import { adviseOnTag, type Block, type Risk, toBlock, toRisk } from './reasons.ts'
+import {
+  adviseOnTag,
+  type Block,
+  findMapObstacle,
+  proposeMap,
+  type Risk,
+  toBlock,
+  toRisk,
+} from './reasons.ts'
 import {
   createExceptionFinder,
   describeEnding,
@@ -191,11 +200,31 @@ async function explainTag(
   { policy }: Rejection,
   each: PodForecastInput,
 ): Promise<Block> {
-  const { cluster, list, pod, workload } = each
+  const { cluster, list, workload, mayAddMap } = each
   const ofException = explainException(tag, each)
   const pinned = workload.running.flatMap(listImages).find((image) => image.startsWith(`${tag}@`))
   if (ofException && (pinned === undefined || (await failsWithoutException(pinned, each))))
     return ofException
+  const covering = list.policies.find((one) => policyKey(one) === policy)
+  // In audit mode mutate pins nothing, so there is no map.
+  if (covering === undefined || cluster.mode === 'audit') return adviseOnDigest(tag, policy, each)
+  const obstacle = findMapObstacle(covering, tag)
+  if (cluster.replacements?.tags) {
+    if (obstacle) return obstacle
+    // A policy with a twin leaves a tag out of the map only if the tag is exempt.
+    if (!list.digestMap?.policies.includes(covering)) {
+      // Policies that rely on each other's signers share a webhook, even if that costs its twin.
+      const sharing = list.policies.find((one) => !deniesBareTags(one))
+      const shared = sharing && findMapObstacle(sharing, tag)
+      return shared ?? toBlock('map-timeouts', cluster.name, { policy, detail: tag })
+    }
+  }
+  const block = adviseOnDigest(tag, policy, each)
+  return mayAddMap && !obstacle && !ofException ? proposeMap(block, cluster.name) : block
+}
+
+function adviseOnDigest(tag: string, policy: string | undefined, each: PodForecastInput): Block {
+  const { cluster, list, pod, workload } = each
   if (pod.foreign.some((image) => withoutDigest(image) === tag)) {
     const isMutated = listExemptTags(list, pod, each.now).length > 0
     return toBlock('foreign-tag', cluster.name, { policy, detail: tag, isMutated })

@@ -34,11 +34,11 @@ export function createNativeForecast({ native: { model }, contents }: Listing): 
         ? { ...block, fix: `${block.fix}. ${REFRESH_RIGHTS}` }
         : block,
     ),
-    ...workload.next.flatMap((pod) => findFaults(native, pod, { mayPin: false })).map(toBlock),
+    ...workload.next.flatMap((pod) => findFaults(native, pod, { mayPin: false })).map(fromFault),
   ]
 }
 
-function toBlock({ isRefusal, policy, message }: Fault): Block {
+export function fromFault({ isRefusal, isUnread, policy, message }: Fault): Block {
   const subject = policy ? `${policy.kind} ${policy.name}` : "the cluster's admission policies"
   const about = policy && { policy: policy.name }
   if (isRefusal)
@@ -53,6 +53,8 @@ function toBlock({ isRefusal, policy, message }: Fault): Block {
     reason: 'native-unknown',
     ...about,
     message: `the audit cannot tell what ${subject} would do with the workload's next Pod or Job: ${message}`,
-    fix: 'give the audit what it lacks, or rehearse an outage in a staging cluster',
+    fix: isUnread
+      ? 'run the audit with a login that may read that object, or add the object to the dump'
+      : 'delete one Pod of the workload while the functions are down in a staging cluster, and see whether it is replaced',
   }
 }

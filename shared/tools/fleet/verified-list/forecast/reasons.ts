@@ -1,5 +1,6 @@
+import { MARK_ANNOTATION } from '../../../../admission/digest-mark.ts'
 import { PIN_ANNOTATION } from '../../../../policy/pin-scope.ts'
-import { policyKey } from '../../../../policy/types.ts'
+import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { MAX_LISTED_ITEMS } from '../../../webhook/verified-list/names.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import type { BlockReason, RiskReason, WorkloadGroup } from '../../audit/report.ts'
@@ -31,8 +32,16 @@ type Texts = (
 
 const DEPLOY_AND_SYNC = 'and then deploy and sync'
 
+/** With the default timeout, one image policy that fails open leaves a twin no time. */
+const SHORT_TIMEOUT = 'webhookConfiguration.timeoutSeconds: 5'
+
+const WRITE_DIGEST = 'write the digest into the template, as IMAGE:TAG@sha256:…'
+
 const TEXTS: Record<
-  Exclude<BlockReason, 'blocking-policy' | 'exception' | 'tag' | 'pin-pods' | `native-${string}`>,
+  Exclude<
+    BlockReason,
+    'blocking-policy' | 'exception' | 'tag' | 'pin-pods' | 'map-policy' | `native-${string}`
+  >,
   Texts
 > = {
   'shared-webhook': ({ policy }) => [
@@ -107,6 +116,43 @@ const TEXTS: Record<
     'the workload passes, but the cluster lacks the ClusterRole of the verified list, or its binding',
     `unless you deleted it on purpose, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
+  'not-mapped': ({ cluster }) => [
+    "the Pod names a tag that is not in the cluster's digest map",
+    `wait for the next refresh, or run \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+  'no-owner': ({ cluster }) => [
+    'the Pod names a tag, and the Deployment has no ReplicaSet for its template, by which the digest map would know the Pod',
+    `resume the Deployment, or correct what keeps it from creating the ReplicaSet, and run \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
+  'no-map': ({ cluster }) => [
+    'the Pod names a tag, and the cluster lacks an object of the digest map',
+    `unless you deleted it on purpose, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --cluster ${cluster}\``,
+  ],
+  'map-not-synced': ({ cluster }) => [
+    "the Pod names a tag, and the cluster's webhooks do not use the digest map",
+    `deploy these files, and run \`countersign sync --cluster ${cluster}\``,
+  ],
+  'map-skipped': ({ cluster }) => [
+    "the digest map has the Pod's tag, but its policy skips the Pod: the policy or its binding was changed, or the Pod has 100 KB of annotations",
+    `run \`countersign status --cluster ${cluster}\`, which says whether the policy was changed. If it was not, shorten the annotations`,
+  ],
+  'map-full': () => ['the Pod names a tag, and the digest map is full', WRITE_DIGEST],
+  'map-timeouts': ({ policy }) => [
+    `the timeouts of the webhooks that fail open leave no time for a twin of the webhook of policy ${policy}, so the digest map cannot supply the Pod's tag`,
+    `set ${SHORT_TIMEOUT}, or less if there are several, in each policy that fails open or is on trial, ${DEPLOY_AND_SYNC}`,
+  ],
+  'map-mark': ({ policy }) => [
+    `policy ${policy} denies the annotation ${MARK_ANNOTATION}, which the digest map adds to the Pod`,
+    `let the policy allow that annotation, ${DEPLOY_AND_SYNC}`,
+  ],
+  'missing-tag': () => [
+    "the registry does not have the Pod's tag, so the Pod is denied whenever mutate answers",
+    'push the tag again, or name a tag that exists',
+  ],
+  'moved-tags': ({ cluster }) => [
+    'tags in two registries have moved since the newest Pod was created. While one of them is down, the next Pod gets an old and a new digest, and is not on the verified list',
+    `delete one Pod of the workload, and once it is replaced, run \`countersign sync --refresh-only --cluster ${cluster}\``,
+  ],
 }
 
 const RISKS: Record<RiskReason, Texts> = {
@@ -151,8 +197,6 @@ export function fromObstacle({
   return { reason: 'blocking-policy', policy, message: `policy ${policy} ${message}`, fix }
 }
 
-const WRITE_DIGEST = 'write the digest into the template, as IMAGE:TAG@sha256:…'
-
 /** The kinds that `kubectl rollout restart` knows. */
 const RESTARTED_KINDS = ['Deployment', 'StatefulSet', 'DaemonSet']
 
@@ -186,4 +230,36 @@ export function adviseOnTag(
         `${WRITE_DIGEST}; unless Terraform manages the workload, \`kubectl rollout restart\` does that for you`,
       )
     : advise(WRITE_DIGEST)
+}
+
+/** Says why the digest map supplies no digest for a tag of this policy, if the policy is the cause. */
+export function findMapObstacle(compiled: CompiledPolicy, detail: string): Block | undefined {
+  const policy = policyKey(compiled)
+  const advise = (cause: string, fix: string): Block => ({
+    reason: 'map-policy',
+    policy,
+    message: `the Pod names a tag, and policy ${policy} cannot use the digest map, because it ${cause}`,
+    fix: `${fix}, ${DEPLOY_AND_SYNC}`,
+    detail,
+  })
+  if (!compiled.validationActions.includes('Deny'))
+    return compiled.failurePolicy === 'Ignore'
+      ? advise('only audits, and shares its webhook', `set ${SHORT_TIMEOUT} in the policy`)
+      : advise(
+          'only audits, and fails closed',
+          `set failurePolicy: Ignore and ${SHORT_TIMEOUT} in the policy`,
+        )
+  const lacking = (['mutateDigest', 'verifyDigest'] as const).filter((key) => !compiled[key])
+  if (lacking.length === 0) return undefined
+  const settings = lacking.map((key) => `${key}: true`).join(' and ')
+  return advise(
+    `lacks ${lacking.join(' and ')}`,
+    `set ${settings} in the policy's validationConfigurations`,
+  )
+}
+
+/** Puts the digest map first in the advice for a tag, since it changes no workload. */
+export function proposeMap(block: Block, cluster: string): Block {
+  const steps = `set replacements.tags: true for the cluster, run \`${formatSetupCommand(cluster)}\`, ${DEPLOY_AND_SYNC}`
+  return { ...block, fix: `${steps}. Or ${block.fix}` }
 }

@@ -28,6 +28,8 @@ export interface ForecastRun {
   cluster: ClusterConfig
   lookup: ListLookup
   refreshed?: Refreshed | undefined
+  /** The cluster has no digest map, and is new enough for one. */
+  mayAddMap: boolean
   /** Epoch milliseconds. */
   now: number
   /** When an entry that is renewed now expires, epoch milliseconds. No outage is covered past that. */
