@@ -12,7 +12,15 @@ export const SHORTEST_DEADLINE_MS = timeLeftMs({ timeout: '1s' })
 
 export const isTimeout: IsHeld = (ms) => ms >= SHORTEST_TIMEOUT_MS || ms === SHORTEST_DEADLINE_MS
 
-let current: { isHeld: IsHeld } | undefined
+/** A pause only resolves its promise, while a timeout runs code of the product. */
+const isPause = (work: () => void) => work.name === '' && String(work).includes('[native code]')
+
+interface Rule {
+  isHeld: IsHeld
+  skippedMs?: number
+}
+
+let current: Rule | undefined
 
 /**
  * Keeps timers from firing, so that a slow machine does not look like a service that is down. Fake
@@ -24,13 +32,14 @@ export function holdTimers(isHeld = isTimeout): void {
     current.isHeld = isHeld
     return
   }
-  const rule = { isHeld }
+  const rule: Rule = { isHeld }
   const real = globalThis.setTimeout
   current = rule
   globalThis.setTimeout = new Proxy(real, {
     apply(_, __, [work, ms = 0, ...args]) {
       // Node's fetch passes arguments, and has to close idle connections before the server does.
       if (args.length > 0) return real(work, ms, ...args)
+      if (ms === rule.skippedMs && isPause(work)) return real(work, 0)
       const timer: NodeJS.Timeout = real(() => (rule.isHeld(ms) ? timer.refresh() : work()), ms)
       return timer
     },
@@ -45,6 +54,12 @@ export function holdTimers(isHeld = isTimeout): void {
 /** Lets the timeouts of this length fire, and holds the others. */
 export function allowTimeout(allowedMs: number): void {
   holdTimers((ms) => isTimeout(ms) && ms !== allowedMs)
+}
+
+/** Until the test ends, pauses of this length end at once. Timeouts of that length stay as they are. */
+export function skipPauses(ms: number): void {
+  if (current === undefined) holdTimers(() => false)
+  current!.skippedMs = ms
 }
 
 /** Holds the timers in every test of the calling file. */

@@ -21,7 +21,7 @@ import type { LambdaTemplate } from './template.ts'
 import { toVersion } from './version.ts'
 
 /** IAM takes a few seconds to apply a changed policy. Milliseconds. */
-const IAM_DELAY_MS = 10_000
+export const IAM_DELAY_MS = 10_000
 
 /** Publishes new versions, which direct invocations can check before the aliases move. */
 export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {

@@ -15,7 +15,7 @@ import type { Findings, Plan, Run, SyncResult } from './types.ts'
  * How long all API servers of a cluster get to see a write, in milliseconds. Their watches usually
  * take far less.
  */
-const SETTLE_MS = 1000
+export const SETTLE_MS = 1000
 
 /** The result for a cluster of which nothing is known. */
 export function createResult({ name }: ClusterConfig): SyncResult {

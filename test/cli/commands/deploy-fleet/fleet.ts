@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { onTestFinished } from 'vitest'
+import { IAM_DELAY_MS } from '#cli/commands/deploy/lambda/rollout.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
@@ -20,6 +21,7 @@ import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { startLambdaAccount } from '#test/fakes/lambda/account.ts'
 import type { FakeBuild } from '#test/fakes/lambda/service.ts'
 import { writePolicies } from '#test/fakes/running.ts'
+import { skipPauses } from '#test/fakes/timers.ts'
 import { ownedPod, toSpec } from '#test/fakes/workloads.ts'
 import { countersign } from '../../harness.ts'
 import {
@@ -47,6 +49,8 @@ async function generateWebhooks({ deployment }: Build, name: string, token: stri
 
 /** Deploys the first files without a check, and syncs each of their clusters. */
 export async function openFleet(first: Files, workloads: Record<string, Workload[]>) {
+  // The fake account's permissions apply at once.
+  skipPauses(IAM_DELAY_MS)
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const configFile = path.join(folder, 'countersign.yaml')

@@ -1,4 +1,4 @@
-import { expect } from 'vitest'
+import { beforeEach, expect } from 'vitest'
 import { connectLogin } from '#functions/adapters/cluster-login/connect.ts'
 import { openLogin } from '#functions/adapters/cluster-login/open.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -9,11 +9,12 @@ import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
+import { SETTLE_MS } from '#shared/tools/fleet/sync/run.ts'
 import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { useHeldTimers } from '#test/fakes/timers.ts'
+import { skipPauses, useHeldTimers } from '#test/fakes/timers.ts'
 import { KEY, PLACE, store, useStore } from '#test/functions/policy-bundle/refresher-setup.ts'
 import {
   bundleOf,
@@ -139,6 +140,7 @@ export async function start({ running = 'pods secrets', isPrivate, isOld, fallsB
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useFunctions(): void {
   useStore()
-  // The controller pauses for a second after a write.
   useHeldTimers((ms) => ms > 1000)
+  // The API server in memory needs no time to learn of a write.
+  beforeEach(() => skipPauses(SETTLE_MS))
 }

@@ -12,11 +12,12 @@ import type { JsonObject } from '#shared/json.ts'
 import type { FetchInit, FetchPort } from '#shared/ports.ts'
 import { createDryRunReview } from '#shared/tools/fleet/inspect/dry-run/request.ts'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
+import { SETTLE_MS } from '#shared/tools/fleet/sync/run.ts'
 import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
-import { useHeldTimers } from '#test/fakes/timers.ts'
+import { skipPauses, useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, policyText, type World } from '#test/fakes/world.ts'
 
 const SERVER = 'https://api.shop.test'
@@ -34,8 +35,9 @@ export function useWorld(): void {
   })
   beforeEach(() => world.reset())
   afterAll(() => world.close())
-  // A sync pauses for a second after a write.
   useHeldTimers((ms) => ms > 1000)
+  // The API server in memory needs no time to learn of a write.
+  beforeEach(() => skipPauses(SETTLE_MS))
 }
 
 export function passHours(hours: number): void {
