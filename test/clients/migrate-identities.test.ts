@@ -7,15 +7,7 @@ import { isMissing } from '#test/cluster/parts/programs.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { uri } from '#test/fakes/fulcio.ts'
 import { EMAIL, startIssuer } from '#test/fakes/oidc.ts'
-import {
-  extension,
-  type Minted,
-  mint,
-  mintRoot,
-  NOTARY_NAME,
-  pemOf,
-  UNTIL_TOMORROW,
-} from '#test/fakes/pki.ts'
+import { extension, type Minted, mint, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import { signingConfigOf } from '#test/fakes/signing-services.ts'
 import { COSIGN_2, LACKS_SIGNERS, type Signers, startSigners } from './parts/evidence.ts'
@@ -27,10 +19,9 @@ const TYPE = 'https://example.com/review/v1'
 const OTHER_ISSUER = 'https://other.example.com'
 
 function chainOf(name: string): [leaf: Minted, root: Minted] {
-  const validity = UNTIL_TOMORROW
-  const root = mintRoot({ validity, keyName: `${name} root`, subject: NOTARY_NAME(`${name} root`) })
+  const root = mintRoot({ keyName: `${name} root`, subject: NOTARY_NAME(`${name} root`) })
   const extra = [extension('2.5.29.17', der.sequence(uri(`https://${name}.example.com`)))]
-  return [mint({ issuer: root, validity, keyName: name, extra }), root]
+  return [mint({ issuer: root, keyName: name, extra }), root]
 }
 
 const CHAINS = { own: chainOf('own'), foreign: chainOf('foreign') }

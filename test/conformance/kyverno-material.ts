@@ -1,6 +1,6 @@
 import type { Signer } from '#cli/emulators/publish/evidence.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
-import { type Minted, mint, mintRoot, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
+import { type Minted, mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { publish, workflow } from '#test/fakes/publish.ts'
 import { createRegistries, type Registries } from '#test/fakes/registries.ts'
 import { SOURCES } from '#test/fakes/runtime.ts'
@@ -27,8 +27,8 @@ export interface Material {
 
 export async function createMaterial(): Promise<Material> {
   const registries = createRegistries()
-  const root = mintRoot({ validity: UNTIL_TOMORROW })
-  const chain: readonly Minted[] = [mint({ issuer: root, validity: UNTIL_TOMORROW }), root]
+  const root = mintRoot()
+  const chain: readonly Minted[] = [mint({ issuer: root }), root]
   const sigstore = new LocalSigstore(Math.floor(NOW / 1000))
   const builder = workflow(sigstore, SUBJECT, ISSUER)
   const digests = await publishAll(registries, chain, builder)

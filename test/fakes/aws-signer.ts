@@ -5,7 +5,7 @@ import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import type { LocalRegistry } from '#cli/emulators/registry/server.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { type EnvelopeOptions, type Headers, mintEnvelope } from './notary.ts'
-import { type Attributes, mint, mintIntermediate, mintRoot, pemOf, UNTIL_TOMORROW } from './pki.ts'
+import { type Attributes, mint, mintIntermediate, mintRoot, pemOf } from './pki.ts'
 import { checkSignature } from './sigv4-check.ts'
 
 /** Envelopes as AWS Signer writes them, under a test root, and its `GetRevocationStatus`. */
@@ -36,7 +36,6 @@ const named = (name: string) =>
     keyName: name,
     spec: 'P-384',
     hash: 'sha384',
-    validity: UNTIL_TOMORROW,
   }) as const
 
 export const AWS_ROOT = mintRoot(named('AWS Signer Code Signing Root CA G1'))

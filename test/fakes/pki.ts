@@ -145,9 +145,6 @@ export const VALID: readonly [Date, Date] = [
   new Date('2049-01-01T00:00:00Z'),
 ]
 
-/** For certificates that are also checked by the real clock, whenever the tests run. */
-export const UNTIL_TOMORROW: readonly [Date, Date] = [VALID[0], new Date(Date.now() + 86_400_000)]
-
 export const NOTARY_NAME = (cn: string): Attributes => [
   ['2.5.4.6', 'US'],
   ['2.5.4.8', 'WA'],

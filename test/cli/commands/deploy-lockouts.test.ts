@@ -15,7 +15,6 @@ import {
   mintIntermediate,
   mintRoot,
   NOTARY_NAME,
-  UNTIL_TOMORROW,
   VALID,
 } from '#test/fakes/pki.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
@@ -27,16 +26,15 @@ import { writeProject } from './build/project.ts'
 const HOST = 'admission.shop.dev'
 
 describe('a new certificate', () => {
-  const validity = UNTIL_TOMORROW
-  const root = mintRoot({ validity })
+  const root = mintRoot()
   // Its name is that of the first CA, so only the signature tells them apart.
-  const other = mintRoot({ validity, keyName: 'other' })
-  const middle = mintIntermediate(root, { validity })
+  const other = mintRoot({ keyName: 'other' })
+  const middle = mintIntermediate(root)
   const expired = mintIntermediate(root, { validity: [VALID[0], VALID[0]] })
   const issue = (keyName: string, issuer?: Minted, host = HOST) => {
     const names = extension('2.5.29.17', der.sequence(der.contextPrimitive(2, Buffer.from(host))))
     const subject = NOTARY_NAME(HOST)
-    return mint({ subject, keyName, validity, extra: [names], ...(issuer && { issuer }) })
+    return mint({ subject, keyName, extra: [names], ...(issuer && { issuer }) })
   }
   const toText = (chain: Minted[]) => chain.map((each) => toPem('CERTIFICATE', each.der)).join('')
   const [old, renewed, foreign] = [issue('old', root), issue('new', root), issue('new', other)]

@@ -24,7 +24,7 @@ import {
   VERSION,
 } from '#test/fakes/aws-signer.ts'
 import type { EnvelopeOptions } from '#test/fakes/notary.ts'
-import { type Minted, mint, mintRoot, NOTARY_NAME, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
+import { type Minted, mint, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
 import { NO_KMS, type World } from '#test/fakes/world.ts'
 
 /** Signatures that both Countersign and AWS's plugin with notation-go are asked about. */
@@ -48,10 +48,9 @@ export interface SignerCase {
   isStricter?: true
 }
 
-const validity = UNTIL_TOMORROW
-export const SHARED_CA = mintRoot({ validity })
+export const SHARED_CA = mintRoot()
 const customer = (name: string) => [
-  mint({ issuer: SHARED_CA, validity, subject: NOTARY_NAME(name) }),
+  mint({ issuer: SHARED_CA, subject: NOTARY_NAME(name) }),
   SHARED_CA,
 ]
 export const byCustomer = (name: string): EnvelopeOptions => ({

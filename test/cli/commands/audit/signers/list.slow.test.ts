@@ -9,7 +9,7 @@ import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
-import { mint, mintRoot, NOTARY_NAME, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
+import { mint, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { certificateOf } from '#test/fakes/signers.ts'
@@ -112,9 +112,8 @@ describe('the status of an image', () => {
       const root = mintRoot({
         subject: NOTARY_NAME(`${name} root`),
         keyName: name,
-        validity: UNTIL_TOMORROW,
       })
-      return [mint({ issuer: root, subject: NOTARY_NAME(name), validity: UNTIL_TOMORROW }), root]
+      return [mint({ issuer: root, subject: NOTARY_NAME(name) }), root]
     })
     const policies = [trusting({ notary: { certs: { value: pemOf(chains[0]![1]!) } } })]
     const found = []

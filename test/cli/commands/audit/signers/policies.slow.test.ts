@@ -8,7 +8,7 @@ import type { JsonObject } from '#shared/json.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
-import { mint, mintRoot, NOTARY_NAME, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
+import { mint, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { PROVENANCE } from '#test/fakes/signed-referrer.ts'
@@ -132,9 +132,8 @@ test('one repository may have signed, attested and unsigned images, and the last
   expect(await judge(pods, out)).toEqual(['pass', 'pass', 'pass', 'fail'])
 })
 
-const root = mintRoot({ subject: NOTARY_NAME('root'), validity: UNTIL_TOMORROW })
-const leafOf = (name: string) =>
-  mint({ issuer: root, subject: NOTARY_NAME(name), validity: UNTIL_TOMORROW })
+const root = mintRoot({ subject: NOTARY_NAME('root') })
+const leafOf = (name: string) => mint({ issuer: root, subject: NOTARY_NAME(name) })
 
 test.each<
   [string, () => object, (image: PushedImage, isGood: boolean) => Promise<unknown>, object?]
