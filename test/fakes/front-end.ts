@@ -65,8 +65,8 @@ export const anyHabits = fc.record(
 ) as fc.Arbitrary<Habits>
 
 /** The cases of a seeded test. */
-export function drawCases<T>(arbitrary: fc.Arbitrary<T>, runs: number): T[] {
-  return fc.sample(arbitrary, { numRuns: scale(runs), unbiased: true })
+export function drawCases<T>(arbitrary: fc.Arbitrary<T>, runs: number, few = runs): T[] {
+  return fc.sample(arbitrary, { numRuns: scale(runs, few), unbiased: true })
 }
 
 export interface FrontEndPlaces {

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ABSENCES, anyHabits, drawCases, type Habits } from '#test/fakes/front-end.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import {
   admitBoth,
   ERROR,
@@ -110,12 +111,15 @@ describe('a signature is found', () => {
     expect(await admitBoth({ mark, habits: { type: "Docker's" } })).toEqual(['blocked', 'admitted'])
   })
 
-  describe.each<Partial<Habits>>([
-    { filled: 'on the first pull of an image' },
-    { referrers: "a cache's own empty list" },
-    { filled: 'on the first pull of an image', referrers: "a cache's own empty list" },
-    { filled: 'on the first pull of an image', referrers: 'GHCR' },
-  ])('at the second look, with the habits %j,', (habits) => {
+  describeVariants<Partial<Habits>>(
+    [
+      { filled: 'on the first pull of an image' },
+      { referrers: "a cache's own empty list" },
+      { filled: 'on the first pull of an image', referrers: "a cache's own empty list" },
+      { filled: 'on the first pull of an image', referrers: 'GHCR' },
+    ],
+    (_, at) => at < 2,
+  )('at the second look, with the habits %j,', (habits) => {
     test.each(MARKS)('as %s', async (mark) => {
       expect(await admitBoth({ mark, habits }, 'pinned')).toEqual(['blocked', 'admitted'])
     })
@@ -200,14 +204,14 @@ const anyWorkingScene = fc.record({
   name: fc.constantFrom('tagged' as const, 'pinned' as const),
 })
 
-test.each(drawCases(anyWorkingScene, 20))(
+test.each(drawCases(anyWorkingScene, 20, 10))(
   'no habit of a registry changes a verdict: case %#',
   async (scene) => {
     expect(await admitBoth(scene, scene.name), fc.stringify(scene)).toEqual(['blocked', 'admitted'])
   },
 )
 
-test.each(drawCases(anyScene, 20))(
+test.each(drawCases(anyScene, 20, 10))(
   'no fault of a registry admits a blocked image: case %#',
   async (scene) => {
     const { admit, fix, frontEnd } = await serveBlockList(scene)

@@ -14,6 +14,8 @@ import { type LocalClusterApi, startClusterApi } from '#test/fakes/cluster-api.t
 import { ordinaryIngress, ordinaryPod, UNIQUE_HOSTS } from '#test/fakes/listed-objects.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { load, validatingDocument } from '#test/shared/policy/documents.ts'
 
 useHeldTimers()
@@ -115,23 +117,31 @@ describe('a policy for unique hosts among 10,000 Ingresses', () => {
     )
   })
 
-  test('admits reviews that come together and do not fit the memory, one after the other', async () => {
-    const validate = await serve({}, { maxReviewMemoryBytes: 8 * MIB })
-    expect(await Promise.all([validate(), validate()])).toEqual(['admitted', 'admitted'])
-    const later = api.requests.filter((each) => each.includes('continue='))
-    const half = later.length / 2
-    expect(later.slice(0, half)).toEqual(later.slice(half))
-  })
+  test(
+    'admits reviews that come together and do not fit the memory, one after the other',
+    FULL_ONLY,
+    async () => {
+      const validate = await serve({}, { maxReviewMemoryBytes: 8 * MIB })
+      expect(await Promise.all([validate(), validate()])).toEqual(['admitted', 'admitted'])
+      const later = api.requests.filter((each) => each.includes('continue='))
+      const half = later.length / 2
+      expect(later.slice(0, half)).toEqual(later.slice(half))
+    },
+  )
 })
 
 describe('a list', () => {
-  test('holds 10,000 Pods, which have a kind and an apiVersion and no managedFields', async () => {
-    const pods = "resource.List('v1', 'pods', '').items"
-    const count = `${pods}.filter(p, p.apiVersion + p.kind == 'v1Pod' && !has(p.metadata.managedFields)).size()`
-    expect(await (await serve(saying(`string(${count})`)))()).toBe('Policy rule failed: 10000')
-  })
+  test(
+    'holds 10,000 Pods, which have a kind and an apiVersion and no managedFields',
+    FULL_ONLY,
+    async () => {
+      const pods = "resource.List('v1', 'pods', '').items"
+      const count = `${pods}.filter(p, p.apiVersion + p.kind == 'v1Pod' && !has(p.metadata.managedFields)).size()`
+      expect(await (await serve(saying(`string(${count})`)))()).toBe('Policy rule failed: 10000')
+    },
+  )
 
-  test.each([
+  testVariants([
     [
       'an expression that costs over 100 for each of 10,000 items is an error',
       'A && B && C && D',

@@ -5,6 +5,7 @@ import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, type PushedImage, type World } from '#test/fakes/world.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { listed, load, policyDocument } from '#test/shared/policy/documents.ts'
 import {
@@ -93,56 +94,59 @@ const SPLIT: Policy[] = [
 ]
 
 describe('at every step of a change and of its rollback, the verdicts that both sides share hold', () => {
-  test.each<[string, Policy[], Policy[], ReleaseOptions?]>([
-    ['a policy is added or removed', [A], [A, B]],
-    ['a policy gets another key', [A, ['b', 'release']], [A, B]],
-    ['a policy is renamed', [A], [['renamed', 'release']]],
-    ['a policy is split in two', [A], SPLIT],
+  testVariants<[string, Policy[], Policy[], ReleaseOptions?]>(
     [
-      'two policies with webhooks of their own trade keys, and one fails open',
-      [A, ['b', 'audit', OWN_WEBHOOK]],
+      ['a policy is added or removed', [A], [A, B]],
+      ['a policy gets another key', [A, ['b', 'release']], [A, B]],
+      ['a policy is renamed', [A], [['renamed', 'release']]],
+      ['a policy is split in two', [A], SPLIT],
       [
-        ['a', 'audit', { failurePolicy: 'Ignore' }],
-        ['b', 'release', OWN_WEBHOOK],
+        'two policies with webhooks of their own trade keys, and one fails open',
+        [A, ['b', 'audit', OWN_WEBHOOK]],
+        [
+          ['a', 'audit', { failurePolicy: 'Ignore' }],
+          ['b', 'release', OWN_WEBHOOK],
+        ],
+      ],
+      [
+        'a policy becomes namespaced ones',
+        [A],
+        [
+          ['shop/a', 'release'],
+          ['lab/a', 'release'],
+        ],
+      ],
+      [
+        'a policy is split by the names of namespaces',
+        [A],
+        [
+          ['a', 'release', inNamespace('shop')],
+          ['rest', 'release', inNamespace('lab')],
+        ],
+      ],
+      [
+        'policies that select by labels are renamed, without access to the cluster',
+        [
+          ['a', 'release', inEnv('prod')],
+          ['b', 'audit', inEnv('dev')],
+        ],
+        [
+          ['prod', 'release', inEnv('prod')],
+          ['dev', 'audit', inEnv('dev')],
+        ],
+      ],
+      [
+        'a policy is split by labels, with access to the cluster',
+        [A],
+        [
+          ['a', 'release', inEnv('prod')],
+          ['rest', 'release', inEnv('dev')],
+        ],
+        { api: 'up' },
       ],
     ],
-    [
-      'a policy becomes namespaced ones',
-      [A],
-      [
-        ['shop/a', 'release'],
-        ['lab/a', 'release'],
-      ],
-    ],
-    [
-      'a policy is split by the names of namespaces',
-      [A],
-      [
-        ['a', 'release', inNamespace('shop')],
-        ['rest', 'release', inNamespace('lab')],
-      ],
-    ],
-    [
-      'policies that select by labels are renamed, without access to the cluster',
-      [
-        ['a', 'release', inEnv('prod')],
-        ['b', 'audit', inEnv('dev')],
-      ],
-      [
-        ['prod', 'release', inEnv('prod')],
-        ['dev', 'audit', inEnv('dev')],
-      ],
-    ],
-    [
-      'a policy is split by labels, with access to the cluster',
-      [A],
-      [
-        ['a', 'release', inEnv('prod')],
-        ['rest', 'release', inEnv('dev')],
-      ],
-      { api: 'up' },
-    ],
-  ])('%s', { timeout: 120_000 }, async (_, old, next, options) => {
+    (_, at) => at < 3,
+  )('%s', async (_, old, next, options) => {
     expect(
       await findWrongVerdicts(await release(old, options), await release(next, options)),
     ).toEqual([])

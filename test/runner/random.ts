@@ -22,12 +22,12 @@ const SCALE = readSetting('TEST_SCALE') ?? (IS_FULL ? FULL_SCALE : 1)
 /** The variables that make another process draw the same cases as this one. */
 export const RANDOM_ENV = { TEST_SEED: String(SEED), TEST_SCALE: String(SCALE) }
 
-/** The number of cases for this run, from the number for an ordinary run. */
-export function scale(cases: number): number {
-  return cases * SCALE
+/** The number of cases for this run. Where cases are slow, an ordinary run takes only `few`. */
+export function scale(cases: number, few = cases): number {
+  return SCALE === 1 ? few : cases * SCALE
 }
 
 /** One seed for each case, for tests that make a generator for each. */
-export function listSeeds(cases: number): number[] {
-  return Array.from({ length: scale(cases) }, (_, at) => SEED + at)
+export function listSeeds(cases: number, few = cases): number[] {
+  return Array.from({ length: scale(cases, few) }, (_, at) => SEED + at)
 }

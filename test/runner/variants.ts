@@ -6,9 +6,9 @@ type Body<Row> = (...args: Row extends readonly unknown[] ? [...Row] : [Row]) =>
 type Define = (name: string, options: object, body: never) => void
 
 function withVariants(each: (rows: unknown[]) => Define) {
-  return <Row extends [unknown] | object | string>(
+  return <Row extends [unknown] | object | string | number>(
     rows: readonly Row[],
-    isMain = (_: Row, at: number): boolean => at === 0,
+    isMain: (row: Row, at: number, all: readonly Row[]) => boolean = (_, at) => at === 0,
   ) =>
     (name: string, body: Body<Row>, timeout?: number): void => {
       if (rows.length > 0 && !rows.some(isMain))
@@ -16,7 +16,7 @@ function withVariants(each: (rows: unknown[]) => Define) {
       for (const [at, row] of rows.entries())
         each([row])(
           name,
-          { ...(!isMain(row, at) && FULL_ONLY), ...(timeout && { timeout }) },
+          { ...(!isMain(row, at, rows) && FULL_ONLY), ...(timeout && { timeout }) },
           body as never,
         )
     }
@@ -28,10 +28,22 @@ export const describeVariants = withVariants((rows) => describe.each(rows))
 /** Likewise for `test.each`. */
 export const testVariants = withVariants((rows) => test.each(rows))
 
+/** Picks the first row for each outcome, such as an exit code. */
+export function firstOfEach<Row>(getOutcome: (row: Row) => unknown) {
+  return (row: Row, at: number, all: readonly Row[]): boolean =>
+    all.findIndex((each) => getOutcome(each) === getOutcome(row)) === at
+}
+
+/** Picks the first row, and every `step`th after it. */
+export function oneIn(step: number) {
+  return (_: unknown, at: number): boolean => at % step === 0
+}
+
 /**
  * Picks the main rows of a table inside the table `outer`, for its row `current`. Each inner row then runs with one outer row, in turn, and
- * not with all of them.
+ * not with all of them. With a `step` of 3, only every third inner row runs.
  */
-export function pairWith<Outer>(outer: readonly Outer[], current: Outer) {
-  return (_: unknown, at: number): boolean => outer[at % outer.length] === current
+export function pairWith<Outer>(outer: readonly Outer[], current: Outer, step = 1) {
+  return (_: unknown, at: number): boolean =>
+    at % step === 0 && outer[(at / step) % outer.length] === current
 }

@@ -5,7 +5,7 @@ import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
-import { testVariants } from '#test/runner/variants.ts'
+import { firstOfEach, testVariants } from '#test/runner/variants.ts'
 import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import type { Workload } from './deploy-fleet/cluster.ts'
 import type { ClusterFiles, Files } from './deploy-fleet/files.ts'
@@ -31,7 +31,7 @@ type Row = [name: string, scenario: Scenario, code: number, said: RegExp]
 
 /** Each row deploys twice, so only a full run has them all. Every run has the first row for each exit code. */
 function testRows(rows: Row[]): void {
-  const isMain = ([, , code]: Row, at: number) => rows.findIndex((row) => row[2] === code) === at
+  const isMain = firstOfEach<Row>(([, , code]) => code)
   testVariants(rows, isMain)('%s', async (_, scenario, code, said) => {
     const { before = {}, after, workloads = [WEB], prepare, isForced } = scenario
     const fleet = await openFleet(before, { east: workloads, west: [WEB] })

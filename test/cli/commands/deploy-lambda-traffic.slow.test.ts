@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { describe, expect, test } from 'vitest'
 import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { describeVariants } from '#test/runner/variants.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { type Files, openDeployed, useRegistry } from './deploy-lambda-setup.ts'
 
 useRegistry()
@@ -163,23 +163,22 @@ describeVariants(['terraform', 'aws'] as const)('what serves was checked, on %s'
     expect(await project.deploy()).toMatchObject({ serving: 'new new' })
   })
 
-  test.each(['asks the serving version', 'starts its tool', 'checks the new version'])(
-    'another folder deploys while this one %s, and keeps the traffic',
-    async (when) => {
-      const { project, account, lambda, checkOut, listRights } = await openDeployed(target)
-      const other = await checkOut()
-      await other.edit('theirs', { rights: ['their key'] })
-      const deployOther = once(async () => expect(await other.deploy()).toMatchObject({ code: 0 }))
-      account.beforeTool = ({ command }) => deployOther(command === APPLY && /tool/.test(when))
-      lambda.beforeCall = ({ version }) =>
-        deployOther(version === (/serving/.test(when) ? '1' : '2'))
-      const said = says(/another deployment/i)
-      expect(await project.deploy()).toMatchObject({ code: 2, serving: 'theirs theirs', said })
-      expect(listRights()).toContain('their key')
-      project.applyPlainly()
-      expect(KINDS.map((kind) => lambda.getServing(kind)?.id)).toEqual(['theirs', 'theirs'])
-    },
-  )
+  testVariants(
+    ['asks the serving version', 'starts its tool', 'checks the new version'],
+    (_, at) => at === 2,
+  )('another folder deploys while this one %s, and keeps the traffic', async (when) => {
+    const { project, account, lambda, checkOut, listRights } = await openDeployed(target)
+    const other = await checkOut()
+    await other.edit('theirs', { rights: ['their key'] })
+    const deployOther = once(async () => expect(await other.deploy()).toMatchObject({ code: 0 }))
+    account.beforeTool = ({ command }) => deployOther(command === APPLY && /tool/.test(when))
+    lambda.beforeCall = ({ version }) => deployOther(version === (/serving/.test(when) ? '1' : '2'))
+    const said = says(/another deployment/i)
+    expect(await project.deploy()).toMatchObject({ code: 2, serving: 'theirs theirs', said })
+    expect(listRights()).toContain('their key')
+    project.applyPlainly()
+    expect(KINDS.map((kind) => lambda.getServing(kind)?.id)).toEqual(['theirs', 'theirs'])
+  })
 
   test('a second deployment in the same folder is refused before it builds', async () => {
     const { project, lambda, listCommands } = await openDeployed(target)

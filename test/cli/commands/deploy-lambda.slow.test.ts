@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
-import { describeVariants } from '#test/runner/variants.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { type Files, openAccount, openDeployed, useRegistry } from './deploy-lambda-setup.ts'
 
 useRegistry()
@@ -152,7 +152,7 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
 describe('a fault of Lambda while the serving version is asked', () => {
   const { throttled, internal, networkNotReady, inactive, pending } = FAULTS
 
-  test.each([throttled, internal, networkNotReady, inactive, pending])(
+  testVariants([throttled, internal, networkNotReady, inactive, pending])(
     'does not turn the check off if it passes: $name',
     async (fault) => {
       const { project, failCalls } = await openDeployed('terraform', { key: 'other' })
@@ -161,14 +161,17 @@ describe('a fault of Lambda while the serving version is asked', () => {
     },
   )
 
-  test.each([
-    [throttled, 'answered 429 TooManyRequestsException; try again when'],
-    [networkNotReady, 'answered 502 ENINotReadyException; try again'],
-    [FAULTS.missingRight, /lambda:InvokeFunction on .*:1: .* allow that/],
-    [FAULTS.expiredLogin, 'login has expired'],
-    [FAULTS.wrongClock, "machine's clock"],
-    [{ status: 403, name: 'UnrecognizedClientException' }, 'does not know your access key'],
-  ])('stops the deployment, and is named, if it lasts: $name', async (fault, cause) => {
+  testVariants(
+    [
+      [throttled, 'answered 429 TooManyRequestsException; try again when'],
+      [networkNotReady, 'answered 502 ENINotReadyException; try again'],
+      [FAULTS.missingRight, /lambda:InvokeFunction on .*:1: .* allow that/],
+      [FAULTS.expiredLogin, 'login has expired'],
+      [FAULTS.wrongClock, "machine's clock"],
+      [{ status: 403, name: 'UnrecognizedClientException' }, 'does not know your access key'],
+    ],
+    (_, at) => at === 1 || at === 2,
+  )('stops the deployment, and is named, if it lasts: $name', async (fault, cause) => {
     const { project, failCalls, lambda } = await openDeployed('terraform')
     failCalls({ action: 'Invoke', version: '1' }, fault)
     expect(await project.deploy()).toMatchObject({ code: 2, said: says(cause) })

@@ -4,6 +4,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { packageVersion } from '#cli/common/package.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { countersign } from '../harness.ts'
 
 let folder: string
@@ -27,20 +28,23 @@ const LOCAL = 'image-signing.key image-signing.pub secrets.env'
 const ARN = 'arn:aws:acm:eu-west-1:123456789012:certificate/a'
 
 describe('init --target', () => {
-  test.each([
+  testVariants(
     [
-      'aws',
-      'cdk.json package.json serverless.yml',
-      'aws-cdk aws-cdk-lib constructs countersign osls',
+      [
+        'aws',
+        'cdk.json package.json serverless.yml',
+        'aws-cdk aws-cdk-lib constructs countersign osls',
+      ],
+      ['terraform', 'main.tf package.json', 'countersign'],
+      [
+        'cloudflare',
+        `${LOCAL} package.json wrangler.controller.jsonc wrangler.jsonc`,
+        'countersign wrangler',
+      ],
+      ['server --endpoint https://[::1]:8443', `${LOCAL} package.json values.yaml`, 'countersign'],
     ],
-    ['terraform', 'main.tf package.json', 'countersign'],
-    [
-      'cloudflare',
-      `${LOCAL} package.json wrangler.controller.jsonc wrangler.jsonc`,
-      'countersign wrangler',
-    ],
-    ['server --endpoint https://[::1]:8443', `${LOCAL} package.json values.yaml`, 'countersign'],
-  ])('%s writes what that needs beside the files of a repository', async (target, own, tools) => {
+    ([target]) => /^(terraform|server)/.test(target),
+  )('%s writes what that needs beside the files of a repository', async (target, own, tools) => {
     await writeFile(inside('README.md'), 'mine')
     await writeFile(inside('.gitignore'), 'mine')
     const { code, out } = await init(`--target ${target}`)
@@ -83,7 +87,10 @@ describe('init --target', () => {
   })
 
   test('says that nothing checks a server that is restarted by hand', async () => {
-    await init('--target server --endpoint https://admission.shop.test')
+    // With a package to pin, nothing has to be packed.
+    await init(
+      '--target server --endpoint https://admission.shop.test --package https://files.test/a.tgz',
+    )
     expect(await read('COUNTERSIGN.md')).toMatch(
       /audit --policies policies.*# A restarted server gets traffic without a check.* serve .*countersign status/s,
     )

@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { eventWith } from '#test/fakes/sink.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { countersign } from '../harness.ts'
 import { readBytes, streamOf } from './report-logs.ts'
 
@@ -75,7 +76,7 @@ describe('events are read', () => {
   })
 
   const many = Array.from({ length: 9000 }, () => first)
-  test.each<[string, () => string]>([
+  testVariants<[string, () => string]>([
     ['filter-log-events', () => pretty({ events: many.map(logged) })],
     ['Insights', () => json(insights(many))],
     ['Firehose', () => many.map((line) => batch(line)).join('')],

@@ -18,7 +18,7 @@ describe.each(PROFILES)('in the %s profile', (profile) => {
   test.each(RUNS)('%s expressions keep every invariant', async (kind, count) => {
     const broken: unknown[] = []
     const phases = new Set<string>()
-    for await (const each of generate(profile, kind, SEED, scale(count))) {
+    for await (const each of generate(profile, kind, SEED, scale(count, count / 2))) {
       phases.add(each.phase)
       if (each.broken.length > 0) broken.push(each)
     }

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect } from 'vitest'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { subjectOf } from '#test/shared/tools/webhook/verified-list/setup.ts'
 import { startForecasts, summarize, web } from './verified-list-setup.ts'
@@ -20,7 +21,7 @@ function requiring(name: string, comparisons: number) {
 const SPLIT = [requiring('a', 1300), requiring('b', 1301)]
 const PAST_BUDGET = ['a', 'b', 'c'].map((name, at) => requiring(name, 2400 + at))
 
-test.each([
+testVariants([
   ['policies that fit', SPLIT],
   ['those before the end of the budget', PAST_BUDGET],
 ])('%s ask for one hash in two webhooks', async (_, documents) => {
@@ -28,17 +29,20 @@ test.each([
   expect([passing.length, new Set(passing.map(({ hash }) => hash)).size]).toEqual([2, 1])
 })
 
-test.each<[string, object[], string[], string]>([
-  ['comes back if it passes both webhooks', SPLIT, ['a', 'b'], '1 of 1'],
-  ['is stopped by the first', SPLIT, ['b'], '0 of 1, violation a'],
-  ['is stopped by the second', SPLIT, ['a'], '0 of 1, violation b'],
+testVariants<[string, object[], string[], string]>(
   [
-    'is stopped by a policy past the budget',
-    PAST_BUDGET,
-    ['a', 'b', 'c'],
-    '0 of 1, blocking-policy c',
+    ['comes back if it passes both webhooks', SPLIT, ['a', 'b'], '1 of 1'],
+    ['is stopped by the first', SPLIT, ['b'], '0 of 1, violation a'],
+    ['is stopped by the second', SPLIT, ['a'], '0 of 1, violation b'],
+    [
+      'is stopped by a policy past the budget',
+      PAST_BUDGET,
+      ['a', 'b', 'c'],
+      '0 of 1, blocking-policy c',
+    ],
   ],
-])('a workload %s', async (_, documents, names, expected) => {
+  (_, at) => at < 3,
+)('a workload %s', async (_, documents, names, expected) => {
   const labels = Object.fromEntries(names.map((name) => [name, 'yes']))
   const policies = [policy(), ...documents]
   expect(summarize(await forecast([web(signed.pinned, { labels })], { policies }))).toBe(expected)

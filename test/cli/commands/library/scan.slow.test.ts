@@ -3,6 +3,7 @@ import { GOOD_PRACTICES } from '#shared/tools/controls/good-practices.ts'
 import { formatField } from '#shared/tools/scan/names.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import type { ControlsSummary } from '#shared/tools/scan/reports/common/controls.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { deployment, GOOD_PRACTICE_ROWS, PARAMS, pod } from './good-practice-rows.ts'
 import { POD_KINDS, wrapPod } from './objects.ts'
@@ -74,13 +75,18 @@ describe('builtin:good-practices', () => {
 describe('the Pod Security libraries', () => {
   const BASELINE = '--library builtin:baseline'
 
-  test.each(POD_KINDS)('a privileged container of a %s is found once', async (kind) => {
-    const spec = { containers: [{ name: 'a', image: 'a', securityContext: { privileged: true } }] }
-    const { findings } = await scan({ 'app.yaml': [wrapPod(kind, { spec })] }, BASELINE)
-    expect(findings).toMatchObject([
-      { id: 'PSB-01', verdict: 'fail', fields: [{ fix: { type: 'set', value: false } }] },
-    ])
-  })
+  testVariants(POD_KINDS, (kind) => kind === 'Pod' || kind === 'CronJob')(
+    'a privileged container of a %s is found once',
+    async (kind) => {
+      const spec = {
+        containers: [{ name: 'a', image: 'a', securityContext: { privileged: true } }],
+      }
+      const { findings } = await scan({ 'app.yaml': [wrapPod(kind, { spec })] }, BASELINE)
+      expect(findings).toMatchObject([
+        { id: 'PSB-01', verdict: 'fail', fields: [{ fix: { type: 'set', value: false } }] },
+      ])
+    },
+  )
 
   test.each<[string, string, object[], number]>([
     ['a namespace that is not given', '-n shop', [], 1],

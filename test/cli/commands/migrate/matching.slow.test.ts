@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { MATCHING_ROWS } from './matching-rows.ts'
 import {
   clusterPolicy,
@@ -28,7 +29,7 @@ async function expectVerdicts(
 const pinned = (name: string) => `${name}@${DIGEST}`
 
 describe('Kyverno', () => {
-  test.each(MATCHING_ROWS)(
+  testVariants(MATCHING_ROWS, oneIn(2))(
     '$name',
     async ({ references = ['*'], rule, metadata, matched, unmatched }) => {
       const result = await migrated([

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { IMAGES, pushImages, SCAN, SIGNATURE_ROWS } from './signature-rows.ts'
 import { clusterPolicy, connaisseur, imagePolicy, keys, migrated, pem } from './world.ts'
 
@@ -18,7 +19,7 @@ async function admitted(documents: object[], flags: string[] = []) {
   return { code, images: IMAGES.filter((_, index) => verdicts[index]) }
 }
 
-test.each(SIGNATURE_ROWS)('Kyverno demands %s', async (_, verification, images) => {
+testVariants(SIGNATURE_ROWS, oneIn(2))('Kyverno demands %s', async (_, verification, images) => {
   expect(await admitted([clusterPolicy(verification)], ['--newest-attestation'])).toEqual({
     code: 0,
     images,
@@ -50,58 +51,61 @@ const entries = (list: object[], count = 0) =>
   clusterPolicy({ attestors: [{ count, entries: list }] })
 const SIGNED_BY_B = ['b', 'ab', 'bc', 'abc']
 
-test.each<[string, object[], string[]]>([
+testVariants<[string, object[], string[]]>(
   [
-    "Kyverno's old spelling needs a log entry",
-    [clusterPolicy({ attestors: [], key: pem('a') })],
-    [],
+    [
+      "Kyverno's old spelling needs a log entry",
+      [clusterPolicy({ attestors: [], key: pem('a') })],
+      [],
+    ],
+    ['Kyverno takes a key from a Secret', [entries([fromSecret]), secret], SIGNED_BY_B],
+    [
+      'one authority is enough, without a log',
+      [authorities(key('a'), key('c'))],
+      ['a', 'ab', 'bc', 'abc'],
+    ],
+    [
+      'only the first key of an authority counts',
+      [authorities({ key: { data: `${pem('a')}\n${pem('b')}` } })],
+      ['a', 'ab', 'abc'],
+    ],
+    [
+      'every ClusterImagePolicy is needed',
+      [authorities(key('a')), authorities(key('b'))],
+      ['ab', 'abc'],
+    ],
+    [
+      'an authority with a log needs an entry',
+      [authorities(key('a', { ctlog: { url: 'https://rekor.sigstore.dev' } }))],
+      [],
+    ],
+    [
+      'an authority takes a key from a Secret',
+      [authorities({ key: { secretRef: { name: 'k' } } }), secret],
+      SIGNED_BY_B,
+    ],
+    [
+      'an attestation stands for the signature',
+      [authorities(key('b', { attestations: [scan] }))],
+      ['foreign'],
+    ],
+    ['Connaisseur 3 needs a log entry', [rule({ trustRoot: 'b' })], []],
+    ['Connaisseur 2 needs none', [rule({ trust_root: 'b' }, 2)], SIGNED_BY_B],
+    ['* needs every trust root', [rule({ trustRoot: '*', ...offline })], ['abc']],
+    [
+      'a threshold needs as many',
+      [rule({ trustRoot: '*', threshold: 2, ...offline })],
+      ['ab', 'bc', 'abc'],
+    ],
+    ['required needs those', [rule({ trustRoot: '*', required: ['b'], ...offline })], SIGNED_BY_B],
+    [
+      'both need both',
+      [rule({ trustRoot: '*', threshold: 2, required: ['a'], ...offline })],
+      ['ab', 'abc'],
+    ],
   ],
-  ['Kyverno takes a key from a Secret', [entries([fromSecret]), secret], SIGNED_BY_B],
-  [
-    'one authority is enough, without a log',
-    [authorities(key('a'), key('c'))],
-    ['a', 'ab', 'bc', 'abc'],
-  ],
-  [
-    'only the first key of an authority counts',
-    [authorities({ key: { data: `${pem('a')}\n${pem('b')}` } })],
-    ['a', 'ab', 'abc'],
-  ],
-  [
-    'every ClusterImagePolicy is needed',
-    [authorities(key('a')), authorities(key('b'))],
-    ['ab', 'abc'],
-  ],
-  [
-    'an authority with a log needs an entry',
-    [authorities(key('a', { ctlog: { url: 'https://rekor.sigstore.dev' } }))],
-    [],
-  ],
-  [
-    'an authority takes a key from a Secret',
-    [authorities({ key: { secretRef: { name: 'k' } } }), secret],
-    SIGNED_BY_B,
-  ],
-  [
-    'an attestation stands for the signature',
-    [authorities(key('b', { attestations: [scan] }))],
-    ['foreign'],
-  ],
-  ['Connaisseur 3 needs a log entry', [rule({ trustRoot: 'b' })], []],
-  ['Connaisseur 2 needs none', [rule({ trust_root: 'b' }, 2)], SIGNED_BY_B],
-  ['* needs every trust root', [rule({ trustRoot: '*', ...offline })], ['abc']],
-  [
-    'a threshold needs as many',
-    [rule({ trustRoot: '*', threshold: 2, ...offline })],
-    ['ab', 'bc', 'abc'],
-  ],
-  ['required needs those', [rule({ trustRoot: '*', required: ['b'], ...offline })], SIGNED_BY_B],
-  [
-    'both need both',
-    [rule({ trustRoot: '*', threshold: 2, required: ['a'], ...offline })],
-    ['ab', 'abc'],
-  ],
-])('%s', async (_, documents, images) => {
+  oneIn(2),
+)('%s', async (_, documents, images) => {
   expect(await admitted(documents)).toEqual({ code: 0, images })
 })
 
@@ -119,52 +123,55 @@ const conditional = (key: string) =>
   })
 const token = { keys: { kms: 'pkcs11://token' } }
 
-test.each<[string, object, string[]]>([
-  ['a key service that is not supported', entries([token, keys('a')]), []],
-  ['one of several alternatives', entries([token, keys('b')], 1), SIGNED_BY_B],
-  ['a missing Secret', entries([fromSecret]), []],
-  ['a key from a variable', entries([{ keys: { publicKeys: '{{ keys.data.a }}' } }]), []],
-  ['a condition that would see only the newest attestation', conditional('{{ critical }}'), []],
-  ['a condition in JMESPath', conditional('{{ length(tags) }}'), []],
+testVariants<[string, object, string[]]>(
   [
-    'a skip of every digest',
-    clusterPolicy({ skipImageReferences: ['*@sha256:*'] }),
-    ['a', 'ab', 'abc'],
+    ['a key service that is not supported', entries([token, keys('a')]), []],
+    ['one of several alternatives', entries([token, keys('b')], 1), SIGNED_BY_B],
+    ['a missing Secret', entries([fromSecret]), []],
+    ['a key from a variable', entries([{ keys: { publicKeys: '{{ keys.data.a }}' } }]), []],
+    ['a condition that would see only the newest attestation', conditional('{{ critical }}'), []],
+    ['a condition in JMESPath', conditional('{{ length(tags) }}'), []],
+    [
+      'a skip of every digest',
+      clusterPolicy({ skipImageReferences: ['*@sha256:*'] }),
+      ['a', 'ab', 'abc'],
+    ],
+    [
+      'a rule that allows every digest',
+      connaisseur([
+        { pattern: '*:*', with: { trustRoot: 'b', ...offline } },
+        { pattern: '*/*@*', validator: 'allow' },
+      ]),
+      SIGNED_BY_B,
+    ],
+    ['a key for bundles', authorities(key('a', { signatureFormat: 'bundle' })), []],
+    ['validate.deny', clusterPolicy({ validate: { deny: { conditions: [] } } }), []],
+    [
+      'CUE about an attestation',
+      authorities(key('a', { attestations: [{ ...scan, policy: cue }] })),
+      [],
+    ],
+    ['CUE about the authorities', imagePolicy('**', { authorities: [key('a')], policy: cue }), []],
+    ['a private log', authorities(key('a', { ctlog: { url: 'https://rekor.example' } })), []],
+    ['Notary v1', connaisseur([{ pattern: '*:*', validator: 'trust' }]), []],
+    ['a threshold for one trust root', rule({ trustRoot: 'a', threshold: 2, ...offline }), []],
+    [
+      'two trust roots of one name',
+      connaisseur([], {
+        policy: [{ pattern: '*:*', with: { trustRoot: '*', threshold: 1, ...offline } }],
+        validators: [
+          {
+            name: 'default',
+            type: 'cosign',
+            trustRoots: ['a', 'b'].map((whose) => ({ name: 'same', key: pem(whose) })),
+          },
+        ],
+      }),
+      [],
+    ],
+    ['a trust root that is not there', rule({ trustRoot: 'z', ...offline }), []],
   ],
-  [
-    'a rule that allows every digest',
-    connaisseur([
-      { pattern: '*:*', with: { trustRoot: 'b', ...offline } },
-      { pattern: '*/*@*', validator: 'allow' },
-    ]),
-    SIGNED_BY_B,
-  ],
-  ['a key for bundles', authorities(key('a', { signatureFormat: 'bundle' })), []],
-  ['validate.deny', clusterPolicy({ validate: { deny: { conditions: [] } } }), []],
-  [
-    'CUE about an attestation',
-    authorities(key('a', { attestations: [{ ...scan, policy: cue }] })),
-    [],
-  ],
-  ['CUE about the authorities', imagePolicy('**', { authorities: [key('a')], policy: cue }), []],
-  ['a private log', authorities(key('a', { ctlog: { url: 'https://rekor.example' } })), []],
-  ['Notary v1', connaisseur([{ pattern: '*:*', validator: 'trust' }]), []],
-  ['a threshold for one trust root', rule({ trustRoot: 'a', threshold: 2, ...offline }), []],
-  [
-    'two trust roots of one name',
-    connaisseur([], {
-      policy: [{ pattern: '*:*', with: { trustRoot: '*', threshold: 1, ...offline } }],
-      validators: [
-        {
-          name: 'default',
-          type: 'cosign',
-          trustRoots: ['a', 'b'].map((whose) => ({ name: 'same', key: pem(whose) })),
-        },
-      ],
-    }),
-    [],
-  ],
-  ['a trust root that is not there', rule({ trustRoot: 'z', ...offline }), []],
-])('%s fails closed', async (_, document, images) => {
+  oneIn(2),
+)('%s fails closed', async (_, document, images) => {
   expect(await admitted([document])).toEqual({ code: 1, images })
 })

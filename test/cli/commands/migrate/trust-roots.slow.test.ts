@@ -15,6 +15,7 @@ import { toBase64, utf8 } from '#shared/bytes.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { PROVENANCE, withoutLogs } from '#test/fakes/github.ts'
 import { type Publication, startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { keyPair } from '#test/shared/signature/setup.ts'
 import { imagePolicy, migrated, pem } from './world.ts'
 
@@ -133,7 +134,7 @@ async function packed(targets: Record<string, Uint8Array>, options: Packing = {}
 
 const usage = (name: string) => ({ sigstore: { usage: name, uri: 'https://rekor.example.com' } })
 
-test.each<[string, Record<string, Uint8Array>, Packing]>([
+testVariants<[string, Record<string, Uint8Array>, Packing]>([
   ['a trusted root', OWN_ROOT, {}],
   [
     'other names',

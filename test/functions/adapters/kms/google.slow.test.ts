@@ -12,6 +12,7 @@ import { KEY_RING } from '#test/fakes/google/kms.ts'
 import { SERVICE_ACCOUNT_KEY } from '#test/fakes/google/logins.ts'
 import { startGoogle } from '#test/fakes/google/server.ts'
 import { allowTimeout, useHeldTimers } from '#test/fakes/timers.ts'
+import { testVariants } from '#test/runner/variants.ts'
 
 useHeldTimers()
 
@@ -49,15 +50,18 @@ test.each([
 })
 
 describe('a key in Cloud KMS', () => {
-  test.each([
-    'EC_SIGN_P256_SHA256',
-    'EC_SIGN_P384_SHA384',
-    ...['PKCS1', 'PSS'].flatMap((padding) =>
-      ['2048_SHA256', '3072_SHA256', '4096_SHA256', '4096_SHA512'].map(
-        (size) => `RSA_SIGN_${padding}_${size}`,
+  testVariants(
+    [
+      'EC_SIGN_P256_SHA256',
+      'EC_SIGN_P384_SHA384',
+      ...['PKCS1', 'PSS'].flatMap((padding) =>
+        ['2048_SHA256', '3072_SHA256', '4096_SHA256', '4096_SHA512'].map(
+          (size) => `RSA_SIGN_${padding}_${size}`,
+        ),
       ),
-    ),
-  ])('of %s signs and verifies with its hash and padding', { timeout: 60_000 }, async (name) => {
+    ],
+    (name) => !/3072|4096/.test(name),
+  )('of %s signs and verifies with its hash and padding', async (name) => {
     const { kms, port } = await start()
     const { pem } = kms.addVersion('release', name)
     const found = await port.getPublicKey(FIRST, getSignal())

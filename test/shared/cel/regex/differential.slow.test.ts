@@ -132,7 +132,7 @@ const texts = fc.array(
   { minLength: 1, maxLength: 3 },
 )
 
-const RUNS = { numRuns: scale(1000) }
+const RUNS = { numRuns: scale(1000, 400) }
 
 describe('beside another RE2', () => {
   test('the same patterns are taken, and refused in the same words', () => {
@@ -146,7 +146,7 @@ describe('beside another RE2', () => {
           expect(ours).toEqual(theirs)
         },
       ),
-      { numRuns: scale(2000) },
+      { numRuns: scale(2000, 800) },
     )
   })
 

@@ -7,6 +7,8 @@ import { toTagged } from '#shared/cel/library/tagged.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import { toJson } from '#shared/cel/run/to-json.ts'
 import { CelError } from '#shared/cel/values.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 
 /** Values that hold the previous level twice: cheap to build, but 2^levels nodes to traverse. */
 const LEVELS = 60
@@ -33,15 +35,18 @@ function run(source: string) {
 const LAST = `a${LEVELS}`
 
 describe('a run ends long before it has looked at every part', () => {
-  test.each([
-    ['equality', doubled('a', doubled('b', `${LAST} == b${LEVELS}`))],
-    ['equality of maps', doubled('a', doubled('b', `{1: ${LAST}} == {1: b${LEVELS}}`))],
-    ['membership', doubled('a', doubled('b', `${LAST} in [b${LEVELS}]`))],
-    ['distinct', doubled('a', doubled('b', `[${LAST}, b${LEVELS}].distinct().size()`))],
-    ['sets', doubled('a', doubled('b', `sets.contains([${LAST}], [b${LEVELS}])`))],
-    ['flatten', doubled('a', `${LAST}.flatten(${LEVELS}).size()`)],
-    ['format', doubled('a', `'%s'.format([${LAST}]).size()`)],
-  ])('%s', (_, source) => {
+  testVariants(
+    [
+      ['equality', doubled('a', doubled('b', `${LAST} == b${LEVELS}`))],
+      ['equality of maps', doubled('a', doubled('b', `{1: ${LAST}} == {1: b${LEVELS}}`))],
+      ['membership', doubled('a', doubled('b', `${LAST} in [b${LEVELS}]`))],
+      ['distinct', doubled('a', doubled('b', `[${LAST}, b${LEVELS}].distinct().size()`))],
+      ['sets', doubled('a', doubled('b', `sets.contains([${LAST}], [b${LEVELS}])`))],
+      ['flatten', doubled('a', `${LAST}.flatten(${LEVELS}).size()`)],
+      ['format', doubled('a', `'%s'.format([${LAST}]).size()`)],
+    ],
+    oneIn(3),
+  )('%s', (_, source) => {
     expect(run(source)).toMatchObject({
       kind: 'error',
       code: 'evaluation',
@@ -83,7 +88,7 @@ describe('as a result it is too large', () => {
     expect(toJson(outcome.value)).toEqual(new CelError('the value is too large for JSON'))
   })
 
-  test('for tags', () => {
+  test('for tags', FULL_ONLY, () => {
     expect(() => toTagged(outcome.value)).toThrow(RangeError)
   })
 })

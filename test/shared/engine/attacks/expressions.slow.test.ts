@@ -123,7 +123,7 @@ describe('an inconclusive signature', () => {
           expect((await verdictOf(source, lookIn(possible))).allowed).toBe(true)
         }
       }),
-      { numRuns: scale(150) },
+      { numRuns: scale(150, 60) },
     )
   })
 })

@@ -13,6 +13,7 @@ import {
   type KmsKeysOptions,
 } from '#shared/signature/keys/kms.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { detailsOf, keyPair, NOW, openStage, type Stage } from '../setup.ts'
 
 const CREDENTIALS = { accessKeyId: 'LOCAL', secretAccessKey: 'local' }
@@ -63,15 +64,18 @@ describe('an image signed with a key in KMS', () => {
     return key
   }
 
-  test.each([
-    'ECC_NIST_P256',
-    'ECC_NIST_P384',
-    'ECC_NIST_P521',
-    'RSA_2048',
-    'RSA_3072',
-    'RSA_4096',
-    'ECC_NIST_EDWARDS25519',
-  ])('of spec %s is verified in every layout with one call to KMS', async (spec) => {
+  testVariants(
+    [
+      'ECC_NIST_P256',
+      'ECC_NIST_P384',
+      'ECC_NIST_P521',
+      'RSA_2048',
+      'RSA_3072',
+      'RSA_4096',
+      'ECC_NIST_EDWARDS25519',
+    ],
+    (spec) => !/3072|4096/.test(spec),
+  )('of spec %s is verified in every layout with one call to KMS', async (spec) => {
     const { arn } = await signingKey(spec)
     const signer = await signerOf(arn)
     const attestor = await attestorOf(arn)
@@ -121,7 +125,7 @@ describe('an image signed with a key in KMS', () => {
     }
   })
 
-  test.each(['RSA_2048', 'RSA_3072', 'RSA_4096'])(
+  testVariants(['RSA_2048', 'RSA_3072', 'RSA_4096'])(
     'of spec %s is verified under every algorithm of the key, here and by KMS',
     async (spec) => {
       const { arn, algorithms } = await signingKey(spec)

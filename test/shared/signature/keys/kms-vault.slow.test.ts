@@ -18,6 +18,7 @@ import { fetchVaultKey } from '#shared/signature/keys/kms-vault.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
 import { startVault, type VaultEmulator, type VaultFailure } from '#test/fakes/vault/server.ts'
 import { type VaultSigningKey, vaultSigner } from '#test/fakes/vault/signer.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   derOf,
@@ -265,18 +266,21 @@ describe('an image signed with a key in Vault', () => {
   }
   const verifies = () => vault.requests.filter(({ path }) => path.includes('/verify/')).length
 
-  test.each<{ type: string; hash?: HashAlgorithm; raw?: boolean }>([
-    { type: 'ecdsa-p256' },
-    { type: 'ecdsa-p384' },
-    { type: 'ecdsa-p384', hash: 'sha384' },
-    { type: 'ecdsa-p521' },
-    { type: 'ecdsa-p521', hash: 'sha512' },
-    { type: 'ed25519', raw: true },
-    { type: 'rsa-2048' },
-    { type: 'rsa-3072' },
-    { type: 'rsa-4096' },
-  ])(
-    'of type $type is verified in every layout with one call, and by Vault itself when asked to (%#)',
+  testVariants<{ type: string; hash?: HashAlgorithm; raw?: boolean }>(
+    [
+      { type: 'ecdsa-p256' },
+      { type: 'ecdsa-p384' },
+      { type: 'ecdsa-p384', hash: 'sha384' },
+      { type: 'ecdsa-p521' },
+      { type: 'ecdsa-p521', hash: 'sha512' },
+      { type: 'ed25519', raw: true },
+      { type: 'rsa-2048' },
+      { type: 'rsa-3072' },
+      { type: 'rsa-4096' },
+    ],
+    ({ type }) => !/3072|4096/.test(type),
+  )(
+    'with %j is verified in every layout with one call, and by Vault itself when asked to',
     async ({ type, ...options }) => {
       const { name } = await newKey(type)
       const signer = await signerOf(name, options)

@@ -1,5 +1,6 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect } from 'vitest'
 import { signImage } from '#cli/emulators/publish/sign.ts'
+import { pairWith, testVariants } from '#test/runner/variants.ts'
 import { FORMS } from './cosign-forms.ts'
 import {
   BY_CA,
@@ -14,28 +15,37 @@ import {
 
 useRegistry()
 
-describe.each([BY_KEY, BY_IDENTITY, BY_CA, BY_CERTIFICATE])('for an attestor of $kind', (kind) => {
+const KINDS = [BY_KEY, BY_IDENTITY, BY_CA, BY_CERTIFICATE]
+
+describe.each(KINDS)('for an attestor of $kind', (kind) => {
   const { attestor, own, other } = kind
+  const isMain = pairWith(KINDS, kind)
 
-  test.each(FORMS)('$name is inconclusive until a valid one is added', async ({ make, says }) => {
-    const image = await stage.image()
-    const stored = await make(image, own)
-    await store(image, stored)
-    expect(await stage.verify(image, attestor)).toMatchObject(notSupported(says))
-    await signImage(stage.target, image, [own], 'dsse')
-    expect(await stage.verify(image, attestor)).toMatchObject({ status: 'verified' })
-  })
+  testVariants(FORMS, isMain)(
+    '$name is inconclusive until a valid one is added',
+    async ({ make, says }) => {
+      const image = await stage.image()
+      const stored = await make(image, own)
+      await store(image, stored)
+      expect(await stage.verify(image, attestor)).toMatchObject(notSupported(says))
+      await signImage(stage.target, image, [own], 'dsse')
+      expect(await stage.verify(image, attestor)).toMatchObject({ status: 'verified' })
+    },
+  )
 
-  test.each(FORMS)('$name by somebody else is rejected', async ({ make }) => {
+  testVariants(FORMS, isMain)('$name by somebody else is rejected', async ({ make }) => {
     const image = await stage.image()
     await store(image, await make(image, other))
     expect(await stage.verify(image, attestor)).toMatchObject({ status: 'rejected' })
   })
 
   const transparent = FORMS.filter(({ isOpaque }) => !isOpaque)
-  test.each(transparent)('$name that was copied from another image is rejected', async (form) => {
-    const image = await stage.image()
-    await store(image, await form.make(await stage.image(), own))
-    expect(await stage.verify(image, attestor)).toMatchObject({ status: 'rejected' })
-  })
+  testVariants(transparent, isMain)(
+    '$name that was copied from another image is rejected',
+    async (form) => {
+      const image = await stage.image()
+      await store(image, await form.make(await stage.image(), own))
+      expect(await stage.verify(image, attestor)).toMatchObject({ status: 'rejected' })
+    },
+  )
 })

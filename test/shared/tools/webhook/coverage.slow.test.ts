@@ -335,7 +335,7 @@ describe('the webhooks of any set of policies', () => {
         fc.array(asked, { minLength: 20, maxLength: 20 }),
         checkAll,
       ),
-      { numRuns: scale(60) },
+      { numRuns: scale(60, 20) },
     )
     await fc.assert(
       fc.asyncProperty(
@@ -344,7 +344,7 @@ describe('the webhooks of any set of policies', () => {
         fc.array(askedOf(FORMS), { minLength: 20, maxLength: 20 }),
         checkAll,
       ),
-      { numRuns: scale(60) },
+      { numRuns: scale(60, 20) },
     )
   }, 600_000)
 
@@ -371,7 +371,7 @@ describe('the webhooks of any set of policies', () => {
           }
         },
       ),
-      { numRuns: scale(80) },
+      { numRuns: scale(80, 30) },
     )
   }, 600_000)
 
@@ -404,7 +404,7 @@ describe('the webhooks of any set of policies', () => {
           }
         },
       ),
-      { numRuns: scale(40) },
+      { numRuns: scale(40, 15) },
     )
   }, 600_000)
 })
@@ -428,7 +428,7 @@ describe('applied webhooks, compared with what policies need', () => {
         const found = await compared(texts, texts, how)
         expect(found.flatMap(({ unsent, weaker }) => [...unsent, ...weaker])).toEqual([])
       }),
-      { numRuns: scale(60) },
+      { numRuns: scale(60, 20) },
     )
   }, 600_000)
 

@@ -5,6 +5,7 @@ import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { certificateOf, pasteAttestor, type SigningRun } from '#test/fakes/signers.ts'
 import { admit, type PushedImage, podWith } from '#test/fakes/world.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   audit,
   byRun,
@@ -47,41 +48,44 @@ async function paste(image: PushedImage, edit = (text: string) => text) {
   return { out, admits }
 }
 
-test.each<[string, SigningRun, Record<string, SigningRun>, boolean]>([
+testVariants<[string, SigningRun, Record<string, SigningRun>, boolean]>(
   [
-    'a release workflow',
-    {},
-    {
-      'caller of it': { repository: 'evil/app', reusable: `${OWN}/release.yml@refs/tags/v1.0.0` },
-      'character for the dot': { file: 'releaseXyml' },
-      'file that is named like a tag': { file: 'release.yml@refs/tags/a', ref: 'refs/heads/b' },
-    },
-    true,
+    [
+      'a release workflow',
+      {},
+      {
+        'caller of it': { repository: 'evil/app', reusable: `${OWN}/release.yml@refs/tags/v1.0.0` },
+        'character for the dot': { file: 'releaseXyml' },
+        'file that is named like a tag': { file: 'release.yml@refs/tags/a', ref: 'refs/heads/b' },
+      },
+      true,
+    ],
+    ['an older certificate', { isOld: true }, {}, true],
+    [
+      'a file with characters of regular expressions',
+      { file: 'a+(b|c)[d]{1}^$.*?\\.yml' },
+      { 'match of the pattern': { file: 'abd.yml' } },
+      true,
+    ],
+    ['a file with characters of YAML', { file: `a: #b '" &c {{ d }} $(e).yml` }, {}, true],
+    ['a branch', { ref: 'refs/heads/main' }, {}, false],
+    ['a branch with a star and a tag in its name', { ref: 'refs/heads/*@refs/tags/v1' }, {}, false],
+    [
+      'a reusable workflow that a release calls',
+      { reusable: `${SHARED}@refs/tags/v3`, trigger: 'release' },
+      { 'branch of it': { reusable: `${SHARED}@refs/heads/topic` } },
+      true,
+    ],
+    ['a reusable workflow that a push calls', { reusable: `${SHARED}@refs/tags/v3` }, {}, false],
+    [
+      'a reusable workflow in an older certificate',
+      { reusable: `${SHARED}@refs/heads/main`, isOld: true },
+      {},
+      false,
+    ],
   ],
-  ['an older certificate', { isOld: true }, {}, true],
-  [
-    'a file with characters of regular expressions',
-    { file: 'a+(b|c)[d]{1}^$.*?\\.yml' },
-    { 'match of the pattern': { file: 'abd.yml' } },
-    true,
-  ],
-  ['a file with characters of YAML', { file: `a: #b '" &c {{ d }} $(e).yml` }, {}, true],
-  ['a branch', { ref: 'refs/heads/main' }, {}, false],
-  ['a branch with a star and a tag in its name', { ref: 'refs/heads/*@refs/tags/v1' }, {}, false],
-  [
-    'a reusable workflow that a release calls',
-    { reusable: `${SHARED}@refs/tags/v3`, trigger: 'release' },
-    { 'branch of it': { reusable: `${SHARED}@refs/heads/topic` } },
-    true,
-  ],
-  ['a reusable workflow that a push calls', { reusable: `${SHARED}@refs/tags/v3` }, {}, false],
-  [
-    'a reusable workflow in an older certificate',
-    { reusable: `${SHARED}@refs/heads/main`, isOld: true },
-    {},
-    false,
-  ],
-])('the attestor for %s admits it, and denies other signers', async (_, run, more, admitsNext) => {
+  (_, at) => at === 0 || at === 2 || at === 4 || at === 6,
+)('the attestor for %s admits it, and denies other signers', async (_, run, more, admitsNext) => {
   const image = await push([byRun(run)])
   const { admits } = await paste(image)
   expect(await admits(image)).toBe(true)
@@ -104,56 +108,59 @@ async function admitsEach(first: SigningRun, others: readonly SigningRun[]) {
   return { out, admitted: admitted.slice(1), admitsFirst: admitted[0] }
 }
 
-test.each<[string, SigningRun, SigningRun[], SigningRun[]]>([
+testVariants<[string, SigningRun, SigningRun[], SigningRun[]]>(
   [
-    "a monorepo's tag",
-    tag('server@1.0.0'),
-    [tag('server@1.1.0'), tag('server@2.0.0-rc.1')],
-    [tag('client@1.1.0'), { file: 'release.yml@refs/tags/server', ...branch('topic') }],
-  ],
-  [
-    "a scoped package's tag",
-    tag('@acme/api@1.0.0'),
-    [tag('@acme/api@1.0.1')],
-    [tag('@acme/web@1.0.1')],
-  ],
-  ["a Go module's tag", tag('api/v1.0.0'), [tag('api/v1.1.0')], [tag('web/v1.1.0')]],
-  ['a tag with a prefix', tag('api-v1.0.0'), [tag('api-v1.1.0')], [branch('api-v1.1.0')]],
-  [
-    'a release branch',
-    branch('release-1.9'),
-    [branch('release-1.10'), branch('release-2.0')],
-    [branch('release-1.10-mine'), branch('main'), branch('my/release-1.10')],
-  ],
-  [
-    'a branch of a minor version',
-    branch('k8s/v1.2.x'),
-    [branch('k8s/v1.3.x')],
-    [branch('k9s/v1.3.x')],
-  ],
-  ['a branch of a major version', branch('v3'), [branch('v4')], [branch('w4')]],
-  [
-    'a workflow that is pinned by commit',
-    { ...commit('a'), ...RELEASED },
-    [{ ...commit('b'), ...NEXT }],
     [
-      { reusable: `${SHARED.replace('sign', 'test')}@${'b'.repeat(40)}` },
-      { reusable: `${SHARED}@refs/heads/x` },
+      "a monorepo's tag",
+      tag('server@1.0.0'),
+      [tag('server@1.1.0'), tag('server@2.0.0-rc.1')],
+      [tag('client@1.1.0'), { file: 'release.yml@refs/tags/server', ...branch('topic') }],
+    ],
+    [
+      "a scoped package's tag",
+      tag('@acme/api@1.0.0'),
+      [tag('@acme/api@1.0.1')],
+      [tag('@acme/web@1.0.1')],
+    ],
+    ["a Go module's tag", tag('api/v1.0.0'), [tag('api/v1.1.0')], [tag('web/v1.1.0')]],
+    ['a tag with a prefix', tag('api-v1.0.0'), [tag('api-v1.1.0')], [branch('api-v1.1.0')]],
+    [
+      'a release branch',
+      branch('release-1.9'),
+      [branch('release-1.10'), branch('release-2.0')],
+      [branch('release-1.10-mine'), branch('main'), branch('my/release-1.10')],
+    ],
+    [
+      'a branch of a minor version',
+      branch('k8s/v1.2.x'),
+      [branch('k8s/v1.3.x')],
+      [branch('k9s/v1.3.x')],
+    ],
+    ['a branch of a major version', branch('v3'), [branch('v4')], [branch('w4')]],
+    [
+      'a workflow that is pinned by commit',
+      { ...commit('a'), ...RELEASED },
+      [{ ...commit('b'), ...NEXT }],
+      [
+        { reusable: `${SHARED.replace('sign', 'test')}@${'b'.repeat(40)}` },
+        { reusable: `${SHARED}@refs/heads/x` },
+      ],
+    ],
+    [
+      'a reusable workflow at its next version',
+      { reusable: `${SHARED}@refs/tags/v3`, ...RELEASED },
+      [{ reusable: `${SHARED}@refs/tags/v4`, ...NEXT }],
+      [{ reusable: `${SHARED.replace('tools', 'evil')}@refs/tags/v4` }],
+    ],
+    [
+      'a scheduled rebuild',
+      { ...commit('a'), ...branch('main') },
+      [{ trigger: 'schedule' }, { ...commit('b'), trigger: 'workflow_dispatch', name: 'Renamed' }],
+      [{ ref: 'refs/pull/1/merge', trigger: 'pull_request' }],
     ],
   ],
-  [
-    'a reusable workflow at its next version',
-    { reusable: `${SHARED}@refs/tags/v3`, ...RELEASED },
-    [{ reusable: `${SHARED}@refs/tags/v4`, ...NEXT }],
-    [{ reusable: `${SHARED.replace('tools', 'evil')}@refs/tags/v4` }],
-  ],
-  [
-    'a scheduled rebuild',
-    { ...commit('a'), ...branch('main') },
-    [{ trigger: 'schedule' }, { ...commit('b'), trigger: 'workflow_dispatch', name: 'Renamed' }],
-    [{ ref: 'refs/pull/1/merge', trigger: 'pull_request' }],
-  ],
-])(
+  (_, at) => at === 0 || at === 4 || at === 7,
+)(
   'the attestor for %s admits the next release, and no other signer',
   async (_, first, next, others) => {
     const denied = [...others, ...Object.values(OTHERS)]

@@ -8,6 +8,7 @@ import { createController } from '#functions/controller.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { MUST_BE_SIGNED } from '#test/contract/deploy.ts'
 import { START } from '#test/fakes/world.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { type Files, load, passHours, signal, start, useWorld, world } from './refresh-setup.ts'
 
@@ -50,11 +51,14 @@ function withQuota(inner: FetchPort, seconds: number, status = 429) {
   return Object.assign(quota, { fetch })
 }
 
-test.each<[string, number, object]>([
-  ['a refresh waits for a 429', 429, {}],
-  ['a refresh waits for a 503', 503, {}],
-  ['an audit waits for a 429', 429, { replacements: false, audit: true }],
-])('%s, and gets to every workload', async (_, status, controller) => {
+testVariants<[string, number, object]>(
+  [
+    ['a refresh waits for a 429', 429, {}],
+    ['a refresh waits for a 503', 503, {}],
+    ['an audit waits for a 429', 429, { replacements: false, audit: true }],
+  ],
+  ([, status]) => status === 429,
+)('%s, and gets to every workload', async (_, status, controller) => {
   const cluster = await startMany()
   const quota = withQuota(cluster.platform.fetch, 90, status)
   expect(await cluster.run({ fetch: quota.fetch }, { controller })).toMatchObject({
@@ -69,18 +73,21 @@ test.each<[string, number, object]>([
   expect(quota.refused).toBeLessThanOrEqual(16 * waits)
 })
 
-test.each<[string, (fetch: FetchPort) => Partial<Platform>, RegExp]>([
+testVariants<[string, (fetch: FetchPort) => Partial<Platform>, RegExp]>(
   [
-    'a registry asks for too long a wait',
-    (fetch) => ({ fetch: withQuota(fetch, 3600).fetch }),
-    /could not be verified, because the refresh ran out of time: 127.* asked for a longer wait/,
+    [
+      'a registry asks for too long a wait',
+      (fetch) => ({ fetch: withQuota(fetch, 3600).fetch }),
+      /could not be verified, because the refresh ran out of time: 127.* asked for a longer wait/,
+    ],
+    [
+      'a Worker has used its requests',
+      () => ({ maxVerifyingRequests: 55 }),
+      /could not be verified, because the refresh has used the 55 registry requests/,
+    ],
   ],
-  [
-    'a Worker has used its requests',
-    () => ({ maxVerifyingRequests: 55 }),
-    /could not be verified, because the refresh has used the 55 registry requests/,
-  ],
-])('if %s, each run says so and keeps its work', async (_, limit, why) => {
+  (_, at) => at === 1,
+)('if %s, each run says so and keeps its work', async (_, limit, why) => {
   const cluster = await startMany()
   const repeat = async (isDone: () => boolean) => {
     for (let runs = 0; runs < 100 && !isDone(); runs++) {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
+import { IS_FULL } from '#test/runner/full.ts'
 import { fleetManifests, fleetPolicies } from '../fleet.ts'
 import { object, pod } from '../objects.ts'
 import { about, binding, policy, scanned, yamlOf } from '../scanned.ts'
@@ -145,7 +146,9 @@ test('a fleet gets the findings that each of its objects gets alone', async () =
       ],
     }),
   ]
-  const files = fleetManifests(60).map((each, index) => [`${index}.yaml`, yamlOf(each)] as const)
+  const files = fleetManifests(IS_FULL ? 60 : 24).map(
+    (each, index) => [`${index}.yaml`, yamlOf(each)] as const,
+  )
   const alone: ScanReport['objects'][number][] = []
   for (const [name, text] of files) alone.push(...(await scanned({ [name]: text }, rules)).objects)
   expect((await scanned(Object.fromEntries(files), rules)).objects).toEqual(alone)

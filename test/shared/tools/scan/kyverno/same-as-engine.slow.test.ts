@@ -8,6 +8,7 @@ import { createVerifier } from '#shared/signature/verify.ts'
 import { FOLDER, objectsOf, publishImages, registries, sigstore } from '#test/contract/fixtures.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { NO_KMS, START } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { FAILING, mutating } from '#test/shared/engine/mutating/setup.ts'
 import { validatingPolicy } from '../scanned.ts'
 import { playInEngine, playInScan, type Scene, type Verdicts } from './both.ts'
@@ -45,7 +46,7 @@ describe('the scan says what the engine says about the fixture', () => {
   const others = ['ephemeral-containers', 'image-data-arch', 'mutate-unreachable']
   const names = readdirSync(FOLDER).filter((name) => !others.includes(name))
 
-  test.each(names.filter(hasRequests))('%s', async (name) => {
+  testVariants(names.filter(hasRequests), oneIn(2))('%s', async (name) => {
     await expectSame({
       documents: [...objectsOf(name, 'policy.yaml'), ...objectsOf(name, 'exceptions.yaml')],
       existing: objectsOf(name, 'existing.yaml'),

@@ -3,6 +3,7 @@ import { toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
 import { estimateCompileMs, MAX_COMPILE_MS } from '#shared/tools/webhook/compile-time.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { exception, named, rule } from './passing/documents.ts'
 import { imagePolicy, subjectOf } from './setup.ts'
 
@@ -44,7 +45,7 @@ const withSlowCondition = (key: string, count = 2400) =>
   alone('true', key, { ...named('matchConditions', compare(count)), failurePolicy: 'Ignore' })
 
 // biome-ignore format: one row per line
-test.each<[string, object[], string[], number]>([
+testVariants<[string, object[], string[], number]>([
   ['policies that fit', [slow('a'), slow('b')], [], 2],
   ['all from the first that is too slow', [slow('a'), slow('b'), slow('c'), alone('true', 'd')], ['c budget', 'd budget'], 2],
   ['the same after one more exception', [slow('a'), slow('b'), slow('c'), alone('true', 'd'), exception('true', {}, 'a')], ['c budget', 'd budget'], 2],
@@ -53,13 +54,13 @@ test.each<[string, object[], string[], number]>([
   ['a policy that is too slow by itself, and no other', [alone(compare(3000), 'a'), slow('b')], ['a validating-policy'], 1],
   ['what does not fit beside the match conditions of others', [withSlowCondition('x'), slow('a'), slow('b')], ['b budget'], 1],
   ['what does not fit into etcd', [...'abcdefghi'].map(long), ['i budget'], 8],
-])('the budget of a configuration leaves out %s', async (_, documents, blocking, asking) => {
+], (_, at) => at === 0 || at === 1 || at === 7)('the budget of a configuration leaves out %s', async (_, documents, blocking, asking) => {
   const found = await generate(documents)
   expect(found).toMatchObject({ blocking, asking, errors: [] })
   expect(found.ms).toBeLessThan(MAX_COMPILE_MS)
 })
 
-test.each([
+testVariants([
   ['notes', 1],
   ['errors', 3],
 ] as const)("the policies' own slow conditions are among the %s", async (level, count) => {
