@@ -5,6 +5,8 @@ import { ARGUMENTS, sampleOf } from './cel-samples.ts'
 /** A call of one overload. */
 export interface Call {
   id: string
+  /** The function or operator. */
+  name: string
   expression: string
 }
 
@@ -24,7 +26,9 @@ const SYNTAX: Readonly<Record<string, (args: readonly string[]) => string>> = {
 export function everyCall(isNamespaced: boolean): Call[] {
   return [...policyEnvironment(new Map(), isNamespaced).declarations()].flatMap(
     ({ name, overloads }) =>
-      overloads.filter(isCallable).map((each) => ({ id: each.id, expression: callOf(name, each) })),
+      overloads
+        .filter(isCallable)
+        .map((each) => ({ id: each.id, name, expression: callOf(name, each) })),
   )
 }
 

@@ -5,7 +5,7 @@ import { type Cluster, createCluster } from '#test/fakes/cluster.ts'
 import { publish } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
 import { podWith } from '#test/fakes/world.ts'
-import { pairWith, testVariants } from '#test/runner/variants.ts'
+import { firstOfEach, pairWith, testVariants } from '#test/runner/variants.ts'
 import { keyAttestor, load, policyDocument } from '#test/shared/policy/documents.ts'
 import { type Call, everyCall } from './cel-calls.ts'
 import { HTTP_HOST } from './cel-samples.ts'
@@ -82,7 +82,10 @@ describe.each([
     })
     afterAll(() => cluster?.close())
 
-    testVariants(rows, pairWith(Object.values(runtimes), runtime))(
+    // Every run calls one overload of each function, on one runtime.
+    const isPaired = pairWith(Object.values(runtimes), runtime)
+    const firsts = rows.filter(firstOfEach(({ name }) => name))
+    testVariants(rows, (row) => firsts.includes(row) && isPaired(row, firsts.indexOf(row)))(
       '$id runs',
       async ({ expression, policy }) => {
         const { message, warnings } = await cluster.create(

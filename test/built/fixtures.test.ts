@@ -1,4 +1,5 @@
 import { describeFixtures } from '#test/contract/fixtures.ts'
 import { createRuntimes } from './runtimes.ts'
 
-describeFixtures(await createRuntimes())
+// Every fixture also runs on the sources.
+describeFixtures(await createRuntimes(), 3)

@@ -13,6 +13,7 @@ import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import { createMaterial, type Material } from '#test/conformance/kyverno-material.ts'
 import { createCluster } from '#test/fakes/cluster.ts'
 import type { Runtime } from '#test/fakes/runtime.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { pairWith, testVariants } from '#test/runner/variants.ts'
 import { createRuntimes } from './runtimes.ts'
 
@@ -36,7 +37,8 @@ afterAll(() => material.close())
 const runtimes = await createRuntimes()
 
 describe.skipIf(!areThere).each(Object.entries(runtimes))('%s', (_, runtime) => {
-  testVariants(folders, pairWith(Object.values(runtimes), runtime))(
+  // The conformance run has every case on the sources.
+  testVariants(folders, pairWith(Object.values(runtimes), runtime, 3))(
     '%s comes out as Kyverno expects',
     async (folder) => {
       const tally = new Tally(KYVERNO_DEVIATIONS)
@@ -46,20 +48,25 @@ describe.skipIf(!areThere).each(Object.entries(runtimes))('%s', (_, runtime) => 
     },
   )
 
-  test("the resources of Kyverno's command line tests are reported as these expect", async () => {
-    const work = await mkdtemp(path.join(tmpdir(), 'countersign-kyverno-'))
-    onTestFinished(() => rm(work, { recursive: true }))
-    expect.hasAssertions()
-    for (const file of layOutCliCases(CASES, work, material)) {
-      const inputs = await readInputs((await readTests(file))[0]!, () => undefined)
-      // Policies about JSON files cannot be deployed.
-      if (inputs.payloads.length > 0) continue
-      const { rows, error } = await runCliCase(file, material)
-      expect([error, rows.filter(({ ok }) => !ok)]).toEqual([undefined, []])
-      if (rows.length > 0)
-        expect(await reported(inputs, rows, runtime), file).toEqual(rows.map(({ got }) => got))
-    }
-  })
+  const options = runtime === Object.values(runtimes)[0] ? {} : FULL_ONLY
+  test(
+    "the resources of Kyverno's command line tests are reported as these expect",
+    options,
+    async () => {
+      const work = await mkdtemp(path.join(tmpdir(), 'countersign-kyverno-'))
+      onTestFinished(() => rm(work, { recursive: true }))
+      expect.hasAssertions()
+      for (const file of layOutCliCases(CASES, work, material)) {
+        const inputs = await readInputs((await readTests(file))[0]!, () => undefined)
+        // Policies about JSON files cannot be deployed.
+        if (inputs.payloads.length > 0) continue
+        const { rows, error } = await runCliCase(file, material)
+        expect([error, rows.filter(({ ok }) => !ok)]).toEqual([undefined, []])
+        if (rows.length > 0)
+          expect(await reported(inputs, rows, runtime), file).toEqual(rows.map(({ got }) => got))
+      }
+    },
+  )
 })
 
 /** What the functions report for each row once the resources were created. */

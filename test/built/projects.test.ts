@@ -15,6 +15,7 @@ import { publish } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
 import type { Functions } from '#test/fakes/runtime.ts'
 import { podWith } from '#test/fakes/world.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { PLATFORMS } from './platforms.ts'
 import { initialised, type Project, shipped } from './projects.ts'
 import { fetchAt } from './relay.ts'
@@ -28,18 +29,21 @@ const OF_INFRA = ['not signed by the release key', "not signed by the shop's key
 const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
 const stranger = localSigner(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey)
 
-describe.each([
-  { name: 'init', make: initialised([], 'Audit'), denies: false, says: OF_INIT },
-  { name: 'init, set to Deny', make: initialised([], 'Deny'), denies: true, says: OF_INIT },
-  { name: 'init --key', make: initialised(['--key'], 'Audit'), denies: false, says: OF_INIT },
-  {
-    name: 'init --key, set to Deny',
-    make: initialised(['--key'], 'Deny'),
-    denies: true,
-    says: OF_INIT,
-  },
-  { name: 'infra/', make: shipped, denies: true, says: OF_INFRA },
-])('the project of $name', ({ make, denies, says }) => {
+describeVariants(
+  [
+    { name: 'init', make: initialised([], 'Audit'), denies: false, says: OF_INIT },
+    { name: 'init, set to Deny', make: initialised([], 'Deny'), denies: true, says: OF_INIT },
+    { name: 'init --key', make: initialised(['--key'], 'Audit'), denies: false, says: OF_INIT },
+    {
+      name: 'init --key, set to Deny',
+      make: initialised(['--key'], 'Deny'),
+      denies: true,
+      says: OF_INIT,
+    },
+    { name: 'infra/', make: shipped, denies: true, says: OF_INFRA },
+  ],
+  ({ name }) => ['init', 'init --key, set to Deny', 'infra/'].includes(name),
+)('the project of $name', ({ make, denies, says }) => {
   const registries = createRegistries()
   let folder: string
   let kms: KmsEmulator

@@ -3,5 +3,13 @@ import { startFirst } from '../runner/order.ts'
 
 export default suiteConfig('test/built', {
   ...SHARED_PROCESS,
-  ...startFirst('test/built', ['fixtures', 'cli/demo', 'kyverno', 'docs', 'cel']),
+  ...startFirst('test/built', [
+    'cli/demo',
+    'docs',
+    'cel',
+    'fixtures',
+    'kyverno',
+    'cli/scan/process',
+    'projects',
+  ]),
 })

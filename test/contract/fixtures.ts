@@ -11,7 +11,7 @@ import { parseYaml } from '#shared/yaml.ts'
 import { difference } from '#test/conformance/kyverno-subset.ts'
 import { type Cluster, createCluster } from '#test/fakes/cluster.ts'
 import { withoutSummaries } from '#test/fakes/denial.ts'
-import { mint, mintRoot, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
+import { mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { publish, workflow } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
 import { type Runtime, SOURCES } from '#test/fakes/runtime.ts'
@@ -55,12 +55,11 @@ interface Expectation {
 }
 
 export const registries = createRegistries()
-const root = mintRoot({ validity: UNTIL_TOMORROW })
-const chain = [mint({ issuer: root, validity: UNTIL_TOMORROW }), root]
+const root = mintRoot()
+const chain = [mint({ issuer: root }), root]
 const stranger = [
   mintRoot({
     keyName: 'stranger',
-    validity: UNTIL_TOMORROW,
     ca: null,
     usages: [0],
     purposes: undefined!,
@@ -71,12 +70,12 @@ const other = generateKeyPairSync('ec', { namedCurve: 'P-256' })
 export const sigstore = new LocalSigstore(SOURCES.now() / 1000)
 let signedDigest: string
 
-/** Plays every fixture on one of these runtimes, and in a full run on each. */
-export function describeFixtures(runtimes: Readonly<Record<string, Runtime>>): void {
+/** Plays every `step`th fixture on one of these runtimes, and in a full run every fixture on each. */
+export function describeFixtures(runtimes: Readonly<Record<string, Runtime>>, step = 1): void {
   beforeAll(publishImages)
   afterAll(() => registries.close())
   describe.each(Object.entries(runtimes))('%s', (_, runtime) => {
-    describeVariants(readdirSync(FOLDER).sort(), pairWith(Object.values(runtimes), runtime))(
+    describeVariants(readdirSync(FOLDER).sort(), pairWith(Object.values(runtimes), runtime, step))(
       '%s',
       (name) => describeFixture(name, runtime),
     )

@@ -4,5 +4,5 @@ import { startFirst } from '../runner/order.ts'
 export default suiteConfig('test/contract', {
   ...SHARED_PROCESS,
   globalSetup: ['test/contract/runtimes/build-aws-client.mjs'],
-  ...startFirst('test/contract', ['in-chain', 'app']),
+  ...startFirst('test/contract', ['in-chain', 'app', 'policy-bundle', 'secrets']),
 })

@@ -7,6 +7,7 @@ import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
 import type { Admission } from '#cli/emulators/apiserver/server.ts'
 import { countersign, recorder } from '#test/cli/harness.ts'
 import { readPage } from '#test/docs/pages.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 
 let env: Environment
@@ -248,7 +249,7 @@ describe('countersign demo', () => {
     expect(mask(out).split('\n')).toEqual(expect.arrayContaining(shown))
   }, 180_000)
 
-  test('prints every scenario in full with --verbose', async () => {
+  test('prints every scenario in full with --verbose', FULL_ONLY, async () => {
     const { io, ran } = recorder()
     await runDemo(io, SCENARIOS.slice(4, 6), { output: 'text', verbose: true })
     expect(listDetailed(ran.out)).toEqual(['wrong-key', 'bundle'])
@@ -274,13 +275,13 @@ describe('countersign demo', () => {
     for (const line of out.split('\n')) expect(line.length).toBeLessThanOrEqual(100)
   })
 
-  test('prints the bodies of chosen scenarios with --verbose', async () => {
+  test('prints the bodies of chosen scenarios with --verbose', FULL_ONLY, async () => {
     const { out } = await countersign(['demo', '--scenario', 'unsigned', '--verbose'])
     expect(out).toMatch(/^ +"operation": "CREATE",$/m)
     expect(out).toMatch(/^ +"reason": "Forbidden",$/m)
   })
 
-  test('prints what the API server asked about images', async () => {
+  test('prints what the API server asked about images', FULL_ONLY, async () => {
     const { code, out } = await countersign(['demo', '--scenario', 'image-review'])
     expect(code).toBe(0)
     expect(out).toMatch(/^ {2}review {4}[\d.]+ ms · requests: registry \d+, KMS \d+$/m)
