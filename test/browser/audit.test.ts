@@ -135,12 +135,16 @@ test('a clean fleet says so, and has nothing to search', async () => {
   expect(await page.locator('script, form, #new').count()).toBe(0)
 })
 
-test('other policies that break nothing more do not hide what fails already', async () => {
-  const clusters = [cluster('lab', workload('shop', 'web', { isNew: false }))]
-  const page = await open({ ...FLEET, exitCode: 0, clusters })
-  expect(await page.title()).toMatch(/^Nothing new/)
-  expect(await groupsOf(page)).toEqual(['lab 1 fail'])
-})
+test(
+  'other policies that break nothing more do not hide what fails already',
+  FULL_ONLY,
+  async () => {
+    const clusters = [cluster('lab', workload('shop', 'web', { isNew: false }))]
+    const page = await open({ ...FLEET, exitCode: 0, clusters })
+    expect(await page.title()).toMatch(/^Nothing new/)
+    expect(await groupsOf(page)).toEqual(['lab 1 fail'])
+  },
+)
 
 test('the arrow keys group the findings, with the most severe group first', FULL_ONLY, async () => {
   const page = await open(FLEET)
@@ -167,7 +171,7 @@ test('the arrow keys group the findings, with the most severe group first', FULL
   }
 })
 
-test.each([
+testVariants([
   ['a Pod', 'ledger-q2m', ['Deployment bank/ledger']],
   ['a whole digest', digest('c'), ['Deployment shop/api']],
   ['a reason, in any case', 'THIS key', ['Deployment shop/api']],

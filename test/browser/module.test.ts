@@ -1,10 +1,12 @@
 import { once } from 'node:events'
+import { cpSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { build } from 'esbuild'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { installPackage, moduleExamples, scratch } from '#test/package/scratch.ts'
+import { ROOT } from '#test/docs/pages.ts'
+import { moduleExamples, scratch } from '#test/package/scratch.ts'
 import { blankPage } from './browser.ts'
 
 const project = scratch()
@@ -20,7 +22,9 @@ const server = createServer(async ({ url = '' }, response) => {
 })
 
 beforeAll(async () => {
-  installPackage(project)
+  // The module has no dependencies. The suite `package` installs it from the packed file.
+  for (const name of ['package.json', 'dist/module'])
+    cpSync(`${ROOT}/${name}`, project.path(`node_modules/countersign/${name}`), { recursive: true })
   const served = "'./node_modules/countersign/dist/module/countersign.js'"
   project.write({ 'source.js': program, 'plain.js': program.replace("'countersign'", served) })
   await build({

@@ -47,7 +47,7 @@ test('every example gets the same verdict in the browser as in Node', async () =
   }
 })
 
-test('value and cost follow the input, and an opened step stays open', async () => {
+test('value and cost follow the input, and an opened step stays open', FULL_ONLY, async () => {
   const page = await visit(await linkTo({ cluster: policy('1 < 2') }))
   await page.locator('.step summary', { hasText: 'check' }).click()
   const shown = () => page.locator('.step[open] :is(.cost, .value)').allInnerTexts()

@@ -56,7 +56,7 @@ function open(records: readonly unknown[], more = '', options?: BrowserContextOp
   return visit(ran.urlOf('page.html'), options)
 }
 
-test.each([
+testVariants([
   ['in order', LOG],
   ['backwards', LOG.toReversed()],
 ])('every review of a log %s counts once, without a script', async (_, log) => {
@@ -109,7 +109,7 @@ test('findings are grouped, filtered and searched', async () => {
   expect(await groupsOf(page)).toEqual(['registry.example.com/web:1 1 would be denied'])
 })
 
-test('bars are as high as their counts', async () => {
+test('bars are as high as their counts', FULL_ONLY, async () => {
   const bars = (await open(LOG)).locator('.bars').first().getByRole('img')
   expect(await bars.count()).toBe(60)
   expect(await bars.last().getAttribute('title')).toBe(
@@ -119,16 +119,20 @@ test('bars are as high as their counts', async () => {
   expect([await height(0), await height(2)]).toEqual([64, 128])
 })
 
-test('without decision lines, registries are timed by live checks, and the page says so', async () => {
-  const checks = { sealed: 0, cached: 0, live: 1 }
-  const page = await open([eventWith({ uid: 'live', checks, ms: 250 }), eventWith()])
-  expect(await rows(page, 'registries')).toEqual(['registry.example.com 1 250 ms 250 ms 250 ms'])
-  expect(await page.locator('#registries').innerText()).toContain(
-    'verified an image without a cache',
-  )
-})
+test(
+  'without decision lines, registries are timed by live checks, and the page says so',
+  FULL_ONLY,
+  async () => {
+    const checks = { sealed: 0, cached: 0, live: 1 }
+    const page = await open([eventWith({ uid: 'live', checks, ms: 250 }), eventWith()])
+    expect(await rows(page, 'registries')).toEqual(['registry.example.com 1 250 ms 250 ms 250 ms'])
+    expect(await page.locator('#registries').innerText()).toContain(
+      'verified an image without a cache',
+    )
+  },
+)
 
-test.each([
+testVariants([
   [' --cluster dev', ['0', '1', '0', '0']],
   [' --since 2026-11-30T10:30:00Z', ['1', '1', '0', '0']],
   [' --admitted', ['0', '0', '3', '1']],

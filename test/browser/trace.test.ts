@@ -119,7 +119,7 @@ test('foreign text stays text, and the paths of webhooks stay out', async () => 
   expect(await page.content()).not.toContain('s3cret')
 })
 
-test('of several requests the refused one leads, whatever its name', async () => {
+test('of several requests the refused one leads, whatever its name', FULL_ONLY, async () => {
   const object = [POD, POD.replace('web', JSON.stringify(MARKUP))].join('---\n')
   const page = await visit(traceOf({ ...TOUR.state, object }))
   expect(await page.title()).toBe(`1 of 2 requests denied · CREATE Pod shop/${MARKUP}`)

@@ -1,3 +1,6 @@
 import { suiteConfig } from '../runner/config.ts'
+import { startFirst } from '../runner/order.ts'
 
-export default suiteConfig('test/browser', { globalSetup: ['test/package/pack.mjs'] })
+const SLOWEST = ['playground', 'audit', 'report']
+
+export default suiteConfig('test/browser', startFirst('test/browser', SLOWEST))

@@ -1,12 +1,13 @@
 import { writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { ownRepository } from './project.ts'
 import { suite, withoutTools } from './tools.ts'
 
 const AWS = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY']
 
-describe.skipIf(withoutTools)(suite('a project for Cloudflare'), () => {
+describe.skipIf(withoutTools)(suite('a project for Cloudflare'), FULL_ONLY, () => {
   test('gets its secrets and its controller from the config', { timeout: 300_000 }, async () => {
     const { init, install, folder, read, shell, succeeds } = await ownRepository()
     await init('--target cloudflare')

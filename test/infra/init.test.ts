@@ -3,6 +3,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { POLICY_FILE } from '#cli/commands/init/files.ts'
 import { toReviewPolicy } from '#cli/common/sample-policies/demo.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { handlerStatuses, type OwnRepository, ownRepository } from './project.ts'
 import { osls, suite, withoutTools } from './tools.ts'
@@ -102,7 +103,7 @@ describe.skipIf(withoutTools)(suite('the steps that init prints'), () => {
   )
 })
 
-describe.skipIf(withoutTools)(suite('serverless.yml of a checkout'), () => {
+describe.skipIf(withoutTools)(suite('serverless.yml of a checkout'), FULL_ONLY, () => {
   test(
     'packages a project from elsewhere that has no region, and its handlers load',
     async () => {

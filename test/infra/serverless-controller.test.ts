@@ -2,6 +2,7 @@ import { rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { toRunRecord } from '#functions/fleet/run-record.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { ofType, readTemplate, statements, type Template } from './template.ts'
 import { exampleProject, osls, run, suite, withoutTools, writeBuild } from './tools.ts'
 
@@ -42,10 +43,13 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
   }, 200_000)
   afterAll(() => rm(folder, { recursive: true, force: true }))
 
-  test('gives a template that CloudFormation takes', async () => {
+  test('gives a template that CloudFormation takes', {
+    ...FULL_ONLY,
+    timeout: 180_000,
+  }, async () => {
     const { text } = await run(process.execPath, ['infra/validate.mjs', file()])
     expect(text).toContain(': 0 errors')
-  }, 180_000)
+  })
 
   test('has one schedule for each cluster with a controller', () => {
     const schedules = Object.values(ofType(template, 'AWS::Scheduler::Schedule'))
@@ -100,11 +104,11 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
     for (const [, name] of alarms) expect(JSON.stringify(_aws)).toContain(`"${name}"`)
   })
 
-  test('is refused without its variables', async () => {
+  test('is refused without its variables', FULL_ONLY, async () => {
     const { code, text } = await packaged()
     expect([code, text]).toEqual([
       1,
       expect.stringContaining('PROD_TOKEN: belongs to the controller'),
     ])
-  }, 120_000)
+  })
 })

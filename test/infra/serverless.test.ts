@@ -3,6 +3,8 @@ import { createRequire } from 'node:module'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { type Json, ofType, readTemplate, statements, type Template } from './template.ts'
 import {
   exampleProject,
@@ -84,7 +86,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
   }, 300_000)
   afterAll(() => rm(folder, { recursive: true, force: true }))
 
-  test.each<{
+  testVariants<{
     name: string
     config?: object
     parameters: Record<string, string>
@@ -140,7 +142,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
     60_000,
   )
 
-  test.each<[string, string, (file: string) => Promise<void>, string]>([
+  testVariants<[string, string, (file: string) => Promise<void>, string]>([
     ['without requirements', 'requirements.json', rm, 'requirements.json does not exist'],
     [
       'of another version',
@@ -338,6 +340,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
     },
   ])(
     'an endpoint with a URL for each function belongs to Function URLs: $frontDoor',
+    FULL_ONLY,
     async ({ frontDoor, code, says }) => {
       const ended = await osls(path.join(folder, `each-${frontDoor}`), {
         config: 'test/infra/function-urls.yaml',
@@ -346,7 +349,6 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
       expect(ended).toMatchObject({ code, text: expect.stringMatching(says) })
       expect(ended.text).not.toContain('    at ')
     },
-    60_000,
   )
 
   test('tells the topic of what goes wrong', () => {

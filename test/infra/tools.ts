@@ -44,8 +44,9 @@ export async function run(
   args: readonly string[],
   { env = {}, cwd = '' }: { env?: Record<string, string>; cwd?: string } = {},
 ): Promise<Ended> {
+  // Further CAs are of no use without a way out, and Node reads them at each start.
   const clean = Object.entries(process.env).filter(
-    ([name]) => !/^(AWS|CLOUDFLARE|CDK|VITEST)_/.test(name),
+    ([name]) => !/^(AWS|CLOUDFLARE|CDK|VITEST|NODE_EXTRA_CA)_/.test(name),
   )
   const options = {
     cwd: path.resolve(ROOT, cwd),

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { having } from '#test/cli/config/parse-setup.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { ROOT, run, suite, tool, withoutTools } from './tools.ts'
 
 const CONFIG = 'infra/cloudflare'
@@ -49,7 +50,7 @@ describe.skipIf(withoutTools)(suite('wrangler.jsonc'), () => {
     expect(uploaded).toBe(built)
   }, 120_000)
 
-  test('binds a bucket of policies where that line counts', async () => {
+  test('binds a bucket of policies where that line counts', FULL_ONLY, async () => {
     const text = await readFile(`${ROOT}${CONFIG}/wrangler.jsonc`, 'utf8')
     const variant = text
       .replace('// "r2_buckets"', '"r2_buckets"')
@@ -61,7 +62,7 @@ describe.skipIf(withoutTools)(suite('wrangler.jsonc'), () => {
     expect(ended, ended.text).toMatchObject({ code: 0 })
     expect(ended.text).toMatch(/env\.POLICIES \(countersign-policies\)\s+R2 Bucket/)
     expect(ended.text).not.toContain('Unexpected fields')
-  }, 120_000)
+  })
 
   test('deploys the controller as a Worker of its own', async () => {
     const config = parseConfig(having('clusters.0.controller', CONTROLLER))

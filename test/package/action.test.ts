@@ -1,6 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { readAction, runAction } from './composite.ts'
 import { BREACH, PASSING, settings, TO_RENDER, WILDCARD_ROLE } from './manifests.ts'
 import { copySources, recipe, Scratch, scratch } from './scratch.ts'
@@ -65,74 +67,84 @@ test('render and values lead to an annotation in the template, or to a pass', ()
   expect(code, log).toBe(0)
 })
 
-test('charts are kept outside the workspace, also after findings, unless that is turned off', () => {
-  const inputs = { ...DOCUMENTED, render: 'true', 'chart-hosts': 'localhost\n' }
-  const { used, workspace } = job({}, inputs)
-  const { path = '', 'restore-keys': prefix } = used.restore!
-  expect(path).not.toContain(workspace.folder)
-  expect(used.save).toBeUndefined()
-  mkdirSync(path, { recursive: true })
-  writeFileSync(`${path}/chart`, 'fetched')
-  expect(job(BREACH, inputs)).toMatchObject({
-    code: 1,
-    used: { save: { path, key: expect.stringMatching(`^${prefix}\\d+$`) } },
-  })
-  expect([first.used, job({}, { ...inputs, 'chart-cache': 'false' }).used]).toEqual([{}, {}])
-})
+test(
+  'charts are kept outside the workspace, also after findings, unless that is turned off',
+  FULL_ONLY,
+  () => {
+    const inputs = { ...DOCUMENTED, render: 'true', 'chart-hosts': 'localhost\n' }
+    const { used, workspace } = job({}, inputs)
+    const { path = '', 'restore-keys': prefix } = used.restore!
+    expect(path).not.toContain(workspace.folder)
+    expect(used.save).toBeUndefined()
+    mkdirSync(path, { recursive: true })
+    writeFileSync(`${path}/chart`, 'fetched')
+    expect(job(BREACH, inputs)).toMatchObject({
+      code: 1,
+      used: { save: { path, key: expect.stringMatching(`^${prefix}\\d+$`) } },
+    })
+    expect([first.used, job({}, { ...inputs, 'chart-cache': 'false' }).used]).toEqual([{}, {}])
+  },
+)
 
 const ODD = `-it's "$HOME" & more.yaml`
 
-test.each<[string, Texts, Texts, number]>([
-  ['without inputs it scans the workspace', BREACH, {}, 1],
+testVariants<[string, Texts, Texts, number]>(
   [
-    'each line is a built-in library',
-    WILDCARD_ROLE,
-    { library: 'builtin:baseline\nbuiltin:good-practices' },
-    1,
+    ['without inputs it scans the workspace', BREACH, {}, 1],
+    [
+      'each line is a built-in library',
+      WILDCARD_ROLE,
+      { library: 'builtin:baseline\nbuiltin:good-practices' },
+      1,
+    ],
+    [
+      'each line is a path',
+      BREACH,
+      { paths: ' deploy/my settings.yaml \r\n\npolicies\ndeploy/n*.yaml\n' },
+      1,
+    ],
+    [
+      'no shell reads a path',
+      { [ODD]: settings(false) },
+      { paths: `${ODD}\npolicies\ndeploy/namespace.yaml` },
+      1,
+    ],
+    ['a library applies', BREACH, { paths: 'deploy', library: 'policies/frozen.yaml' }, 1],
+    ['a warning passes', { ...BREACH, 'b.yaml': WARN_ONLY }, {}, 0],
+    ['fail-on-warn fails on it', { ...BREACH, 'b.yaml': WARN_ONLY }, { 'fail-on-warn': 'true' }, 1],
+    [
+      'strict fails on a file that no policy is about',
+      { 'a.yaml': settings(true).replace('ConfigMap', 'Secret') },
+      { strict: 'true' },
+      1,
+    ],
   ],
-  [
-    'each line is a path',
-    BREACH,
-    { paths: ' deploy/my settings.yaml \r\n\npolicies\ndeploy/n*.yaml\n' },
-    1,
-  ],
-  [
-    'no shell reads a path',
-    { [ODD]: settings(false) },
-    { paths: `${ODD}\npolicies\ndeploy/namespace.yaml` },
-    1,
-  ],
-  ['a library applies', BREACH, { paths: 'deploy', library: 'policies/frozen.yaml' }, 1],
-  ['a warning passes', { ...BREACH, 'b.yaml': WARN_ONLY }, {}, 0],
-  ['fail-on-warn fails on it', { ...BREACH, 'b.yaml': WARN_ONLY }, { 'fail-on-warn': 'true' }, 1],
-  [
-    'strict fails on a file that no policy is about',
-    { 'a.yaml': settings(true).replace('ConfigMap', 'Secret') },
-    { strict: 'true' },
-    1,
-  ],
-])('%s', (_, files, inputs, expected) => {
+  ([name], at) => at === 0 || name === 'no shell reads a path',
+)('%s', (_, files, inputs, expected) => {
   const { code, log } = job(files, inputs)
   expect(code, log).toBe(expected)
 })
 
-test.each<[string, Texts, Texts, string]>([
-  ['broken YAML', { 'deploy/broken.yaml': `${settings(true)}data: [` }, {}, 'broken'],
-  ['a chart without render', TO_RENDER, {}, '--render'],
+testVariants<[string, Texts, Texts, string]>(
   [
-    'a chart host with a path',
-    {},
-    { render: 'true', 'chart-hosts': 'localhost\nlocalhost/a' },
-    'without a path',
+    ['broken YAML', { 'deploy/broken.yaml': `${settings(true)}data: [` }, {}, 'broken'],
+    ['a chart without render', TO_RENDER, {}, '--render'],
+    [
+      'a chart host with a path',
+      {},
+      { render: 'true', 'chart-hosts': 'localhost\nlocalhost/a' },
+      'without a path',
+    ],
+    ['a missing path', {}, { paths: 'nowhere' }, 'nowhere'],
+    ['a missing baseline', {}, { baseline: 'nowhere' }, 'nowhere'],
+    ['a version without its zero', {}, { kubernetes: '1.3' }, '1.3'],
+    ['an unknown argument', {}, { args: '--strcit' }, 'strcit'],
+    ['an argument that prevents the scan', {}, { args: '--help' }, 'no report'],
+    ['a switch that is neither true nor false', {}, { strict: 'yes' }, 'expected true or false'],
+    ['a folder for the SARIF file', {}, { 'sarif-file': 'deploy' }, 'cannot write deploy'],
   ],
-  ['a missing path', {}, { paths: 'nowhere' }, 'nowhere'],
-  ['a missing baseline', {}, { baseline: 'nowhere' }, 'nowhere'],
-  ['a version without its zero', {}, { kubernetes: '1.3' }, '1.3'],
-  ['an unknown argument', {}, { args: '--strcit' }, 'strcit'],
-  ['an argument that prevents the scan', {}, { args: '--help' }, 'no report'],
-  ['a switch that is neither true nor false', {}, { strict: 'yes' }, 'expected true or false'],
-  ['a folder for the SARIF file', {}, { 'sarif-file': 'deploy' }, 'cannot write deploy'],
-])('%s ends with 2, and says why', (_, files, inputs, cause) => {
+  ([name], at) => at === 0 || name === 'an argument that prevents the scan',
+)('%s ends with 2, and says why', (_, files, inputs, cause) => {
   const { code, outputs, errors, summary } = job(files, inputs)
   expect([code, outputs['exit-code']]).toEqual([2, '2'])
   expect(errors.join('\n')).toContain(cause)

@@ -17,15 +17,23 @@ const { version, devDependencies } = JSON.parse(readFileSync(`${ROOT}/package.js
 
 let tarball: string
 let prefix: Scratch
-/** A project for Cloudflare from the packed file, after a real install. Its build needs wrangler. */
+/** A project for Cloudflare from the packed file. */
 let deployment: Scratch
-const dependency = (name: string) => deployment.path(`node_modules/${name}`)
+
+/** Installs the project's dependencies, unless a test before has. Its build needs wrangler. */
+function installDependencies(): void {
+  if (!existsSync(deployment.path('node_modules'))) deployment.output('npm', 'install')
+}
+
+function dependency(name: string): string {
+  installDependencies()
+  return deployment.path(`node_modules/${name}`)
+}
 
 beforeAll(() => {
   tarball = home.path(copyPackedFile(home))
   prefix = globally(home, 'install', '--global', tarball)
   deployment = initProject(home, prefix.path('bin/countersign'), 'cloudflare')
-  deployment.output('npm', 'install')
 })
 
 describe('the packed file', () => {
@@ -57,6 +65,7 @@ describe('the packed file', () => {
     ...FULL_ONLY,
     timeout: INSTALL_MS,
   }, () => {
+    installDependencies()
     const next = folder('next')
     next.output('tar', '-xzf', tarball)
     next.write({ 'package/docs/new.md': 'new' })
