@@ -3,12 +3,13 @@ import { IN_TOTO } from '#shared/signature/dsse.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { describeVariants, pairWith } from '#test/runner/variants.ts'
+import { describeVariants, pairWith, testVariants } from '#test/runner/variants.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   COSIGN_2,
   COSIGN_3,
   COSIGN_3_CONFIGURED,
+  isMainWriter,
   KEY_TYPES,
   LACKS_SIGNERS,
   type Pushed,
@@ -80,7 +81,10 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
   }
 
   describe.each(REGISTRIES)('on %s', (registry) => {
-    describeVariants(WRITERS.toReversed(), pairWith(REGISTRIES, registry))(
+    const isPaired = pairWith(REGISTRIES, registry)
+    const isMain = (writer: Writer, at: number) => isPaired(writer, at) && isMainWriter(writer)
+
+    describeVariants(WRITERS.toReversed(), isMain)(
       'a referrer by oras that $name signs',
       (writer) => {
         const sign = (referrer: string, key = 'ours') =>
@@ -123,7 +127,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
 
     describeVariants(
       [...WRITERS.filter(({ layout }) => layout !== 'oci-1-1'), COSIGN_3_CONFIGURED],
-      pairWith(REGISTRIES, registry),
+      isMain,
     )('with $name', (writer) => {
       let good: Pushed
       beforeAll(async () => {
@@ -184,7 +188,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
       })
     })
 
-    describeVariants([COSIGN_2, COSIGN_3, COSIGN_3_CONFIGURED], pairWith(REGISTRIES, registry))(
+    describeVariants([COSIGN_2, COSIGN_3, COSIGN_3_CONFIGURED], isMain)(
       'of three by $name',
       (writer) => {
         const newestIs = (version: string): Expected =>
@@ -205,7 +209,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           },
         )
 
-        test.each(ROWS)(
+        testVariants(ROWS, ({ newest }) => newest === 'critical')(
           'the last is read where no time is signed: $newest',
           async ({ newest, others }) => {
             const image = await signers.push(registry, 'own')

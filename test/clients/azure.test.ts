@@ -111,7 +111,7 @@ describeSigning('Azure Key Vault, as the fake has it', [], () => {
     )
   })
 
-  test.each([
+  testVariants([
     { kind: 'P-256', version: 3 },
     { kind: 'P-384', version: 2 },
     { kind: 3072, version: 2 },

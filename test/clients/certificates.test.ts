@@ -10,7 +10,6 @@ import {
   mintRoot,
   NOTARY_NAME,
   pemOf,
-  UNTIL_TOMORROW,
   VALID,
 } from '#test/fakes/pki.ts'
 import { describeVariants, pairWith } from '#test/runner/variants.ts'
@@ -19,6 +18,7 @@ import {
   COSIGN_2,
   COSIGN_3,
   COSIGN_3_TAGS,
+  isMainWriter,
   LACKS_SIGNERS,
   type Signers,
   startSigners,
@@ -26,15 +26,14 @@ import {
 import { type Expected, type Judge, startJudges } from './parts/judges.ts'
 import { REGISTRIES } from './parts/registries.ts'
 
-const validity = UNTIL_TOMORROW
-const root = mintRoot({ validity })
-const intermediate = mintIntermediate(root, { validity })
-const foreign = mintRoot({ validity, keyName: 'foreign', subject: NOTARY_NAME('foreign') })
+const root = mintRoot()
+const intermediate = mintIntermediate(root)
+const foreign = mintRoot({ keyName: 'foreign', subject: NOTARY_NAME('foreign') })
 const extra = [extension('2.5.29.17', der.sequence(uri('https://ci.example.com/shop')))]
 const FILES = {
-  leaf: [mint({ issuer: intermediate, validity, extra })],
+  leaf: [mint({ issuer: intermediate, extra })],
   expired: [mint({ issuer: intermediate, validity: [VALID[0], new Date('2025-02-01')], extra })],
-  stranger: [mint({ issuer: foreign, validity, extra })],
+  stranger: [mint({ issuer: foreign, extra })],
   chain: [intermediate, root],
   root: [root],
   foreign: [foreign],
@@ -91,79 +90,79 @@ describe.skipIf(LACKS_SIGNERS)('certificates of one’s own', () => {
   afterAll(() => workspace.close())
 
   describe.each(REGISTRIES)('on %s', (registry) => {
-    describeVariants([COSIGN_2, COSIGN_3, COSIGN_3_TAGS], pairWith(REGISTRIES, registry))(
-      'with $name',
-      (writer) => {
-        const isBundle = writer.layout === 'bundle'
-        test.each<Row>([
-          {
-            name: 'one under the trusted chain counts',
-            policy: 'chain',
-            signs: ['leaf', 'chain'],
-            good: true,
-          },
-          { name: 'the pinned one counts', policy: 'pinned', signs: ['leaf', 'chain'], good: true },
-          {
-            name: 'one under the trusted root counts where the layout carries the intermediate',
-            policy: 'root',
-            signs: ['leaf', 'chain'],
-            good: !isBundle,
-            says: isBundle ? MISSING : undefined,
-          },
-          {
-            name: 'one without its intermediate does not',
-            policy: 'root',
-            signs: ['leaf'],
-            good: false,
-            says: MISSING,
-          },
-          {
-            name: 'one of another authority does not',
-            policy: 'chain',
-            signs: ['stranger', 'foreign'],
-            good: false,
-            says: MISSING,
-          },
-          {
-            name: 'an expired one does not',
-            policy: 'chain',
-            signs: ['expired'],
-            good: false,
-            says: EXPIRED,
-          },
-          {
-            name: 'an expired one that is pinned with its chain does not',
-            policy: 'expired',
-            signs: ['expired'],
-            good: false,
-            says: EXPIRED,
-          },
-          {
-            name: 'an expired one that is pinned alone counts as a key',
-            policy: 'expired-alone',
-            signs: ['expired'],
-            good: true,
-            cosignDiffers: 'cosign wants every certificate to be valid and to chain to a root',
-          },
-        ])('$name', async ({ policy, signs: [certificate, chain], name: _, ...expected }) => {
-          const { reference } = await signers.push(registry, policy)
-          const brought = `--certificate=${certificate}.crt ${chain ? `--certificate-chain=${chain}.crt` : ''}`
-          await signers.write(writer, `sign --key=signer.key ${brought}`, reference)
-          const { cert, certChain } = TRUSTS[policy]!
-          const trusted = isBundle
-            ? `--trusted-root=${certChain ?? 'foreign'}.json`
-            : `${cert ? `--certificate=${cert}.crt` : ''} ${certChain ? `--certificate-chain=${certChain}.crt` : ''}`
-          const anyone = '--certificate-identity-regexp=.* --certificate-oidc-issuer-regexp=.*'
-          const { warnings } = await judge(
-            reference,
-            signers.read(writer, `verify ${trusted} ${anyone}`, reference),
-            expected,
-          )
-          expect(
-            warnings.includes(`attestor a: ${SIGNATURE_SAYS.onlyKeyIsChecked('2025-02-01')}`),
-          ).toBe(cert === 'expired')
-        })
-      },
-    )
+    describeVariants(
+      [COSIGN_2, COSIGN_3, COSIGN_3_TAGS],
+      (writer, at) => isMainWriter(writer) && pairWith(REGISTRIES, registry)(writer, at),
+    )('with $name', (writer) => {
+      const isBundle = writer.layout === 'bundle'
+      test.each<Row>([
+        {
+          name: 'one under the trusted chain counts',
+          policy: 'chain',
+          signs: ['leaf', 'chain'],
+          good: true,
+        },
+        { name: 'the pinned one counts', policy: 'pinned', signs: ['leaf', 'chain'], good: true },
+        {
+          name: 'one under the trusted root counts where the layout carries the intermediate',
+          policy: 'root',
+          signs: ['leaf', 'chain'],
+          good: !isBundle,
+          says: isBundle ? MISSING : undefined,
+        },
+        {
+          name: 'one without its intermediate does not',
+          policy: 'root',
+          signs: ['leaf'],
+          good: false,
+          says: MISSING,
+        },
+        {
+          name: 'one of another authority does not',
+          policy: 'chain',
+          signs: ['stranger', 'foreign'],
+          good: false,
+          says: MISSING,
+        },
+        {
+          name: 'an expired one does not',
+          policy: 'chain',
+          signs: ['expired'],
+          good: false,
+          says: EXPIRED,
+        },
+        {
+          name: 'an expired one that is pinned with its chain does not',
+          policy: 'expired',
+          signs: ['expired'],
+          good: false,
+          says: EXPIRED,
+        },
+        {
+          name: 'an expired one that is pinned alone counts as a key',
+          policy: 'expired-alone',
+          signs: ['expired'],
+          good: true,
+          cosignDiffers: 'cosign wants every certificate to be valid and to chain to a root',
+        },
+      ])('$name', async ({ policy, signs: [certificate, chain], name: _, ...expected }) => {
+        const { reference } = await signers.push(registry, policy)
+        const brought = `--certificate=${certificate}.crt ${chain ? `--certificate-chain=${chain}.crt` : ''}`
+        await signers.write(writer, `sign --key=signer.key ${brought}`, reference)
+        const { cert, certChain } = TRUSTS[policy]!
+        const trusted = isBundle
+          ? `--trusted-root=${certChain ?? 'foreign'}.json`
+          : `${cert ? `--certificate=${cert}.crt` : ''} ${certChain ? `--certificate-chain=${certChain}.crt` : ''}`
+        const anyone = '--certificate-identity-regexp=.* --certificate-oidc-issuer-regexp=.*'
+        const { warnings } = await judge(
+          reference,
+          signers.read(writer, `verify ${trusted} ${anyone}`, reference),
+          expected,
+        )
+        expect(
+          warnings.includes(`attestor a: ${SIGNATURE_SAYS.onlyKeyIsChecked('2025-02-01')}`),
+        ).toBe(cert === 'expired')
+      })
+    })
   })
 })

@@ -19,6 +19,7 @@ import {
 } from '#test/fakes/google/logins.ts'
 import { type FakeGoogle, startGoogle } from '#test/fakes/google/server.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   cosign,
   countersign,
@@ -115,7 +116,7 @@ describeSigning('Google Cloud KMS, as the fake has it', [], () => {
     },
   )
 
-  test.each([
+  testVariants([
     { algorithm: 'EC_SIGN_P256_SHA256', layout: 'bundle' },
     { algorithm: 'EC_SIGN_P384_SHA384', layout: 'tag' },
     { algorithm: 'RSA_SIGN_PKCS1_2048_SHA256', layout: 'bundle' },

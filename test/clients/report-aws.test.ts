@@ -1,9 +1,10 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect } from 'vitest'
 import { streamOf } from '#test/cli/commands/report-logs.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { eventWith } from '#test/fakes/sink.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { serveMoto } from './parts/moto.ts'
 
 const GROUP = '/aws/lambda/countersign-prod-validate'
@@ -54,20 +55,23 @@ describe.skipIf(['aws', 'moto_server'].some(isMissing))('report on what the AWS 
 
   const FILTER = `filter-log-events --log-group-name ${GROUP}`
 
-  test.each([
-    FILTER,
-    `${FILTER} --query events[].message`,
-    `${FILTER} --output text`,
-    `get-log-events --log-group-name ${GROUP} --log-stream-name ${STREAM}`,
-    `tail ${GROUP} --since 1d`,
-    `tail ${GROUP} --since 1d --format json`,
-  ])('has every event of logs %s', async (line) => {
+  testVariants(
+    [
+      FILTER,
+      `${FILTER} --query events[].message`,
+      `${FILTER} --output text`,
+      `get-log-events --log-group-name ${GROUP} --log-stream-name ${STREAM}`,
+      `tail ${GROUP} --since 1d`,
+      `tail ${GROUP} --since 1d --format json`,
+    ],
+    (line, at) => at === 0 || line.endsWith('--since 1d'),
+  )('has every event of logs %s', async (line) => {
     const { code, out, err } = await report(await logs(line))
     expect([code, err]).toEqual([0, ''])
     expect(JSON.parse(out).results).toMatchObject(EVENTS)
   })
 
-  test.each([
+  testVariants([
     `${FILTER} --max-items 4`,
     `${FILTER} --max-items 4 --output text`,
     `${FILTER} --limit 4`,

@@ -70,7 +70,7 @@ describeSigning('signing with AWS, as moto has it', ['moto_server'], () => {
   )
 
   // AWS signs digests, of a message of any size. moto does not, so the embedded KMS stands in.
-  test.each(['ECC_NIST_P256', 'RSA_2048'] as const)('a digest is signed by %s', async (spec) => {
+  testVariants(['ECC_NIST_P256', 'RSA_2048'] as const)('a digest is signed by %s', async (spec) => {
     const kms = await startKms()
     workspace.onClose(() => kms.close())
     await kms.createKey({ spec, usage: 'SIGN_VERIFY', alias: 'alias/large' })

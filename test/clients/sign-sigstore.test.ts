@@ -134,11 +134,15 @@ describeSigning(
       await roundTrip(await newImage(), signer, keyless, { BROWSER: browser }, STAMPED)
     })
 
-    testVariants(['bundle', 'tag'])('a timestamp alone dates a keyless %s', async (layout) => {
-      const signer = `--signing-config services.json --no-tlog-upload --layout ${layout} ${ROOT}`
-      const env = { SIGSTORE_ID_TOKEN: issuer.token() }
-      await roundTrip(await newImage(), signer, `${keyless} --insecure-ignore-tlog`, env, STAMPED)
-    })
+    test.each(['bundle', 'tag'])(
+      'a timestamp alone dates a keyless %s',
+      FULL_ONLY,
+      async (layout) => {
+        const signer = `--signing-config services.json --no-tlog-upload --layout ${layout} ${ROOT}`
+        const env = { SIGSTORE_ID_TOKEN: issuer.token() }
+        await roundTrip(await newImage(), signer, `${keyless} --insecure-ignore-tlog`, env, STAMPED)
+      },
+    )
 
     testVariants([
       ['P-256', 256],
@@ -278,21 +282,25 @@ describeSigning(
       expect(await judge(images, JSON.stringify(policy))).toBe('pass fail')
     })
 
-    test('audit --signers tells the known from the unknown keys of cosign 2', async () => {
-      const images = [await newImage(), await newImage()]
-      for (const [at, image] of images.entries()) {
-        await passes(cosign(2, `generate-key-pair --output-key-prefix signer${at}`))
-        await passes(cosign(2, `sign --yes --tlog-upload=false --key signer${at}.key ${image}`))
-      }
-      const release = readFileSync(path.join(workspace.folder, 'signer0.pub'), 'utf8')
-      const policy = policyText({ release, audit: '', other: '' })
-      const report: SignersReport = JSON.parse(
-        await passes(audit(images, policy, '--signers', '-o', 'json')),
-      )
-      const listed = report.owners.flatMap((owner) => owner.images)
-      const statuses = images.map((image) => listed.find((each) => each.image === image)?.status)
-      expect(statuses).toEqual(['known-key', 'unknown-key'])
-    })
+    test(
+      'audit --signers tells the known from the unknown keys of cosign 2',
+      FULL_ONLY,
+      async () => {
+        const images = [await newImage(), await newImage()]
+        for (const [at, image] of images.entries()) {
+          await passes(cosign(2, `generate-key-pair --output-key-prefix signer${at}`))
+          await passes(cosign(2, `sign --yes --tlog-upload=false --key signer${at}.key ${image}`))
+        }
+        const release = readFileSync(path.join(workspace.folder, 'signer0.pub'), 'utf8')
+        const policy = policyText({ release, audit: '', other: '' })
+        const report: SignersReport = JSON.parse(
+          await passes(audit(images, policy, '--signers', '-o', 'json')),
+        )
+        const listed = report.owners.flatMap((owner) => owner.images)
+        const statuses = images.map((image) => listed.find((each) => each.image === image)?.status)
+        expect(statuses).toEqual(['known-key', 'unknown-key'])
+      },
+    )
 
     test('what Fulcio and Rekor refuse is told, without the token', async () => {
       const image = await newImage()
@@ -354,12 +362,15 @@ describeSigning('signing with public logs, all rerouted to this machine', ['scri
     writeKey('key')
   })
 
-  test.each([
-    ['keyless', '', [FULCIO, REKOR]],
-    ['keyless without a log', '--no-tlog-upload', [FULCIO]],
-    ['a key and --tlog-upload', '--key key.key --tlog-upload', [REKOR]],
-    ['a key and the URL of the log', `--key key.key --rekor-url https://${REKOR}`, [REKOR]],
-  ])('%s publishes nothing without --yes', async (_, flags, named) => {
+  testVariants(
+    [
+      ['keyless', '', [FULCIO, REKOR]],
+      ['keyless without a log', '--no-tlog-upload', [FULCIO]],
+      ['a key and --tlog-upload', '--key key.key --tlog-upload', [REKOR]],
+      ['a key and the URL of the log', `--key key.key --rekor-url https://${REKOR}`, [REKOR]],
+    ],
+    (_, at) => at === 0 || at === 2,
+  )('%s publishes nothing without --yes', async (_, flags, named) => {
     calls.length = 0
     const { code, stderr } = await countersign(`sign ${await newImage()} ${flags}`, { env })
     expect({ code, calls }).toEqual({ code: 2, calls: [] })

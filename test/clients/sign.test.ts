@@ -16,6 +16,7 @@ import {
   inTerminal,
   KEY_KINDS,
   LAYOUTS,
+  type Layout,
   newImage,
   newTarget,
   passes,
@@ -43,6 +44,8 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
   )('as $layout on $registry', ({ registry, layout }) => {
     const sign = (line: string) => passes(countersign(`${line} --layout ${layout}`))
 
+    const mainAs = (main: Layout) => (layout === main ? {} : FULL_ONLY)
+
     // A registry does not read what it stores, so one of them gets every kind of key.
     const kinds = registry === 'olareg' ? KEY_KINDS : KEY_KINDS.slice(0, 1)
 
@@ -60,21 +63,25 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
       }
     })
 
-    test('annotations are signed, and other keys and values do not pass', async () => {
-      const image = await newImage(registry)
-      await sign(`sign -a stage=prod -a url=a=b ${image} --key P-256.key`)
-      const both = (annotation: string) =>
-        Promise.all([
-          countersign(`verify ${image} --key P-256.pub -a ${annotation}`),
-          cosign(layout === 'tag' ? 2 : 3, `verify ${image} ${UNLOGGED} -a ${annotation}`),
-        ])
-      expect(await both('stage=prod')).toMatchObject([{ code: 0 }, { code: 0 }])
-      expect((await both('stage=test')).map(({ code }) => code)).not.toContain(0)
-      await passes(countersign(`verify ${image} --key P-256.pub -a url=a=b`))
-      await expectVerdict(image, 'other.pub', layout, false)
-    })
+    test(
+      'annotations are signed, and other keys and values do not pass',
+      mainAs('bundle'),
+      async () => {
+        const image = await newImage(registry)
+        await sign(`sign -a stage=prod -a url=a=b ${image} --key P-256.key`)
+        const both = (annotation: string) =>
+          Promise.all([
+            countersign(`verify ${image} --key P-256.pub -a ${annotation}`),
+            cosign(layout === 'tag' ? 2 : 3, `verify ${image} ${UNLOGGED} -a ${annotation}`),
+          ])
+        expect(await both('stage=prod')).toMatchObject([{ code: 0 }, { code: 0 }])
+        expect((await both('stage=test')).map(({ code }) => code)).not.toContain(0)
+        await passes(countersign(`verify ${image} --key P-256.pub -a url=a=b`))
+        await expectVerdict(image, 'other.pub', layout, false)
+      },
+    )
 
-    test('--recursive signs an index and each of its images', async () => {
+    test('--recursive signs an index and each of its images', mainAs('bundle'), async () => {
       const target = newTarget(registry)
       const { index, platforms } = await pushMultiArchImage(target, { text: 'many', tag: '1' })
       await sign(`sign ${target.name}:1 --key P-256.key --recursive`)
@@ -83,26 +90,35 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
       }
     })
 
-    test('cosign and we add to what the other wrote, and a second run adds nothing', async () => {
-      const image = await newImage(registry)
-      const theirs = `${OFFLINE} --new-bundle-format=${layout === 'bundle'} --key theirs.key`
-      await passes(cosign(3, `sign ${theirs} ${image}`))
-      await sign(`sign ${image} --key P-256.key`)
-      await passes(cosign(3, `sign ${theirs} -a second=yes ${image}`))
-      await expectVerdict(image, 'P-256.pub', layout)
-      const found = JSON.parse(
-        await passes(countersign(`verify ${image} --key theirs.pub -o json`)),
-      )
-      expect(found.attestors[0].signatures).toHaveLength(3)
+    test(
+      'cosign and we add to what the other wrote, and a second run adds nothing',
+      mainAs('tag'),
+      async () => {
+        const image = await newImage(registry)
+        const theirs = `${OFFLINE} --new-bundle-format=${layout === 'bundle'} --key theirs.key`
+        await passes(cosign(3, `sign ${theirs} ${image}`))
+        await sign(`sign ${image} --key P-256.key`)
+        await passes(cosign(3, `sign ${theirs} -a second=yes ${image}`))
+        await expectVerdict(image, 'P-256.pub', layout)
+        const found = JSON.parse(
+          await passes(countersign(`verify ${image} --key theirs.pub -o json`)),
+        )
+        expect(found.attestors[0].signatures).toHaveLength(3)
 
-      const env = { COSIGN_PASSWORD: '' }
-      for (const key of ['P-256.key', 'theirs.key']) {
-        const line = `sign ${image} --key ${key} --layout ${layout} -o json`
-        const { code, stdout, stderr } = await countersign(line, { env })
-        expect([code, stderr.trimEnd().split('\n')]).toEqual([0, [expect.stringContaining(image)]])
-        expect(JSON.parse(stdout).images).toMatchObject([{ reference: image, status: 'unchanged' }])
-      }
-    })
+        const env = { COSIGN_PASSWORD: '' }
+        for (const key of ['P-256.key', 'theirs.key']) {
+          const line = `sign ${image} --key ${key} --layout ${layout} -o json`
+          const { code, stdout, stderr } = await countersign(line, { env })
+          expect([code, stderr.trimEnd().split('\n')]).toEqual([
+            0,
+            [expect.stringContaining(image)],
+          ])
+          expect(JSON.parse(stdout).images).toMatchObject([
+            { reference: image, status: 'unchanged' },
+          ])
+        }
+      },
+    )
 
     // With the referrers API no tag is shared, and olareg itself loses referrers that arrive at once.
     if (layout === 'tag' || registry !== 'olareg')
@@ -114,18 +130,22 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
         for (const name of names) await passes(countersign(`verify ${image} --key ${name}.pub`))
       })
 
-    test('COSIGN_REPOSITORY takes the signature, and a policy with that source finds it', async () => {
-      const image = await newImage(registry)
-      const env = { COSIGN_REPOSITORY: newTarget(registry).name }
-      await passes(countersign(`sign ${image} --key P-256.key --layout ${layout}`, { env }))
-      const publicKey = readFileSync(path.join(workspace.folder, 'P-256.pub'), 'utf8')
-      const source = `$&\n        source: {repository: "${env.COSIGN_REPOSITORY}"}`
-      workspace.write('policy.yaml', renderPolicy({ publicKey }).replace('cosign:', source))
-      await passes(countersign(`verify ${image} --policy policy.yaml`))
-      // cosign looks for bundles in another repository from 3.1 on.
-      if (layout === 'tag') await passes(cosign(3, `verify ${image} ${UNLOGGED}`, env))
-      await expectVerdict(image, 'P-256.pub', layout, false)
-    })
+    test(
+      'COSIGN_REPOSITORY takes the signature, and a policy with that source finds it',
+      mainAs('tag'),
+      async () => {
+        const image = await newImage(registry)
+        const env = { COSIGN_REPOSITORY: newTarget(registry).name }
+        await passes(countersign(`sign ${image} --key P-256.key --layout ${layout}`, { env }))
+        const publicKey = readFileSync(path.join(workspace.folder, 'P-256.pub'), 'utf8')
+        const source = `$&\n        source: {repository: "${env.COSIGN_REPOSITORY}"}`
+        workspace.write('policy.yaml', renderPolicy({ publicKey }).replace('cosign:', source))
+        await passes(countersign(`verify ${image} --policy policy.yaml`))
+        // cosign looks for bundles in another repository from 3.1 on.
+        if (layout === 'tag') await passes(cosign(3, `verify ${image} ${UNLOGGED}`, env))
+        await expectVerdict(image, 'P-256.pub', layout, false)
+      },
+    )
   })
 
   test.each(LAYOUTS)('an SBOM of 20 MB is attested as a %s', FULL_ONLY, async (layout) => {
@@ -140,7 +160,7 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     expect(JSON.parse(statementsIn(output)[0]!).predicate.components).toHaveLength(20_000)
   })
 
-  test.each(REGISTRIES)('on %s, a referrer of oras stays beside ours', async (registry) => {
+  testVariants(REGISTRIES)('on %s, a referrer of oras stays beside ours', async (registry) => {
     const image = await newImage(registry)
     const oras = (line: string) => passes(workspace.run('oras', `${line} --plain-http`.split(' ')))
     await oras(`attach --artifact-type application/example ${image} review.json`)
@@ -151,7 +171,7 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     ).toEqual(['application/example', 'application/vnd.dev.sigstore.bundle.v0.3+json'])
   })
 
-  test('cosign 2 reads a bundle when it is told to', async () => {
+  test('cosign 2 reads a bundle when it is told to', FULL_ONLY, async () => {
     const image = await newImage()
     await passes(countersign(`sign ${image} --key P-256.key`))
     workspace.write('none.json', {
@@ -162,13 +182,16 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     )
   })
 
-  test.each([
-    ['custom', 'bundle', 'any text\n'],
-    ['spdx', 'tag', 'SPDXVersion: SPDX-2.3\n'],
-    ['spdxjson', 'bundle', '{"spdxVersion":"SPDX-2.3"}'],
-    ['cyclonedx', 'tag', '{"bomFormat":"CycloneDX"}'],
-    ['openvex', 'bundle', '{"statements":[]}'],
-  ])('--type %s as %s gives the statement that cosign gives', async (type, layout, text) => {
+  testVariants(
+    [
+      ['custom', 'bundle', 'any text\n'],
+      ['spdx', 'tag', 'SPDXVersion: SPDX-2.3\n'],
+      ['spdxjson', 'bundle', '{"spdxVersion":"SPDX-2.3"}'],
+      ['cyclonedx', 'tag', '{"bomFormat":"CycloneDX"}'],
+      ['openvex', 'bundle', '{"statements":[]}'],
+    ],
+    ([type]) => type === 'cyclonedx',
+  )('--type %s as %s gives the statement that cosign gives', async (type, layout, text) => {
     const image = await newImage()
     const what = `${image} --key theirs.key --type ${type} --predicate ${workspace.write('p', text)}`
     await passes(cosign(3, `attest ${what} ${OFFLINE} --new-bundle-format=${layout === 'bundle'}`))
@@ -180,22 +203,25 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     expect(ours).toEqual(theirs)
   })
 
-  test.each([2, 3] as const)('a key file of cosign %s opens with its password', async (version) => {
-    const image = await newImage()
-    const env = { COSIGN_PASSWORD: 'pässword with spaces' }
-    await passes(cosign(version, `generate-key-pair --output-key-prefix v${version}`, env))
-    const wrong = await countersign(`sign ${image} --key v${version}.key`, {
-      env: { COSIGN_PASSWORD: '' },
-    })
-    expect(wrong).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining(SIGN_SAYS.wrongPassword),
-    })
-    await passes(countersign(`sign ${image} --key v${version}.key`, { env }))
-    await expectVerdict(image, `v${version}.pub`, 'bundle')
-  })
+  testVariants([2, 3] as const, (version) => version === 3)(
+    'a key file of cosign %s opens with its password',
+    async (version) => {
+      const image = await newImage()
+      const env = { COSIGN_PASSWORD: 'pässword with spaces' }
+      await passes(cosign(version, `generate-key-pair --output-key-prefix v${version}`, env))
+      const wrong = await countersign(`sign ${image} --key v${version}.key`, {
+        env: { COSIGN_PASSWORD: '' },
+      })
+      expect(wrong).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining(SIGN_SAYS.wrongPassword),
+      })
+      await passes(countersign(`sign ${image} --key v${version}.key`, { env }))
+      await expectVerdict(image, `v${version}.pub`, 'bundle')
+    },
+  )
 
-  test.each([2, 3] as const)(
+  testVariants([2, 3] as const, (version) => version === 3)(
     "verify's advice for an index works with cosign %s",
     async (version) => {
       const target = newTarget('docker-registry')

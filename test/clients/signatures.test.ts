@@ -1,12 +1,14 @@
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, pairWith } from '#test/runner/variants.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import {
   COSIGN_2,
   COSIGN_2_BUNDLES,
   COSIGN_3,
+  isMainWriter,
   KEY_TYPES,
   LACKS_SIGNERS,
   type Pushed,
@@ -64,14 +66,19 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
     // A registry does not read what it stores, so one of them gets every kind of key.
     const keys = registry === 'olareg' ? ['p256', 'p384', 'p521', 'rsa3072'] : ['p256']
 
-    describeVariants(WRITERS, pairWith(REGISTRIES, registry))('with $name', (writer) => {
+    const isPaired = pairWith(REGISTRIES, registry)
+    const isMain = (writer: Writer, at: number) =>
+      isPaired(writer, at) && (isMainWriter(writer) || writer.layout === 'oci-1-1')
+
+    describeVariants(WRITERS, isMain)('with $name', (writer) => {
+      const further = isMainWriter(writer) ? {} : FULL_ONLY
       const signed = async (folder: string, flags = '--key=p256.key') => {
         const image = await signers.push(registry, folder)
         await signers.write(writer, `sign ${flags}`, image.reference)
         return image
       }
 
-      describeVariants(keys, (key) => key === 'p256' || writer === COSIGN_3)(
+      describeVariants(keys, (key) => key === 'p256' || (key === 'rsa3072' && writer === COSIGN_3))(
         'a signature by %s',
         (key) => {
           let good: Pushed
@@ -102,13 +109,13 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
         },
       )
 
-      test('a signature that was moved unchanged to the same image counts', async () => {
+      test('a signature that was moved unchanged to the same image counts', further, async () => {
         const same = await signers.push(registry, 'p256')
         await transplant(await signed('p256'), same, writer, UNCHANGED)
         await agree(writer, same, { good: true })
       })
 
-      test('a signature by another key counts only beside ours', async () => {
+      test('a signature by another key counts only beside ours', further, async () => {
         const image = await signed('p256', '--key=stranger.key')
         await agree(writer, image, { good: false, says: SIGNATURE_SAYS.wrongKey('.*') })
         const both = await signed('p256', '--key=stranger.key')
@@ -124,7 +131,7 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
         await judge(both.reference, byCosign, { good: true })
       })
 
-      test('what is signed with Ed25519 verifies nowhere, being Ed25519ph', async () => {
+      test('what is signed with Ed25519 verifies nowhere, being Ed25519ph', further, async () => {
         const image = await signed('ed25519', '--key=ed25519.key')
         await agree(
           writer,
@@ -150,16 +157,20 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
           good: false,
           says: SIGNATURE_SAYS.otherAnnotation('stage', 'nothing', 'prod'),
         },
-      ])('signed with "$flags", the annotation is there: $good', async ({ flags, ...usual }) => {
-        const expected = writer === COSIGN_2_BUNDLES ? DROPS_ANNOTATIONS : usual
-        await agree(
-          writer,
-          await signed('annotated', `--key=p256.key ${flags}`),
-          expected,
-          'p256',
-          '-a stage=prod',
-        )
-      })
+      ])(
+        'signed with "$flags", the annotation is there: $good',
+        further,
+        async ({ flags, ...usual }) => {
+          const expected = writer === COSIGN_2_BUNDLES ? DROPS_ANNOTATIONS : usual
+          await agree(
+            writer,
+            await signed('annotated', `--key=p256.key ${flags}`),
+            expected,
+            'p256',
+            '-a stage=prod',
+          )
+        },
+      )
     })
 
     describeVariants([COSIGN_2, COSIGN_3], pairWith(REGISTRIES, registry))(

@@ -222,18 +222,22 @@ describe.skipIf(['vault', 'etcd', 'kube-apiserver', 'kubectl'].some(isMissing))(
       return workspace.write(file, await kubectl(`create token ${line}`))
     }
 
-    test('a server logs in again when its token has ended, with the file as it is then', async () => {
-      const tokenFile = await writeAccountToken(undefined, 'projected')
-      const { admit } = await start(SERVE, { kubernetes: { role: 'brief', tokenFile } })
-      expect(await admit()).toBe('admitted')
-      await outlive('4s')
-      expect(await admit()).toBe('admitted')
-      await writeAccountToken('stranger --audience=vault', 'projected')
-      await outlive('4s')
-      expect(await admit()).toMatch(
-        `${VAULT_SAYS.loginTo('brief', 'kubernetes')}: ${VAULT_SAYS.loginRefused}`,
-      )
-    })
+    test(
+      'a server logs in again when its token has ended, with the file as it is then',
+      FULL_ONLY,
+      async () => {
+        const tokenFile = await writeAccountToken(undefined, 'projected')
+        const { admit } = await start(SERVE, { kubernetes: { role: 'brief', tokenFile } })
+        expect(await admit()).toBe('admitted')
+        await outlive('4s')
+        expect(await admit()).toBe('admitted')
+        await writeAccountToken('stranger --audience=vault', 'projected')
+        await outlive('4s')
+        expect(await admit()).toMatch(
+          `${VAULT_SAYS.loginTo('brief', 'kubernetes')}: ${VAULT_SAYS.loginRefused}`,
+        )
+      },
+    )
 
     test('a server logs in once, and again when its token is revoked', async () => {
       const listLeases = async () =>

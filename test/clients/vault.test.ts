@@ -1,7 +1,8 @@
-import { beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { cosign, describeSigning, hosts, newImage, passes, workspace } from './parts/signing.ts'
@@ -55,7 +56,7 @@ describeSigning('rotating a key in Vault', ['vault'], () => {
     }
   }
 
-  test.each(['ecdsa-p256', 'rsa-2048'])('what cosign signed with a key of %s', async (type) => {
+  testVariants(['ecdsa-p256', 'rsa-2048'])('what cosign signed with a key of %s', async (type) => {
     const key = `hashivault://${type}`
     const [old, both, recent] = [await newImage(), await newImage(), await newImage()]
     const images = [old, both, recent]

@@ -1,13 +1,15 @@
-import { suiteConfig } from '../runner/config.ts'
+import { SHARED_PROCESS, suiteConfig } from '../runner/config.ts'
 import { startFirst } from '../runner/order.ts'
 
 export default suiteConfig('test/clients', {
+  ...SHARED_PROCESS,
   ...startFirst('test/clients', [
     'verifiers',
     'sign-sigstore',
     'sign',
     'signatures',
     'attestations',
+    'guides',
   ]),
   testTimeout: 300_000,
   hookTimeout: 300_000,

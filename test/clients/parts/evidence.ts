@@ -46,6 +46,9 @@ export const WRITERS: readonly Writer[] = [
   { name: 'cosign 2 with OCI 1.1', program: 'cosign2', layout: 'oci-1-1' },
 ]
 
+/** Every run has these, since the others write the same layouts. */
+export const isMainWriter = (writer: Writer) => writer === COSIGN_2 || writer === COSIGN_3
+
 export const KEY_TYPES = {
   p256: () => generateKeyPairSync('ec', { namedCurve: 'P-256' }),
   p384: () => generateKeyPairSync('ec', { namedCurve: 'P-384' }),
