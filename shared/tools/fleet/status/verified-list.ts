@@ -19,6 +19,7 @@ import { formatSetupCommand } from '../rbac/verified-list.ts'
 import { asksFor, listVerifiedListConditions } from '../verified-list/conditions.ts'
 import { type Grant, reviewGrant } from '../verified-list/grant.ts'
 import { isUsable, type Lists, listHashes } from '../verified-list/hashes.ts'
+import { readMap } from '../digest-map/role.ts'
 import { type RecordedForecast, readForecast } from '../verified-list/recorded-forecast.ts'
 import { getAlarmSeconds } from '../verified-list/remaining.ts'
 import {
@@ -128,12 +129,16 @@ export async function examineVerifiedList(
   const isAsked = [...new Set([...hashes, ...older])].some((hash) => asksFor(stored, hash))
   const grant = await reviewGrant(client, found.entries, listVerifiedListConditions(stored))
   const ofGrant = grant && describeGrant(grant, cluster)
+  // What keeps the map from being read is reported with the map's other problems.
+  const map =
+    config.tags && found.forecast ? await readMap(client).catch(() => undefined) : undefined
   const isUsed = isAsked && ofGrant?.level !== 'fail'
   return {
     list: isUsed ? list : { ...list, state: 'unused' },
     problems: [...(ofGrant ? [ofGrant] : []), ...problems],
     // If every policy needs the functions, no webhook has a list to ask for.
-    forecast: isUsed || hashes.length === 0 ? readForecast(reader, files, found) : undefined,
+    forecast:
+      isUsed || hashes.length === 0 ? readForecast(reader, files, found, map?.tags) : undefined,
   }
 }
 

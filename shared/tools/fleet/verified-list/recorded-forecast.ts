@@ -2,6 +2,7 @@ import { readFields } from '../../../admission/dry-run/report.ts'
 import { toHex, utf8 } from '../../../bytes.ts'
 import { objectsAt, stringsAt } from '../../../json/fields.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
+import { formatMapRules, type MappedTag } from '../../webhook/digest-map/format.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import { describeRunning } from './confirm.ts'
 import { type Lists, listHashes } from './hashes.ts'
@@ -19,7 +20,11 @@ export interface RecordedForecast extends WorkloadCount {
 /** 48 bits, since the hash only has to notice changes. Whoever can forge it can write the rules. */
 const BASIS_CHARS = 12
 
-type Counted = Pick<StoredList, 'entries' | 'neededUntil'> & { count: WorkloadCount }
+type Counted = Pick<StoredList, 'entries' | 'neededUntil'> & {
+  count: WorkloadCount
+  /** The tags of the digest map. */
+  mapped: readonly MappedTag[]
+}
 
 /**
  * Returns the annotation for a count of these entries. It is the stored one if only its time would
@@ -28,7 +33,7 @@ type Counted = Pick<StoredList, 'entries' | 'neededUntil'> & { count: WorkloadCo
 export function formatForecast(
   subject: Subject,
   files: Lists,
-  { entries, neededUntil, count }: Counted,
+  { entries, neededUntil, count, mapped }: Counted,
   { stored, now }: { stored: string | undefined; now: number },
 ): string {
   const hashes = listHashes(files)
@@ -37,7 +42,7 @@ export function formatForecast(
   const figures = Object.entries({
     ...count,
     ...(end !== undefined && { until: formatEnd(end) }),
-    basis: hashBasis(subject, files, formatRules(own)),
+    basis: hashBasis(subject, files, formatRules(own), mapped),
   })
     .map((field) => field.join('='))
     .join(' ')
@@ -49,13 +54,14 @@ export function formatForecast(
 }
 
 /**
- * Returns the role's record if it was made for these files and the present rules, and no entry that
- * it relies on has expired.
+ * Returns the role's record if it was made for these files, the present rules and these mapped tags,
+ * and no entry that it relies on has expired.
  */
 export function readForecast(
   subject: Subject & { now: number },
   files: Lists,
   { role, forecast = '', edited }: StoredList,
+  mapped: readonly MappedTag[] = [],
 ): RecordedForecast | undefined {
   const fields = readFields(forecast)
   const readNumber = (key: string) => Number(/^\d+$/.exec(fields.get(key) ?? '')?.[0])
@@ -66,16 +72,21 @@ export function readForecast(
     comeBack <= workloads &&
     !Number.isNaN(time) &&
     (until === undefined || Date.parse(until) > subject.now) &&
-    fields.get('basis') === hashBasis(subject, files, objectsAt(role, 'rules'))
+    fields.get('basis') === hashBasis(subject, files, objectsAt(role, 'rules'), mapped)
   if (!isValid) return undefined
   const count = { workloads, comeBack, time: formatEnd(time) }
   return fields.has('ignoresNativePolicies') ? { ...count, ignoresNativePolicies: true } : count
 }
 
 /** Rules under other hashes are left out, because the webhooks of these files do not read them. */
-function hashBasis(subject: Subject, files: Lists, rules: readonly JsonObject[]): string {
+function hashBasis(
+  subject: Subject,
+  files: Lists,
+  rules: readonly JsonObject[],
+  mapped: readonly MappedTag[],
+): string {
   const hashes = listHashes(files)
   const own = rules.filter((rule) => stringsAt(rule, 'resources').some((it) => hashes.includes(it)))
-  const text = canonicalJson([describeRunning(subject), hashes, own])
+  const text = canonicalJson([describeRunning(subject), hashes, own, ...formatMapRules(mapped)])
   return toHex(subject.hash.sha256(utf8(text))).slice(0, BASIS_CHARS)
 }

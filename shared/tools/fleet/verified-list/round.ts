@@ -1,5 +1,6 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { CURRENT_NAME } from '../../webhook/verified-list/names.ts'
+import type { MappedTag } from '../../webhook/digest-map/format.ts'
 import type { MapRefresh } from '../digest-map/refresh.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
 import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
@@ -94,8 +95,9 @@ export async function verifyRound(
     carried.filter(({ hash }) => known.includes(hash)),
     true,
   )
+  const mapped = run.map.foresee({ ...renewed, hashes: listHashes(files) })
   const count =
-    run.mode === 'dry-run' ? undefined : await countWorkloads(run, { ...renewed, files }, warn)
+    run.mode === 'dry-run' ? undefined : await countWorkloads(run, { ...renewed, mapped }, warn)
   // The functions are asked last, because a deployment may replace them while images are verified.
   const functions = await confirmFiles(run)
   const running = describeRunning(run)
@@ -110,7 +112,12 @@ export async function verifyRound(
   // While the functions are down, the last count stays, and is valid as long as its entries are.
   const forecast = isConfirmed
     ? count &&
-      formatForecast(run, files, { ...renewed, count }, { stored: stored.forecast, now: clock.now })
+      formatForecast(
+        run,
+        files,
+        { ...renewed, count, mapped: mapped ?? run.map.tags },
+        { stored: stored.forecast, now: clock.now },
+      )
     : stored.forecast
   const served = new Set(updated.entries.map(({ hash }) => hash))
   const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
@@ -121,11 +128,14 @@ export async function verifyRound(
 /** A count that fails must not keep the entries from being renewed or revoked. */
 async function countWorkloads(
   run: Run,
-  { entries, results, files }: Pick<Round, 'entries' | 'results' | 'files'>,
+  {
+    entries,
+    results,
+    mapped,
+  }: Pick<Round, 'entries' | 'results'> & { mapped: readonly MappedTag[] | undefined },
   warn: (message: string) => void,
 ): Promise<WorkloadCount | undefined> {
   try {
-    const mapped = run.map.foresee({ entries, results, hashes: listHashes(files) })
     return await results.count?.(run, entries, mapped)
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'counting')
