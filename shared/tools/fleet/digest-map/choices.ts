@@ -18,7 +18,7 @@ import { getOwnerId, type OwnerChoices, type PinnedPod } from './update.ts'
 
 interface Search {
   owner: TagOwner
-  /** The name of its turn, which says what registries it asks. */
+  /** The name of its turn, which says what registries it asks. Empty if no Pod can be mapped. */
   name: string
   stored: readonly Pinned[]
   running: readonly Pinned[]
@@ -43,24 +43,26 @@ export function planChoices(
 ) {
   const resolve = createImageResolver(ports)
   const byOwner = grouped(mapped, getOwnerId)
-  const searches = owners.flatMap((owner): Search[] => {
-    const [name] = owner.pods.flatMap(
+  const searches = owners.map((owner): Search => {
+    const [name = ''] = owner.pods.flatMap(
       ({ pin }) => toEntryName(owner.namespace, objectAt(pin(new Map()), 'spec')) ?? [],
     )
-    if (name === undefined) return []
     const own = byOwner.get(getOwnerId(owner)) ?? []
     const stored = pinPods(owner, new Map(own.map(({ tag, digest }) => [tag, digest])), checks)
     for (const { candidate } of stored) checks.addFormer(candidate)
-    return [{ owner, name, stored, running: [], today: [], unresolved: NOT_REACHED }]
+    const unresolved = name === '' ? undefined : NOT_REACHED
+    return { owner, name, stored, running: [], today: [], unresolved }
   })
-  const tasks = searches.map(
-    (search): Task => ({
-      name: search.name,
-      until: undefined,
-      isUnused: false,
-      run: () => runSearch(search, { checks, resolve, signal: ports.signal }),
-    }),
-  )
+  const tasks = searches
+    .filter(({ name }) => name !== '')
+    .map(
+      (search): Task => ({
+        name: search.name,
+        until: undefined,
+        isUnused: false,
+        run: () => runSearch(search, { checks, resolve, signal: ports.signal }),
+      }),
+    )
   return { tasks, finish: () => finishSearches(searches, checks) }
 }
 
@@ -120,7 +122,7 @@ function finishSearches(searches: readonly Search[], checks: Checks) {
   const isInDoubt = (pods: readonly Pinned[]) =>
     pods.some(({ candidate }) => checks.listResults(candidate).some(isUnverified))
   const choices = searches.map(({ owner, stored, running, today, unresolved }): OwnerChoices => {
-    const isSettled = unresolved === undefined && !isInDoubt([...running, ...today])
+    const isSettled = !unresolved && !owner.isInDoubt && !isInDoubt([...running, ...today])
     // What the map has is still needed while it is not known what should replace it.
     if (!isSettled) for (const { candidate } of stored) checks.add(candidate)
     return { namespace: owner.namespace, owner: owner.owner, stored, running, today, isSettled }

@@ -33,6 +33,8 @@ export interface TagOwner {
   /** Its top owner, as `namespace/Kind/name`. */
   workload: string
   pods: readonly SentPod[]
+  /** Its next Pods may have other tags than those in `pods`. */
+  isInDoubt: boolean
   /** For each tag, what the newest Pod with that tag runs. */
   running: ReadonlyMap<string, RunningDigest>
 }
@@ -46,9 +48,10 @@ export function listTagOwners(workload: ReplacedWorkload, findTags: TagFinder): 
     const pods = expected
       .map((pod) => toSentPod(pod, (sent) => findTags(namespace, sent, pod.sender)))
       .filter(({ tags }) => tags.size > 0)
-    if (pods.length === 0) return []
+    const isInDoubt = expected.some((pod) => pod.isInDoubt)
+    if (pods.length === 0 && !isInDoubt) return []
     const running = findRunningDigests(podsByKey.get(owner) ?? [], expected)
-    return { namespace, owner, workload: formatWorkload(workload), pods, running }
+    return { namespace, owner, workload: formatWorkload(workload), pods, isInDoubt, running }
   })
 }
 

@@ -39,17 +39,32 @@ export function updateMap(stored: MapContents, update: MapUpdate): MapContents {
   const { results, hashes } = update
   const seen = new Map(results.choices?.map((each) => [getOwnerId(each), each]))
   const list = readList(update)
-  const keep = (owners: readonly MappedTag[][]) =>
-    owners.map((own) => keepListed(own, own[0] && seen.get(getOwnerId(own[0])), list))
-  const before = groupsOf(stored.tags, getOwnerId)
-  if (hashes === undefined) return { tags: keep(before).flat(), leftOut: stored.leftOut }
-  const unseen = results.isComplete ? [] : before.filter(([first]) => !seen.has(getOwnerId(first)))
-  const chosen = [...seen.values()].map((each) => choose(each, list, hashes))
-  const mapped = new Set(stored.tags.map(getOwnerId))
-  const fitted = fitOwners([...keep(unseen), ...chosen], (tag) => mapped.has(getOwnerId(tag)))
-  // An owner that did not fit is only counted again if this refresh has got to it.
-  const hasSeenAll = results.isComplete && [...seen.values()].every(({ isSettled }) => isSettled)
+  const before = grouped(stored.tags, getOwnerId)
+  const keep = (id: string) => keepListed(before.get(id) ?? [], seen.get(id), list)
+  if (hashes === undefined)
+    return { tags: [...before.keys()].flatMap(keep), leftOut: stored.leftOut }
+  // The key of a StatefulSet or DaemonSet changes with its first and its last Pod of a revision. The
+  // old key stays until the new one can be mapped.
+  const open = new Set(
+    [...seen.values()].filter(({ isSettled }) => !isSettled).map(getControllerId),
+  )
+  const unseen = [...before]
+    .filter(([id]) => !seen.has(id))
+    .filter(([, [first]]) => !results.isComplete || open.has(getControllerId(first)))
+    .map(([id]) => keep(id))
+  const chosen = [...seen].map(([id, owner]) => {
+    const tags = [...choose(owner, list, hashes), ...(owner.isSettled ? [] : keep(id))]
+    return groupsOf(tags, ({ tag }) => tag).map(([first]) => first)
+  })
+  const fitted = fitOwners([...unseen, ...chosen], (tag) => before.has(getOwnerId(tag)))
+  // An owner that did not fit is counted again only if this refresh has got to it.
+  const hasSeenAll = results.isComplete && results.whyLate === undefined
   return hasSeenAll ? fitted : { ...fitted, leftOut: Math.max(fitted.leftOut, stored.leftOut) }
+}
+
+/** The same for all revisions of a controller. */
+function getControllerId(owner: Pick<MappedTag, 'namespace' | 'owner'>): string {
+  return getOwnerId(owner).replace(/\/.*/, '')
 }
 
 type List = ReturnType<typeof readList>

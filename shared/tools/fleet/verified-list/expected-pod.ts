@@ -37,6 +37,8 @@ export interface ExpectedPod {
    * controller does not exist yet, and for a template's Pod in a cluster without a map.
    */
   ownerKey?: string | undefined
+  /** The MutatingPolicies could not be run to their end, so it may get other images. */
+  isInDoubt?: boolean
 }
 
 /**

@@ -122,7 +122,8 @@ async function listTemplatePods(
   const { pod: sent, owned } = createNextPod(template.object)
   const made = { pod: sent, job: owned?.kind === 'Job' ? owned : undefined }
   const bare = mutateNatively(native, made, template.self.kind)
-  const full = (await mutate?.(made, template.self.kind)) ?? bare
+  const result = await mutate?.(made, template.self.kind)
+  const full = result ?? bare
   const mutated = full.pod
   const example = findExamplePod(template, { sent, mutated }, members)
   const sender = owned ? String(owned.kind) : template.self.kind
@@ -133,6 +134,7 @@ async function listTemplatePods(
       origin,
       sample: template.sample?.owned,
       mutated: pod === mutated ? undefined : mutated,
+      isInDoubt: result?.verdict.findings.some(({ type }) => type === 'unknown') ?? false,
     }
     const plain: ExpectedPod = { ...expectPod(pod, sender, [], []), ...known }
     if (example === undefined) return plain

@@ -2,11 +2,14 @@ import { packageVersion } from '#cli/common/package.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { openAudit } from '#functions/fleet/audit.ts'
+import { pushManifest } from '#cli/signing/push.ts'
+import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { refreshCluster, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 import { parseMap } from '#shared/tools/webhook/digest-map/format.ts'
+import { createMapPolicy } from '#shared/tools/webhook/digest-map/policy.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { type Files, load, ROLE, signal, start, world } from '../verified-list/refresh-setup.ts'
 
@@ -24,6 +27,18 @@ export async function push(image: string): Promise<void> {
   if (build !== 'bad' && !digests.has(image))
     await signImage(target, { descriptor, reference }, [world.signers.release], 'tag')
   digests.set(image, descriptor.digest)
+}
+
+/** Moves the image's tag to a signed index, which is named like `web:1@index` and has the image. */
+export async function pushIndex(image: string): Promise<void> {
+  const [repository = '', tag = ''] = image.split(/[:@]/)
+  const target = { url: world.registry.url, repository }
+  const manifests = [await pushImage(target, { text: image })]
+  const index = { schemaVersion: 2, mediaType: OCI_INDEX, manifests }
+  const descriptor = await pushManifest(target, index, { tag })
+  const reference = `${world.registry.host}/${repository}`
+  await signImage(target, { descriptor, reference }, [world.signers.release], 'tag')
+  digests.set(`${repository}:${tag}@index`, descriptor.digest)
 }
 
 /** The reference for `web:1` or `web:1@old`. A name with a slash is of another registry. */
@@ -86,6 +101,40 @@ export function pod(owner: string, of: JsonObject, options: PodOptions = {}): Js
   return object(`Pod/${owner.split('/')[1]}-${hour}`, owner, { metadata, spec: of, status })
 }
 
+const ADMISSION = 'admissionregistration.k8s.io/v1'
+
+const toResource = (kind: string) => `${kind.toLowerCase()}s`.replace(/ys$/, 'ies')
+
+const DISCOVERY = {
+  '/version': { gitVersion: 'v1.37.0' },
+  '/apis': { groups: [{ preferredVersion: { groupVersion: ADMISSION } }] },
+  [`/apis/${ADMISSION}`]: {
+    resources: ['MutatingAdmissionPolicy', 'MutatingAdmissionPolicyBinding'].map((kind) => ({
+      kind,
+      name: toResource(kind),
+      verbs: ['list'],
+    })),
+  },
+}
+
+/** A MutatingAdmissionPolicy that moves the first container's image into the covered registry. */
+export function rewritingNatively(): JsonObject[] {
+  const value = `object.spec.containers[0].image.replace('other.test', '${world.registry.host}')`
+  const expression = `[JSONPatch{op: 'replace', path: '/spec/containers/0/image', value: ${value}}]`
+  const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
+  const common = { apiVersion: ADMISSION, metadata: { name: 'cache' } }
+  const policy = {
+    failurePolicy: 'Fail',
+    reinvocationPolicy: 'Never',
+    matchConstraints: { resourceRules: [rule] },
+    mutations: [{ patchType: 'JSONPatch', jsonPatch: { expression } }],
+  }
+  return [
+    { ...common, kind: 'MutatingAdmissionPolicy', spec: policy },
+    { ...common, kind: 'MutatingAdmissionPolicyBinding', spec: { policyName: 'cache' } },
+  ]
+}
+
 interface Options extends Pick<SyncOptions, 'mode'> {
   isSync?: boolean
   /** Ends the time for verifying. */
@@ -100,10 +149,12 @@ export async function startWithMap(given: readonly JsonObject[], deployed: Files
     const { apiVersion, kind } = each
     const root = apiVersion === 'v1' ? '/api' : '/apis'
     const { name } = objectAt(each, 'metadata')
-    put(`${root}/${apiVersion}/${String(kind).toLowerCase()}s/${name}`, each)
+    put(`${root}/${apiVersion}/${toResource(String(kind))}/${name}`, each)
   }
   put(MAP, { kind: 'ClusterRole', metadata: { name: 'countersign-digests' } })
-  for (const each of given) add(each)
+  cluster.served = new Map(Object.entries(DISCOVERY))
+  const own = JSON.parse(JSON.stringify(Object.values(createMapPolicy({}, {}))))
+  for (const each of [...own, ...given]) add(each)
   await cluster.deploy(deployed)
   /** Runs as `countersign sync` does, with `--refresh-only` unless `isSync` is set. */
   async function run(files = deployed, { isSync = false, mode, limit = signal }: Options = {}) {

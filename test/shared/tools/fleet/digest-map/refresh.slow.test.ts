@@ -1,10 +1,14 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { stringsAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { formatMapRules } from '#shared/tools/webhook/digest-map/format.ts'
+import { readForecast } from '#shared/tools/fleet/verified-list/recorded-forecast.ts'
+import { readList } from '#shared/tools/fleet/verified-list/role.ts'
+import { formatMapRules, parseMap } from '#shared/tools/webhook/digest-map/format.ts'
+import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import {
   type Files,
+  load,
   passHours,
   ROLE,
   refuse,
@@ -15,6 +19,8 @@ import {
   MAP,
   pod,
   push,
+  pushIndex,
+  rewritingNatively,
   spec,
   startWithMap,
   toReference,
@@ -157,6 +163,11 @@ describe('a refresh maps', () => {
       },
     ],
     [
+      "an image as one of the cluster's own policies rewrites it",
+      () => [...rewritingNatively(), ...deployment('web', spec('other.test/web:1'))],
+      ['web-a web:1@new'],
+    ],
+    [
       'no uncovered, exempt or pinned image',
       () => deployment('web', spec('web:1', 'other.test/proxy:1', 'db:1', 'web:1@old')),
       ['web-a web:1@new'],
@@ -185,6 +196,13 @@ describe('a refresh maps', () => {
     expect(replacements).toMatchObject({ status: 'refreshed', warnings: [], errors: [] })
     expect(cluster.listMapped()).toEqual(mapped)
     expect(replacements?.mappedTags).toBe(mapped.length)
+  })
+
+  test("the tag's index if a node reports the image of its platform", async () => {
+    await pushIndex('web:1@old')
+    const cluster = await startWithMap(oldPod('web:1@old'))
+    await cluster.run()
+    expect(cluster.listMapped()).toEqual(['web-a web:1@index'])
   })
 
   test('an image volume that the policy covers', async () => {
@@ -386,6 +404,42 @@ describe('two hours after a refresh', () => {
     expect(result.status).toBe('synced')
     expect(cluster.listMapped()).toEqual([])
   })
+})
+
+test('a StatefulSet keeps its digests if its Pod comes back while the registry is down', async () => {
+  const cluster = await startWithMap([
+    workload('StatefulSet/db', '', spec('db:1'), {}, { updateRevision: 'a' }),
+  ])
+  await cluster.run()
+  cluster.add(pod('StatefulSet/db', spec('db:1@new'), { revision: 'a' }))
+  fail(/\/v2\/db\//, 503)
+  await cluster.run()
+  expect(cluster.listMapped()).toEqual(['db db:1@new'])
+  world.reset()
+  await cluster.run()
+  expect(cluster.listMapped()).toEqual(['db/a db:1@new'])
+})
+
+test('a refresh that has no time for the MutatingPolicies keeps the tags that they write', async () => {
+  const policy = rewriting('other.test', world.registry.host)
+  const documents = [{ ...policy, spec: { ...policy.spec, failurePolicy: 'Ignore' } }]
+  const files = { ...WITH_TAGS, documents }
+  const cluster = await startWithMap(deployment('web', spec('other.test/web:1')), files)
+  await cluster.run()
+  await cluster.run(files, { limit: AbortSignal.abort() })
+  expect(cluster.listMapped()).toEqual(['web-a web:1@new'])
+})
+
+test('the recorded count holds only for the map that it was made with', async () => {
+  const { objects, platform, client } = await startMapped()
+  const deployment = await load(WITH_TAGS)
+  const now = world.clock.now
+  const subject = { deployment, cluster: deployment.config.clusters[0]!, hash: platform.hash, now }
+  const files = await findVerifiedLists(subject)
+  const list = (await readList(client, { validHours: 24, now }))!
+  const tags = parseMap(objects.get(MAP)!)
+  expect(readForecast(subject, files, list, tags)).toMatchObject({ workloads: 2 })
+  expect(readForecast(subject, files, list, tags.slice(1))).toBeUndefined()
 })
 
 test('without the key, a sync resolves no tag and does not ask for the map', async () => {

@@ -99,6 +99,8 @@ export async function start(images: Record<string, string>) {
     images,
     isDown: false,
     mayUpdate: true,
+    /** The answers of discovery, by path. */
+    served: new Map<string, JsonObject>(),
     /** Method and path of each request to the API server. */
     requests: [] as string[],
     /** Runs before each of them, and may answer it. */
@@ -154,7 +156,8 @@ export async function start(images: Record<string, string>) {
     if (path.endsWith('reviews')) return Response.json({ status: { allowed: state.mayUpdate } })
     if (method === 'POST') return createPod(String(body))
     if (method === 'DELETE') return objects.delete(path) ? Response.json({}) : refuse(404)
-    if (method === 'GET' && !path.startsWith(RBAC)) return Response.json({ items: list(path) })
+    if (method === 'GET' && !path.startsWith(RBAC))
+      return Response.json(state.served.get(path) ?? { items: list(path) })
     const stored = objects.get(path)
     if (method === 'GET') return stored ? Response.json(stored) : refuse(404)
     const sent = JSON.parse(String(body))
