@@ -13,7 +13,8 @@ export const LAYERS: Readonly<Record<string, string>> = {
   'shared/tools/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/tools/scan': '* < read attribution kyverno suppressions < cluster < judge < fix reports',
-  'shared/tools/fleet': '* inspect audit native rbac reports signers verified-list < status sync',
+  'shared/tools/fleet':
+    '* inspect audit digest-map native rbac reports signers verified-list < status sync',
   functions: 'adapters < events < middleware < check policy-bundle fleet < * < runtimes',
   cli: 'files crypto http < config < signing < emulators < pages module < common < sources < render < commands < *',
 }
