@@ -53,8 +53,13 @@ export function fitOwners(
     .map((own) => ({ own, bytes: own.reduce((sum, { bytes }) => sum + bytes, 0) }))
     .sort((a, b) => a.bytes - b.bytes || compareTexts(a.own[0].namespace, b.own[0].namespace))
   let left = maxBytes
-  for (const [at, { own }] of smallestFirst.entries())
-    left -= take(own, left / (smallestFirst.length - at))
+  // From the first namespace that does not fit, all get the same, so that none displaces another.
+  let share: number | undefined
+  for (const [at, { own }] of smallestFirst.entries()) {
+    const room = share ?? left / (smallestFirst.length - at)
+    left -= take(own, room)
+    if (!own.every((each) => taken.has(each))) share = room
+  }
   take(sorted, left)
   return { tags: [...taken].flatMap(({ tags }) => tags), leftOut: sorted.length - taken.size }
 }

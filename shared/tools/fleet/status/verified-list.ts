@@ -13,13 +13,13 @@ import {
   VERIFIED_ROLE,
 } from '../../webhook/verified-list/names.ts'
 import type { Obstacle } from '../../webhook/verified-list/obstacles.ts'
+import { readMap } from '../digest-map/role.ts'
 import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import { formatSetupCommand } from '../rbac/verified-list.ts'
 import { asksFor, listVerifiedListConditions } from '../verified-list/conditions.ts'
 import { type Grant, reviewGrant } from '../verified-list/grant.ts'
 import { isUsable, type Lists, listHashes } from '../verified-list/hashes.ts'
-import { readMap } from '../digest-map/role.ts'
 import { type RecordedForecast, readForecast } from '../verified-list/recorded-forecast.ts'
 import { getAlarmSeconds } from '../verified-list/remaining.ts'
 import {

@@ -1,6 +1,6 @@
 import { toAdmissionError } from '../../../errors.ts'
-import { CURRENT_NAME } from '../../webhook/verified-list/names.ts'
 import type { MappedTag } from '../../webhook/digest-map/format.ts'
+import { CURRENT_NAME } from '../../webhook/verified-list/names.ts'
 import type { MapRefresh } from '../digest-map/refresh.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
 import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
