@@ -1,11 +1,13 @@
-import { beforeEach, describe, expect, test } from 'vitest'
-import { stringsAt } from '#shared/json/fields.ts'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { objectAt, stringsAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { readForecast } from '#shared/tools/fleet/verified-list/recorded-forecast.ts'
 import { readList } from '#shared/tools/fleet/verified-list/role.ts'
 import { formatMapRules, parseMap } from '#shared/tools/webhook/digest-map/format.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   type Files,
   load,
@@ -31,10 +33,18 @@ import {
 useWorld()
 
 // Both tags have moved from `old` to `new`.
-beforeEach(async () => {
-  for (const image of ['web:1@bad', 'web:1@old', 'web:1@new', 'db:1@old', 'db:1@new'])
-    await push(image)
+beforeAll(async () => {
+  for (const image of ['web:1@bad', 'web:1@old', 'db:1@old', 'db:2@next']) await push(image)
 })
+beforeEach(async () => {
+  await Promise.all(['web:1@new', 'db:1@new'].map(push))
+})
+
+/** Picks the rows whose names match for the default run. */
+const named =
+  (main: RegExp) =>
+  ([name]: readonly [string, ...unknown[]]) =>
+    main.test(name)
 
 const deployment = (name: string, of: JsonObject, more = {}) => [
   workload(`Deployment/${name}`, '', of, more),
@@ -61,136 +71,138 @@ const exception = (more: object) => ({
 
 describe('a refresh maps', () => {
   type Row = [string, () => JsonObject[], string[], (() => Files)?]
-  test.each<Row>([
+  testVariants<Row>(
     [
-      "what a ReplicaSet's newest Pod runs",
-      () => [...web('web:1@old', { hour: 2 }), pod('ReplicaSet/web-a', spec('web:1@new'))],
-      ['web-a web:1@old'],
-    ],
-    ["today's digest if that is not signed", () => web('web:1@bad'), ['web-a web:1@new']],
-    ['the digest that a node reports', () => oldPod('web:1@old'), ['web-a web:1@old']],
-    ["today's if the reported one is not signed", () => oldPod('web:1@bad'), ['web-a web:1@new']],
-    [
-      'both ReplicaSets of a rollout, and no older one',
-      () => [
-        ...web('web:1@old'),
-        workload('ReplicaSet/web-b', 'Deployment/web', spec('db:1')),
-        workload('ReplicaSet/web-c', 'Deployment/web', spec('web:1', 'db:1'), { replicas: 0 }),
+      [
+        "what a ReplicaSet's newest Pod runs",
+        () => [...web('web:1@old', { hour: 2 }), pod('ReplicaSet/web-a', spec('web:1@new'))],
+        ['web-a web:1@old'],
       ],
-      ['web-a web:1@old', 'web-b db:1@new'],
-    ],
-    [
-      'the ReplicaSet that a Deployment without replicas would scale up',
-      () => [
-        ...deployment('web', spec('web:1'), { replicas: 0 }),
-        workload('ReplicaSet/web-b', 'Deployment/web', spec('db:1'), { replicas: 0 }),
+      ["today's digest if that is not signed", () => web('web:1@bad'), ['web-a web:1@new']],
+      ['the digest that a node reports', () => oldPod('web:1@old'), ['web-a web:1@old']],
+      ["today's if the reported one is not signed", () => oldPod('web:1@bad'), ['web-a web:1@new']],
+      [
+        'both ReplicaSets of a rollout, and no older one',
+        () => [
+          ...web('web:1@old'),
+          workload('ReplicaSet/web-b', 'Deployment/web', spec('db:1')),
+          workload('ReplicaSet/web-c', 'Deployment/web', spec('web:1', 'db:1'), { replicas: 0 }),
+        ],
+        ['web-a web:1@old', 'web-b db:1@new'],
       ],
-      ['web-a web:1@new'],
-    ],
-    [
-      'each revision of a StatefulSet',
-      () => [
-        workload('StatefulSet/db', '', spec('db:1'), {}, { updateRevision: 'c' }),
-        pod('StatefulSet/db', spec('web:1@old'), { revision: 'a', hour: 1 }),
-        pod('StatefulSet/db', spec('db:1@old'), { revision: 'b', hour: 2 }),
-        pod('StatefulSet/db', spec('db:1@old'), { revision: 'c', hour: 3 }),
+      [
+        'the ReplicaSet that a Deployment without replicas would scale up',
+        () => [
+          ...deployment('web', spec('web:1'), { replicas: 0 }),
+          workload('ReplicaSet/web-b', 'Deployment/web', spec('db:1'), { replicas: 0 }),
+        ],
+        ['web-a web:1@new'],
       ],
-      ['db/a web:1@old', 'db/b db:1@old', 'db/c db:1@old'],
-      () => ({ cluster: { ...WITH_TAGS.cluster, pin: 'pods' } }),
-    ],
-    [
-      'a DaemonSet without Pods, a Job and a CronJob that has not run',
-      () =>
-        ['DaemonSet/agent', 'Job/once', 'CronJob/night'].map((id) =>
-          workload(id, '', spec('db:1')),
-        ),
-      ['agent db:1@new', 'night db:1@new', 'once db:1@new'],
-    ],
-    [
-      "the sidecar of a CronJob's finished Pod",
-      () => [
-        workload('CronJob/night', '', spec('web:1')),
-        workload(
-          'Job/night-29000000',
-          'CronJob/night',
-          spec('web:1'),
-          {},
-          { conditions: [{ type: 'Complete', status: 'True' }] },
-        ),
-        pod('Job/night-29000000', spec('web:1@old', 'db:1@old'), {
-          status: { phase: 'Succeeded' },
+      [
+        'each revision of a StatefulSet',
+        () => [
+          workload('StatefulSet/db', '', spec('db:1'), {}, { updateRevision: 'c' }),
+          pod('StatefulSet/db', spec('web:1@old'), { revision: 'a', hour: 1 }),
+          pod('StatefulSet/db', spec('db:1@old'), { revision: 'b', hour: 2 }),
+          pod('StatefulSet/db', spec('db:1@old'), { revision: 'c', hour: 3 }),
+        ],
+        ['db/a web:1@old', 'db/b db:1@old', 'db/c db:1@old'],
+        () => ({ cluster: { ...WITH_TAGS.cluster, pin: 'pods' } }),
+      ],
+      [
+        'a DaemonSet without Pods, a Job and a CronJob that has not run',
+        () =>
+          ['DaemonSet/agent', 'Job/once', 'CronJob/night'].map((id) =>
+            workload(id, '', spec('db:1')),
+          ),
+        ['agent db:1@new', 'night db:1@new', 'once db:1@new'],
+      ],
+      [
+        "the sidecar of a CronJob's finished Pod",
+        () => [
+          workload('CronJob/night', '', spec('web:1')),
+          workload(
+            'Job/night-29000000',
+            'CronJob/night',
+            spec('web:1'),
+            {},
+            { conditions: [{ type: 'Complete', status: 'True' }] },
+          ),
+          pod('Job/night-29000000', spec('web:1@old', 'db:1@old'), {
+            status: { phase: 'Succeeded' },
+          }),
+        ],
+        ['night db:1@new', 'night web:1@new'],
+      ],
+      [
+        "the tags of an operator's Pods, with init containers, unless it writes the digests itself",
+        () => [
+          pod('App/a', {
+            ...spec('web:1@old'),
+            initContainers: [{ name: 'init', image: toReference('db:1@old') }],
+          }),
+          pod('App/b', spec('web:1@old'), { annotations: {} }),
+        ],
+        ['a db:1@old', 'a web:1@old'],
+      ],
+      [
+        'the tags of a Pod that got its digests from the map',
+        () => [
+          pod('App/a', spec('web:1@old'), {
+            annotations: { 'countersign.dev/digest-map': 'used x' },
+          }),
+        ],
+        ['a web:1@old'],
+      ],
+      [
+        "an injector's new tag",
+        () => [
+          ...deployment('web', spec('web:1')),
+          ...deployment('api', spec('web:1')),
+          pod('ReplicaSet/web-a', spec('web:1@old', 'db:1@old')),
+          pod('ReplicaSet/api-a', spec('web:1@new', 'db:2@next'), { hour: 2 }),
+        ],
+        ['api-a db:2@next', 'api-a web:1@new', 'web-a db:2@next', 'web-a web:1@old'],
+      ],
+      [
+        'an image as a MutatingPolicy rewrites it',
+        () => deployment('web', spec('other.test/web:1')),
+        ['web-a web:1@new'],
+        () => {
+          const policy = rewriting('other.test', world.registry.host)
+          return { documents: [{ ...policy, spec: { ...policy.spec, failurePolicy: 'Ignore' } }] }
+        },
+      ],
+      [
+        "an image as one of the cluster's own policies rewrites it",
+        () => [...rewritingNatively(), ...deployment('web', spec('other.test/web:1'))],
+        ['web-a web:1@new'],
+      ],
+      [
+        'no uncovered, exempt or pinned image',
+        () => deployment('web', spec('web:1', 'other.test/proxy:1', 'db:1', 'web:1@old')),
+        ['web-a web:1@new'],
+        () => ({ documents: [exception({ images: [`${world.registry.host}/db*`] })] }),
+      ],
+      [
+        'nothing for a Pod that the policy does not match',
+        () => [...web('web:1'), ...deployment('db', spec('db:1'))],
+        ['db-a db:1@new'],
+        () => ({
+          spec: `  matchConditions: [{name: not-web, expression: "object.spec.containers.all(c, !c.image.contains('/web:'))"}]`,
         }),
       ],
-      ['night db:1@new', 'night web:1@new'],
-    ],
-    [
-      "the tags of an operator's Pods, with init containers, unless it writes the digests itself",
-      () => [
-        pod('App/a', {
-          ...spec('web:1@old'),
-          initContainers: [{ name: 'init', image: toReference('db:1@old') }],
-        }),
-        pod('App/b', spec('web:1@old'), { annotations: {} }),
+      [
+        'no tag of a Pod that has an unsigned image or a deleted tag',
+        () => [
+          ...deployment('web', spec('db:1', 'web:1@bad')),
+          ...deployment('db', spec('db:1', 'db:gone')),
+        ],
+        [],
       ],
-      ['a db:1@old', 'a web:1@old'],
     ],
-    [
-      'the tags of a Pod that got its digests from the map',
-      () => [
-        pod('App/a', spec('web:1@old'), {
-          annotations: { 'countersign.dev/digest-map': 'used x' },
-        }),
-      ],
-      ['a web:1@old'],
-    ],
-    [
-      "an injector's new tag",
-      () => [
-        ...deployment('web', spec('web:1')),
-        ...deployment('api', spec('web:1')),
-        pod('ReplicaSet/web-a', spec('web:1@old', 'db:1@old')),
-        pod('ReplicaSet/api-a', spec('web:1@new', 'db:2@next'), { hour: 2 }),
-      ],
-      ['api-a db:2@next', 'api-a web:1@new', 'web-a db:2@next', 'web-a web:1@old'],
-    ],
-    [
-      'an image as a MutatingPolicy rewrites it',
-      () => deployment('web', spec('other.test/web:1')),
-      ['web-a web:1@new'],
-      () => {
-        const policy = rewriting('other.test', world.registry.host)
-        return { documents: [{ ...policy, spec: { ...policy.spec, failurePolicy: 'Ignore' } }] }
-      },
-    ],
-    [
-      "an image as one of the cluster's own policies rewrites it",
-      () => [...rewritingNatively(), ...deployment('web', spec('other.test/web:1'))],
-      ['web-a web:1@new'],
-    ],
-    [
-      'no uncovered, exempt or pinned image',
-      () => deployment('web', spec('web:1', 'other.test/proxy:1', 'db:1', 'web:1@old')),
-      ['web-a web:1@new'],
-      () => ({ documents: [exception({ images: [`${world.registry.host}/db*`] })] }),
-    ],
-    [
-      'nothing for a Pod that the policy does not match',
-      () => [...web('web:1'), ...deployment('db', spec('db:1'))],
-      ['db-a db:1@new'],
-      () => ({
-        spec: `  matchConditions: [{name: not-web, expression: "object.spec.containers.all(c, !c.image.contains('/web:'))"}]`,
-      }),
-    ],
-    [
-      'no tag of a Pod that has an unsigned image or a deleted tag',
-      () => [
-        ...deployment('web', spec('db:1', 'web:1@bad')),
-        ...deployment('db', spec('db:1', 'db:gone')),
-      ],
-      [],
-    ],
-  ])('%s', async (_, list, mapped, getFiles) => {
-    await push('db:2@next')
+    named(/newest|without replicas|revision|not run|uncovered|not match/),
+  )('%s', async (_, list, mapped, getFiles) => {
     const cluster = await startWithMap(list(), { ...WITH_TAGS, ...getFiles?.() })
     const { replacements } = await cluster.run()
     expect(replacements).toMatchObject({ status: 'refreshed', warnings: [], errors: [] })
@@ -198,14 +210,14 @@ describe('a refresh maps', () => {
     expect(replacements?.mappedTags).toBe(mapped.length)
   })
 
-  test("the tag's index if a node reports the image of its platform", async () => {
+  test("the tag's index if a node reports the image of its platform", FULL_ONLY, async () => {
     await pushIndex('web:1@old')
     const cluster = await startWithMap(oldPod('web:1@old'))
     await cluster.run()
     expect(cluster.listMapped()).toEqual(['web-a web:1@index'])
   })
 
-  test('an image volume that the policy covers', async () => {
+  test('an image volume that the policy covers', FULL_ONLY, async () => {
     const volumes = [{ name: 'data', image: { reference: toReference('db:1') } }]
     const expression =
       'object.spec.?volumes.orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)'
@@ -222,12 +234,12 @@ describe('a refresh maps', () => {
 const BOTH = ['night db:1@new', 'web-a web:1@old']
 
 /** A Deployment that runs an old build and a CronJob, which were mapped two hours ago. */
-async function startMapped() {
+async function startMapped(isSync = false) {
   const cluster = await startWithMap([
     ...web('web:1@old'),
     workload('CronJob/night', '', spec('db:1')),
   ])
-  await cluster.run(WITH_TAGS, { isSync: true })
+  await cluster.run(WITH_TAGS, { isSync })
   expect(cluster.listMapped()).toEqual(BOTH)
   passHours(2)
   cluster.requests.length = 0
@@ -275,70 +287,73 @@ test("a refresh lists today's digests beside those that run, and asks once for e
 
 describe('two hours after a refresh', () => {
   type Row = [string, (cluster: Cluster) => unknown, string[], RegExp?]
-  test.each<Row>([
-    ['a tag that has moved is followed', () => push('db:1@next'), ['night db:1@next', BOTH[1]!]],
-    ['unless the new build is not signed', () => push('db:1@bad'), [BOTH[1]!]],
-    ['a deleted workload leaves', removeCronJob, [BOTH[1]!]],
-    ['a revoked image leaves', () => revoke('db'), [BOTH[1]!]],
+  testVariants<Row>(
     [
-      'a registry that is down keeps, and adds nothing',
-      (it) => [fail(/\/v2\/db\//, 503), addJob(it)],
-      BOTH,
-      /1 entry could not be verified/,
+      ['a tag that has moved is followed', () => push('db:1@next'), ['night db:1@next', BOTH[1]!]],
+      ['unless the new build is not signed', () => push('db:1@bad'), [BOTH[1]!]],
+      ['a deleted workload leaves', removeCronJob, [BOTH[1]!]],
+      ['a revoked image leaves', () => revoke('db'), [BOTH[1]!]],
+      [
+        'a registry that is down keeps, and adds nothing',
+        (it) => [fail(/\/v2\/db\//, 503), addJob(it)],
+        BOTH,
+        /1 entry could not be verified/,
+      ],
+      [
+        'a new build that cannot be verified replaces nothing',
+        async () => [await push('db:1@next'), fail(/\/v2\/db\/.*\.sig$/, 503)],
+        BOTH,
+        /1 entry could not be verified/,
+      ],
+      [
+        'an entry that expires takes its tag along',
+        () => [fail(/\/v2\/db\//, 503), passHours(22)],
+        [BOTH[1]!],
+      ],
+      [
+        'while the functions are down, a refresh only removes',
+        (it) => [Object.assign(it, { isDown: true }), revoke('web'), addJob(it)],
+        [BOTH[0]!],
+        /the functions are down/,
+      ],
+      [
+        'a listing that fails removes no owner, and still revokes',
+        (it) => [answer(it, 'GET /api/v1/pods', 403), removeCronJob(it), revoke('web')],
+        [BOTH[0]!],
+        /were not listed/,
+      ],
+      [
+        'a list that cannot be written keeps no revoked image in the map',
+        (it) => [answer(it, `PUT ${ROLE}`, 422), revoke('web')],
+        [BOTH[0]!],
+        /refused/,
+      ],
+      [
+        'a lost write of the list still revokes',
+        (it) => [writeFirst(it, ROLE), revoke('web')],
+        [BOTH[0]!],
+      ],
+      [
+        'a lost write of the map adds nothing that the other refresh has revoked',
+        (it) => [addJob(it), writeFirst(it, MAP, () => it.editRole({ rules: [] }))],
+        [],
+      ],
+      [
+        'what no refresh has written is removed',
+        (it) => {
+          const tag = {
+            namespace: 'shop',
+            owner: 'x',
+            tag: 'a:1',
+            digest: `sha256:${'0'.repeat(64)}`,
+          }
+          it.put(MAP, { ...it.objects.get(MAP), rules: formatMapRules([tag]) })
+        },
+        BOTH,
+      ],
     ],
-    [
-      'a new build that cannot be verified replaces nothing',
-      async () => [await push('db:1@next'), fail(/\/v2\/db\/.*\.sig$/, 503)],
-      BOTH,
-      /1 entry could not be verified/,
-    ],
-    [
-      'an entry that expires takes its tag along',
-      () => [fail(/\/v2\/db\//, 503), passHours(22)],
-      [BOTH[1]!],
-    ],
-    [
-      'while the functions are down, a refresh only removes',
-      (it) => [Object.assign(it, { isDown: true }), revoke('web'), addJob(it)],
-      [BOTH[0]!],
-      /the functions are down/,
-    ],
-    [
-      'a listing that fails removes no owner, and still revokes',
-      (it) => [answer(it, 'GET /api/v1/pods', 403), removeCronJob(it), revoke('web')],
-      [BOTH[0]!],
-      /were not listed/,
-    ],
-    [
-      'a list that cannot be written keeps no revoked image in the map',
-      (it) => [answer(it, `PUT ${ROLE}`, 422), revoke('web')],
-      [BOTH[0]!],
-      /refused/,
-    ],
-    [
-      'a lost write of the list still revokes',
-      (it) => [writeFirst(it, ROLE), revoke('web')],
-      [BOTH[0]!],
-    ],
-    [
-      'a lost write of the map adds nothing that the other refresh has revoked',
-      (it) => [addJob(it), writeFirst(it, MAP, () => it.editRole({ rules: [] }))],
-      [],
-    ],
-    [
-      'what no refresh has written is removed',
-      (it) => {
-        const tag = {
-          namespace: 'shop',
-          owner: 'x',
-          tag: 'a:1',
-          digest: `sha256:${'0'.repeat(64)}`,
-        }
-        it.put(MAP, { ...it.objects.get(MAP), rules: formatMapRules([tag]) })
-      },
-      BOTH,
-    ],
-  ])('%s', async (_, change, mapped, error) => {
+    named(/is down|are down|listing|lost write of the map/),
+  )('%s', async (_, change, mapped, error) => {
     const cluster = await startMapped()
     await change(cluster)
     const { replacements } = await cluster.run()
@@ -365,7 +380,7 @@ describe('two hours after a refresh', () => {
     expect(cluster.listMapped()).toEqual([...BOTH, 'once db:1@new'].sort())
   })
 
-  test('a tag that cannot be resolved is named', async () => {
+  test('a tag that cannot be resolved is named', FULL_ONLY, async () => {
     const cluster = await startMapped()
     cluster.add(workload('Job/once', '', spec('down:1')))
     fail(/\/v2\/down\//, 503)
@@ -375,7 +390,7 @@ describe('two hours after a refresh', () => {
     })
   })
 
-  test.each<[string, (cluster: Cluster) => unknown, RegExp]>([
+  testVariants<[string, (cluster: Cluster) => unknown, RegExp]>([
     ['is missing', (it) => it.objects.delete(MAP), /clusters add prod --with replacements/],
     ['may not be read', (it) => answer(it, `GET ${MAP}`, 403), /countersign rbac --cluster prod/],
     [
@@ -393,12 +408,12 @@ describe('two hours after a refresh', () => {
     expect(cluster.listEntries()).toEqual(['db 02T13'])
   })
 
-  test.each<[string, Files]>([
-    ['in audit mode', { cluster: { ...WITH_TAGS.cluster, mode: 'audit' } }],
+  testVariants<[string, Files]>([
     ['without the key', {}],
+    ['in audit mode', { cluster: { ...WITH_TAGS.cluster, mode: 'audit' } }],
     ['without `replacements`', { isOff: true }],
   ])('a sync %s empties the map', async (_, files) => {
-    const cluster = await startMapped()
+    const cluster = await startMapped(true)
     await cluster.deploy(files)
     const result = await cluster.run(files, { isSync: true })
     expect(result.status).toBe('synced')
@@ -420,17 +435,21 @@ test('a StatefulSet keeps its digests if its Pod comes back while the registry i
   expect(cluster.listMapped()).toEqual(['db/a db:1@new'])
 })
 
-test('a refresh that has no time for the MutatingPolicies keeps the tags that they write', async () => {
-  const policy = rewriting('other.test', world.registry.host)
-  const documents = [{ ...policy, spec: { ...policy.spec, failurePolicy: 'Ignore' } }]
-  const files = { ...WITH_TAGS, documents }
-  const cluster = await startWithMap(deployment('web', spec('other.test/web:1')), files)
-  await cluster.run()
-  await cluster.run(files, { limit: AbortSignal.abort() })
-  expect(cluster.listMapped()).toEqual(['web-a web:1@new'])
-})
+test(
+  'a refresh that has no time for the MutatingPolicies keeps the tags that they write',
+  FULL_ONLY,
+  async () => {
+    const policy = rewriting('other.test', world.registry.host)
+    const documents = [{ ...policy, spec: { ...policy.spec, failurePolicy: 'Ignore' } }]
+    const files = { ...WITH_TAGS, documents }
+    const cluster = await startWithMap(deployment('web', spec('other.test/web:1')), files)
+    await cluster.run()
+    await cluster.run(files, { limit: AbortSignal.abort() })
+    expect(cluster.listMapped()).toEqual(['web-a web:1@new'])
+  },
+)
 
-test('the recorded count holds only for the map that it was made with', async () => {
+test('the recorded count holds only for the map that it was made with', FULL_ONLY, async () => {
   const { objects, platform, client } = await startMapped()
   const deployment = await load(WITH_TAGS)
   const now = world.clock.now
@@ -442,7 +461,20 @@ test('the recorded count holds only for the map that it was made with', async ()
   expect(readForecast(subject, files, list, tags.slice(1))).toBeUndefined()
 })
 
-test('without the key, a sync resolves no tag and does not ask for the map', async () => {
+test('a full map makes the refresh partial, and records how many owners it lacks', async () => {
+  const owners = ['a', 'b'].map((letter) => `App/${letter.repeat(600_000)}`)
+  const cluster = await startWithMap(owners.map((owner) => pod(owner, spec('web:1@new'))))
+  expect((await cluster.run()).replacements).toMatchObject({
+    status: 'partial',
+    mappedTags: 1,
+    warnings: [expect.stringContaining('the digest map is full, and lacks the tags of 1 owner')],
+  })
+  expect(objectAt(cluster.objects.get(MAP), 'metadata', 'annotations')).toEqual({
+    'countersign.dev/owners-left-out': '1',
+  })
+})
+
+test('without the key, a sync does not ask for the map', async () => {
   const cluster = await startWithMap(web('web:1@old'), {})
   const { replacements } = await cluster.run({}, { isSync: true })
   expect(replacements).toMatchObject({ status: 'refreshed', entries: 1 })

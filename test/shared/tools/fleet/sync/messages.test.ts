@@ -103,6 +103,7 @@ test('the report has the changes, the verified list and the clusters that were s
     written: true,
     entries: 1,
     until: 'noon',
+    mappedTags: 2,
     errors: [],
   }
   const report = formatResult(
@@ -117,6 +118,7 @@ test('the report has the changes, the verified list and the clusters that were s
   expect(report + formatSkipped(['two'])).toBe(`one: synced
   delete ClusterRole a
   verified list: 1 entry, valid until noon
+  digest map: 2 tags
   warning: it was edited
 the rollout stopped before two
 `)
