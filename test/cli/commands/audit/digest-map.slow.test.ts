@@ -10,6 +10,7 @@ import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { LEFT_OUT_ANNOTATION } from '#shared/tools/fleet/digest-map/role.ts'
 import { checkWebhooks } from '#shared/tools/fleet/inspect/cluster/other-cluster.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { NATIVE_KINDS } from '#shared/tools/fleet/native/read.ts'
 import { createMap } from '#shared/tools/fleet/rbac/digest-map.ts'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count.ts'
@@ -19,7 +20,7 @@ import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.t
 import { CURRENT_NAME, GRANT_REASON } from '#shared/tools/webhook/verified-list/names.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
-import { ownedPod, serveObjects } from '#test/fakes/workloads.ts'
+import { ownedPod, serveObjects, storedWorkload } from '#test/fakes/workloads.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { deployed, PINNED, startForecasts, summarize, web } from './verified-list-setup.ts'
 
@@ -36,6 +37,9 @@ async function pushMoved(name: string, isSigned: boolean) {
 
 const moved = await pushMoved('moved', true)
 const spoiled = await pushMoved('spoiled', false)
+/** The same registry under another name. */
+const ALIAS = host.replace('127.0.0.1', 'localhost')
+const aliased = moved.tagged.replace(host, ALIAS)
 const gone = { tagged: `${signed.reference}:gone`, digest: signed.digest }
 
 const KEY = { pin: 'pods', kubernetes: '1.37', replacements: { validHours: 24, tags: true } }
@@ -53,30 +57,32 @@ interface Row {
   /** The digests on the list, and the owner in the map. */
   listed?: string[]
   owner?: string
+  /** A second tag of the Pod, with the same digests. */
+  second?: string
   leftOut?: string
   lacks?: string
   /** Replaces the selectors of the binding. */
   matchResources?: object
+  /** The cluster's other admission policies. */
+  native?: JsonObject[]
   refused?: string
   registry?: number
 }
 
 async function toSubject({ documents = [policy()] }: Row, settings: object) {
-  const deployment = await deploymentOf(documents, { registries: { plainHttp: [host] } }, settings)
+  const deployment = await deploymentOf(documents, { registries: { plainHttp: [host, ALIAS] } }, settings)
   return { deployment, cluster: deployment.config.clusters[0]!, hash: nodeHash }
 }
 
 const ADMISSION = 'admissionregistration.k8s.io'
-const toResource = (kind: string, name: string) => ({ kind, name, verbs: ['list'] })
+const toResource = (kind: string) => ({ kind, name: `${kind.toLowerCase()}s`, verbs: ['list'] })
 const DISCOVERY: Record<string, object> = {
   '/apis': { groups: [{ name: ADMISSION, versions: [{ groupVersion: `${ADMISSION}/v1` }] }] },
   '/api/v1': { resources: [] },
   [`/apis/${ADMISSION}/v1`]: {
-    resources: [
-      toResource('MutatingAdmissionPolicy', 'mutatingadmissionpolicys'),
-      toResource('MutatingAdmissionPolicyBinding', 'mutatingadmissionpolicybindings'),
-    ],
+    resources: NATIVE_KINDS.flatMap((kind) => [kind, `${kind}Binding`]).map(toResource),
   },
+  '/version': { major: '1', minor: '37', gitVersion: 'v1.37.2' },
 }
 
 /** An API server with a workload, the webhooks, the list and the map. */
@@ -85,14 +91,16 @@ async function serveCluster(row: Row): Promise<KubeTransport> {
   const { tagged: tag, digest } = image
   const subject = await toSubject(row, row.synced ?? row.settings ?? KEY)
   const { lists, passing } = await findVerifiedLists(subject)
-  const names = listed.map((each) => `shop 1=${tag}@${each} 0= 0=`)
+  const tags = row.second ? [tag, row.second] : [tag]
+  const pin = (by: string) => tags.map((each) => `${each}@${by}`)
+  const names = listed.map((each) => `shop ${tags.length}=${pin(each).join()} 0= 0=`)
   const entries = [
     ...lists.flatMap(({ hash }) => names.map((name) => ({ hash, name }))),
     ...passing.map(({ hash }) => ({ hash, name: CURRENT_NAME })),
   ].map((entry) => ({ ...entry, ...getValidity({ validHours: 24, now: Date.now() }) }))
   const [list, map] = JSON.parse(JSON.stringify([createList('prod'), createMap(subject.cluster)]))
   list.role.rules = formatRules(entries)
-  map.role.rules = formatMapRules([{ namespace: 'shop', owner, tag, digest }])
+  map.role.rules = formatMapRules(tags.map((tag) => ({ namespace: 'shop', owner, tag, digest })))
   map.role.metadata.annotations = { [LEFT_OUT_ANNOTATION]: leftOut }
   Object.assign(map.binding.spec.matchResources, row.matchResources)
   delete map[row.lacks ?? '']
@@ -100,6 +108,7 @@ async function serveCluster(row: Row): Promise<KubeTransport> {
     storedNamespace('shop'),
     ...(row.objects ?? deployed(tag, [`${tag}@${digest}`], PINNED)),
     ...[list, map].flatMap((each) => Object.values<JsonObject>(each)),
+    ...(row.native ?? []),
     ...(await generateObjects(subject, TOKEN, undefined)).wanted,
   ]
   const serve = serveObjects(objects)
@@ -132,8 +141,21 @@ const auditing = (failurePolicy: string, more = {}) =>
   policy({ validationActions: ['Audit'], failurePolicy, ...more }, 'trial')
 const UNMARKED = `!('${MARK_ANNOTATION}' in object.metadata.?annotations.orValue({}))`
 const rule = (expression: string) => validatingDocument({ validations: [{ expression }] })
+const HAS_DIGESTS = "object.spec.containers.all(c, c.image.contains('@'))"
+const native = (expression: string) => {
+  const common = { apiVersion: `${ADMISSION}/v1`, metadata: { name: 'gate' } }
+  const pods = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
+  const spec = { matchConstraints: { resourceRules: [pods] }, validations: [{ expression }] }
+  const bound = { policyName: 'gate', validationActions: ['Deny'] }
+  return [
+    { ...common, kind: 'ValidatingAdmissionPolicy', spec },
+    { ...common, kind: 'ValidatingAdmissionPolicyBinding', spec: bound },
+  ]
+}
 const ELSEWHERE = { namespaceSelector: { matchLabels: { team: 'other' } } }
 const OPERATED = [ownedPod('db', [signed.pinned], USED(signed.tagged))]
+const OF_BOTH = policy({ matchImageReferences: [{ glob: `${host}/*` }, { glob: `${ALIAS}/*` }] })
+const TWO_TAGS = [storedWorkload('ReplicaSet', 'web-1', [moved.tagged, aliased])]
 const SIDECAR = deployed('other.test/app:1', ['other.test/app:1', signed.pinned], PINNED)
 
 // biome-ignore format: one row for each case
@@ -148,6 +170,7 @@ test.each<[string, Row, string]>([
   ['has no ReplicaSet yet', { objects: [web(signed.tagged)] }, '0 of 1, no-owner'],
   ['has moved since the refresh', { image: moved }, '0 of 1, not-listed'],
   ['has moved, and both builds are listed', { image: moved, listed: [moved.digest, moved.next] }, '1 of 1'],
+  ['has moved in two registries', { documents: [OF_BOTH], image: moved, second: aliased, objects: TWO_TAGS, listed: [moved.digest, moved.next] }, '0 of 1, moved-tags'],
   ['has moved to an unsigned build', { image: spoiled }, '0 of 1, rejected signed'],
   ['was deleted', { image: gone }, '0 of 1, missing-tag'],
   ['cannot be resolved', { registry: 401 }, '0 of 1, unavailable'],
@@ -161,8 +184,10 @@ test.each<[string, Row, string]>([
   ['also has a policy that audits and fails closed', { documents: [policy(), auditing('Fail')] }, '0 of 1, map-policy trial'],
   ['also has one that audits and fails open', { documents: [policy(), auditing('Ignore')] }, '0 of 1, map-timeouts signed'],
   ['also has one that audits, with the advised settings', { documents: [policy(), auditing('Ignore', { webhookConfiguration: { timeoutSeconds: 5 } })] }, '1 of 1'],
-  ['must have a digest for a ValidatingPolicy', { documents: [policy(), rule("object.spec.containers.all(c, c.image.contains('@'))")] }, '1 of 1'],
+  ['must have a digest for a ValidatingPolicy', { documents: [policy(), rule(HAS_DIGESTS)] }, '1 of 1'],
   ['gets a mark that a ValidatingPolicy denies', { documents: [policy(), rule(UNMARKED)] }, '0 of 1, map-mark rule'],
+  ['must have a digest for a native policy', { native: native(HAS_DIGESTS) }, '1 of 1'],
+  ['gets a mark that a native policy denies', { native: native(UNMARKED) }, '0 of 1, native-refusal gate'],
 ])('a tag that %s', async (_, row, expected) => {
   const { replacements: count } = await audit(row)
   expect(`${summarize(count)}${count?.mapUnread ? ' unread' : ''}`).toBe(expected)
