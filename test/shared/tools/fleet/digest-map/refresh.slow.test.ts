@@ -457,7 +457,7 @@ test('the recorded count holds only for the map that it was made with', FULL_ONL
   const files = await findVerifiedLists(subject)
   const list = (await readList(client, { validHours: 24, now }))!
   const tags = parseMap(objects.get(MAP)!)
-  expect(readForecast(subject, files, list, tags)).toMatchObject({ workloads: 2 })
+  expect(readForecast(subject, files, list, tags)).toMatchObject({ workloads: 2, comeBack: 2 })
   expect(readForecast(subject, files, list, tags.slice(1))).toBeUndefined()
 })
 
