@@ -1,6 +1,8 @@
 import { MARK, readMark } from '../../../admission/digest-mark.ts'
+import { isPinned, withoutDigest } from '../../../image/pin.ts'
 import type { JsonObject } from '../../../json.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
+import { listImages } from '../verified-list/pod-images.ts'
 
 /**
  * True if mutate or the digest map has handled this stored Pod, so that its creator may have sent
@@ -9,4 +11,13 @@ import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
 export function mayHaveAddedDigests(pod: JsonObject): boolean {
   const { state = MARK.waiting } = readMark(pod) ?? {}
   return getAnnotation(pod, OUTCOMES_ANNOTATION) !== undefined || state !== MARK.waiting
+}
+
+/** The images of a stored Pod whose digests, according to its mark, came from the digest map. */
+export function listMappedImages(pod: JsonObject): string[] {
+  const mark = readMark(pod)
+  if (mark?.state !== MARK.used) return []
+  return [...new Set(listImages(pod))].filter(
+    (image) => isPinned(image) && mark.tags.includes(withoutDigest(image)),
+  )
 }

@@ -1,14 +1,11 @@
 import pLimit from 'p-limit'
-import { MARK, readMark } from '../../../admission/digest-mark.ts'
-import { isPinned, pinnedDigest, withoutDigest } from '../../../image/pin.ts'
-import type { JsonObject } from '../../../json.ts'
+import { pinnedDigest, withoutDigest } from '../../../image/pin.ts'
 import { counted } from '../../../numbers.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
 import { findTags } from '../../../policy/tags.ts'
 import { groupsOf } from '../../grouped.ts'
 import { createImageResolver, isGone, type Resolution } from '../digest-map/resolve.ts'
-import { listImages } from '../verified-list/pod-images.ts'
 import { CONCURRENT_PODS, type EvaluationPorts } from './evaluate-pod.ts'
 import type { Listing } from './listing.ts'
 import { getOwnerKey } from './owners.ts'
@@ -18,15 +15,6 @@ import type { OwnedWarning } from './warnings.ts'
 
 /** How many Pods a warning names. */
 const MAX_NAMED_PODS = 3
-
-/** The images of a stored Pod whose digests, according to its mark, came from the digest map. */
-export function listMappedImages(pod: JsonObject): string[] {
-  const mark = readMark(pod)
-  if (mark?.state !== MARK.used) return []
-  return [...new Set(listImages(pod))].filter(
-    (image) => isPinned(image) && mark.tags.includes(withoutDigest(image)),
-  )
-}
 
 /**
  * Warns of the Pods that got a digest from the map during an outage, if their tag points elsewhere

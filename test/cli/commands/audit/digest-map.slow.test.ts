@@ -70,7 +70,11 @@ interface Row {
 }
 
 async function toSubject({ documents = [policy()] }: Row, settings: object) {
-  const deployment = await deploymentOf(documents, { registries: { plainHttp: [host, ALIAS] } }, settings)
+  const deployment = await deploymentOf(
+    documents,
+    { registries: { plainHttp: [host, ALIAS] } },
+    settings,
+  )
   return { deployment, cluster: deployment.config.clusters[0]!, hash: nodeHash }
 }
 

@@ -12,27 +12,21 @@ import { CONCURRENT_PODS } from '../../audit/evaluate-pod.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { listImages, mapImages } from '../pod-images.ts'
-import { explainMap, explainUnresolved, type MapRun, withMark } from './map-blocks.ts'
+import {
+  explainMap,
+  explainUnresolved,
+  type MapRun,
+  type OutagePods,
+  withMark,
+} from './map-blocks.ts'
 import { createMapLookup } from './map-lookup.ts'
 import { fromFault } from './native.ts'
-import type { Block } from './reasons.ts'
 import { createSentPodFinder, type SentPod, type SentTag } from './sent-tags.ts'
 import type { Refreshed } from './shared.ts'
 
 // What becomes of a Pod's tags depends on what is down. Without the functions, the map supplies all
 // digests. Without a registry, it supplies those of that registry. Without a key service, mutate
 // writes today's digests. The workload comes back only if each of those Pods does.
-
-/** The Pods that the validating webhooks get in the outages. */
-export interface OutagePods {
-  pods: ExpectedPod[]
-  /** Those of `pods` with some digests from the map and others of today. No refresh lists them. */
-  mixed: ExpectedPod[]
-  /** Why the map would not supply the digests, or mutate would not. */
-  blocks: Block[]
-  /** The Pod that the mutating webhooks get, if it has a tag for the map. */
-  sent?: ExpectedPod
-}
 
 interface Cluster {
   lists: readonly ImageList[]

@@ -12,7 +12,6 @@ import type { Listing } from '../../audit/listing.ts'
 import { isGone } from '../../digest-map/resolve.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { isHashCompatible } from '../hashes.ts'
-import type { OutagePods } from './digest-map.ts'
 import { changePods } from './exempt-tags.ts'
 import type { MapLookup } from './map-lookup.ts'
 import { type Block, toBlock } from './reasons.ts'
@@ -20,6 +19,17 @@ import type { SentPod, SentTag } from './sent-tags.ts'
 import type { Forecast } from './shared.ts'
 
 // These functions say why a Pod that names a tag would not come back, despite the digest map.
+
+/** The Pods that the validating webhooks get in the outages. */
+export interface OutagePods {
+  pods: ExpectedPod[]
+  /** Those of `pods` with some digests from the map and others of today. No refresh lists them. */
+  mixed: ExpectedPod[]
+  /** Why the map would not supply the digests, or mutate would not. */
+  blocks: Block[]
+  /** The Pod that the mutating webhooks get, if it has a tag for the map. */
+  sent?: ExpectedPod
+}
 
 export interface MapRun extends Pick<Listing, 'mappedHashes'> {
   map: MapLookup
