@@ -10,15 +10,15 @@ import {
 import { createMapPolicy } from '../../../webhook/digest-map/policy.ts'
 import type { WebhookOptions } from '../../../webhook/types.ts'
 import type { Listing } from '../../audit/listing.ts'
-import type { MapContents } from '../../digest-map/fit.ts'
-import { readMap } from '../../digest-map/role.ts'
+import { readMap, type StoredMap } from '../../digest-map/role.ts'
 import { createNativeAdmission, type NativeAdmission } from '../../native/admission.ts'
 import { MUTATING_KIND, type NativePolicy } from '../../native/read.ts'
 import { RBAC_GROUP } from '../../rbac/account.ts'
 import type { Refreshed } from './shared.ts'
 
 /** A cluster's digest map, and the policy that reads it. */
-export interface MapLookup extends MapContents {
+export interface MapLookup extends Pick<StoredMap, 'leftOut'> {
+  tags: readonly MappedTag[]
   /** Has only the map's policy. */
   admission: NativeAdmission
   /** The kinds of the map's objects that the cluster lacks. */
@@ -71,7 +71,7 @@ export async function createMapLookup(
 }
 
 /** Returns the map, undefined if the cluster has none, or why it is not known. */
-async function readStored({ client }: Listing): Promise<MapContents | string | undefined> {
+async function readStored({ client }: Listing): Promise<StoredMap | string | undefined> {
   if (client === undefined) return 'a dump does not include it'
   return readMap(client).catch(
     (thrown: unknown) => toAdmissionError(thrown, 'reading the digest map').message,
