@@ -9,9 +9,10 @@ import { NOT_REACHED } from '../verified-list/late.ts'
 import { isUnverified } from '../verified-list/result.ts'
 import type { Task } from '../verified-list/turns.ts'
 import type { EntryResult, EntryVerdict } from '../verified-list/verdicts.ts'
-import type { Digests, SentPod, TagOwner } from './owners.ts'
+import type { SentPod, TagOwner } from './owners.ts'
 import { createImageResolver, type ImageResolver, isGone } from './resolve.ts'
-import { getOwnerId, type OwnerChoices, type PinnedPod } from './update.ts'
+import type { Digests, OwnerChoices, PinnedPod } from './types.ts'
+import { getOwnerId } from './update.ts'
 
 // These functions find the digests that each owner's tags could get, and have the resulting Pods
 // verified. update.ts chooses among them, once it is known which entries the list has.

@@ -8,9 +8,7 @@ import { type ExpectedPod, expectPod } from '../verified-list/expected-pod.ts'
 import { listImages, mapImages } from '../verified-list/pod-images.ts'
 import { formatWorkload, type ReplacedWorkload } from '../verified-list/workloads.ts'
 import type { PinnedTags, TagFinder } from './pinned-tags.ts'
-
-/** Digests by tag. */
-export type Digests = ReadonlyMap<string, string>
+import type { Digests } from './types.ts'
 
 /** A Pod that reaches mutate with tags. */
 export interface SentPod {

@@ -4,24 +4,9 @@ import { listEntryReferences } from '../verified-list/entry-pod.ts'
 import { type Entry, getEntryKey } from '../verified-list/role.ts'
 import type { EntryResults } from '../verified-list/verdicts.ts'
 import { fitOwners, type MapContents } from './fit.ts'
-import type { Digests } from './owners.ts'
+import type { OwnerChoices, PinnedPod } from './types.ts'
 
 // These functions compute the digest map from the results of a refresh and the list that it leaves.
-
-/** One of an owner's next Pods, with a digest for each of its tags. */
-export interface PinnedPod {
-  digests: Digests
-  /** The entries that it looks up. Those of the policies that pin its tags are required. */
-  needs: readonly (Pick<Entry, 'hash' | 'name'> & { isRequired: boolean })[]
-}
-
-/** An owner's next Pods with the digests of its newest Pod, of the stored map and of today. */
-export interface OwnerChoices
-  extends Pick<MappedTag, 'namespace' | 'owner'>,
-    Record<'running' | 'stored' | 'today', readonly PinnedPod[]> {
-  /** Every tag was resolved, and the Pods in `running` and `today` have passed or failed. */
-  isSettled: boolean
-}
 
 export interface MapUpdate {
   results: EntryResults

@@ -71,7 +71,7 @@ export async function refreshList(options: RefreshOptions): Promise<ListResult> 
 }
 
 async function refresh(
-  run: Run,
+  run: Run & { map: MapRefresh },
   warn: (message: string) => void,
   rounds: Round[],
 ): Promise<Outcome> {

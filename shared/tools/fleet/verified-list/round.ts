@@ -1,7 +1,7 @@
 import { toAdmissionError } from '../../../errors.ts'
 import type { MappedTag } from '../../webhook/digest-map/format.ts'
 import { CURRENT_NAME } from '../../webhook/verified-list/names.ts'
-import type { MapRefresh } from '../digest-map/refresh.ts'
+import type { MapUpdate } from '../digest-map/update.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
 import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
 import { formatForecast } from './recorded-forecast.ts'
@@ -46,7 +46,11 @@ export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
 
 export interface Run extends RefreshOptions {
   store: ListStore
-  map: MapRefresh
+  /** What a round needs of `MapRefresh`. */
+  map: {
+    readonly tags: readonly MappedTag[]
+    foresee(update: MapUpdate): readonly MappedTag[] | undefined
+  }
 }
 
 /** What one verification has found, and the entries that follow from it. */

@@ -1,6 +1,6 @@
 import type { MappedTag } from '../../webhook/digest-map/format.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
-import type { OwnerChoices } from '../digest-map/update.ts'
+import type { OwnerChoices } from '../digest-map/types.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import type { Entry } from './role.ts'
 

@@ -1,0 +1,20 @@
+import type { MappedTag } from '../../webhook/digest-map/format.ts'
+import type { Entry } from '../verified-list/role.ts'
+
+/** Digests by tag. */
+export type Digests = ReadonlyMap<string, string>
+
+/** One of an owner's next Pods, with a digest for each of its tags. */
+export interface PinnedPod {
+  digests: Digests
+  /** The entries that it looks up. Those of the policies that pin its tags are required. */
+  needs: readonly (Pick<Entry, 'hash' | 'name'> & { isRequired: boolean })[]
+}
+
+/** An owner's next Pods with the digests of its newest Pod, of the stored map and of today. */
+export interface OwnerChoices
+  extends Pick<MappedTag, 'namespace' | 'owner'>,
+    Record<'running' | 'stored' | 'today', readonly PinnedPod[]> {
+  /** Every tag was resolved, and the Pods in `running` and `today` have passed or failed. */
+  isSettled: boolean
+}
