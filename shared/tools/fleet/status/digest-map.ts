@@ -80,7 +80,7 @@ export async function examineDigestMap(
       fail(
         'digest-map-changed',
         `ClusterRole ${DIGEST_MAP} has rules that no refresh writes`,
-        `${when}run \`${formatMapDeletion(['ClusterRole'], commands.kubectl)}\`, ${setUp} and ${refresh}, and find out who edited it`,
+        `run ${refresh}, and find out who edited the ClusterRole`,
       ),
     map !== undefined &&
       map.leftOut > 0 &&

@@ -1,9 +1,15 @@
+import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { hasNotMarked } from '../../webhook/digest-map/conditions.ts'
 import { DIGEST_MAP } from '../../webhook/digest-map/format.ts'
 import { readReach } from '../../webhook/reach.ts'
 import type { Applied, Change } from '../inspect/cluster/applied.ts'
-import { checkMapSupport, listMapObjects, servesMapPolicy } from '../inspect/cluster/digest-map.ts'
+import {
+  checkMapSupport,
+  listMapKinds,
+  listMapObjects,
+  readMapObjects,
+} from '../inspect/cluster/digest-map.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { getCollection } from '../rbac/apply.ts'
@@ -34,9 +40,13 @@ export async function refuseUnsupportedMap(
 export async function warnOfLeftMap({ client, cluster }: Run, { own }: Applied): Promise<string[]> {
   if (cluster.replacements?.tags || !own.flatMap(getWebhooks).map(readReach).some(hasNotMarked))
     return []
-  if (!(await servesMapPolicy(client).catch(() => true))) return []
+  const kinds = await readMapObjects(client, cluster).then(
+    (objects) => objects.map(({ kind }) => kind),
+    () => guessKinds(client),
+  )
+  if (kinds.length === 0) return []
   return [
-    `replacements.tags is not set, so the digest map is no longer refreshed: to delete it, ${adviseDeletion(MAP_KINDS)}`,
+    `replacements.tags is not set, so the digest map is no longer refreshed: to delete it, ${adviseDeletion(kinds)}`,
   ]
 }
 
@@ -57,7 +67,7 @@ export async function planMapRemoval(run: Run, { all, own }: Applied): Promise<D
     )
     return { changes, warnings: [] }
   } catch (thrown) {
-    return { changes: [], warnings: [describeKept(thrown, MAP_KINDS)] }
+    return { changes: [], warnings: [describeKept(thrown, await guessKinds(run.client))] }
   }
 }
 
@@ -71,6 +81,11 @@ export async function removeMap({ client }: Run, changes: readonly Change[]): Pr
       return { changes: changes.slice(0, at), warnings: [describeKept(thrown, kinds.slice(at))] }
     }
   return { changes: [...changes], warnings: [] }
+}
+
+/** The kinds that the cluster may have, for a login that cannot read the objects. */
+function guessKinds(client: KubeClient): Promise<readonly string[]> {
+  return listMapKinds(client).catch(() => MAP_KINDS)
 }
 
 function describeKept(thrown: unknown, kinds: readonly string[]): string {

@@ -38,27 +38,35 @@ export async function checkMapSupport(
   return replacements?.tags && !(await servesMapPolicy(client)) ? MAP_UNSUPPORTED : undefined
 }
 
-/**
- * Lists the cluster's own objects of the map, in the order in which they are deleted. Without
- * `replacements.tags`, a login is not expected to have a right on them, so a failure is no error.
- */
-export async function listMapObjects(
+/** Lists the kinds of the map's objects that the cluster serves, in the order in which they are deleted. */
+export async function listMapKinds(client: KubeClient): Promise<readonly string[]> {
+  return (await servesMapPolicy(client)) ? MAP_KINDS : ['ClusterRole']
+}
+
+/** Reads the cluster's own objects of the map, in that order. Throws as `KubeClient` does. */
+export async function readMapObjects(
   client: KubeClient,
   cluster: ClusterConfig,
 ): Promise<Manifest[]> {
   const found: Manifest[] = []
-  try {
-    const hasPolicies = await servesMapPolicy(client)
-    for (const kind of MAP_KINDS.filter((each) => hasPolicies || each === 'ClusterRole')) {
-      const collection = getCollection(kind)
-      const stored = await client.get(collection, DIGEST_MAP, { metadataOnly: true })
-      if (stored !== undefined && getName(stored) === DIGEST_MAP && isOwn(stored, cluster))
-        found.push({ apiVersion: collection.apiVersion, kind, metadata: { name: DIGEST_MAP } })
-    }
-  } catch (thrown) {
-    if (cluster.replacements?.tags || !(thrown instanceof AdmissionError)) throw thrown
+  for (const kind of await listMapKinds(client)) {
+    const collection = getCollection(kind)
+    const stored = await client.get(collection, DIGEST_MAP, { metadataOnly: true })
+    if (stored !== undefined && getName(stored) === DIGEST_MAP && isOwn(stored, cluster))
+      found.push({ apiVersion: collection.apiVersion, kind, metadata: { name: DIGEST_MAP } })
   }
   return found
+}
+
+/**
+ * As `readMapObjects`. But without `replacements.tags`, a login is not expected to have a right on
+ * these objects, so a failure is no error.
+ */
+export function listMapObjects(client: KubeClient, cluster: ClusterConfig): Promise<Manifest[]> {
+  return readMapObjects(client, cluster).catch((thrown: unknown) => {
+    if (cluster.replacements?.tags || !(thrown instanceof AdmissionError)) throw thrown
+    return []
+  })
 }
 
 /** Compares the whole `spec`, because a field that somebody has added can turn the policy off. */

@@ -63,7 +63,7 @@ export const LIST_PROBLEMS = {
     ...about('list', ['fail'], 'plain'),
     meaning:
       'The policy or its binding differs from your files, or the role has rules that no refresh writes',
-    advice: 'Run the commands that the problem names, and find out who changed it',
+    advice: 'Run the command that the problem names, and find out who changed it',
   },
   'digest-map-no-twin': {
     ...about('list', ['fail'], 'difference'),

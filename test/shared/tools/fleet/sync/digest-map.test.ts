@@ -33,17 +33,19 @@ test('a sync writes the webhooks of a cluster that is too old for the map, and t
   expect((await sync({ cluster: MAPPED, policies, servesMap: true })).status).toBe('synced')
 })
 
-test.each([
-  [true, [expect.stringContaining(COMMAND)]],
-  [false, []],
-])(
-  'the sync that removes the twins names the map if its kinds are served: %s',
-  async (servesMap, said) => {
-    const { wanted } = await generateObjects(await createSubject(MAPPED), TOKEN, undefined)
-    const { warnings } = await sync({ cluster: LISTED, policies, objects: wanted, servesMap })
-    expect(warnings.filter((each) => each.includes('digest map'))).toEqual(said)
-  },
-)
+const OBJECTS = Object.values(createMap({ name: 'prod' })) as JsonObject[]
+
+// biome-ignore format: one row per line
+test.each<[string, Scene, unknown[]]>([
+  ['names a map that is left', { objects: OBJECTS }, [expect.stringContaining(COMMAND)]],
+  ['names a map that it may not read', { forbidden: /digests/ }, [expect.stringContaining(COMMAND)]],
+  ['says nothing of a map that is gone', {}, []],
+])('the sync that removes the twins %s', async (_, scene, said) => {
+  const { wanted } = await generateObjects(await createSubject(MAPPED), TOKEN, undefined)
+  const objects = [...wanted, ...(scene.objects ?? [])]
+  const { warnings } = await sync({ ...scene, cluster: LISTED, policies, objects, servesMap: true })
+  expect(warnings.filter((each) => each.includes('digest map'))).toEqual(said)
+})
 
 test('turning the map on or off weakens no policy', async () => {
   const all = [{}, rule('rbac.authorization.k8s.io', 'clusterroles')].map((each, at) => ({
@@ -65,8 +67,7 @@ test.each<[string, Scene, string[], unknown[]]>([
   ['says nothing to a login without the key and its rights', { cluster: {}, forbidden: /digests/ }, [], []],
 ])('a removal %s', async (_, scene, kinds, said) => {
   const { deployment, cluster, hash } = await createSubject(scene.cluster ?? MAPPED, [])
-  const objects = Object.values(createMap(cluster)) as unknown as JsonObject[]
-  const client = connect({ objects, servesMap: true, ...scene })
+  const client = connect({ objects: OBJECTS, servesMap: true, ...scene })
   const { signal } = new AbortController()
   const result = await removeWebhooks(deployment, cluster, client, { hash, signal, settleMs: 0 })
   expect([result.error, result.changes.map(({ kind }) => kind), result.warnings]).toEqual([undefined, kinds, said])
