@@ -2,7 +2,7 @@ import { afterAll, expect, test } from 'vitest'
 import type { Submission } from '#cli/http/submission.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import { isPinned } from '#shared/image/pin.ts'
-import { getName, objectsAt, withMetadata } from '#shared/json/fields.ts'
+import { getName, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { ChainResult } from '#shared/tools/apiserver/types.ts'
 import { describeListed } from '#shared/tools/apiserver/verified-list.ts'
@@ -12,8 +12,9 @@ import { storedNamespace } from '#test/fakes/running.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld } from '#test/fakes/world.ts'
 import { Random } from '#test/generator/random.ts'
+import { IS_FULL } from '#test/runner/full.ts'
 import { listSeeds, scale } from '#test/runner/random.ts'
-import { createChain, DOWN, drawCluster } from './invariant-cluster.ts'
+import { createChain, DOWN, drawCluster, dropOpenWebhooks } from './invariant-cluster.ts'
 import {
   drawChange,
   drawDocuments,
@@ -37,6 +38,11 @@ const LIMIT = { timeout: scale(180_000) }
 
 useHeldTimers((ms) => ms > 1000)
 afterAll(() => world.close())
+
+/** An ordinary run takes every other one of these cases, and a full run all. */
+function thinOut<T>(cases: T[]): T[] {
+  return cases.filter((_, at) => IS_FULL || at % 2 === 0)
+}
 
 /** Those with the most doubtful images come first. */
 function sortByDoubt(pods: readonly JsonObject[]): JsonObject[] {
@@ -88,8 +94,8 @@ const create = (object: JsonObject): Submission => ({ operation: 'CREATE', objec
 
 test('while the functions answer, the list changes no verdict and no image', LIMIT, async () => {
   const seen = { skipped: new Map<string, number>(), denied: 0, pinned: 0 }
-  const rare = listRareDocuments(supply)
-  for (const [at, seed] of listSeeds(rare.length + 12).entries()) {
+  const rare = thinOut(listRareDocuments(supply))
+  for (const [at, seed] of listSeeds(rare.length + 12, rare.length + 1).entries()) {
     const random = new Random(seed)
     const { pods, list, deploy, play } = drawCluster(random, supply)
     const documents = rare[at] ?? drawWithDigestReader(random, supply)
@@ -127,23 +133,13 @@ test('while the functions answer, the list changes no verdict and no image', LIM
   expect(seen.pinned).toBeGreaterThan(5)
 })
 
-/** An outage gets past a webhook that fails open with or without the list, but not past a mutation's effect. */
-function dropOpenWebhooks(configurations: readonly JsonObject[]): JsonObject[] {
-  const isKept = ({ name, failurePolicy }: JsonObject) =>
-    failurePolicy === 'Fail' || String(name).includes('mpol')
-  return configurations.map((each) => ({
-    ...each,
-    webhooks: objectsAt(each, 'webhooks').filter(isKept),
-  }))
-}
-
 test(
   'in an outage it admits no more than the functions of the last refresh, synced or not',
   LIMIT,
   async () => {
     const seen = { admitted: 0, refused: 0 }
-    const rare = listRareChanges(supply)
-    for (const [at, seed] of listSeeds(rare.length + 10).entries()) {
+    const rare = thinOut(listRareChanges(supply))
+    for (const [at, seed] of listSeeds(rare.length + 10, rare.length + 1).entries()) {
       const random = new Random(seed)
       const { pods, list, deploy, play } = drawCluster(random, supply)
       const documents = rare[at]?.[0] ?? drawDocuments(random, supply)
@@ -184,7 +180,7 @@ test(
   LIMIT,
   async () => {
     const seen = { counted: 0, blocked: 0 }
-    for (const seed of listSeeds(10)) {
+    for (const seed of listSeeds(10, 5)) {
       const random = new Random(seed)
       const { pods, namespaces, list, platform, signal, deploy, play } = drawCluster(random, supply)
       const { files, target, webhooks, description } = await deploy(
