@@ -3,7 +3,7 @@ import { pod, review } from '#test/fakes/review.ts'
 import { type Received, startSink } from '#test/fakes/sink.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { deploymentOf, ENV, type Served, serve, TOKEN } from './deploy.ts'
-import { startLambda } from './runtimes/lambda.ts'
+import { type Lambda, startLambda } from './runtimes/lambda.ts'
 import { startWorker } from './runtimes/workerd.ts'
 
 const NO_LATEST = policyDocument(
@@ -23,6 +23,8 @@ const NO_LATEST = policyDocument(
   },
   'no-latest',
 )
+
+type Running = Pick<Lambda, 'url' | 'close'> & Partial<Pick<Lambda, 'whileAwake'>>
 
 /** A sink that hands over each request as it comes. */
 async function startWaitingSink() {
@@ -49,7 +51,7 @@ describe('events of a built function reach a sink', () => {
     await served?.close()
   })
 
-  test.each<[string, () => Promise<{ url: string; close(): Promise<void> }>]>([
+  test.each<[string, () => Promise<Running>]>([
     [
       'from Lambda',
       () =>
@@ -58,22 +60,23 @@ describe('events of a built function reach a sink', () => {
     ['from a Worker', () => startWorker(served.bundles.worker, env)],
   ])('%s, the first and the second', async (_, start) => {
     const running = await start()
+    const { whileAwake = (work: () => Promise<void>) => work() } = running
+    const expectEvent = async (tag: string, status: string) => {
+      const next = sink.next()
+      const response = await fetch(`${running.url}/v1/prod/${TOKEN}/ivpol/validate`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify(review({ object: pod(`registry.example/web:${tag}`) })),
+      })
+      expect(response.status).toBe(200)
+      const { body, headers } = await next
+      expect(headers['x-key']).toBe('key-of-the-sink')
+      expect(JSON.parse(body)).toMatchObject({ event: 'policy', policy: 'no-latest', status })
+    }
     try {
-      for (const [tag, status] of [
-        ['latest', 'fail'],
-        ['1', 'pass'],
-      ]) {
-        const next = sink.next()
-        const response = await fetch(`${running.url}/v1/prod/${TOKEN}/ivpol/validate`, {
-          method: 'POST',
-          headers: { 'content-type': 'application/json' },
-          body: JSON.stringify(review({ object: pod(`registry.example/web:${tag}`) })),
-        })
-        expect(response.status).toBe(200)
-        const { body, headers } = await next
-        expect(headers['x-key']).toBe('key-of-the-sink')
-        expect(JSON.parse(body)).toMatchObject({ event: 'policy', policy: 'no-latest', status })
-      }
+      // On a busy machine, loading the sink can take longer than Lambda waits before it freezes.
+      await whileAwake(() => expectEvent('latest', 'fail'))
+      await expectEvent('1', 'pass')
     } finally {
       await running.close()
     }

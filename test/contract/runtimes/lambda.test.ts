@@ -92,6 +92,18 @@ describe('the Lambda emulator', () => {
     expect(stdout.trim()).toMatch(/^T/)
   })
 
+  test('runs while it is kept awake, and is stopped again afterwards', async () => {
+    const { call, lambda } = await start('function-url')
+    await call()
+    await expect.poll(lambda.isFrozen).toBe(true)
+    await lambda.whileAwake(async () => {
+      const pid = String((await call()).body.pid)
+      const { stdout } = await promisify(execFile)('ps', ['-o', 'state=', '-p', pid])
+      expect(stdout.trim()).not.toMatch(/^T/)
+    })
+    await expect.poll(lambda.isFrozen).toBe(true)
+  })
+
   test.each([
     ['function-url', 'throw', 502],
     ['function-url', 'exit', 502],

@@ -37,6 +37,8 @@ export interface Lambda {
   invoke(event: unknown): Promise<Outcome>
   /** True while the environment is stopped between two invocations. */
   isFrozen(): boolean
+  /** Does not stop the environment during `work`, as if other requests kept it busy. */
+  whileAwake<T>(work: () => Promise<T>): Promise<T>
   close(): Promise<void>
 }
 
@@ -77,6 +79,7 @@ export async function startLambda(options: LambdaOptions): Promise<Lambda> {
     lines: environment.lines,
     invoke: (event) => environment.invoke(event),
     isFrozen: () => environment.frozen,
+    whileAwake: (work) => environment.whileAwake(work),
     close: async () => {
       environment.kill()
       for (const server of [door, api]) {
@@ -99,6 +102,7 @@ class Environment {
   api = ''
   readonly lines: string[] = []
   frozen = false
+  #isKeptAwake = false
   readonly #options: LambdaOptions
   #firstTimeoutMs: number | undefined
   readonly #queue: Invocation[] = []
@@ -122,6 +126,17 @@ class Environment {
       this.#queue.push({ id: randomUUID(), body, settle: resolve })
       this.#dispatch()
     })
+  }
+
+  async whileAwake<T>(work: () => Promise<T>): Promise<T> {
+    this.#isKeptAwake = true
+    this.#thaw()
+    try {
+      return await work()
+    } finally {
+      this.#isKeptAwake = false
+      if (this.#asking !== undefined) this.#freeze()
+    }
   }
 
   /** The Runtime API. */
@@ -171,8 +186,7 @@ class Environment {
     })
     this.#asking.end(invocation.body)
     this.#asking = undefined
-    this.#process.kill('SIGCONT')
-    this.frozen = false
+    this.#thaw()
   }
 
   #start(): void {
@@ -198,9 +212,14 @@ class Environment {
   }
 
   #freeze(): void {
-    if (this.#queue.length > 0 || this.#current !== undefined) return
+    if (this.#isKeptAwake || this.#queue.length > 0 || this.#current !== undefined) return
     this.#process?.kill('SIGSTOP')
     this.frozen = true
+  }
+
+  #thaw(): void {
+    this.#process?.kill('SIGCONT')
+    this.frozen = false
   }
 
   #fail(reason: 'timeout' | 'exit'): void {
