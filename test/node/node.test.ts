@@ -3,6 +3,8 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { AuditedWorkload, AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { DENIED } from '#test/cluster/parts/policies.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
+import { FULL_ONLY, IS_FULL } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { NODE, STATIC_PODS } from './parts/cluster.ts'
 import { testDeploying } from './parts/deploying.ts'
 import { createEarlierPod, type EarlierPod, FORMS } from './parts/earlier-pods.ts'
@@ -24,6 +26,9 @@ const EARLIER = FORMS.flatMap((form) => [
     types: [form.isUnknown || form.through ? 'unknown' : 'fail'],
   },
 ])
+
+const MAIN_FORMS = ['pulled', 'multi-arch']
+const isMain = ({ form }: (typeof EARLIER)[number]) => MAIN_FORMS.includes(form.name)
 
 const imageOf = (name: string) => `${REGISTRY}/${name}:1`
 
@@ -64,13 +69,13 @@ describe.skipIf(HAS_CGROUP_V2)('on a real node', () => {
     await pushSigned('waiting')
     const waiting = podOf('waiting', imageOf('waiting'), {}, { imagePullPolicy: 'Never' })
     await Promise.all([
-      ...EARLIER.map(async ({ form, name, isSigned }) =>
+      ...EARLIER.filter((row) => IS_FULL || isMain(row)).map(async ({ form, name, isSigned }) =>
         earlier.set(name, await createEarlierPod(lab, form, name, isSigned)),
       ),
       lab.create(waiting).then(succeeded),
       createStalePod(),
-      createDebuggedPod('debugging', 'sleep 86400'),
-      createDebuggedPod('debugged', 'echo done'),
+      IS_FULL && createDebuggedPod('debugging', 'sleep 86400'),
+      IS_FULL && createDebuggedPod('debugged', 'echo done'),
     ])
     await lab.install()
   })
@@ -174,9 +179,11 @@ describe.skipIf(HAS_CGROUP_V2)('on a real node', () => {
         lab.workspace.write(`${STATIC_PODS}/${name}.json`, podOf(name, imageOf(name)))
       const mirrors = statics.map((name) => `${name}-${NODE}`)
       await waitFor([...earlier.keys(), ...mirrors, 'stale', 'pinned'], 'condition=Ready')
-      const debugState = 'jsonpath={.status.ephemeralContainerStatuses[0].state'
-      await waitFor(['debugging'], `${debugState}.running.startedAt}`)
-      await waitFor(['debugged'], `${debugState}.terminated.reason}`)
+      if (IS_FULL) {
+        const debugState = 'jsonpath={.status.ephemeralContainerStatuses[0].state'
+        await waitFor(['debugging'], `${debugState}.running.startedAt}`)
+        await waitFor(['debugged'], `${debugState}.terminated.reason}`)
+      }
       const { stdout, stderr } = await lab.countersign('audit --cluster lab -o json')
       expect(stdout, stderr).not.toBe('')
       const report: AuditReport = JSON.parse(stdout)
@@ -184,7 +191,7 @@ describe.skipIf(HAS_CGROUP_V2)('on a real node', () => {
       workloads = report.clusters.flatMap((cluster) => cluster.workloads)
     })
 
-    test.each(EARLIER)('finds $types for the image $name', async ({ name, types }) => {
+    testVariants(EARLIER, isMain)('finds $types for the image $name', async ({ name, types }) => {
       const { imageID, digest } = earlier.get(name)!
       expect(await lab.readMark(name)).toBe(name)
       expect((await statusOf(name)).imageID).toMatch(imageID)
@@ -207,7 +214,7 @@ describe.skipIf(HAS_CGROUP_V2)('on a real node', () => {
       expect(typesOf('waiting')).toEqual(['unknown'])
     })
 
-    test('fails an unsigned debug container only while it runs', () => {
+    test('fails an unsigned debug container only while it runs', FULL_ONLY, () => {
       expect([typesOf('debugging'), typesOf('debugged')]).toEqual([['fail'], []])
     })
 

@@ -30,6 +30,7 @@ export async function startControlPlane(sandbox: Sandbox, tls: DevCertificates):
     [
       'etcd',
       '--data-dir=/var/lib/etcd',
+      '--unsafe-no-fsync',
       `--listen-client-urls=${ETCD}`,
       `--advertise-client-urls=${ETCD}`,
       `--listen-peer-urls=${ETCD_PEERS}`,

@@ -93,18 +93,22 @@ export function testDeploying(getLab: () => Lab): void {
     expect([await readPassword(), await admitsAll()]).toEqual([LOGIN.password, true])
   })
 
-  test('a certificate of another CA and another port are named, and nothing changes', async () => {
-    const before = await listObjects()
-    const { cert, key } = await createDevCertificates({ hosts: ['127.0.0.1'] })
-    lab.workspace.write('shop/tls.crt', cert)
-    lab.workspace.write('shop/tls.key', key)
-    project.write({ values: { service: { type: 'ClusterIP', port: 444 } } })
-    const { code, text } = await project.shell('npm run deploy')
-    await lab.run('cp tls.crt tls.key shop')
-    expect([code, await listObjects()], text).toEqual([1, before])
-    expect(text).toMatch(toError(HELM_SAYS.untrustedCertificate))
-    expect(text).toMatch(toError(`.*${HELM_SAYS.otherPort(443, 444)}`))
-  })
+  test(
+    'a certificate of another CA and another port are named, and nothing changes',
+    FULL_ONLY,
+    async () => {
+      const before = await listObjects()
+      const { cert, key } = await createDevCertificates({ hosts: ['127.0.0.1'] })
+      lab.workspace.write('shop/tls.crt', cert)
+      lab.workspace.write('shop/tls.key', key)
+      project.write({ values: { service: { type: 'ClusterIP', port: 444 } } })
+      const { code, text } = await project.shell('npm run deploy')
+      await lab.run('cp tls.crt tls.key shop')
+      expect([code, await listObjects()], text).toEqual([1, before])
+      expect(text).toMatch(toError(HELM_SAYS.untrustedCertificate))
+      expect(text).toMatch(toError(`.*${HELM_SAYS.otherPort(443, 444)}`))
+    },
+  )
 
   test(
     "a second deployment leaves the first one's Pod alone, and is not overwritten",

@@ -44,17 +44,10 @@ export function podOf(name: string, image: string, spec: object = {}, container:
 /** A cluster with one node, a registry, and the image of a project that wants all images signed. */
 export async function startLab(sandbox: Sandbox) {
   const { run, attempt } = sandbox
-  // npm runs outside the sandbox, so it has to end before anything else can fail.
-  const mounts = await downloadDependencies(sandbox)
-  const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
-  const images = await startImages(sandbox)
-  await images.push(PAUSE, 'pause')
-  writeProject(sandbox, tls.ca, images.publicKey)
-  const built = buildServerImage(sandbox, `${SERVER_IMAGE.repository}:${SERVER_IMAGE.tag}`, mounts)
-  // `install` reports a failed build.
-  built.catch(() => undefined)
-  await startControlPlane(sandbox, tls)
-  await startNode(sandbox, PAUSE)
+  const downloading = downloadDependencies(sandbox)
+  // npm runs outside the sandbox, so it has to end before a failure removes its folder.
+  const downloaded = Promise.allSettled([downloading])
+  const { images, built } = await startParts(sandbox, downloading).finally(() => downloaded)
 
   const countersign = (line: string) => attempt(`${process.execPath} ${CLI} ${line}`)
   const create = (object: object, flags = '') =>
@@ -91,6 +84,20 @@ export async function startLab(sandbox: Sandbox) {
       )
     },
   }
+}
+
+/** Starts the registry, the control plane and the node, while the image is built. */
+async function startParts(sandbox: Sandbox, mounts: Promise<string>) {
+  const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
+  const images = await startImages(sandbox)
+  await images.push(PAUSE, 'pause')
+  writeProject(sandbox, tls.ca, images.publicKey)
+  const built = buildServerImage(sandbox, `${SERVER_IMAGE.repository}:${SERVER_IMAGE.tag}`, mounts)
+  // `install` reports a failed build.
+  built.catch(() => undefined)
+  await startControlPlane(sandbox, tls)
+  await startNode(sandbox, PAUSE)
+  return { images, built }
 }
 
 function writeProject({ workspace }: Sandbox, ca: string, publicKey: string): void {

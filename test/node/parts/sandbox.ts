@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { isMissing, MISSING, SEARCH_PATH } from '#test/cluster/parts/programs.ts'
 import { type RunOptions, succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
@@ -15,6 +16,9 @@ const SCRIPT = fileURLToPath(new URL('sandbox.sh', import.meta.url))
 
 /** nsenter joins namespaces but no cgroups, and a runtime puts containers below its own. */
 const IN_CGROUPS = 'for each in /sys/fs/cgroup/*/cgroup.procs; do echo 0 >$each; done; exec "$@"'
+
+/** Each probe starts a program. Without a pause, they would take a core from the server. */
+const PROBE_PAUSE_MS = 400
 
 export type Sandbox = Awaited<ReturnType<typeof openSandbox>>
 
@@ -53,7 +57,11 @@ export async function openSandbox() {
     /** Starts a server, and waits until the command `probe` succeeds. */
     async serve(command: readonly string[], probe: string): Promise<void> {
       const args = [...enter, 'sh', '-ec', IN_CGROUPS, 'sh', ...command]
-      await workspace.serve('nsenter', args, async () => (await attempt(probe)).code === 0)
+      await workspace.serve('nsenter', args, async () => {
+        if ((await attempt(probe)).code === 0) return true
+        await sleep(PROBE_PAUSE_MS)
+        return false
+      })
     },
 
     /** Ends every process, and throws if a cgroup or a file is left. */

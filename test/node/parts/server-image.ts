@@ -19,7 +19,7 @@ const findPrefix = () => path.resolve(realpathSync(findProgram('node24')!), '../
 export async function buildServerImage(
   sandbox: Sandbox,
   image: string,
-  mounts: string,
+  mounts: Promise<string>,
 ): Promise<void> {
   const { workspace, run } = sandbox
   const inside = (name: string) => path.join(workspace.folder, name)
@@ -46,7 +46,7 @@ export async function buildServerImage(
     run(`buildah build ${trusting} --pull=never --network=host --isolation=chroot ${args}`, { env })
 
   await build(`--tag=node:24-slim ${await writeBaseImage(sandbox)}`)
-  await build(`${mounts} --file=${CONTAINERFILE} --tag=${image} ${project.folder}`)
+  await build(`${await mounts} --file=${CONTAINERFILE} --tag=${image} ${project.folder}`)
   await run(`buildah push ${trusting} --tls-verify=false --compression-level=1 ${image}`, { env })
 }
 
