@@ -196,36 +196,40 @@ describeCluster('audit', () => {
     await deleteWorkloads()
   })
 
-  test('a workload that the library refuses cannot restart, and a login that cannot see that says so', async () => {
-    const us = new Namespace('default', other, stage.functions)
-    await us.create(workload('CronJob', images.signed.tag, { name: 'weekly' }, { suspend: true }))
-    const printed = await stage.project.shell('countersign library restricted --action Deny')
-    succeeded(await other.kubectl('apply -f -', printed.stdout))
-    onTestFinished(async () => {
-      await other.kubectl('delete validatingadmissionpolicybindings --all')
-      await us.kubectl('delete cronjob weekly')
-    })
-    const tryPod = () => other.kubectl('create --dry-run=server -f -', pod(images.signed.tag))
-    await expect
-      .poll(async () => (await tryPod()).stderr, { timeout: 60_000 })
-      .toContain('countersign-')
-    const auditAs = async (context: string, kubeconfig = '') => {
-      stage.project.write({ policies: [stage.policy('signed')], cluster: { context } })
-      const [cluster] = (await audit(`countersign audit ${kubeconfig}`)).report.clusters
-      const findings = cluster?.workloads.find(({ name }) => name === 'weekly')?.findings
-      return { findings, unread: cluster?.nativePolicies?.unread.map(({ kind }) => kind) }
-    }
-    const seen = await auditAs('test', `--kubeconfig ${path.join(second.folder, '.kube/config')}`)
-    const refusing = /ValidatingAdmissionPolicy '(\S+)'/.exec((await tryPod()).stderr)?.[1]
-    expect(seen.unread).toBeUndefined()
-    expect(seen.findings).toContainEqual(
-      expect.objectContaining({ type: 'cannot-restart', policy: refusing }),
-    )
-    expect(await auditAs('prod-us')).toEqual({
-      findings: [],
-      unread: expect.arrayContaining(['ValidatingAdmissionPolicy']),
-    })
-  })
+  test(
+    'a workload that the library refuses cannot restart, and a login that cannot see that says so',
+    FULL_ONLY,
+    async () => {
+      const us = new Namespace('default', other, stage.functions)
+      await us.create(workload('CronJob', images.signed.tag, { name: 'weekly' }, { suspend: true }))
+      const printed = await stage.project.shell('countersign library restricted --action Deny')
+      succeeded(await other.kubectl('apply -f -', printed.stdout))
+      onTestFinished(async () => {
+        await other.kubectl('delete validatingadmissionpolicybindings --all')
+        await us.kubectl('delete cronjob weekly')
+      })
+      const tryPod = () => other.kubectl('create --dry-run=server -f -', pod(images.signed.tag))
+      await expect
+        .poll(async () => (await tryPod()).stderr, { timeout: 60_000 })
+        .toContain('countersign-')
+      const auditAs = async (context: string, kubeconfig = '') => {
+        stage.project.write({ policies: [stage.policy('signed')], cluster: { context } })
+        const [cluster] = (await audit(`countersign audit ${kubeconfig}`)).report.clusters
+        const findings = cluster?.workloads.find(({ name }) => name === 'weekly')?.findings
+        return { findings, unread: cluster?.nativePolicies?.unread.map(({ kind }) => kind) }
+      }
+      const seen = await auditAs('test', `--kubeconfig ${path.join(second.folder, '.kube/config')}`)
+      const refusing = /ValidatingAdmissionPolicy '(\S+)'/.exec((await tryPod()).stderr)?.[1]
+      expect(seen.unread).toBeUndefined()
+      expect(seen.findings).toContainEqual(
+        expect.objectContaining({ type: 'cannot-restart', policy: refusing }),
+      )
+      expect(await auditAs('prod-us')).toEqual({
+        findings: [],
+        unread: expect.arrayContaining(['ValidatingAdmissionPolicy']),
+      })
+    },
+  )
 
   test(
     'roles that may list no workloads are named, and the command in the message fixes them',
@@ -372,81 +376,89 @@ describeCluster('audit', () => {
   const listWarnings = ({ clusters }: AuditReport) =>
     clusters.flatMap(({ workloads }) => workloads.flatMap(({ warnings = [] }) => warnings))
 
-  test('a pinned digest is named when its last tag has gone, and cannot restart once it is deleted', async () => {
-    const image = await stage.registry.push('lifecycle', { key: 'team' })
-    await stage.install({ policies: [stage.policy('signed')], cluster: { context: 'prod-eu' } })
-    await ns.create(workload('Deployment', image.tag))
-    await ns.create(workload('CronJob', image.tag, { name: 'nightly' }))
-    const annotations = { [PIN_ANNOTATION]: 'pods' }
-    await ns.create(workload('CronJob', image.tag, { name: 'by-tag', annotations }))
-    await start(ns, 1, idOf(image))
-    await stage.registry.push('lifecycle', { key: 'team' })
+  test(
+    'a pinned digest is named when its last tag has gone, and cannot restart once it is deleted',
+    FULL_ONLY,
+    async () => {
+      const image = await stage.registry.push('lifecycle', { key: 'team' })
+      await stage.install({ policies: [stage.policy('signed')], cluster: { context: 'prod-eu' } })
+      await ns.create(workload('Deployment', image.tag))
+      await ns.create(workload('CronJob', image.tag, { name: 'nightly' }))
+      const annotations = { [PIN_ANNOTATION]: 'pods' }
+      await ns.create(workload('CronJob', image.tag, { name: 'by-tag', annotations }))
+      await start(ns, 1, idOf(image))
+      await stage.registry.push('lifecycle', { key: 'team' })
 
-    const untagged = await audit('countersign audit')
-    const warnings = listWarnings(untagged.report)
-    expect([untagged.code, untagged.found]).toEqual([0, [[]]])
-    expect(warnings.map(({ type }) => type)).toEqual(['untagged-digest', 'untagged-digest'])
-    const [, ...words] = warnings[0]?.fix.split('`')[1]?.split(' ') ?? []
-    succeeded(await stage.workspace.run('crane', words))
-    expect(listWarnings((await audit('countersign audit')).report)).toEqual([])
+      const untagged = await audit('countersign audit')
+      const warnings = listWarnings(untagged.report)
+      expect([untagged.code, untagged.found]).toEqual([0, [[]]])
+      expect(warnings.map(({ type }) => type)).toEqual(['untagged-digest', 'untagged-digest'])
+      const [, ...words] = warnings[0]?.fix.split('`')[1]?.split(' ') ?? []
+      succeeded(await stage.workspace.run('crane', words))
+      expect(listWarnings((await audit('countersign audit')).report)).toEqual([])
 
-    await stage.registry.remove(image)
-    const { code, found } = await audit('countersign audit')
-    expect([code, found]).toEqual([
-      1,
-      [['CronJob nightly cannot-restart 0', 'Deployment web cannot-restart 1']],
-    ])
-    await deleteWorkloads()
-  })
+      await stage.registry.remove(image)
+      const { code, found } = await audit('countersign audit')
+      expect([code, found]).toEqual([
+        1,
+        [['CronJob nightly cannot-restart 0', 'Deployment web cannot-restart 1']],
+      ])
+      await deleteWorkloads()
+    },
+  )
 
-  test("the what-if names an operator's tags, and its way out leaves the Pods as written", async () => {
-    const vendor = await stage.registry.push('vendor')
-    const owner = { apiVersion: 'db.example.com/v1', kind: 'Database', name: 'db', uid: 'db' }
-    const operated = (image: string, name: string) =>
-      pod(image, { name, ownerReferences: [{ ...owner, controller: true }] })
-    const create = async (image: string, name: string) =>
-      imagesOf(await ns.create(operated(image, name)))[0]
-    const listPolicies = (action: string, exempt: string[]) => [
-      stage.policy('signed', { validationActions: [action] }),
-      exception('vendors', { images: exempt }),
-    ]
-    const install = (action: string, exempt: string[]) =>
-      stage.install({
-        policies: listPolicies(action, exempt),
-        cluster: { context: 'prod-eu', pin: 'pods' },
-        trialUntilDeny: true,
-      })
-    await install('Audit', [vendor.tag])
-    for (const [at, image] of [images.signed, vendor].entries()) {
-      expect(await create(image.tag, `db-${at}`)).toBe(image.tag)
-      await start(ns, at + 1, idOf(image))
-    }
+  test(
+    "the what-if names an operator's tags, and its way out leaves the Pods as written",
+    FULL_ONLY,
+    async () => {
+      const vendor = await stage.registry.push('vendor')
+      const owner = { apiVersion: 'db.example.com/v1', kind: 'Database', name: 'db', uid: 'db' }
+      const operated = (image: string, name: string) =>
+        pod(image, { name, ownerReferences: [{ ...owner, controller: true }] })
+      const create = async (image: string, name: string) =>
+        imagesOf(await ns.create(operated(image, name)))[0]
+      const listPolicies = (action: string, exempt: string[]) => [
+        stage.policy('signed', { validationActions: [action] }),
+        exception('vendors', { images: exempt }),
+      ]
+      const install = (action: string, exempt: string[]) =>
+        stage.install({
+          policies: listPolicies(action, exempt),
+          cluster: { context: 'prod-eu', pin: 'pods' },
+          trialUntilDeny: true,
+        })
+      await install('Audit', [vendor.tag])
+      for (const [at, image] of [images.signed, vendor].entries()) {
+        expect(await create(image.tag, `db-${at}`)).toBe(image.tag)
+        await start(ns, at + 1, idOf(image))
+      }
 
-    const next = listPolicies('Deny', [vendor.tag]).map((each) => stringify(each))
-    stage.workspace.write('policies-next/all.yaml', next.join('---\n'))
-    const { code, report } = await audit('countersign audit --policies policies-next')
-    const advice = listWarnings(report).map(({ fix, exceptions }) => [
-      fix.split(' ')[1],
-      exceptions,
-    ])
-    expect([code, advice]).toEqual([
-      0,
-      [
-        [images.signed.pinned, undefined],
-        [vendor.pinned, ['default/vendors']],
-      ],
-    ])
+      const next = listPolicies('Deny', [vendor.tag]).map((each) => stringify(each))
+      stage.workspace.write('policies-next/all.yaml', next.join('---\n'))
+      const { code, report } = await audit('countersign audit --policies policies-next')
+      const advice = listWarnings(report).map(({ fix, exceptions }) => [
+        fix.split(' ')[1],
+        exceptions,
+      ])
+      expect([code, advice]).toEqual([
+        0,
+        [
+          [images.signed.pinned, undefined],
+          [vendor.pinned, ['default/vendors']],
+        ],
+      ])
 
-    await install('Deny', [vendor.tag, vendor.pinned])
-    expect(await create(vendor.tag, 'unchanged')).toBe(vendor.pinned)
-    await stage.registry.push('vendor')
-    for (const [at, { pinned }] of [images.signed, vendor].entries())
-      expect(await create(pinned, `changed-${at}`)).toBe(pinned)
-    expect(await ns.refusal('create -f -', operated(images.unsigned.tag, 'other'))).toContain(
-      DENIED,
-    )
-    await deleteWorkloads()
-  })
+      await install('Deny', [vendor.tag, vendor.pinned])
+      expect(await create(vendor.tag, 'unchanged')).toBe(vendor.pinned)
+      await stage.registry.push('vendor')
+      for (const [at, { pinned }] of [images.signed, vendor].entries())
+        expect(await create(pinned, `changed-${at}`)).toBe(pinned)
+      expect(await ns.refusal('create -f -', operated(images.unsigned.tag, 'other'))).toContain(
+        DENIED,
+      )
+      await deleteWorkloads()
+    },
+  )
 
   describe('the procedures of the manual', () => {
     const open = (page: string) =>

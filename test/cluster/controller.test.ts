@@ -3,6 +3,7 @@ import path from 'node:path'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { ControllerMetrics } from '#cli/commands/controller/metrics.ts'
 import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { blocksOf, patternOf, readPage } from '#test/docs/pages.ts'
 import { startObjects } from '#test/fakes/object-store.ts'
 import { hashOf } from '#test/fakes/review.ts'
@@ -39,7 +40,14 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
       cluster: { controller, ...more },
       ...setup,
     })
-    succeeded(await stage.project.shell('countersign rbac --cluster prod-eu | kubectl apply -f -'))
+    const config = path.join(stage.workspace.folder, 'countersign.yaml')
+    const { code, out, err } = await countersign([
+      'rbac',
+      '--cluster=prod-eu',
+      `--config=${config}`,
+    ])
+    expect(code, err).toBe(0)
+    succeeded(await stage.plane.kubectl('apply -f -', out))
     const token = await kubectl('-n countersign-system create token countersign-controller')
     variables = [`KUBE_TOKEN=${token.trim()}`, `WEBHOOK_TOKEN=${read('cluster.token')}`]
   }
@@ -130,6 +138,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
 
   test.skipIf(['promtool', 'systemd-analyze'].some(isMissing))(
     "runs as its systemd unit says, with the metrics of the manual's alerts",
+    FULL_ONLY,
     async () => {
       const { workspace } = stage
       await configure({ sync: true, audit: true })

@@ -5,6 +5,7 @@ import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { PARSING_CASES, PARSING_POLICIES } from '#test/fakes/parsed-values.ts'
 import { applying, rewriting, tracing } from '#test/fakes/pod-mutations.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { STATUS_SAYS } from '#test/sentences/status.ts'
 import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
@@ -69,7 +70,7 @@ describeCluster('objects under MutatingPolicies', () => {
       ).toContain(DENIED)
     })
 
-    test.each(['client', 'server'])(
+    testVariants(['client', 'server'], (side) => side === 'server')(
       'applying again on the %s side changes nothing, although the tag has moved',
       async (side) => {
         const { pinned } = await stage.registry.push(side, { key: 'team' })
@@ -91,28 +92,37 @@ describeCluster('objects under MutatingPolicies', () => {
       },
     )
 
-    test('status and doctor name a later webhook that rewrites images, and no other', async () => {
-      const other = await stage.namespace()
-      await stage.neighbours.mutatePods(other.name, () => [
-        { op: 'add', path: '/metadata/labels', value: { a: 'b' } },
-      ])
-      const value = 'mirror.invalid/app:1'
-      await stage.neighbours.mutatePods(ns.name, () => [
-        { op: 'replace', path: '/spec/containers/0/image', value },
-      ])
-      const named = STATUS_SAYS.laterWebhook('neighbour-\\S+', value)
-      expect(await readStatus()).toMatchObject({
-        status: 'protected',
-        problems: expect.arrayContaining([
-          expect.objectContaining({ type: 'later-webhook', message: expect.stringMatching(named) }),
-        ]),
-      })
-      const { stdout } = await stage.project.shell('countersign doctor --cluster prod-eu --calls 1')
-      expect(stdout.match(/other webhooks .*/g)).toEqual([expect.stringMatching(named)])
-    })
+    test(
+      'status and doctor name a later webhook that rewrites images, and no other',
+      FULL_ONLY,
+      async () => {
+        const other = await stage.namespace()
+        await stage.neighbours.mutatePods(other.name, () => [
+          { op: 'add', path: '/metadata/labels', value: { a: 'b' } },
+        ])
+        const value = 'mirror.invalid/app:1'
+        await stage.neighbours.mutatePods(ns.name, () => [
+          { op: 'replace', path: '/spec/containers/0/image', value },
+        ])
+        const named = STATUS_SAYS.laterWebhook('neighbour-\\S+', value)
+        expect(await readStatus()).toMatchObject({
+          status: 'protected',
+          problems: expect.arrayContaining([
+            expect.objectContaining({
+              type: 'later-webhook',
+              message: expect.stringMatching(named),
+            }),
+          ]),
+        })
+        const { stdout } = await stage.project.shell(
+          'countersign doctor --cluster prod-eu --calls 1',
+        )
+        expect(stdout.match(/other webhooks .*/g)).toEqual([expect.stringMatching(named)])
+      },
+    )
   })
 
-  describe('that set what a ValidatingPolicy requires', () => {
+  describe('that set what a ValidatingPolicy requires', FULL_ONLY, () => {
     const required = validatingPolicy({ name: 'needs-dir' }, [
       'object.spec.containers.all(c, has(c.workingDir))',
       'has no workingDir',
@@ -205,7 +215,7 @@ describeCluster('objects under MutatingPolicies', () => {
     })
   })
 
-  describe('that write what they have parsed', () => {
+  describe('that write what they have parsed', FULL_ONLY, () => {
     installed(() => ({ policies: PARSING_POLICIES }))
 
     test('the API server stores values of every JSON type', async () => {
@@ -228,7 +238,7 @@ describeCluster('objects under MutatingPolicies', () => {
       expect(await getTrail()).toBe('acee')
     })
 
-    test('every kind of workload comes to rest', async () => {
+    test('every kind of workload comes to rest', FULL_ONLY, async () => {
       const kinds = [
         'Deployment',
         'ReplicaSet',
@@ -254,35 +264,39 @@ describeCluster('objects under MutatingPolicies', () => {
       expect(await ns.list('ReplicaSet')).toHaveLength(2)
     })
 
-    test('older objects are labelled, scaled and lose their finalizers, and nothing restarts', async () => {
-      const kinds = ['Pod', 'Job', 'Deployment'] as const
-      await stage.beforeWebhooks(async () => {
-        for (const kind of kinds)
-          await stage.plane.api(
-            'POST',
-            ns.pathOf(kind),
-            workload(kind, IMAGE, { finalizers: ['example.com/hold'] }),
-          )
-        await expect.poll(() => ns.list('Pod')).toHaveLength(3)
-      })
-      const listRunning = async () =>
-        (await Promise.all(kinds.map((kind) => ns.list(kind))))
-          .flat()
-          .map(({ metadata, spec }) => [metadata.uid, spec.template ?? spec])
-      const before = await listRunning()
-      await ns.kubectl('label pod/web job/web deployment/web team=a')
-      await ns.kubectl('patch deployment/web -p {"spec":{"replicas":2}}')
-      await ns.kubectl('scale deployment/web --replicas=3')
-      await ns.kubectl(
-        'patch pod/web job/web deployment/web --type=merge -p {"metadata":{"finalizers":null}}',
-      )
-      await expect.poll(() => ns.list('Pod')).toHaveLength(5)
-      await ns.atRest()
-      expect(await listRunning()).toEqual(expect.arrayContaining(before))
-      expect(await ns.list('ReplicaSet')).toHaveLength(1)
-    })
+    test(
+      'older objects are labelled, scaled and lose their finalizers, and nothing restarts',
+      FULL_ONLY,
+      async () => {
+        const kinds = ['Pod', 'Job', 'Deployment'] as const
+        await stage.beforeWebhooks(async () => {
+          for (const kind of kinds)
+            await stage.plane.api(
+              'POST',
+              ns.pathOf(kind),
+              workload(kind, IMAGE, { finalizers: ['example.com/hold'] }),
+            )
+          await expect.poll(() => ns.list('Pod')).toHaveLength(3)
+        })
+        const listRunning = async () =>
+          (await Promise.all(kinds.map((kind) => ns.list(kind))))
+            .flat()
+            .map(({ metadata, spec }) => [metadata.uid, spec.template ?? spec])
+        const before = await listRunning()
+        await ns.kubectl('label pod/web job/web deployment/web team=a')
+        await ns.kubectl('patch deployment/web -p {"spec":{"replicas":2}}')
+        await ns.kubectl('scale deployment/web --replicas=3')
+        await ns.kubectl(
+          'patch pod/web job/web deployment/web --type=merge -p {"metadata":{"finalizers":null}}',
+        )
+        await expect.poll(() => ns.list('Pod')).toHaveLength(5)
+        await ns.atRest()
+        expect(await listRunning()).toEqual(expect.arrayContaining(before))
+        expect(await ns.list('ReplicaSet')).toHaveLength(1)
+      },
+    )
 
-    test('another order of the webhooks is drift, which a sync fixes', async () => {
+    test('another order of the webhooks is drift, which a sync fixes', FULL_ONLY, async () => {
       const read = async (): Promise<object[]> =>
         JSON.parse(await stage.plane.api('GET', CONFIGURATION)).webhooks
       const webhooks = await read()
@@ -304,7 +318,7 @@ describeCluster('objects under MutatingPolicies', () => {
       },
     )
 
-    test('audit mode changes nothing', async () => {
+    test('audit mode changes nothing', FULL_ONLY, async () => {
       await deploy(setUp(TRACING, { mode: 'audit' }))
       expect((await ns.kubectl('create -f -', pod(IMAGE))).stderr).toContain(
         ADMISSION_SAYS.wouldBeChanged,

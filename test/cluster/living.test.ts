@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, test, vi } from 'vitest'
-import { describeVariants } from '#test/runner/variants.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import {
   imagesOf,
   type KubeObject,
@@ -96,18 +97,21 @@ describeCluster('objects that were admitted', () => {
       expect(after.metadata.annotations).toEqual(before.metadata.annotations)
     })
 
-    test.each([
-      ['Deployment', 'client'],
-      ['Deployment', 'server'],
-      ['StatefulSet', 'server'],
-      ['Job', 'client'],
-      ['Pod', 'server'],
-    ] as const)(
+    testVariants(
+      [
+        ['Deployment', 'client'],
+        ['Deployment', 'server'],
+        ['StatefulSet', 'server'],
+        ['Job', 'client'],
+        ['Pod', 'server'],
+      ] as const,
+      ([kind]) => kind === 'Deployment',
+    )(
       'the unchanged manifest of a %s has no diff and raises no generation, applied by the %s',
       appliesTwice,
     )
 
-    test.each(['ReplicaSet', 'StatefulSet', 'Deployment'] as const)(
+    testVariants(['ReplicaSet', 'StatefulSet', 'Deployment'] as const)(
       'the %s of an operator stays as it was written, and its Pods are pinned',
       async (kind) => {
         const manifest = workload(kind, images.signed.tag, ownedBy(await ns.create(ROLLOUT)))
@@ -123,7 +127,7 @@ describeCluster('objects that were admitted', () => {
     )
   })
 
-  describe('under a policy about creations alone', () => {
+  describe('under a policy about creations alone', FULL_ONLY, () => {
     installed(() => ({
       policies: [stage.policy('signed', { matchConstraints: matching(['pods'], ['CREATE']) })],
     }))
@@ -136,7 +140,7 @@ describeCluster('objects that were admitted', () => {
     ] as const)('a %s keeps its digest when the %s applies its manifest again', appliesTwice)
   })
 
-  describe('under a policy about ReplicaSets alone', () => {
+  describe('under a policy about ReplicaSets alone', FULL_ONLY, () => {
     const spec = {
       matchConstraints: {
         resourceRules: [
@@ -167,7 +171,7 @@ describeCluster('objects that were admitted', () => {
     })
   })
 
-  describe('when they are rolled out again', () => {
+  describe('when they are rolled out again', FULL_ONLY, () => {
     installed()
 
     test('a tag that has moved is taken up only when somebody names its digest', async () => {

@@ -13,6 +13,7 @@ import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { openTerminal } from '#test/docs/terminal.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { LOGIN_SAYS, VAULT_SAYS } from '#test/sentences/logins.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { closedPort, freePort } from './parts/ports.ts'
@@ -33,6 +34,7 @@ const DAY = 86_400
 /** The API server accepts a token for a minute after its end, seconds. */
 const LEEWAY = 60
 const SLOWLY = { interval: 1000 }
+const MAIN_LOGINS = ['a token with eight days left passes', 'an unknown token fails']
 
 describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deployment', () => {
   const workspace = new Workspace()
@@ -165,63 +167,71 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
   const api = { tokenEnv: 'TOKEN' }
   const inFile = (token: string) => ({ api: { tokenFile: workspace.write('projected', token) } })
 
-  test.each<[string, () => Promise<[object, string?]>, RegExp, string]>([
-    ['a token with eight days left passes', async () => [{ api }, issue(8 * DAY)], /^0$/, 'ok api'],
+  testVariants<[string, () => Promise<[object, string?]>, RegExp, string]>(
     [
-      'a token with six days left is announced',
-      async () => [{ api }, issue(6 * DAY)],
-      /^0\nnote login-ends .*\bapi\b/,
-      'warn api',
+      [
+        'a token with eight days left passes',
+        async () => [{ api }, issue(8 * DAY)],
+        /^0$/,
+        'ok api',
+      ],
+      [
+        'a token with six days left is announced',
+        async () => [{ api }, issue(6 * DAY)],
+        /^0\nnote login-ends .*\bapi\b/,
+        'warn api',
+      ],
+      [
+        "kubectl's token of an hour is announced",
+        async () => [{ api }, await kubectl('create token default')],
+        /^0\nnote login-ends .*\bapi\b/,
+        'warn api',
+      ],
+      [
+        'a fresh token of an hour in a file passes',
+        async () => [inFile(issue(3600))],
+        /^0$/,
+        'ok api',
+      ],
+      [
+        'a file that nothing replaces is announced',
+        async () => [inFile(issue(DAY, 2 * DAY))],
+        new RegExp(`^0\nnote login-ends .*\\bapi\\b.*${LOGIN_SAYS.putCurrentToken}`),
+        'warn api',
+      ],
+      [
+        'an unknown token fails',
+        async () => [{ api }, 'unknown'],
+        new RegExp(`^1\nfail login-fails .*${LOGIN_SAYS.refused('api')}: `),
+        'FAIL api',
+      ],
+      [
+        'a missing file fails',
+        async () => [{ api: { tokenFile: inside('none') } }],
+        new RegExp(`^1\nfail login-fails .*${LOGIN_SAYS.noCredential}`),
+        'FAIL api',
+      ],
+      [
+        'an account without its role fails',
+        async () => [{ events: api }, issue(8 * DAY)],
+        /^1\nfail login-fails .*\bevents\b.*RBAC/,
+        'FAIL events',
+      ],
+      [
+        'a server that the functions cannot reach is unknown',
+        async () => [{ api: { ...api, server: `https://127.0.0.1:${await closedPort()}` } }, 'any'],
+        /^2\nunknown login-not-tried .*https:\/\/127\.0\.0\.1.*\bapi\b/,
+        'FAIL api',
+      ],
+      [
+        'a token that only the controller has is named as not tried',
+        async () => [{ controller: { ...api, audit: true } }],
+        new RegExp(`^0\nnote login-not-tried .+ ${LOGIN_SAYS.notSet('TOKEN')}`),
+        'skip controller',
+      ],
     ],
-    [
-      "kubectl's token of an hour is announced",
-      async () => [{ api }, await kubectl('create token default')],
-      /^0\nnote login-ends .*\bapi\b/,
-      'warn api',
-    ],
-    [
-      'a fresh token of an hour in a file passes',
-      async () => [inFile(issue(3600))],
-      /^0$/,
-      'ok api',
-    ],
-    [
-      'a file that nothing replaces is announced',
-      async () => [inFile(issue(DAY, 2 * DAY))],
-      new RegExp(`^0\nnote login-ends .*\\bapi\\b.*${LOGIN_SAYS.putCurrentToken}`),
-      'warn api',
-    ],
-    [
-      'an unknown token fails',
-      async () => [{ api }, 'unknown'],
-      new RegExp(`^1\nfail login-fails .*${LOGIN_SAYS.refused('api')}: `),
-      'FAIL api',
-    ],
-    [
-      'a missing file fails',
-      async () => [{ api: { tokenFile: inside('none') } }],
-      new RegExp(`^1\nfail login-fails .*${LOGIN_SAYS.noCredential}`),
-      'FAIL api',
-    ],
-    [
-      'an account without its role fails',
-      async () => [{ events: api }, issue(8 * DAY)],
-      /^1\nfail login-fails .*\bevents\b.*RBAC/,
-      'FAIL events',
-    ],
-    [
-      'a server that the functions cannot reach is unknown',
-      async () => [{ api: { ...api, server: `https://127.0.0.1:${await closedPort()}` } }, 'any'],
-      /^2\nunknown login-not-tried .*https:\/\/127\.0\.0\.1.*\bapi\b/,
-      'FAIL api',
-    ],
-    [
-      'a token that only the controller has is named as not tried',
-      async () => [{ controller: { ...api, audit: true } }],
-      new RegExp(`^0\nnote login-not-tried .+ ${LOGIN_SAYS.notSet('TOKEN')}`),
-      'skip controller',
-    ],
-  ])('%s', async (_, prepare, inStatus, inDoctor) => {
+    ([name]) => MAIN_LOGINS.includes(name),
+  )('%s', async (_, prepare, inStatus, inDoctor) => {
     const [logins, TOKEN] = await prepare()
     write(logins)
     await deploy({ TOKEN })
@@ -229,12 +239,16 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     expect(await doctor()).toBe(inDoctor)
   })
 
-  test('a login that is not deployed yet is not tried, and fails the status as another setting', async () => {
-    write({})
-    await deploy()
-    write({ events: api })
-    expect(await status()).toMatch(/^1\nunknown login-not-tried .*\bevents: .*deploy/)
-  })
+  test(
+    'a login that is not deployed yet is not tried, and fails the status as another setting',
+    FULL_ONLY,
+    async () => {
+      write({})
+      await deploy()
+      write({ events: api })
+      expect(await status()).toMatch(/^1\nunknown login-not-tried .*\bevents: .*deploy/)
+    },
+  )
 
   test(
     'tokens end in a running server, and a new token in the file needs no restart',
@@ -281,32 +295,36 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     },
   )
 
-  test('the advice for ended tokens, followed to the letter, gives logins that last', async () => {
-    onTestFinished(() => rmSync(inside('controller.env')))
-    const ended = issue(-2 * LEEWAY, 600)
-    write(
-      {
-        api: { tokenEnv: 'API' },
-        events: { tokenEnv: 'EVENTS' },
-        pullSecrets: { tokenEnv: 'PULL', namespaces: ['default'] },
-        controller: { tokenEnv: 'CONTROLLER', audit: true },
-      },
-      { tokenEnv: 'VAULT' },
-    )
-    const VAULT = await issueInVault({ period: '768h' })
-    workspace.write('controller.env', `CONTROLLER=${ended}\n`)
-    await deploy({ API: ended, EVENTS: ended, PULL: ended, VAULT })
-    const advice = new RegExp(`${LOGIN_SAYS.expired} .+\`countersign (.+?)\``, 'g')
-    const advised = [...(await status()).matchAll(advice)]
-    expect(advised).toHaveLength(4)
-    for (const [, line] of advised)
-      expect(await command(`${line} --yes`)).toMatchObject({ code: 0 })
-    await deploy({ ...parseEnv(readFileSync(inside('secrets.env'), 'utf8')), VAULT })
-    expect(await status()).toBe('0')
-    expect(await doctor()).toBe('ok controller, ok api, ok events, ok pullSecrets, ok vault')
-  })
+  test(
+    'the advice for ended tokens, followed to the letter, gives logins that last',
+    FULL_ONLY,
+    async () => {
+      onTestFinished(() => rmSync(inside('controller.env')))
+      const ended = issue(-2 * LEEWAY, 600)
+      write(
+        {
+          api: { tokenEnv: 'API' },
+          events: { tokenEnv: 'EVENTS' },
+          pullSecrets: { tokenEnv: 'PULL', namespaces: ['default'] },
+          controller: { tokenEnv: 'CONTROLLER', audit: true },
+        },
+        { tokenEnv: 'VAULT' },
+      )
+      const VAULT = await issueInVault({ period: '768h' })
+      workspace.write('controller.env', `CONTROLLER=${ended}\n`)
+      await deploy({ API: ended, EVENTS: ended, PULL: ended, VAULT })
+      const advice = new RegExp(`${LOGIN_SAYS.expired} .+\`countersign (.+?)\``, 'g')
+      const advised = [...(await status()).matchAll(advice)]
+      expect(advised).toHaveLength(4)
+      for (const [, line] of advised)
+        expect(await command(`${line} --yes`)).toMatchObject({ code: 0 })
+      await deploy({ ...parseEnv(readFileSync(inside('secrets.env'), 'utf8')), VAULT })
+      expect(await status()).toBe('0')
+      expect(await doctor()).toBe('ok controller, ok api, ok events, ok pullSecrets, ok vault')
+    },
+  )
 
-  test.each([
+  testVariants([
     ['works, and leaves no token behind', 'own', /^0$/],
     [
       'fails for a role that is gone',

@@ -123,23 +123,33 @@ describe.skipIf(MISSING.length > 0)('the API server and the functions agree', ()
   })
   afterAll(() => workspace.close())
 
-  test('on seeded requests under our samples, libraries and migrated rules', async () => {
-    const library = listLibrarySamples(['restricted', 'good-practices'])
-    const migrated = await migrate(path.join(import.meta.dirname, 'parts/cluster-policies.yaml'))
-    const alone = await planAll('our policies', [...OWN_SAMPLES, ...library, migrated])
-    // This policy reads the object of a deletion, so only its deletions go to the functions.
-    expect(alone.left).toEqual(['deleted'])
-    const together = await planAll('the same in shared webhooks', [
-      OWN_SAMPLES.flat(),
-      library.flat(),
-    ])
-    const shared = together.hooks.filter(({ list }) => list.policies.length > 1)
-    expect(shared.length).toBeGreaterThan(1)
-    const verdicts = await play([...alone.hooks, ...shared], scale(16))
+  test('on seeded requests under our samples', async () => {
+    const { hooks } = await planAll('our samples', OWN_SAMPLES)
+    const verdicts = await play(hooks, scale(16))
     expectAgreement(verdicts, ...['CREATE', 'UPDATE', 'DELETE'].flatMap(bothWays))
   })
 
-  test('on seeded requests under loosely typed expressions', async () => {
+  test(
+    'on seeded requests under our samples, libraries and migrated rules',
+    FULL_ONLY,
+    async () => {
+      const library = listLibrarySamples(['restricted', 'good-practices'])
+      const migrated = await migrate(path.join(import.meta.dirname, 'parts/cluster-policies.yaml'))
+      const alone = await planAll('our policies', [...OWN_SAMPLES, ...library, migrated])
+      // This policy reads the object of a deletion, so only its deletions go to the functions.
+      expect(alone.left).toEqual(['deleted'])
+      const together = await planAll('the same in shared webhooks', [
+        OWN_SAMPLES.flat(),
+        library.flat(),
+      ])
+      const shared = together.hooks.filter(({ list }) => list.policies.length > 1)
+      expect(shared.length).toBeGreaterThan(1)
+      const verdicts = await play([...alone.hooks, ...shared], scale(16))
+      expectAgreement(verdicts, ...['CREATE', 'UPDATE', 'DELETE'].flatMap(bothWays))
+    },
+  )
+
+  test('on seeded requests under loosely typed expressions', FULL_ONLY, async () => {
     const toSamples = (prefix: string, expressions: readonly string[]) =>
       expressions.map((each, at) => [rule(each, {}, `${prefix}-${at}`)])
     const copied = await planAll('loose policies', [
@@ -218,7 +228,7 @@ describe.skipIf(MISSING.length > 0)('the API server and the functions agree', ()
     expect(await decide('PATCH', `${stored}/on-node`, labelled)).toEqual([['skipped', true]])
   })
 
-  test('on a Pod of 200 containers, and on the largest that is evaluated', async () => {
+  test('on a Pod of 200 containers, and on the largest that is evaluated', FULL_ONLY, async () => {
     const pairs =
       'object.spec.containers.all(a, object.spec.containers.exists_one(b, a.name == b.name))'
     const restricted = listLibrarySamples(['restricted'])

@@ -71,19 +71,25 @@ async function readMetric(word: string, label = ''): Promise<number> {
 }
 
 describeCluster('outages', () => {
-  describe.each(['mutate', 'validate'])('of %s under Fail', (phase) => {
-    installed(() => ({ cluster: impatient(phase) }))
+  describeVariants(['mutate', 'validate'], (phase) => phase === 'validate')(
+    'of %s under Fail',
+    (phase) => {
+      installed(() => ({ cluster: impatient(phase) }))
 
-    testVariants(STATES)('while it is %s, not even a signed Pod gets in', async (state, reason) => {
-      const refusal = await stage.functions.while({ [phase]: state }, () =>
-        ns.refusal('create -f -', pod(images.signed.tag)),
+      testVariants(STATES)(
+        'while it is %s, not even a signed Pod gets in',
+        async (state, reason) => {
+          const refusal = await stage.functions.while({ [phase]: state }, () =>
+            ns.refusal('create -f -', pod(images.signed.tag)),
+          )
+          expect(refusal).toMatch(
+            new RegExp(`failed calling webhook "\\S*${phase}\\.countersign\\.dev"`),
+          )
+          expect(refusal).toMatch(reason)
+        },
       )
-      expect(refusal).toMatch(
-        new RegExp(`failed calling webhook "\\S*${phase}\\.countersign\\.dev"`),
-      )
-      expect(refusal).toMatch(reason)
-    })
-  })
+    },
+  )
 
   describe('of both functions under Fail', () => {
     installed()
@@ -105,35 +111,39 @@ describeCluster('outages', () => {
         .toContain(DENIED)
     })
 
-    test("the runbook's annotation wakes every controller, and restarts nothing", async () => {
-      const [, , wake = ''] = readBlocks('operations.md', 'Let workloads in now', 'sh')
-      const annotate = async () =>
-        succeeded(await stage.project.shell(wake.replace('shop', ns.name)))
-      const listPods = async () => (await ns.list('Pod')).map(({ metadata }) => metadata.uid)
-      await annotate()
-      // Without their ServiceAccount, the workloads get no Pod before the outage.
-      for (const kind of SETS) {
-        const object = workload(kind, images.signed.tag, { name: kind.toLowerCase() })
-        object.spec.template!.spec.serviceAccountName = 'later'
-        await ns.create(object)
-      }
-      await stage.functions.while({ mutate: 'down', validate: 'down' }, async () => {
-        await ns.kubectl('create serviceaccount later')
-        await exhaustControllers()
-        expect(await listPods()).toEqual([])
-        await labelNamespace(0)
+    test(
+      "the runbook's annotation wakes every controller, and restarts nothing",
+      FULL_ONLY,
+      async () => {
+        const [, , wake = ''] = readBlocks('operations.md', 'Let workloads in now', 'sh')
+        const annotate = async () =>
+          succeeded(await stage.project.shell(wake.replace('shop', ns.name)))
+        const listPods = async () => (await ns.list('Pod')).map(({ metadata }) => metadata.uid)
         await annotate()
-        await expect.poll(listPods, { timeout: 15_000 }).toHaveLength(SETS.length)
-      })
-      await labelNamespace(1)
-      await ns.create(workload('Deployment', images.signed.tag))
-      await ns.create(workload('CronJob', images.signed.tag))
-      await expect.poll(listPods).toHaveLength(SETS.length + 1)
-      const before = await listPods()
-      succeeded(await stage.project.shell(wake.replace('--namespace shop', '--all-namespaces')))
-      await ns.atRest()
-      expect(await listPods()).toEqual(before)
-    })
+        // Without their ServiceAccount, the workloads get no Pod before the outage.
+        for (const kind of SETS) {
+          const object = workload(kind, images.signed.tag, { name: kind.toLowerCase() })
+          object.spec.template!.spec.serviceAccountName = 'later'
+          await ns.create(object)
+        }
+        await stage.functions.while({ mutate: 'down', validate: 'down' }, async () => {
+          await ns.kubectl('create serviceaccount later')
+          await exhaustControllers()
+          expect(await listPods()).toEqual([])
+          await labelNamespace(0)
+          await annotate()
+          await expect.poll(listPods, { timeout: 15_000 }).toHaveLength(SETS.length)
+        })
+        await labelNamespace(1)
+        await ns.create(workload('Deployment', images.signed.tag))
+        await ns.create(workload('CronJob', images.signed.tag))
+        await expect.poll(listPods).toHaveLength(SETS.length + 1)
+        const before = await listPods()
+        succeeded(await stage.project.shell(wake.replace('--namespace shop', '--all-namespaces')))
+        await ns.atRest()
+        expect(await listPods()).toEqual(before)
+      },
+    )
   })
 
   describe("and the API server's own requests", FULL_ONLY, () => {
@@ -201,7 +211,7 @@ describeCluster('outages', () => {
     )
   })
 
-  describe('as the runbook handles them', () => {
+  describe('as the runbook handles them', FULL_ONLY, () => {
     const hasTeam = "request.name != 'unlabelled' || object.metadata.labels.team == 'a'"
     installed(() => ({
       policies: [
@@ -334,7 +344,7 @@ describeCluster('outages', () => {
     })
   })
 
-  describe('of the KMS that seals, with onMissing: deny', () => {
+  describe('of the KMS that seals, with onMissing: deny', FULL_ONLY, () => {
     installed(() => ({ outcomes: { onMissing: 'deny', key: { kms: stage.kmsKey('seal') } } }))
 
     test('the denial names it, and a signed Pod gets in when it is back', async () => {
@@ -346,7 +356,7 @@ describeCluster('outages', () => {
     })
   })
 
-  describe('of the KMS that signs', () => {
+  describe('of the KMS that signs', FULL_ONLY, () => {
     installed(() => ({
       policies: [stage.policy('signed', { attestors: trusting({ kms: stage.kmsKey('release') }) })],
       outcomes: { key: { kms: stage.kmsKey('seal') } },

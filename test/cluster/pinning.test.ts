@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { describeVariants } from '#test/runner/variants.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS, PINNING_SAYS } from '#test/sentences/admission.ts'
 import {
   keepHotfix,
@@ -60,7 +60,7 @@ describeCluster('pinning', () => {
       ],
     }))
 
-    test.each(['Pod', 'Job', 'Deployment'] as const)(
+    testVariants(['Pod', 'Job', 'Deployment'] as const)(
       'the volume of a %s is pinned, and its manifest applies again without a diff',
       async (kind) => {
         const manifest = mounting(kind, images.alsoSigned.tag)
@@ -83,7 +83,7 @@ describeCluster('pinning', () => {
     })
   })
 
-  describe('with an exception by tag', () => {
+  describe('with an exception by tag', FULL_ONLY, () => {
     installed(() => ({
       policies: [
         stage.policy('signed'),
@@ -127,10 +127,10 @@ describeCluster('pinning', () => {
       expect(await ns.images('Deployment')).toEqual([first.pinned])
     })
 
-    describeVariants([
+    describe.each([
       { name: 'Helm 4', program: 'helm' },
       { name: 'Helm 3', program: 'helm3' },
-    ])('with $name', ({ program }) => {
+    ])('with $name', FULL_ONLY, ({ program }) => {
       test('a rollback drops the digest that the release had supplied', () =>
         rollBackDigest(program))
       test('a release that runs two builds of a tag is named as that', () =>
@@ -139,10 +139,15 @@ describeCluster('pinning', () => {
 
     test(
       'kubectl warns of the old image after a restart, and after a change of only the tag',
+      FULL_ONLY,
       restartAndEdit,
     )
     test('a digest from kubectl set image survives every server-side apply', keepHotfix)
-    test('a client that names no field manager can remove its own digest', removeDigestUnnamed)
+    test(
+      'a client that names no field manager can remove its own digest',
+      FULL_ONLY,
+      removeDigestUnnamed,
+    )
 
     test('a restored ReplicaSet without replicas gets in, and its Pods do not', async () => {
       const restored = workload('ReplicaSet', images.unsigned.tag, {}, { replicas: 0 })
@@ -156,10 +161,10 @@ describeCluster('pinning', () => {
     })
   })
 
-  describeVariants([
+  describe.each([
     { name: 'pin: pods', cluster: { pin: 'pods' } },
     { name: 'mode: audit', cluster: { mode: 'audit' } },
-  ] as const)('with $name', ({ cluster }) => {
+  ] as const)('with $name', FULL_ONLY, ({ cluster }) => {
     installed(() => ({ cluster }))
 
     test('a digest that is stored already stays, so that switching restarts nothing', async () => {
@@ -193,7 +198,7 @@ describeCluster('pinning', () => {
     })
   })
 
-  describe('with pin: pods and a moving tag', () => {
+  describe('with pin: pods and a moving tag', FULL_ONLY, () => {
     installed(() => ({ cluster: { pin: 'pods' }, registries: { tagCacheSeconds: 0 } }))
 
     test('a restart onto an unsigned build is denied, and deletes no Pod', restartUnsigned)
@@ -203,7 +208,7 @@ describeCluster('pinning', () => {
     )
   })
 
-  describe('on trial', () => {
+  describe('on trial', FULL_ONLY, () => {
     installed(() => ({
       policies: [stage.policy('signed', { validationActions: ['Audit'] })],
       trialUntilDeny: true,

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { ordinaryIngress, UNIQUE_HOSTS } from '#test/fakes/listed-objects.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { followAdvice } from '#test/shared/policy/compile/load/advice.ts'
@@ -36,7 +37,7 @@ describeCluster('policies', () => {
     })
   })
 
-  describe.each([
+  describeVariants([
     ['opts out', 'DoesNotExist', {}, { selected: '' }],
     ['opts in', 'Exists', { selected: '' }, {}],
   ])('with an object selector that %s', (_, operator, sent, unsent) => {
@@ -140,7 +141,7 @@ describeCluster('policies', () => {
     })
   })
 
-  describe('with an exception for what controllers make', () => {
+  describe('with an exception for what controllers make', FULL_ONLY, () => {
     const expression = "request.userInfo.username.startsWith('system:serviceaccount:kube-system:')"
     installed(() => ({
       policies: [
@@ -190,7 +191,7 @@ describeCluster('policies', () => {
       )
     })
 
-    test('an excused namespace takes an image as it is written', async () => {
+    test('an excused namespace takes an image as it is written', FULL_ONLY, async () => {
       const sandbox = await stage.namespace('sandbox')
       expect(imagesOf(await sandbox.create(pod(images.alsoUnsigned.tag)))).toEqual([
         images.alsoUnsigned.tag,
@@ -212,7 +213,7 @@ describeCluster('policies', () => {
       ).toContain(DENIED)
     })
 
-    test('a Deployment meets them by its template', async () => {
+    test('a Deployment meets them by its template', FULL_ONLY, async () => {
       expect(
         await ns.refusal('create -f -', workload('Deployment', images.unsigned.tag)),
       ).toContain(DENIED)

@@ -5,6 +5,7 @@ import { parse } from 'yaml'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { LOGIN, writeHtpasswd } from '#test/clients/parts/locked-registries.ts'
 import { serveRegistry } from '#test/clients/parts/registries.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { NETWORK_SAYS } from '#test/sentences/network.ts'
 import type { Namespace } from './parts/namespace.ts'
@@ -102,41 +103,45 @@ describeCluster('pull secrets, under the rights that rbac prints', () => {
     expect(stdout.trim()).toBe(answer)
   })
 
-  test("the project's commands take its login from secrets.env, and a refresh without it keeps the list", async () => {
-    const { workspace, plane, project, functions } = stage
-    const credentials = [{ host, usernameEnv: 'ROBOT', passwordEnv: 'PASSWORD' }]
-    Object.assign(functions.env, { ROBOT: LOGIN.username, PASSWORD: LOGIN.password })
-    await stage.install({
-      policies: [stage.policy('signed', { matchImageReferences: [{ glob: `${host}/*` }] })],
-      registries: { allow: [host], plainHttp: [host], credentials },
-      cluster: { context: 'test', replacements: { validHours: 24 } },
-      staleWebhooks: 'evaluate',
-    })
-    const { role, binding } = createList('prod-eu')
-    for (const each of [role, binding]) succeeded(await plane.kubectl('create -f -', each))
-    const pinned = locked(images.signed.pinned)
-    await shop.create(workload('CronJob', pinned, { name: 'report' }))
-    const save = (password: string) =>
-      workspace.write('secrets.env', `ROBOT=${LOGIN.username}\r\nPASSWORD='${password}'\r\n`)
-    async function refresh() {
-      const line = 'countersign sync --refresh-only --token-file cluster.token -o json'
-      const { code, stdout } = await project.shell(line)
-      const stored = await plane.api('GET', ROLE)
-      return {
-        code,
-        isListed: stored.includes(pinned),
-        ...JSON.parse(stdout).clusters[0].replacements,
+  test(
+    "the project's commands take its login from secrets.env, and a refresh without it keeps the list",
+    FULL_ONLY,
+    async () => {
+      const { workspace, plane, project, functions } = stage
+      const credentials = [{ host, usernameEnv: 'ROBOT', passwordEnv: 'PASSWORD' }]
+      Object.assign(functions.env, { ROBOT: LOGIN.username, PASSWORD: LOGIN.password })
+      await stage.install({
+        policies: [stage.policy('signed', { matchImageReferences: [{ glob: `${host}/*` }] })],
+        registries: { allow: [host], plainHttp: [host], credentials },
+        cluster: { context: 'test', replacements: { validHours: 24 } },
+        staleWebhooks: 'evaluate',
+      })
+      const { role, binding } = createList('prod-eu')
+      for (const each of [role, binding]) succeeded(await plane.kubectl('create -f -', each))
+      const pinned = locked(images.signed.pinned)
+      await shop.create(workload('CronJob', pinned, { name: 'report' }))
+      const save = (password: string) =>
+        workspace.write('secrets.env', `ROBOT=${LOGIN.username}\r\nPASSWORD='${password}'\r\n`)
+      async function refresh() {
+        const line = 'countersign sync --refresh-only --token-file cluster.token -o json'
+        const { code, stdout } = await project.shell(line)
+        const stored = await plane.api('GET', ROLE)
+        return {
+          code,
+          isListed: stored.includes(pinned),
+          ...JSON.parse(stdout).clusters[0].replacements,
+        }
       }
-    }
 
-    save(LOGIN.password)
-    await project.countersign(`verify ${pinned}`)
-    const audited = JSON.parse((await project.shell('countersign audit -o json')).stdout)
-    expect(audited.attestors[0].images).toBeGreaterThan(0)
-    expect(await refresh()).toMatchObject({ code: 0, isListed: true, unverified: [] })
-    save('')
-    expect(await refresh()).toMatchObject({ code: 2, isListed: true, removed: 0, renewed: 0 })
-    save('revoked')
-    expect(await refresh()).toMatchObject({ code: 2, isListed: false })
-  })
+      save(LOGIN.password)
+      await project.countersign(`verify ${pinned}`)
+      const audited = JSON.parse((await project.shell('countersign audit -o json')).stdout)
+      expect(audited.attestors[0].images).toBeGreaterThan(0)
+      expect(await refresh()).toMatchObject({ code: 0, isListed: true, unverified: [] })
+      save('')
+      expect(await refresh()).toMatchObject({ code: 2, isListed: true, removed: 0, renewed: 0 })
+      save('revoked')
+      expect(await refresh()).toMatchObject({ code: 2, isListed: false })
+    },
+  )
 })

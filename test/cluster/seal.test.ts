@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { describeVariants } from '#test/runner/variants.ts'
 import type { Mutation } from './parts/neighbours.ts'
 import { imagesOf, OUTCOMES, outcomesOf, pod, SEAL, workload } from './parts/objects.ts'
 import { DENIED } from './parts/policies.ts'
@@ -31,7 +32,7 @@ function insisting(path: string, value: unknown): Mutation {
 const later = (mutation: Mutation) => stage.neighbours.mutatePods(ns.name, mutation)
 
 describeCluster('the seal', () => {
-  describe.each(['verify', 'deny'])('with onMissing: %s', (onMissing) => {
+  describeVariants(['verify', 'deny'])('with onMissing: %s', (onMissing) => {
     installed(() => ({ outcomes: { onMissing } }))
 
     test.each([

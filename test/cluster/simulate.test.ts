@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { testVariants } from '#test/runner/variants.ts'
 import { imagesOf, workload } from './parts/objects.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
 import { SERVER_VERSION } from './parts/version.ts'
@@ -25,18 +26,21 @@ describeCluster('simulate with the dump of a cluster', () => {
     await expect.poll(() => ns.images('Pod')).toEqual(imagesOf(object))
   })
 
-  test.for<[string, () => object, RegExp]>([
-    ['a patch that does not apply', () => ({ op: 'remove', path: '/spec/none' }), /^neighbour/],
+  testVariants<[string, () => object, RegExp]>(
     [
-      'an unsigned sidecar',
-      () => ({
-        op: 'add',
-        path: '/spec/containers/-',
-        value: { name: 'side', image: images.unsigned.tag },
-      }),
-      /countersign/,
+      ['a patch that does not apply', () => ({ op: 'remove', path: '/spec/none' }), /^neighbour/],
+      [
+        'an unsigned sidecar',
+        () => ({
+          op: 'add',
+          path: '/spec/containers/-',
+          value: { name: 'side', image: images.unsigned.tag },
+        }),
+        /countersign/,
+      ],
     ],
-  ])('finds why a Deployment has no Pods: %s', async ([, operation, culprit]) => {
+    (_, at) => at === 1,
+  )('finds why a Deployment has no Pods: %s', async (_, operation, culprit) => {
     await stage.neighbours.mutatePods(ns.name, (pod) =>
       imagesOf(pod).length > 1 ? [] : [operation()],
     )

@@ -4,6 +4,8 @@ import type { Document } from 'yaml'
 import type { ClusterStatus } from '#shared/tools/fleet/status/report.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import type { ControlPlane } from './parts/control-plane.ts'
 import type { Outage } from './parts/functions.ts'
 import { readBlocks } from './parts/guide.ts'
@@ -88,7 +90,7 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
     expect(await listStored()).toEqual([])
   })
 
-  test.each<[string, Outage, number, string]>([
+  testVariants<[string, Outage, number, string]>([
     ['are down', { validate: 'down' }, 1, 'fail functions-down'],
     ['are too old', { mutate: '0.3.0', validate: '0.3.0' }, 2, 'unknown functions-too-old'],
   ])('status finds them although the functions %s', async (_, outage, code, problem) => {
@@ -96,13 +98,13 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
     expect([found.code, found.webhooks, listProblems(found)]).toEqual([code, 'static', [problem]])
   })
 
-  test('status advises the key to a config without it', async () => {
+  test('status advises the key to a config without it', FULL_ONLY, async () => {
     project.editConfig((config) => config.deleteIn(FLAVOUR))
     const found = await project.status()
     expect([found.code, listProblems(found)]).toEqual([0, ['note webhooks-flavour']])
   })
 
-  test('an audit whose login may not create a Pod cannot tell', async () => {
+  test('an audit whose login may not create a Pod cannot tell', FULL_ONLY, async () => {
     const rules = '--verb=get,list --resource=*.*'
     succeeded(await plane.kubectl(`create clusterrole reader ${rules}`))
     succeeded(
@@ -118,7 +120,7 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
     })
   })
 
-  test('the check of deploy keeps the cluster able to call', async () => {
+  test('the check of deploy keeps the cluster able to call', FULL_ONLY, async () => {
     const deploy = await project.openLambda()
     const tokens = ['clusters', 0, 'tokens']
     const changes: [(config: Document) => unknown, number][] = [
@@ -135,51 +137,63 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
     }
   })
 
-  test("a stored set stays until the guide's steps remove it, and no Pod gets in meanwhile", async () => {
-    const { out } = await project.run('webhooks --cluster prod-eu --flavour url')
-    succeeded(await plane.kubectl('apply -f -', out))
-    expect(await project.sync()).toMatchObject({ code: 1, status: 'drift', changes: [] })
-    expect(listProblems(await project.status())).toEqual(['fail webhooks-drifted'])
-    expect(await listStored()).toHaveLength(2)
-    const [ask, remove = ''] = readBlocks('api-server.md', 'Replace stored webhooks', 'sh')
-    expect(
-      succeeded(await project.project.shell(ask))
-        .stdout.trim()
-        .split('\n'),
-    ).toHaveLength(2)
-    succeeded(await project.project.shell(remove))
-    expect([await listStored(), await tryUnsigned()]).toEqual([[], 'denied'])
-  })
+  test(
+    "a stored set stays until the guide's steps remove it, and no Pod gets in meanwhile",
+    FULL_ONLY,
+    async () => {
+      const { out } = await project.run('webhooks --cluster prod-eu --flavour url')
+      succeeded(await plane.kubectl('apply -f -', out))
+      expect(await project.sync()).toMatchObject({ code: 1, status: 'drift', changes: [] })
+      expect(listProblems(await project.status())).toEqual(['fail webhooks-drifted'])
+      expect(await listStored()).toHaveLength(2)
+      const [ask, remove = ''] = readBlocks('api-server.md', 'Replace stored webhooks', 'sh')
+      expect(
+        succeeded(await project.project.shell(ask))
+          .stdout.trim()
+          .split('\n'),
+      ).toHaveLength(2)
+      succeeded(await project.project.shell(remove))
+      expect([await listStored(), await tryUnsigned()]).toEqual([[], 'denied'])
+    },
+  )
 
-  test('an API server that emulates 1.36 counts as that version, and loads them behind the gate', async () => {
-    const own = addWorkspace(workspace)
-    onTestFinished(() => own.close())
-    const gate = '--feature-gates=ManifestBasedAdmissionControlConfig=true'
-    const older = await project.startServer(own, '--emulated-version=1.36', gate)
-    await expect.poll(() => tryUnsigned(older)).toBe('denied')
-    const look = async () => {
-      const found = await project.status(`--kubeconfig ${own.folder}/.kube/config`)
-      return [found.webhooks, listProblems(found).includes('note kubernetes-version')]
-    }
-    expect(await look()).toEqual(['static', true])
-    project.editConfig((config) => config.setIn(['clusters', 0, 'kubernetes'], '1.36'))
-    expect(await look()).toEqual(['static', false])
-  })
+  test(
+    'an API server that emulates 1.36 counts as that version, and loads them behind the gate',
+    FULL_ONLY,
+    async () => {
+      const own = addWorkspace(workspace)
+      onTestFinished(() => own.close())
+      const gate = '--feature-gates=ManifestBasedAdmissionControlConfig=true'
+      const older = await project.startServer(own, '--emulated-version=1.36', gate)
+      await expect.poll(() => tryUnsigned(older)).toBe('denied')
+      const look = async () => {
+        const found = await project.status(`--kubeconfig ${own.folder}/.kube/config`)
+        return [found.webhooks, listProblems(found).includes('note kubernetes-version')]
+      }
+      expect(await look()).toEqual(['static', true])
+      project.editConfig((config) => config.setIn(['clusters', 0, 'kubernetes'], '1.36'))
+      expect(await look()).toEqual(['static', false])
+    },
+  )
 
-  test('an API server that emulates 1.35 does not start with the files', async () => {
+  test('an API server that emulates 1.35 does not start with the files', FULL_ONLY, async () => {
     const started = project.startServer(addWorkspace(workspace), '--emulated-version=1.35')
     await expect(started).rejects.toThrow(/ManifestBasedAdmissionControlConfig/)
   })
 
-  test('are read again, and get requests about webhook configurations, which an outage then stops', async () => {
-    const create = (name: string) => tryCreating(plane, { metadata: { name } }, VALIDATING)
-    await project.install(GUARD)
-    await expect.poll(() => create('forbidden')).toBe('denied')
-    expect(await create('other')).toBe('admitted')
-    expect(await project.functions.while(DOWN, () => create('other'))).toContain(
-      'failed calling webhook',
-    )
-  })
+  test(
+    'are read again, and get requests about webhook configurations, which an outage then stops',
+    FULL_ONLY,
+    async () => {
+      const create = (name: string) => tryCreating(plane, { metadata: { name } }, VALIDATING)
+      await project.install(GUARD)
+      await expect.poll(() => create('forbidden')).toBe('denied')
+      expect(await create('other')).toBe('admitted')
+      expect(await project.functions.while(DOWN, () => create('other'))).toContain(
+        'failed calling webhook',
+      )
+    },
+  )
 
   test('once their files are deleted, no command believes the config', async () => {
     const leave = () => project.run('clusters remove prod-eu --dry-run')
@@ -198,41 +212,47 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
   })
 
   // The cluster has stored webhooks from here on, because static ones cannot use the verified list.
-  test('a MutatingAdmissionPolicy in place of a MutatingPolicy lets a listed Pod start in an outage', async () => {
-    const { signed, unsigned } = project.images
-    const policy = labelling('team', 'team', "'shop'")
-    const release = async (policies: string | object) => {
-      workspace.write('policies/all.yaml', policies)
-      await project.project.deploy()
-      expect(await project.sync()).toMatchObject({ code: 0, status: 'synced' })
-      await waitForRbac(plane.api)
-      return (await project.status()).replacements?.obstacles
-    }
-    const replace = () => plane.send('POST', `${PODS}?dryRun=All`, owned(signed.pinned))
-    project.editConfig((config) => {
-      config.deleteIn(FLAVOUR)
-      config.set('mutatingPolicies', true)
-    })
-    await plane.api('POST', PODS, owned(signed.pinned))
-    expect(await project.run('clusters add prod-eu --with replacements --yes')).toMatchObject({
-      code: 0,
-    })
-    expect(await release(policy)).toMatchObject([{ reason: 'mutating-policy' }])
-    expect((await project.functions.while(DOWN, replace)).text).toContain('failed calling webhook')
+  test(
+    'a MutatingAdmissionPolicy in place of a MutatingPolicy lets a listed Pod start in an outage',
+    FULL_ONLY,
+    async () => {
+      const { signed, unsigned } = project.images
+      const policy = labelling('team', 'team', "'shop'")
+      const release = async (policies: string | object) => {
+        workspace.write('policies/all.yaml', policies)
+        await project.project.deploy()
+        expect(await project.sync()).toMatchObject({ code: 0, status: 'synced' })
+        await waitForRbac(plane.api)
+        return (await project.status()).replacements?.obstacles
+      }
+      const replace = () => plane.send('POST', `${PODS}?dryRun=All`, owned(signed.pinned))
+      project.editConfig((config) => {
+        config.deleteIn(FLAVOUR)
+        config.set('mutatingPolicies', true)
+      })
+      await plane.api('POST', PODS, owned(signed.pinned))
+      expect(await project.run('clusters add prod-eu --with replacements --yes')).toMatchObject({
+        code: 0,
+      })
+      expect(await release(policy)).toMatchObject([{ reason: 'mutating-policy' }])
+      expect((await project.functions.while(DOWN, replace)).text).toContain(
+        'failed calling webhook',
+      )
 
-    const { metadata } = policy
-    const spec = { ...policy.spec, reinvocationPolicy: 'Never' }
-    await plane.api('POST', `${ADMISSION}/mutatingadmissionpolicies`, { metadata, spec })
-    await plane.api('POST', `${ADMISSION}/mutatingadmissionpolicybindings`, {
-      metadata,
-      spec: { policyName: metadata.name },
-    })
-    expect(await release('')).toEqual([])
-    await project.functions.while(DOWN, async () => {
-      await expect
-        .poll(async () => JSON.parse((await replace()).text).metadata.labels)
-        .toMatchObject({ team: 'shop' })
-      expect(await tryCreating(plane, owned(unsigned.pinned))).toContain('failed calling webhook')
-    })
-  })
+      const { metadata } = policy
+      const spec = { ...policy.spec, reinvocationPolicy: 'Never' }
+      await plane.api('POST', `${ADMISSION}/mutatingadmissionpolicies`, { metadata, spec })
+      await plane.api('POST', `${ADMISSION}/mutatingadmissionpolicybindings`, {
+        metadata,
+        spec: { policyName: metadata.name },
+      })
+      expect(await release('')).toEqual([])
+      await project.functions.while(DOWN, async () => {
+        await expect
+          .poll(async () => JSON.parse((await replace()).text).metadata.labels)
+          .toMatchObject({ team: 'shop' })
+        expect(await tryCreating(plane, owned(unsigned.pinned))).toContain('failed calling webhook')
+      })
+    },
+  )
 })

@@ -260,9 +260,7 @@ const BREAKS: Break[] = [
 ]
 
 const MAIN_BREAKS = [
-  'an outdated version in the config',
   'no webhooks',
-  'a revoked token',
   'a validate function that is down',
   'functions that still trust a key that the files have dropped',
 ]
@@ -348,7 +346,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     },
   )
 
-  test('notes audit mode and what ends soon, and exits with 0', async () => {
+  test('notes audit mode and what ends soon, and exits with 0', FULL_ONLY, async () => {
     const soon = new Date(Date.now() + 86_400_000).toISOString()
     const ending = (name: string, expiresAt: string) =>
       exception(name, { images: ['a/b'], expiresAt })
@@ -370,49 +368,57 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     })
   })
 
-  test('notes a policy that covers nothing, and an ended exception while its Pod runs', async () => {
-    const { one, images } = fleet
-    const ended = (name: string, image: string) =>
-      exception(name, { images: [image], expiresAt: '2020-01-01T00:00:00Z' })
-    const policies = [
-      fleet.policy('signed'),
-      fleet.policy('mistyped', { matchImageReferences: [{ glob: 'registry.test/shops/*' }] }),
-      ended('needed', images.unsigned.tag),
-      ended('needless', 'a/b'),
-    ]
-    await one.clear()
-    await expect.poll(async () => (await one.verdicts()).unsigned).toBe('admitted')
-    await one.api('POST', RUNNING, pod(images.signed.pinned, { name: 'api' }))
-    await one.api('POST', RUNNING, pod(images.unsigned.pinned, { name: 'legacy' }))
-    onTestFinished(async () => {
-      for (const name of ['api', 'legacy']) await one.send('DELETE', `${RUNNING}/${name}`)
-      await deploy()
-    })
-    await deploy({ policies })
-    await install({ policies })
-    const look = async (user?: string) => {
-      const { code, problems } = await status(
-        `--cluster one --kubeconfig ${writeLogin(fleet, user)}`,
-      )
-      const said = problems.filter(({ type }) => /^(unused|exception)-/.test(type))
-      return [code, ...said.map(({ message }) => message)]
-    }
-    const unused = (workloads: string) => STATUS_SAYS.coversNothing('mistyped', workloads)
-    expect(await Promise.all([look(), look('sync')])).toEqual([
-      [
-        0,
-        unused('2 workloads'),
-        STATUS_SAYS.exceptionEnded('default/needed', '2020-01-01T00:00:00.000Z', 'default/legacy'),
-      ],
-      [
-        0,
-        expect.stringMatching(STATUS_SAYS.exceptionMayBeNeeded('default/needed')),
-        expect.stringMatching(STATUS_SAYS.exceptionMayBeNeeded('default/needless')),
-      ],
-    ])
-    await one.send('DELETE', `${RUNNING}/legacy`)
-    expect(await look()).toEqual([0, unused('1 workload')])
-  })
+  test(
+    'notes a policy that covers nothing, and an ended exception while its Pod runs',
+    FULL_ONLY,
+    async () => {
+      const { one, images } = fleet
+      const ended = (name: string, image: string) =>
+        exception(name, { images: [image], expiresAt: '2020-01-01T00:00:00Z' })
+      const policies = [
+        fleet.policy('signed'),
+        fleet.policy('mistyped', { matchImageReferences: [{ glob: 'registry.test/shops/*' }] }),
+        ended('needed', images.unsigned.tag),
+        ended('needless', 'a/b'),
+      ]
+      await one.clear()
+      await expect.poll(async () => (await one.verdicts()).unsigned).toBe('admitted')
+      await one.api('POST', RUNNING, pod(images.signed.pinned, { name: 'api' }))
+      await one.api('POST', RUNNING, pod(images.unsigned.pinned, { name: 'legacy' }))
+      onTestFinished(async () => {
+        for (const name of ['api', 'legacy']) await one.send('DELETE', `${RUNNING}/${name}`)
+        await deploy()
+      })
+      await deploy({ policies })
+      await install({ policies })
+      const look = async (user?: string) => {
+        const { code, problems } = await status(
+          `--cluster one --kubeconfig ${writeLogin(fleet, user)}`,
+        )
+        const said = problems.filter(({ type }) => /^(unused|exception)-/.test(type))
+        return [code, ...said.map(({ message }) => message)]
+      }
+      const unused = (workloads: string) => STATUS_SAYS.coversNothing('mistyped', workloads)
+      expect(await Promise.all([look(), look('sync')])).toEqual([
+        [
+          0,
+          unused('2 workloads'),
+          STATUS_SAYS.exceptionEnded(
+            'default/needed',
+            '2020-01-01T00:00:00.000Z',
+            'default/legacy',
+          ),
+        ],
+        [
+          0,
+          expect.stringMatching(STATUS_SAYS.exceptionMayBeNeeded('default/needed')),
+          expect.stringMatching(STATUS_SAYS.exceptionMayBeNeeded('default/needless')),
+        ],
+      ])
+      await one.send('DELETE', `${RUNNING}/legacy`)
+      expect(await look()).toEqual([0, unused('1 workload')])
+    },
+  )
 
   test(
     'ends at the timeout although the login plugin has a child that goes on',
@@ -461,7 +467,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       { validate: 'down' },
       DRY_RUN_SAYS.callFailed,
     ],
-  ])('sync --check warns if the functions %s', async (_, files, outage, warning) => {
+  ])('sync --check warns if the functions %s', FULL_ONLY, async (_, files, outage, warning) => {
     await install(files)
     const { code, stdout } = await fleet.functions.while(outage, () =>
       shell('countersign sync --check --cluster one'),
@@ -469,14 +475,11 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     expect([code, stdout]).toEqual([0, expect.stringMatching(`warning: ${warning.source}`)])
   })
 
-  testVariants<[string, Files, 403 | 429, RegExp]>(
-    [
-      ['throttling', {}, 429, DRY_RUN_SAYS.throttled],
-      ['a firewall', {}, 403, DRY_RUN_SAYS.forbidden],
-      ['throttling behind webhooks that fail open', OPEN, 429, DRY_RUN_SAYS.throttledAtAll],
-    ],
-    ([, files]) => files !== OPEN,
-  )('status and sync name %s', async (_, files, validate, cause) => {
+  test.each<[string, Files, 403 | 429, RegExp]>([
+    ['throttling', {}, 429, DRY_RUN_SAYS.throttled],
+    ['a firewall', {}, 403, DRY_RUN_SAYS.forbidden],
+    ['throttling behind webhooks that fail open', OPEN, 429, DRY_RUN_SAYS.throttledAtAll],
+  ])('status and sync name %s', FULL_ONLY, async (_, files, validate, cause) => {
     if (files === OPEN) await install(files)
     await fleet.functions.while({ validate }, async () => {
       const [found, synced] = await Promise.all([
@@ -502,7 +505,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     expect(elsewhere).toMatchObject({ code: 2, stderr: expect.stringContaining('--token-file') })
   })
 
-  test('doctor checks the coverage of the webhooks that it has read', async () => {
+  test('doctor checks the coverage of the webhooks that it has read', FULL_ONLY, async () => {
     const doctor = async () => {
       const { code, stdout } = await shell('countersign doctor --cluster one --calls 1 -o json')
       const checks: Diagnosis[] = JSON.parse(stdout).checks
@@ -514,37 +517,41 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     expect(await doctor()).toMatchObject({ code: 1, status: 'fail', found })
   })
 
-  test('the audit says that a cluster has no webhooks, and its page starts with the status', async () => {
-    const { clusters, users, contexts, ...rest } = JSON.parse(
-      readFileSync(`${workspace.folder}/.kube/config`, 'utf8'),
-    )
-    const admins = users.map(({ name, user }: { name: string; user: { token: string } }) => ({
-      name,
-      user: { token: user.token },
-    }))
-    workspace.write('admin.json', { ...rest, clusters, contexts, users: admins })
-    await fleet.one.clear()
-    const { stdout } = await shell(
-      'countersign audit --kubeconfig admin.json --html audit.html -o json',
-    )
-    expect(JSON.parse(stdout).clusters).toMatchObject([
-      { name: 'one', webhooks: 'missing' },
-      { name: 'two', webhooks: 'present', coverage: { images: expect.any(Number) } },
-    ])
-    const idle = { ...workload('CronJob', fleet.images.unsigned.tag), metadata: { name: 'idle' } }
-    succeeded(await fleet.one.kubectl('create -f -', idle))
-    // The files deny already, but nothing in this cluster does.
-    const whatIf = await shell(
-      'countersign audit --kubeconfig admin.json --cluster one --policies policies -o json',
-    )
-    const { workloads } = (JSON.parse(whatIf.stdout) as AuditReport).clusters[0]!
-    const failing = workloads.filter(({ findings }) => findings.some(({ isNew }) => isNew))
-    expect([whatIf.code, failing.map(({ name }) => name)]).toEqual([1, ['idle']])
-    const page = readFileSync(`${workspace.folder}/audit.html`, 'utf8')
-    expect(page).toMatch(
-      /<main class="report">\s*<section class="card" id="status">.*?>one<.*?>missing<.*?>two<.*?>protected</s,
-    )
-  })
+  test(
+    'the audit says that a cluster has no webhooks, and its page starts with the status',
+    FULL_ONLY,
+    async () => {
+      const { clusters, users, contexts, ...rest } = JSON.parse(
+        readFileSync(`${workspace.folder}/.kube/config`, 'utf8'),
+      )
+      const admins = users.map(({ name, user }: { name: string; user: { token: string } }) => ({
+        name,
+        user: { token: user.token },
+      }))
+      workspace.write('admin.json', { ...rest, clusters, contexts, users: admins })
+      await fleet.one.clear()
+      const { stdout } = await shell(
+        'countersign audit --kubeconfig admin.json --html audit.html -o json',
+      )
+      expect(JSON.parse(stdout).clusters).toMatchObject([
+        { name: 'one', webhooks: 'missing' },
+        { name: 'two', webhooks: 'present', coverage: { images: expect.any(Number) } },
+      ])
+      const idle = { ...workload('CronJob', fleet.images.unsigned.tag), metadata: { name: 'idle' } }
+      succeeded(await fleet.one.kubectl('create -f -', idle))
+      // The files deny already, but nothing in this cluster does.
+      const whatIf = await shell(
+        'countersign audit --kubeconfig admin.json --cluster one --policies policies -o json',
+      )
+      const { workloads } = (JSON.parse(whatIf.stdout) as AuditReport).clusters[0]!
+      const failing = workloads.filter(({ findings }) => findings.some(({ isNew }) => isNew))
+      expect([whatIf.code, failing.map(({ name }) => name)]).toEqual([1, ['idle']])
+      const page = readFileSync(`${workspace.folder}/audit.html`, 'utf8')
+      expect(page).toMatch(
+        /<main class="report">\s*<section class="card" id="status">.*?>one<.*?>missing<.*?>two<.*?>protected</s,
+      )
+    },
+  )
 
   test(
     'is quiet about the project of init, and names the mistakes that leave it open or stop it',

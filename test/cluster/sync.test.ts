@@ -8,6 +8,7 @@ import { SYNC_RULES } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { VERIFIED_ROLE } from '#shared/tools/webhook/verified-list/names.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { DRY_RUN_SAYS, SYNC_SAYS } from '#test/sentences/sync.ts'
 import { TOKEN_SAYS } from '#test/sentences/tokens.ts'
@@ -128,7 +129,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     await expect.poll(fleet.one.verdicts).toEqual(RIGHT)
   })
 
-  test.each([
+  testVariants([
     ['is down', 'down', /ECONNREFUSED/],
     ['forbids it', 'guest', /User "guest" cannot list.*\(403\)/],
     ['is another one', 'second', SYNC_SAYS.otherCluster('two')],
@@ -146,7 +147,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     ])
   })
 
-  test.each([
+  testVariants([
     ['Ignore', { ...BROKEN, forceIgnore: true }, {}, DRY_RUN_SAYS.notAnswered],
     [
       'Ignore and a match condition',
@@ -210,184 +211,214 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     expect(await webhooks()).toEqual(before)
   })
 
-  test('a Pod that another rule refuses first is no answer, and the next namespace is tried', async () => {
-    const { api, send, verdicts } = fleet.one
-    const limits = '/api/v1/namespaces/default/limitranges'
-    const spec = { limits: [{ type: 'Pod', min: { cpu: '1' } }] }
-    await api('POST', limits, { metadata: { name: 'strict' }, spec })
-    onTestFinished(async () => void (await send('DELETE', `${limits}/strict`)))
-    await expect.poll(async () => (await verdicts()).signed).toContain('minimum cpu')
-    await install()
-    const only = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ['default'] }
-    fleet.write({ webhooks: { namespaceSelector: { matchExpressions: [only] } } })
-    expect((await fleet.sync()).error).toMatch(
-      DRY_RUN_SAYS.refusedEarlier('validate', 'minimum cpu'),
-    )
-  })
+  test(
+    'a Pod that another rule refuses first is no answer, and the next namespace is tried',
+    FULL_ONLY,
+    async () => {
+      const { api, send, verdicts } = fleet.one
+      const limits = '/api/v1/namespaces/default/limitranges'
+      const spec = { limits: [{ type: 'Pod', min: { cpu: '1' } }] }
+      await api('POST', limits, { metadata: { name: 'strict' }, spec })
+      onTestFinished(async () => void (await send('DELETE', `${limits}/strict`)))
+      await expect.poll(async () => (await verdicts()).signed).toContain('minimum cpu')
+      await install()
+      const only = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ['default'] }
+      fleet.write({ webhooks: { namespaceSelector: { matchExpressions: [only] } } })
+      expect((await fleet.sync()).error).toMatch(
+        DRY_RUN_SAYS.refusedEarlier('validate', 'minimum cpu'),
+      )
+    },
+  )
 
-  test('beside a verifier that refuses the Pod, a namespace that it skips is tried, and then an image that runs', async () => {
-    const { api, send } = fleet.one
-    const running = fleet.images.signed.tag
-    const leaveOut = (values: string[]) => ({
-      matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'NotIn', values }],
-    })
-    const names = ['a', 'b', 'c', 'd', 'e', 'f', 'verifier']
-    for (const name of names) await api('POST', '/api/v1/namespaces', { metadata: { name } })
-    onTestFinished(async () => {
-      for (const name of names) await send('DELETE', `/api/v1/namespaces/${name}`)
-    })
-    const neighbours = await startNeighbours(workspace, fleet.tls, api)
-    await neighbours.denyPods(
-      leaveOut(['verifier']),
-      ({ spec }) => !spec.containers![0]!.image.startsWith(running),
-    )
-    await install()
-    const status = await fleet.project.shell('countersign status --cluster one -o json')
-    expect(JSON.parse(status.stdout).clusters[0].dryRun).toBe('answered')
-
-    // As `clusters add` proposes it.
-    fleet.write({ webhooks: { namespaceSelector: leaveOut(['verifier']) } })
-    expect(await fleet.sync()).toMatchObject({
-      error: expect.stringMatching(DRY_RUN_SAYS.letItPass('neighbour-0.example.com')),
-      rollback: 'done',
-    })
-    const created = JSON.parse(await api('POST', '/api/v1/namespaces/f/pods', pod(running)))
-    const path = `/api/v1/namespaces/f/pods/${created.metadata.name}`
-    onTestFinished(async () => void (await send('DELETE', `${path}?gracePeriodSeconds=0`)))
-    await api('PATCH', `${path}/status`, { status: { phase: 'Running' } })
-    const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/sync'
-    const listPods = { apiGroups: [''], resources: ['pods'], verbs: ['list'] }
-    await api('PATCH', role, { rules: [...SYNC_RULES, listPods] })
-    onTestFinished(async () => void (await api('PATCH', role, { rules: SYNC_RULES })))
-    await install()
-  })
-
-  test('the Pod may pass in any one namespace, although no selector of the verifier shows which', async () => {
-    const { api, send } = fleet.one
-    const names = Array.from({ length: 30 }, (_, at) => `team-${at + 10}`)
-    for (const name of names) await api('POST', '/api/v1/namespaces', { metadata: { name } })
-    onTestFinished(async () => {
-      for (const name of names) await send('DELETE', `/api/v1/namespaces/${name}`)
-    })
-    let open = ''
-    const neighbours = await startNeighbours(workspace, fleet.tls, api)
-    await neighbours.denyPods({}, ({ metadata }) => metadata.namespace !== open)
-    fleet.write()
-    expect((await fleet.sync()).error).toMatch(DRY_RUN_SAYS.letItPassInDefault)
-
-    open = 'team-37'
-    await install()
-    const status = await fleet.project.shell('countersign status --cluster one -o json')
-    expect(JSON.parse(status.stdout).clusters[0].dryRun).toBe('answered')
-
-    open = 'default'
-    const tried = new Set<string>()
-    fleet.write({ webhooks: { forceIgnore: true } })
-    const synced = await fleet.sync({}, ({ method, path }) => {
-      if (method === 'POST' && path.includes('/pods')) tried.add(path.split('/')[4]!)
-    })
-    expect([synced.tested, ...tried]).toEqual([true, 'default'])
-  })
-
-  test('a sync that is cut off after any write leaves right verdicts, and the next one finishes', async () => {
-    await fleet.applyByHand()
-    const once = policy('once', {
-      matchConstraints: matching(['replicationcontrollers'], ['CREATE']),
-    })
-    fleet.write({
-      webhooks: { companion: true, baseName: 'example.org' },
-      policies: [policy('renamed', ownWebhooks('renamed')), once],
-    })
-    const cutOff = async () => {
-      const stop = new AbortController()
-      const result = await fleet.sync({ signal: stop.signal }, (request) => {
-        if (isWrite(request)) stop.abort()
+  test(
+    'beside a verifier that refuses the Pod, a namespace that it skips is tried, and then an image that runs',
+    FULL_ONLY,
+    async () => {
+      const { api, send } = fleet.one
+      const running = fleet.images.signed.tag
+      const leaveOut = (values: string[]) => ({
+        matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'NotIn', values }],
       })
-      expect(await fleet.one.verdicts()).toEqual(RIGHT)
-      return result.status
-    }
-    const runs = async () => {
-      let count = 0
-      while ((await cutOff()) === 'failed' && count < 20) count++
-      return count
-    }
-    expect(await runs()).toBe(6)
-    fleet.write({ webhooks: { baseName: 'example.org' } })
-    expect(await runs()).toBe(5)
-    expect(await names()).toEqual(['mutate.example.org', 'validate.example.org'])
-  })
-
-  test('what kubectl applied is replaced, and kubectl can replace what sync applied', async () => {
-    const conditional = policy('signed', ownWebhooks('signed'))
-    fleet.write({ policies: [conditional, policy('old')] })
-    await fleet.applyByHand()
-    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
-    fleet.write({ policies: [policy('signed', { webhookConfiguration: { timeoutSeconds: 20 } })] })
-    expect(await fleet.sync({ token: undefined })).toMatchObject({ status: 'synced' })
-    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
-    await fleet.applyByHand('--force-ignore')
-    expect((await webhooks()).flat().map((each) => each?.failurePolicy)).toEqual([
-      'Ignore',
-      'Ignore',
-    ])
-    expect((await fleet.sync()).error).toContain(SYNC_SAYS.keepChoice('forceIgnore', 'true'))
-  })
-
-  test('choices of flags stop a sync until the config keeps or undoes them', async () => {
-    await fleet.applyByHand(
-      '--force-ignore --companion --base-name kyverno.svc --no-safe-selectors',
-    )
-    const before = await fleet.one.objects()
-    const { error } = await fleet.sync()
-    expect(error?.match(new RegExp(SYNC_SAYS.keepChoice('\\w+', '\\S+'), 'g'))).toEqual([
-      SYNC_SAYS.keepChoice('baseName', 'kyverno.svc'),
-      SYNC_SAYS.keepChoice('forceIgnore', 'true'),
-      SYNC_SAYS.keepChoice('companion', 'true'),
-      SYNC_SAYS.keepChoice('safeSelectors', 'false'),
-    ])
-    fleet.write({
-      webhooks: {
-        baseName: 'kyverno.svc',
-        forceIgnore: true,
-        companion: true,
-        safeSelectors: false,
-      },
-    })
-    expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
-    expect(await fleet.one.objects()).toEqual(before)
-    fleet.write({
-      webhooks: {
-        baseName: 'countersign.dev',
-        forceIgnore: false,
-        companion: false,
-        safeSelectors: true,
-      },
-    })
-    await install()
-    expect(await names()).toEqual(['mutate.countersign.dev', 'validate.countersign.dev'])
-  })
-
-  test("a platform's selectors are no drift and outlast a write, unlike anybody else's", async () => {
-    await install()
-    const aks = { key: 'kubernetes.azure.com/managedby', operator: 'NotIn', values: ['aks'] }
-    await addTerm(VALIDATING, aks)
-    expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
-    await addTerm(VALIDATING, { key: 'team', operator: 'DoesNotExist' })
-    // The platform also writes between our reading and our writing.
-    fleet.write({ one: SLOWER })
-    const meanwhile = once(
-      ({ path }) => path.includes('mutating'),
-      () => addTerm(MUTATING, aks),
-    )
-    expect(await fleet.sync({}, meanwhile)).toMatchObject({ status: 'synced' })
-    for (const each of (await webhooks()).flat())
-      expect(each?.namespaceSelector).toEqual({
-        matchExpressions: [expect.anything(), expect.anything(), aks],
+      const names = ['a', 'b', 'c', 'd', 'e', 'f', 'verifier']
+      for (const name of names) await api('POST', '/api/v1/namespaces', { metadata: { name } })
+      onTestFinished(async () => {
+        for (const name of names) await send('DELETE', `/api/v1/namespaces/${name}`)
       })
-    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
-  })
+      const neighbours = await startNeighbours(workspace, fleet.tls, api)
+      await neighbours.denyPods(
+        leaveOut(['verifier']),
+        ({ spec }) => !spec.containers![0]!.image.startsWith(running),
+      )
+      await install()
+      const status = await fleet.project.shell('countersign status --cluster one -o json')
+      expect(JSON.parse(status.stdout).clusters[0].dryRun).toBe('answered')
 
-  test.each([
+      // As `clusters add` proposes it.
+      fleet.write({ webhooks: { namespaceSelector: leaveOut(['verifier']) } })
+      expect(await fleet.sync()).toMatchObject({
+        error: expect.stringMatching(DRY_RUN_SAYS.letItPass('neighbour-0.example.com')),
+        rollback: 'done',
+      })
+      const created = JSON.parse(await api('POST', '/api/v1/namespaces/f/pods', pod(running)))
+      const path = `/api/v1/namespaces/f/pods/${created.metadata.name}`
+      onTestFinished(async () => void (await send('DELETE', `${path}?gracePeriodSeconds=0`)))
+      await api('PATCH', `${path}/status`, { status: { phase: 'Running' } })
+      const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/sync'
+      const listPods = { apiGroups: [''], resources: ['pods'], verbs: ['list'] }
+      await api('PATCH', role, { rules: [...SYNC_RULES, listPods] })
+      onTestFinished(async () => void (await api('PATCH', role, { rules: SYNC_RULES })))
+      await install()
+    },
+  )
+
+  test(
+    'the Pod may pass in any one namespace, although no selector of the verifier shows which',
+    FULL_ONLY,
+    async () => {
+      const { api, send } = fleet.one
+      const names = Array.from({ length: 30 }, (_, at) => `team-${at + 10}`)
+      for (const name of names) await api('POST', '/api/v1/namespaces', { metadata: { name } })
+      onTestFinished(async () => {
+        for (const name of names) await send('DELETE', `/api/v1/namespaces/${name}`)
+      })
+      let open = ''
+      const neighbours = await startNeighbours(workspace, fleet.tls, api)
+      await neighbours.denyPods({}, ({ metadata }) => metadata.namespace !== open)
+      fleet.write()
+      expect((await fleet.sync()).error).toMatch(DRY_RUN_SAYS.letItPassInDefault)
+
+      open = 'team-37'
+      await install()
+      const status = await fleet.project.shell('countersign status --cluster one -o json')
+      expect(JSON.parse(status.stdout).clusters[0].dryRun).toBe('answered')
+
+      open = 'default'
+      const tried = new Set<string>()
+      fleet.write({ webhooks: { forceIgnore: true } })
+      const synced = await fleet.sync({}, ({ method, path }) => {
+        if (method === 'POST' && path.includes('/pods')) tried.add(path.split('/')[4]!)
+      })
+      expect([synced.tested, ...tried]).toEqual([true, 'default'])
+    },
+  )
+
+  test(
+    'a sync that is cut off after any write leaves right verdicts, and the next one finishes',
+    FULL_ONLY,
+    async () => {
+      await fleet.applyByHand()
+      const once = policy('once', {
+        matchConstraints: matching(['replicationcontrollers'], ['CREATE']),
+      })
+      fleet.write({
+        webhooks: { companion: true, baseName: 'example.org' },
+        policies: [policy('renamed', ownWebhooks('renamed')), once],
+      })
+      const cutOff = async () => {
+        const stop = new AbortController()
+        const result = await fleet.sync({ signal: stop.signal }, (request) => {
+          if (isWrite(request)) stop.abort()
+        })
+        expect(await fleet.one.verdicts()).toEqual(RIGHT)
+        return result.status
+      }
+      const runs = async () => {
+        let count = 0
+        while ((await cutOff()) === 'failed' && count < 20) count++
+        return count
+      }
+      expect(await runs()).toBe(6)
+      fleet.write({ webhooks: { baseName: 'example.org' } })
+      expect(await runs()).toBe(5)
+      expect(await names()).toEqual(['mutate.example.org', 'validate.example.org'])
+    },
+  )
+
+  test(
+    'what kubectl applied is replaced, and kubectl can replace what sync applied',
+    FULL_ONLY,
+    async () => {
+      const conditional = policy('signed', ownWebhooks('signed'))
+      fleet.write({ policies: [conditional, policy('old')] })
+      await fleet.applyByHand()
+      expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
+      fleet.write({
+        policies: [policy('signed', { webhookConfiguration: { timeoutSeconds: 20 } })],
+      })
+      expect(await fleet.sync({ token: undefined })).toMatchObject({ status: 'synced' })
+      expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
+      await fleet.applyByHand('--force-ignore')
+      expect((await webhooks()).flat().map((each) => each?.failurePolicy)).toEqual([
+        'Ignore',
+        'Ignore',
+      ])
+      expect((await fleet.sync()).error).toContain(SYNC_SAYS.keepChoice('forceIgnore', 'true'))
+    },
+  )
+
+  test(
+    'choices of flags stop a sync until the config keeps or undoes them',
+    FULL_ONLY,
+    async () => {
+      await fleet.applyByHand(
+        '--force-ignore --companion --base-name kyverno.svc --no-safe-selectors',
+      )
+      const before = await fleet.one.objects()
+      const { error } = await fleet.sync()
+      expect(error?.match(new RegExp(SYNC_SAYS.keepChoice('\\w+', '\\S+'), 'g'))).toEqual([
+        SYNC_SAYS.keepChoice('baseName', 'kyverno.svc'),
+        SYNC_SAYS.keepChoice('forceIgnore', 'true'),
+        SYNC_SAYS.keepChoice('companion', 'true'),
+        SYNC_SAYS.keepChoice('safeSelectors', 'false'),
+      ])
+      fleet.write({
+        webhooks: {
+          baseName: 'kyverno.svc',
+          forceIgnore: true,
+          companion: true,
+          safeSelectors: false,
+        },
+      })
+      expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
+      expect(await fleet.one.objects()).toEqual(before)
+      fleet.write({
+        webhooks: {
+          baseName: 'countersign.dev',
+          forceIgnore: false,
+          companion: false,
+          safeSelectors: true,
+        },
+      })
+      await install()
+      expect(await names()).toEqual(['mutate.countersign.dev', 'validate.countersign.dev'])
+    },
+  )
+
+  test(
+    "a platform's selectors are no drift and outlast a write, unlike anybody else's",
+    FULL_ONLY,
+    async () => {
+      await install()
+      const aks = { key: 'kubernetes.azure.com/managedby', operator: 'NotIn', values: ['aks'] }
+      await addTerm(VALIDATING, aks)
+      expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
+      await addTerm(VALIDATING, { key: 'team', operator: 'DoesNotExist' })
+      // The platform also writes between our reading and our writing.
+      fleet.write({ one: SLOWER })
+      const meanwhile = once(
+        ({ path }) => path.includes('mutating'),
+        () => addTerm(MUTATING, aks),
+      )
+      expect(await fleet.sync({}, meanwhile)).toMatchObject({ status: 'synced' })
+      for (const each of (await webhooks()).flat())
+        expect(each?.namespaceSelector).toEqual({
+          matchExpressions: [expect.anything(), expect.anything(), aks],
+        })
+      expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
+    },
+  )
+
+  testVariants([
     ['created', false],
     ['changed', true],
   ])(
@@ -410,7 +441,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     },
   )
 
-  test("putting back does not overwrite somebody's newer write", async () => {
+  test("putting back does not overwrite somebody's newer write", FULL_ONLY, async () => {
     await install()
     fleet.write({ webhooks: BROKEN })
     const edit = once(
@@ -446,17 +477,21 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     expect((await fleet.sync({ token: undefined })).error).toMatch(TOKEN_SAYS.appliedIsRevoked)
   })
 
-  test('a token from applied webhooks is sent to the configured endpoint, not to theirs', async () => {
-    await install()
-    const elsewhere = `${fleet.functions.url}/elsewhere/v1/one/${TOKENS.one}/ivpol/validate/signed`
-    await patch(VALIDATING, {
-      op: 'replace',
-      path: '/webhooks/0/clientConfig/url',
-      value: elsewhere,
-    })
-    expect(await fleet.sync({ token: undefined })).toMatchObject({ status: 'synced' })
-    expect(fleet.functions.calls.filter(({ path }) => path.includes('elsewhere'))).toEqual([])
-  })
+  test(
+    'a token from applied webhooks is sent to the configured endpoint, not to theirs',
+    FULL_ONLY,
+    async () => {
+      await install()
+      const elsewhere = `${fleet.functions.url}/elsewhere/v1/one/${TOKENS.one}/ivpol/validate/signed`
+      await patch(VALIDATING, {
+        op: 'replace',
+        path: '/webhooks/0/clientConfig/url',
+        value: elsewhere,
+      })
+      expect(await fleet.sync({ token: undefined })).toMatchObject({ status: 'synced' })
+      expect(fleet.functions.calls.filter(({ path }) => path.includes('elsewhere'))).toEqual([])
+    },
+  )
 
   test('nothing is written while the deployment is down, or lacks a policy under deny', async () => {
     const down = await fleet.functions.while({ mutate: 'down' }, () => fleet.sync())
@@ -522,34 +557,38 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       expect(await move({})).toEqual(['mutate.countersign.dev', 'validate.countersign.dev'])
     })
 
-    test('a Pod webhook that sorts later takes the condition out, and status agrees', async () => {
-      fleet.write({ one })
-      await fleet.applyByHand()
-      const rules = [
-        { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
-      ]
-      await fleet.one.api('POST', `${ADMISSION}/mutatingwebhookconfigurations`, {
-        metadata: { name: 'zzzz' },
-        webhooks: [
-          {
-            name: 'inject.example.com',
-            clientConfig: { service: { namespace: 'default', name: 'nowhere' } },
-            rules,
-            namespaceSelector: { matchLabels: { inject: 'yes' } },
-            sideEffects: 'None',
-            admissionReviewVersions: ['v1'],
-          },
-        ],
-      })
-      const why = expect.stringContaining(SYNC_SAYS.staysUnpinned('inject.example.com', 'zzzz'))
-      expect((await fleet.sync()).warnings).toContainEqual(why)
-      expect(JSON.stringify(await webhooks())).not.toContain('not-listed')
-      const { stdout } = await fleet.project.shell('countersign status --cluster one -o json')
-      expect(JSON.parse(stdout).clusters[0]).toMatchObject({
-        webhooks: 'current',
-        problems: expect.arrayContaining([expect.objectContaining({ message: why })]),
-      })
-    })
+    test(
+      'a Pod webhook that sorts later takes the condition out, and status agrees',
+      FULL_ONLY,
+      async () => {
+        fleet.write({ one })
+        await fleet.applyByHand()
+        const rules = [
+          { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
+        ]
+        await fleet.one.api('POST', `${ADMISSION}/mutatingwebhookconfigurations`, {
+          metadata: { name: 'zzzz' },
+          webhooks: [
+            {
+              name: 'inject.example.com',
+              clientConfig: { service: { namespace: 'default', name: 'nowhere' } },
+              rules,
+              namespaceSelector: { matchLabels: { inject: 'yes' } },
+              sideEffects: 'None',
+              admissionReviewVersions: ['v1'],
+            },
+          ],
+        })
+        const why = expect.stringContaining(SYNC_SAYS.staysUnpinned('inject.example.com', 'zzzz'))
+        expect((await fleet.sync()).warnings).toContainEqual(why)
+        expect(JSON.stringify(await webhooks())).not.toContain('not-listed')
+        const { stdout } = await fleet.project.shell('countersign status --cluster one -o json')
+        expect(JSON.parse(stdout).clusters[0]).toMatchObject({
+          webhooks: 'current',
+          problems: expect.arrayContaining([expect.objectContaining({ message: why })]),
+        })
+      },
+    )
 
     // Mutate is called first, so a policy that pins nothing shows the condition of validate.
     testVariants(['validate', 'mutate'])(
@@ -604,7 +643,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     )
   })
 
-  describe('with ValidatingPolicies', () => {
+  describe('with ValidatingPolicies', FULL_ONLY, () => {
     const PODS = '/api/v1/namespaces/default/pods'
     const writeAll = (one = {}) =>
       fleet.write({ policies: [policy('signed'), ...VALIDATING_POLICIES], one })
@@ -724,75 +763,81 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     })
   })
 
-  test('a verified list is written only when it changes, never created, and removed', async () => {
-    const { one, images } = fleet
-    const rbac = '/apis/rbac.authorization.k8s.io/v1'
-    const role = `${rbac}/clusterroles/countersign-verified`
-    const read = async () => JSON.parse(await one.api('GET', role))
-    const items = Object.values(createList('one'))
-    const setUp = () => one.kubectl('apply -f -', { apiVersion: 'v1', kind: 'List', items })
-    const image = images.signed.pinned
-    await one.kubectl(`create deployment listed --image=${image}`)
-    // Only a login that may create roles could create this one by an update.
-    await one.kubectl('create clusterrolebinding admin --clusterrole=cluster-admin --user=sync')
-    onTestFinished(
-      async () => void (await one.kubectl('delete deployment/listed clusterrolebinding/admin')),
-    )
-    const tokens = [TOKENS.one, TOKENS.rotated].map(hashOf)
-    fleet.write({ one: { tokens, replacements: { validHours: 24 } } })
-    await setUp()
+  test(
+    'a verified list is written only when it changes, never created, and removed',
+    FULL_ONLY,
+    async () => {
+      const { one, images } = fleet
+      const rbac = '/apis/rbac.authorization.k8s.io/v1'
+      const role = `${rbac}/clusterroles/countersign-verified`
+      const read = async () => JSON.parse(await one.api('GET', role))
+      const items = Object.values(createList('one'))
+      const setUp = () => one.kubectl('apply -f -', { apiVersion: 'v1', kind: 'List', items })
+      const image = images.signed.pinned
+      await one.kubectl(`create deployment listed --image=${image}`)
+      // Only a login that may create roles could create this one by an update.
+      await one.kubectl('create clusterrolebinding admin --clusterrole=cluster-admin --user=sync')
+      onTestFinished(
+        async () => void (await one.kubectl('delete deployment/listed clusterrolebinding/admin')),
+      )
+      const tokens = [TOKENS.one, TOKENS.rotated].map(hashOf)
+      fleet.write({ one: { tokens, replacements: { validHours: 24 } } })
+      await setUp()
 
-    const entry = {
-      name: 'default 1=other:1 0= 0=',
-      workloads: [],
-      verdict: { status: 'pass' },
-    } as const
-    const { replacements } = await fleet.sync({
-      token: TOKENS.rotated,
-      refresher: {
-        version: packageVersion(),
-        now: Date.now,
-        async verify(lists) {
-          await one.send('DELETE', role)
-          return {
-            entries: lists.map(({ hash }) => ({ hash, ...entry })),
-            isComplete: true,
-            gaps: [],
-          }
+      const entry = {
+        name: 'default 1=other:1 0= 0=',
+        workloads: [],
+        verdict: { status: 'pass' },
+      } as const
+      const { replacements } = await fleet.sync({
+        token: TOKENS.rotated,
+        refresher: {
+          version: packageVersion(),
+          now: Date.now,
+          async verify(lists) {
+            await one.send('DELETE', role)
+            return {
+              entries: lists.map(({ hash }) => ({ hash, ...entry })),
+              isComplete: true,
+              gaps: [],
+            }
+          },
         },
-      },
-    })
-    expect(replacements?.errors).toEqual([expect.stringContaining(SYNC_SAYS.listMissing)])
-    expect((await one.send('GET', role)).code).toBe(404)
+      })
+      expect(replacements?.errors).toEqual([expect.stringContaining(SYNC_SAYS.listMissing)])
+      expect((await one.send('GET', role)).code).toBe(404)
 
-    await setUp()
-    await one.api('PATCH', role, { aggregationRule: { clusterRoleSelectors: [{}] } })
-    const first = await command('--refresh-only -o json')
-    const warnings = expect.arrayContaining([expect.stringContaining('aggregationRule')])
-    expect([first.code, JSON.parse(first.stdout).clusters[0]]).toMatchObject([
-      0,
-      {
-        cluster: 'one',
-        status: 'synced',
-        replacements: { entries: 1, until: expect.any(String), warnings },
-      },
-    ])
-    const stored = await read()
-    expect(stored.aggregationRule).toBeUndefined()
-    expect(stored.rules).toMatchObject([{ resourceNames: [`default 1=${image} 0= 0=`] }])
-    const [second] = JSON.parse((await command('--refresh-only -o json')).stdout).clusters
-    // Only a new hour is a reason to write.
-    const isSameHour = first.stdout.includes(second.replacements.until)
-    expect((await read()).metadata.resourceVersion === stored.metadata.resourceVersion).toBe(
-      isSameHour,
-    )
+      await setUp()
+      await one.api('PATCH', role, { aggregationRule: { clusterRoleSelectors: [{}] } })
+      const first = await command('--refresh-only -o json')
+      const warnings = expect.arrayContaining([expect.stringContaining('aggregationRule')])
+      expect([first.code, JSON.parse(first.stdout).clusters[0]]).toMatchObject([
+        0,
+        {
+          cluster: 'one',
+          status: 'synced',
+          replacements: { entries: 1, until: expect.any(String), warnings },
+        },
+      ])
+      const stored = await read()
+      expect(stored.aggregationRule).toBeUndefined()
+      expect(stored.rules).toMatchObject([{ resourceNames: [`default 1=${image} 0= 0=`] }])
+      const [second] = JSON.parse((await command('--refresh-only -o json')).stdout).clusters
+      // Only a new hour is a reason to write.
+      const isSameHour = first.stdout.includes(second.replacements.until)
+      expect((await read()).metadata.resourceVersion === stored.metadata.resourceVersion).toBe(
+        isSameHour,
+      )
 
-    const [removal] = JSON.parse((await command('--cluster one --remove -o json')).stdout).clusters
-    expect([removal.status, ...removal.changes.slice(-2)]).toEqual([
-      'synced',
-      { action: 'delete', kind: 'ClusterRoleBinding', name: 'countersign-verified' },
-      { action: 'delete', kind: 'ClusterRole', name: 'countersign-verified' },
-    ])
-    expect((await one.send('GET', role)).code).toBe(404)
-  })
+      const [removal] = JSON.parse(
+        (await command('--cluster one --remove -o json')).stdout,
+      ).clusters
+      expect([removal.status, ...removal.changes.slice(-2)]).toEqual([
+        'synced',
+        { action: 'delete', kind: 'ClusterRoleBinding', name: 'countersign-verified' },
+        { action: 'delete', kind: 'ClusterRole', name: 'countersign-verified' },
+      ])
+      expect((await one.send('GET', role)).code).toBe(404)
+    },
+  )
 })

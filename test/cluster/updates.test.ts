@@ -1,6 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { scale } from '#test/runner/random.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { imagesOf, type KubeObject, ownedBy, pod, workload } from './parts/objects.ts'
 import { DENIED, matching } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -48,7 +50,7 @@ describeCluster('updates', () => {
       ],
     }))
 
-    test.each([
+    testVariants([
       ['an ephemeral container', 'debug web', {}],
       ['an ephemeral container of an owned Pod', 'debug web', MADE_UP],
       ['a copy of the Pod', 'debug web --copy-to=copy', {}],
@@ -61,7 +63,7 @@ describeCluster('updates', () => {
       expect(await ns.images('Pod')).toContain(images.alsoSigned.pinned)
     })
 
-    test('only the added container is verified', async () => {
+    test('only the added container is verified', FULL_ONLY, async () => {
       const debug = 'debug web --profile=general --image='
       await old(pod(images.unsigned.tag))
       await stage.beforeWebhooks(() => ns.kubectl(`${debug}${images.alsoUnsigned.tag}`))
@@ -74,7 +76,7 @@ describeCluster('updates', () => {
       ])
     })
 
-    test('the unsigned image of an old Pod does not run a second time', async () => {
+    test('the unsigned image of an old Pod does not run a second time', FULL_ONLY, async () => {
       await old(pod(images.unsigned.pinned))
       expect(
         await ns.refusal(`debug web --profile=general --image=${images.unsigned.pinned}`),
@@ -85,7 +87,7 @@ describeCluster('updates', () => {
   describe('of a Deployment', () => {
     installed()
 
-    test.each(Object.entries(WAYS))(
+    testVariants(Object.entries(WAYS))(
       'an image that comes by %s is judged and pinned',
       async (_, way) => {
         await ns.kubectl('apply -f -', deployment(images.signed.tag))
@@ -99,7 +101,7 @@ describeCluster('updates', () => {
   describe('of what was in breach before', () => {
     installed()
 
-    test.each([
+    testVariants([
       ['another unsigned image', 'set image', () => images.alsoUnsigned.tag],
       ['a digest for its tag', 'set image', () => images.unsigned.pinned],
       ['its image in a second container', 'a new container', () => images.unsigned.tag],
@@ -116,7 +118,7 @@ describeCluster('updates', () => {
       expect(await ns.images('Pod')).toEqual([images.signed.pinned])
     })
 
-    test('a ReplicaSet that is scaled up gets no further Pod', async () => {
+    test('a ReplicaSet that is scaled up gets no further Pod', FULL_ONLY, async () => {
       await old(workload('ReplicaSet', images.unsigned.tag, {}, { replicas: 0 }))
       await ns.kubectl('scale replicaset/web --replicas=1')
       await expect.poll(() => ns.events()).toContain(DENIED)
@@ -133,7 +135,7 @@ describeCluster('updates', () => {
       expect(await ns.refusal(`set image pod/web app=${images.unsigned.pinned}`)).toContain(DENIED)
     })
 
-    test.each(['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job'] as const)(
+    testVariants(['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job'] as const)(
       'in a %s with a made-up owner',
       async (kind) => {
         await ns.create(workload(kind, images.unsigned.tag, MADE_UP))
@@ -142,7 +144,7 @@ describeCluster('updates', () => {
       },
     )
 
-    test('when an owner is there for one update and gone with the next', async () => {
+    test('when an owner is there for one update and gone with the next', FULL_ONLY, async () => {
       await ns.create(workload('ReplicaSet', images.signed.tag, {}, { replicas: 0 }))
       await ns.kubectl(
         'replace -f -',
@@ -153,7 +155,7 @@ describeCluster('updates', () => {
       expect(await ns.list('Pod')).toEqual([])
     })
 
-    test('in a Pod that is being deleted', async () => {
+    test('in a Pod that is being deleted', FULL_ONLY, async () => {
       await ns.create(pod(images.signed.tag, { finalizers: ['example.com/hold'] }))
       await ns.kubectl('delete pod/web --wait=false')
       expect(await ns.refusal(`set image pod/web app=${images.unsigned.tag}`)).toContain(DENIED)

@@ -1,6 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, matching } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -48,7 +50,7 @@ describeCluster('verdicts', () => {
       expect(await ns.images('Pod')).toEqual([images.signed.pinned, images.alsoSigned.pinned])
     })
 
-    test.each(CONTROLLERS)(
+    testVariants(CONTROLLERS, (kind) => kind === 'Deployment' || kind === 'CronJob')(
       'a %s is denied unsigned, and signed it gets a pinned Pod',
       async (kind) => {
         expect(await ns.refusal('create -f -', workload(kind, images.unsigned.tag))).toContain(
@@ -62,7 +64,7 @@ describeCluster('verdicts', () => {
       },
     )
 
-    test('a ReplicationController gets a Pod of a signed image only', async () => {
+    test('a ReplicationController gets a Pod of a signed image only', FULL_ONLY, async () => {
       await ns.create(workload('ReplicationController', images.unsigned.tag, { name: 'bad' }))
       await ns.create(workload('ReplicationController', images.signed.tag))
       await expect.poll(() => ns.events()).toContain(DENIED)
@@ -77,7 +79,7 @@ describeCluster('verdicts', () => {
       expect(await ns.list('Pod')).toEqual([])
     })
 
-    test('a Pod with generateName is judged like one with a name', async () => {
+    test('a Pod with generateName is judged like one with a name', FULL_ONLY, async () => {
       const metadata = { generateName: 'web-' }
       expect(await ns.refusal('create -f -', pod(images.unsigned.tag, metadata))).toContain(DENIED)
       expect(imagesOf(await ns.create(pod(images.signed.tag, metadata)))).toEqual([
@@ -85,7 +87,7 @@ describeCluster('verdicts', () => {
       ])
     })
 
-    test('each item of a list has its own verdict', async () => {
+    test('each item of a list has its own verdict', FULL_ONLY, async () => {
       const items = [pod(images.unsigned.tag, { name: 'bad' }), pod(images.signed.tag)]
       expect(await ns.refusal('create -f -', { apiVersion: 'v1', kind: 'List', items })).toContain(
         DENIED,
@@ -93,19 +95,23 @@ describeCluster('verdicts', () => {
       expect(await ns.images('Pod')).toEqual([images.signed.pinned])
     })
 
-    test('a Deployment is scaled up and down, and deleted with all it owns', async () => {
-      await ns.create(workload('Deployment', images.signed.tag))
-      for (const replicas of [3, 1]) {
-        await ns.kubectl(`scale deployment/web --replicas=${replicas}`)
-        await expect
-          .poll(() => ns.images('Pod'))
-          .toEqual(Array(replicas).fill(images.signed.pinned))
-      }
-      await ns.kubectl('delete deployment/web')
-      await expect.poll(() => ns.versions()).toEqual([])
-    })
+    test(
+      'a Deployment is scaled up and down, and deleted with all it owns',
+      FULL_ONLY,
+      async () => {
+        await ns.create(workload('Deployment', images.signed.tag))
+        for (const replicas of [3, 1]) {
+          await ns.kubectl(`scale deployment/web --replicas=${replicas}`)
+          await expect
+            .poll(() => ns.images('Pod'))
+            .toEqual(Array(replicas).fill(images.signed.pinned))
+        }
+        await ns.kubectl('delete deployment/web')
+        await expect.poll(() => ns.versions()).toEqual([])
+      },
+    )
 
-    test('a collection of unsigned Pods is deleted, and nobody is asked', async () => {
+    test('a collection of unsigned Pods is deleted, and nobody is asked', FULL_ONLY, async () => {
       await stage.beforeWebhooks(() =>
         Promise.all(['a', 'b'].map((name) => ns.create(pod(images.unsigned.tag, { name })))),
       )
@@ -115,7 +121,7 @@ describeCluster('verdicts', () => {
     })
   })
 
-  describe('of a policy that is about DELETE too', () => {
+  describe('of a policy that is about DELETE too', FULL_ONLY, () => {
     installed(() => ({
       policies: [
         stage.policy('signed', {
@@ -136,7 +142,7 @@ describeCluster('verdicts', () => {
     })
   })
 
-  describe('of the policy that ships, with a key of the user', () => {
+  describe('of the policy that ships, with a key of the user', FULL_ONLY, () => {
     const denied = 'Policy signed-images failed: not signed by the release key'
 
     beforeAll(async () => {
