@@ -92,6 +92,19 @@ test('the twins of the map take no time that exempt tags need', async () => {
   expect((await findVerifiedLists(subject)).obstacles).toEqual([])
 })
 
+// biome-ignore format: one row per line
+test.each<[string, object, object, number]>([
+  ['on trial gets five seconds', { validationActions: ['Warn'] }, {}, 5],
+  ['on trial keeps its own timeout', { validationActions: ['Warn'], webhookConfiguration: { timeoutSeconds: 7 } }, {}, 7],
+  ['on trial keeps the usual timeout without the map', { validationActions: ['Warn'] }, { replacements: {} }, 10],
+  ['meant to deny keeps the usual timeout', {}, {}, 10],
+])('in mutate, a policy that fails open and is %s', async (_, spec, cluster, seconds) => {
+  const open = policy('q', { failurePolicy: 'Ignore', ...spec })
+  const { wanted } = await generate([policy('p'), open], { cluster })
+  const own = wanted.flatMap(getWebhooks).find((each) => getPolicies(each) === 'q')
+  expect(own?.timeoutSeconds).toBe(seconds)
+})
+
 test("a policy's own conditions leave room for the one about marks", async () => {
   const matchConditions = Array.from({ length: 64 }, (_, at) => ({
     name: `c${at}`,
