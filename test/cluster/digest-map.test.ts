@@ -15,6 +15,7 @@ import type { Outage } from './parts/functions.ts'
 import type { KubeObject } from './parts/objects.ts'
 import type { Image } from './parts/registry.ts'
 import { describeCluster, images, stage } from './parts/suite.ts'
+import { follow } from './parts/verified-list/guide.ts'
 import { SERVER_MINOR, SERVER_VERSION } from './parts/version.ts'
 
 const ADMISSION = '/apis/admissionregistration.k8s.io/v1'
@@ -225,6 +226,12 @@ function testMap(): void {
     })
     const all = where.slice(0, where.lastIndexOf('/'))
     await stage.plane.api('POST', all, { ...object, metadata: { name: metadata.name } })
+  })
+
+  test("the guide's command deletes the map and its policy", async () => {
+    await follow('Turn it off', { index: 1 })
+    for (const where of [MAP_ROLE, POLICY, BINDING])
+      expect((await stage.plane.send('GET', where)).code).toBe(404)
   })
 }
 

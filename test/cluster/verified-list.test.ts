@@ -48,7 +48,7 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     await withoutHarm(
       () => follow('Turn it on'),
       () => stage.project.deploy(),
-      () => follow('Turn it on', { index: 1 }),
+      () => follow('Turn it on', { index: 2 }),
     )
     expect(await shop.findNeeded(owned(pushed.web.pinned))).toEqual([])
   })

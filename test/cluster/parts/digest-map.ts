@@ -22,6 +22,7 @@ import { CLI } from './programs.ts'
 import { RBAC, waitForRbac } from './rbac.ts'
 import type { Image } from './registry.ts'
 import { stage } from './suite.ts'
+import { follow } from './verified-list/guide.ts'
 import { INJECT } from './verified-list/objects.ts'
 import { succeeded } from './workspace.ts'
 
@@ -59,9 +60,11 @@ export async function openMappedShop(running: Record<string, Image>, sidecar: Im
   })
   project.write({ policies: [policy], defaults: '0.7', cluster: { pin: 'pods' } })
   workspace.write('tokens/prod-eu.token', read('cluster.token'))
-  await project.countersign('clusters add prod-eu --with replacements --yes')
   await project.deploy()
   await project.countersign('sync')
+  await follow('Turn it on', { hasMap: true })
+  await project.deploy()
+  await follow('Turn it on', { index: 2, hasMap: true })
   await neighbours.inForce()
   for (const [name, { tag }] of Object.entries(running)) {
     const deployment = workload('Deployment', tag, { name })
