@@ -49,7 +49,7 @@ export const FIRST_HALF: Step[] = [
 /** One step for each outage. Before each, the injectors get new tags. Every run has those in `main`. */
 function listOutageSteps(glob: string, main: Partial<Record<OutageName, StepOptions>>): Step[] {
   return (Object.keys(OUTAGES) as OutageName[]).map((outage): Step => {
-    const name = `under ${glob}, all workloads with digests come back while ${outage}`
+    const name = `under ${glob}, the workloads come back as foretold while ${outage}`
     async function take(story: Story): Promise<void> {
       await listing.upgradeInjectors(story)
       await surviveOutage(story, outage)
@@ -65,8 +65,11 @@ export const SECOND_HALF: Step[] = [
   ['a digest is set by hand', pinned.setDigestByHand, PINNED],
   ['the mesh is upgraded, and the tag of that digest moves', releasing.upgradeMesh, PINNED],
   ['the verified list is turned on, and restarts nothing', listing.turnListOn],
-  ['a restart pins the old tags of a workload', listing.pinByRestarting],
-  ...listOutageSteps('* with an exception', { 'the functions are down': TOOLS_LATER }),
+  ['a restart pins the old tags of a workload', listing.pinByRestarting, PINNED],
+  ...listOutageSteps('* with an exception', {
+    'the functions are down': TOOLS_LATER,
+    'the registry answers 503': {},
+  }),
   ['an exception is deployed while the registry is down', incidents.exemptDuringOutage, FULL],
   ['a login is deployed while the registry is down', incidents.logInDuringOutage, FULL],
   ['a mirror is deployed while the registry is down', incidents.addMirrorDuringOutage, FULL],
@@ -75,7 +78,7 @@ export const SECOND_HALF: Step[] = [
   ['the runbook goes back to the last good policies', incidents.goBackToGood, PINNED],
   ['the policy denies again, on the own registry only', listing.denyOwnRegistryAgain, TOOLS_LATER],
   ...listOutageSteps('a glob on the own registry', { 'KMS is down': {} }),
-  ["after the audit's advice, every workload comes back", listing.followAdvice, FULL],
+  ["after the audit's advice, every workload comes back", listing.followAdvice, PINNED],
   // This step has every tool apply again by itself.
   ['Countersign leaves, and the cluster goes on without it', leaving.leave, { tools: [] }],
 ]

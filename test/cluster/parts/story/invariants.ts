@@ -1,10 +1,10 @@
 import { expect } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { imagesOf, ownedBy, pod, workload } from '../objects.ts'
+import { imagesOf, pod, workload } from '../objects.ts'
 import type { Key } from './builds.ts'
+import { renderNextPod } from './next-pod.ts'
 import { NOT_SIGNED } from './project.ts'
 import { INTRUDER, MADE_UP_OWNER, renderViolators } from './rules.ts'
-import { renderDatabasePod } from './stand-ins/operators.ts'
 import { type Answer, DOWN, type Story } from './story.ts'
 import { OWN, TOOLS, type ToolName, type Workload } from './workloads.ts'
 
@@ -191,19 +191,5 @@ export async function tryNextPods(story: Story): Promise<{ refused: string[]; wa
 
 /** Sends the Pod that the workload's controller would make now, through the injectors too. */
 export async function tryNextPod(story: Story, each: Workload): Promise<Answer> {
-  const stored = await story.read(each)
-  const name = `${each.name}-next`
-  if (each.kind === 'Database') {
-    const next = renderDatabasePod(stored)
-    return story.tryCreating({ ...next, metadata: { ...next.metadata, name } }, each.namespace)
-  }
-  const { metadata, spec } = (stored.spec.jobTemplate ?? stored).spec.template!
-  const between: Partial<Record<Workload['kind'], object>> = {
-    Deployment: { apiVersion: 'apps/v1', kind: 'ReplicaSet' },
-    Rollout: { apiVersion: 'apps/v1', kind: 'ReplicaSet' },
-    CronJob: { apiVersion: 'batch/v1', kind: 'Job' },
-  }
-  const owner = ownedBy({ ...stored, ...between[each.kind] })
-  const next = pod(imagesOf(stored)[0]!, { ...metadata, name, ...owner }, spec)
-  return story.tryCreating(next, each.namespace)
+  return story.tryCreating(await renderNextPod(story, each), each.namespace)
 }

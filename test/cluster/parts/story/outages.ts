@@ -3,6 +3,13 @@ import { readBlocks } from '../guide.ts'
 import { imagesOf, type KubeObject, pod } from '../objects.ts'
 import { RBAC } from '../rbac.ts'
 import { succeeded } from '../workspace.ts'
+import {
+  expectAllForetold,
+  expectMapped,
+  expectTemplatesUntouched,
+  MARK,
+  usesMap,
+} from './digest-map.ts'
 import { listBlocked, listLasting, nameIntruder, sortNames, tryNextPod } from './invariants.ts'
 import { INTRUDER, MADE_UP_OWNER, renderGoodPod, renderViolators } from './rules.ts'
 import { DOWN, type Story } from './story.ts'
@@ -12,7 +19,7 @@ type Outage = (story: Story, work: () => Promise<void>) => Promise<void>
 
 const SILENT = { mutate: 'slow', validate: 'slow' } as const
 
-/** In a silent network each Pod with an exempt tag waits for the twin, and a controller creates few at once. */
+/** In a silent network each Pod with a mapped or an exempt tag waits for the twin, and a controller creates few at once. */
 const COMING_BACK_MS = 300_000
 
 const ROLE = `${RBAC}/clusterroles/countersign-verified`
@@ -40,23 +47,29 @@ export async function listTagged(story: Story): Promise<Workload[]> {
   return tagged
 }
 
-/** Removes every Pod during an outage. All workloads with digests have to come back, and the others after it. */
+/** Removes every Pod during an outage. With the map all workloads have to come back, and without it those with digests. */
 export async function surviveOutage(story: Story, name: OutageName): Promise<void> {
   const { project } = story
   const tagged = await listTagged(story)
-  expect(listBlocked(await project.audit()), 'the audit beforehand').toEqual(sortNames(tagged))
+  const blocked = usesMap(story) ? [] : tagged
+  const audit = await project.audit()
+  if (usesMap(story)) await expectAllForetold(story, audit)
+  else expect(listBlocked(audit), 'the audit beforehand').toEqual(sortNames(blocked))
   const earlier = await shortenList(story)
   await OUTAGES[name](story, async () => {
     // The outage has lasted longer than the functions remember a signature or a key.
     await project.recycleCold()
     await expectRefreshKeeps(story, earlier)
     // Without KMS, mutate still pins a tag, and the list has the digest that its Pods ran.
-    await expectComingBack(story, tagged, name === 'KMS is down' ? [] : tagged)
+    const canPin = name === 'KMS is down'
+    const pods = await expectComingBack(story, tagged, canPin ? [] : blocked)
+    if (usesMap(story)) expectMapped(story, pods, tagged, { canPin })
     await expectNoIntruder(story)
   })
   await project.recycle()
   await project.refresh()
-  if (tagged.length > 0) await retryRefusedPods(story)
+  if (blocked.length > 0) await retryRefusedPods(story)
+  if (usesMap(story)) await expectTemplatesUntouched(story)
 }
 
 /** By each entry that needs a verification: the hours for which it is valid. */
@@ -111,13 +124,13 @@ export async function listRefused(story: Story): Promise<string[]> {
 /**
  * Removes every Pod, starts every CronJob and scales a Deployment up. Expects that the API server
  * stores the Pods of all workloads but `refused`, and calls the functions only for `tagged`, and
- * mutate for an exempt tag.
+ * mutate for an exempt tag. With the map, it never calls validate. Returns the new Pods.
  */
 async function expectComingBack(
   story: Story,
   tagged: readonly Workload[],
   refused: readonly Workload[],
-): Promise<void> {
+): Promise<KubeObject[]> {
   const { plane, functions } = story.stage
   expect(await listRefused(story), 'the workloads that cannot get a Pod').toEqual(
     sortNames(refused),
@@ -133,13 +146,16 @@ async function expectComingBack(
   story.asked.push(growing.name)
 
   const back = listLasting(story).filter((each) => !refused.includes(each))
+  const listNewPods = async () =>
+    (await listPods()).filter(({ metadata }) => !before.has(metadata.uid))
   const listNewApps = async () =>
-    (await listPods())
-      .filter(({ metadata }) => !before.has(metadata.uid))
-      .map(({ metadata }) => metadata.labels?.app)
-      .sort()
+    (await listNewPods()).map(({ metadata }) => metadata.labels?.app).sort()
   await expect
-    .poll(listNewApps, { message: 'the Pods that have come back', timeout: COMING_BACK_MS })
+    .poll(listNewApps, {
+      message: 'the Pods that have come back',
+      timeout: COMING_BACK_MS,
+      interval: 500,
+    })
     .toEqual(back.flatMap(({ name, replicas }) => Array(replicas).fill(name)).sort())
   const exempt = story.intent?.exempt
   const isExemptTag = (image: string) =>
@@ -151,9 +167,18 @@ async function expectComingBack(
     .filter(
       ({ phase, object }) => !(phase === 'mutate' && object && imagesOf(object).some(isExemptTag)),
     )
-    .map(({ object }) => object?.metadata.labels?.app)
-  expect(called.filter((app) => !tagged.some(({ name }) => name === app))).toEqual([])
+    .map(({ phase, object }) => ({ phase, app: object?.metadata.labels?.app }))
+  const isExpected = ({ phase, app }: (typeof called)[number]) =>
+    tagged.some(({ name }) => name === app) && (phase === 'mutate' || !usesMap(story))
+  expect
+    .soft(
+      called.filter((each) => !isExpected(each)),
+      'further calls of the functions',
+    )
+    .toEqual([])
+  const pods = await listNewPods()
   await completeJob(story)
+  return pods
 }
 
 /** A Job completes only once its controller has removed a finalizer from its Pod. The kubelet may be unable to pull, so this ends the Pod. */
@@ -187,6 +212,11 @@ async function expectNoIntruder(story: Story): Promise<void> {
   const intruders = {
     'a made-up owner': pod(unsigned!, { ...INTRUDER, ...MADE_UP_OWNER }),
     'copied annotations and owner': pod(unsigned!, { ...INTRUDER, annotations, ownerReferences }),
+    'a copied owner and a forged mark': pod(nameIntruder(story), {
+      ...INTRUDER,
+      annotations: { [MARK]: `needed ${nameIntruder(story)}` },
+      ownerReferences,
+    }),
     'a retired key': pod(retired!, { ...INTRUDER, ...MADE_UP_OWNER }),
     'no owner': renderGoodPod(story, {}, { ownerReferences: [] }),
     'an extra container': renderGoodPod(story, { containers: [app, extra] }),

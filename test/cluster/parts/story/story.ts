@@ -5,6 +5,7 @@ import { type KubeObject, ownedBy } from '../objects.ts'
 import type { Stage } from '../stage.ts'
 import type { Result } from '../workspace.ts'
 import { type Build, Builds, type Key } from './builds.ts'
+import { nameNextJob } from './next-pod.ts'
 import { initProject, type StoryProject } from './project.ts'
 import { waitForRest } from './rest.ts'
 import { defineCustomKinds, runControllers } from './stand-ins/controllers.ts'
@@ -79,8 +80,7 @@ export interface JudgedStart extends Start {
 export class Story {
   readonly stage: Stage
   readonly cloud: Cloud
-  /** The way of pinning changes when the verified list is turned on. */
-  pin: Pin
+  readonly pin: Pin
   readonly uploads: boolean
   readonly project: StoryProject
   readonly builds: Builds
@@ -201,7 +201,7 @@ export class Story {
       this.ask(each)
       if (each.kind === 'CronJob') {
         const cronJob = await this.read(each)
-        const metadata = { generateName: `${name}-`, ...ownedBy(cronJob) }
+        const metadata = { name: nameNextJob(cronJob), ...ownedBy(cronJob) }
         await plane.api('POST', locateKind('Job', namespace), {
           ...cronJob.spec.jobTemplate,
           metadata,

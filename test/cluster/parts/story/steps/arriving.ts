@@ -43,7 +43,7 @@ export async function applyWorkloads(story: Story): Promise<void> {
 }
 
 /** The page on pinning says to annotate Terraform's workloads in a cluster that pins workloads. */
-export function keepTerraformUnpinned({ workloads }: Story): void {
+function keepTerraformUnpinned({ workloads }: Story): void {
   for (const each of workloads.filter(({ tool }) => tool === 'terraform'))
     each.annotations = { 'countersign.dev/pin': 'pods' }
 }

@@ -5,7 +5,9 @@ import { readBlocks } from '../../guide.ts'
 import { imagesOf } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
 import { deploy, deployOrUpload, expectStop } from '../deploying.ts'
-import { listFailing, sortNames, tryNextPod } from '../invariants.ts'
+import { usesMap } from '../digest-map.ts'
+import { listFailing, sortNames } from '../invariants.ts'
+import { renderNextPod } from '../next-pod.ts'
 import { listRefused } from '../outages.ts'
 import { NOT_SIGNED, POLICY } from '../project.ts'
 import { DOWN, type Story } from '../story.ts'
@@ -37,8 +39,12 @@ async function changeDuringOutage(
   await project.refresh()
 }
 
-const refuse = async (story: Story, name: string) =>
-  (await tryNextPod(story, story.find(name))).refusal
+/** Sends a Pod of this workload that needs the functions. The map covers every tag, but no Pod without an owner. */
+async function refuse(story: Story, name: string): Promise<string | undefined> {
+  const next = await renderNextPod(story, story.find(name))
+  if (usesMap(story)) next.metadata.ownerReferences = []
+  return (await story.tryCreating(next)).refusal
+}
 
 /** Follows "A registry is down" in the runbook for one urgent workload, which is not listed. Until then, the project was good. */
 export async function exemptDuringOutage(story: Story): Promise<void> {

@@ -18,6 +18,10 @@ export async function leave(story: Story): Promise<void> {
   story.intent = undefined
   succeeded(await project.shell(readBlocks('leaving.md', 'Remove a cluster', 'sh')[0]))
   await neighbours.inForce()
+  const left = await story.stage.plane.kubectl(
+    'get clusterroles,mutatingadmissionpolicies,mutatingadmissionpolicybindings -o name',
+  )
+  expect.soft(succeeded(left).stdout, 'what is left behind').not.toContain('countersign')
   await checkToolsApplyAgain(story)
   await story.settle()
 

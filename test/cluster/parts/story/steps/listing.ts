@@ -1,15 +1,15 @@
 import { expect } from 'vitest'
 import { readBlocks } from '../../guide.ts'
-import { imagesOf } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
-import { deployOrUpload } from '../deploying.ts'
-import { listBlocked, listLasting, sortNames } from '../invariants.ts'
+import { deployInFullRun, deployOrUpload } from '../deploying.ts'
+import { expectTemplatesUntouched, removeMap, usesMap } from '../digest-map.ts'
+import { listBlocked, sortNames } from '../invariants.ts'
 import { listTagged, surviveOutage } from '../outages.ts'
 import { POLICY } from '../project.ts'
 import type { Story } from '../story.ts'
 import type { Tool } from '../tools/tool.ts'
 import { OWN } from '../workloads.ts'
-import { expectCleanWhatIf, keepTerraformUnpinned, VENDOR_EXCEPTION } from './arriving.ts'
+import { expectCleanWhatIf, VENDOR_EXCEPTION } from './arriving.ts'
 import { restart } from './releasing.ts'
 
 /**
@@ -25,23 +25,18 @@ const KEEP_THEIR_TAGS = {
   payments: 'tag',
 }
 
-/** Follows "Turn it on" in the guide to outages, and takes the proposal to pin workloads. */
+/** Follows "Turn it on" in the guide to outages. */
 export async function turnListOn(story: Story): Promise<void> {
   const { project, stage } = story
-  if (story.pin === 'pods') {
-    for (const each of listLasting(story).filter(({ kind }) => kind !== 'Database'))
-      expect(imagesOf(await story.read(each)), `the stored ${each.name}`).toEqual([each.image])
-    keepTerraformUnpinned(story)
-    succeeded(await story.tools.terraform.apply())
-  }
-  const [turnOn] = readBlocks('outage.md', 'Turn it on', 'sh')
-  const { stdout } = succeeded(await stage.project.shell(`exec 2>&1\n${turnOn}`))
-  expect.soft(stdout.includes('pin: workloads'), stdout).toBe(story.pin === 'pods')
-  if (story.pin === 'pods')
-    project.edit('countersign.yaml', (config) => config.setIn(['clusters', 0, 'pin'], 'workloads'))
-  story.pin = 'workloads'
-  await deployOrUpload(story, { hasList: true })
-  expect(listBlocked(await project.audit())).toEqual(sortNames(await listTagged(story)))
+  const [add, ...rest] = readBlocks('outage.md', 'Turn it on', 'sh')[0].trim().split('\n')
+  expect(rest).toEqual(['npm run deploy', 'countersign sync'].slice(0, rest.length))
+  const { stdout } = succeeded(await stage.project.shell(`exec 2>&1\n${add}`))
+  expect.soft(stdout).not.toContain('pin: workloads')
+  if (!usesMap(story)) await removeMap(story)
+  await deployInFullRun(story, { hasList: true })
+  const blocked = usesMap(story) ? [] : await listTagged(story)
+  expect.soft(listBlocked(await project.audit())).toEqual(sortNames(blocked))
+  if (usesMap(story)) await expectTemplatesUntouched(story)
 }
 
 /** A change of the template that would restart the Pods anyway also pins its old tags. */
