@@ -107,6 +107,7 @@ export type BlockReason =
   | 'no-list'
   | 'not-mapped'
   | 'no-owner'
+  | 'invalid-owner'
   | 'no-map'
   | 'map-not-synced'
   | 'map-skipped'

@@ -34,10 +34,21 @@ export interface MappedTag {
 }
 
 /**
- * The keys under which the policy looks for a Pod's digests, the preferred one first. The second
- * serves a revision whose label no Pod has shown yet. Empty for a Pod without a controller.
+ * Whoever creates a Pod can write any text as its owner's name and UID. A space would break the
+ * map's format, and each further first character would add a rule that every Pod has to search.
+ */
+const OWNER_KEY = /^[\w.:/+=-]+$/
+
+/**
+ * The keys under which the map may have a Pod's digests, the preferred one first. The second serves
+ * a revision whose label no Pod has shown yet. Empty for a Pod without a controller, or whose
+ * reference to it is unlike any that a controller writes.
  */
 export function listOwnerKeys(pod: JsonObject): string[] {
+  return readOwnerKeys(pod).filter((key) => OWNER_KEY.test(key))
+}
+
+function readOwnerKeys(pod: JsonObject): string[] {
   const owner = findController(pod)
   if (owner === undefined) return []
   const time = new RegExp(SCHEDULED_TIME)

@@ -29,7 +29,7 @@ const ALL_OWNERS = 'object.metadata.?ownerReferences.orValue([])'
 const OWNERS = `${ALL_OWNERS}.filter(owner, owner.?controller.orValue(false))`
 const REVISION = `object.metadata.?labels[?'${REVISION_LABEL}'].orValue('')`
 
-/** This CEL must give the same keys as `listOwnerKeys`. */
+/** This CEL must give every key that `listOwnerKeys` gives. */
 const KEYS = `owner.kind == 'Job' && owner.name.matches('${SCHEDULED_TIME}') ? [owner.name.substring(0, size(owner.name) - 9)] : ${REVISION} == '' ? [string(owner.uid)] : [string(owner.uid) + '/' + ${REVISION}, string(owner.uid)]`
 
 /** A role without rules has null in their place. */

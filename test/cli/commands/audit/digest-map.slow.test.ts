@@ -172,6 +172,7 @@ test.each<[string, Row, string]>([
   ['is mapped, and not listed', { listed: [] }, '0 of 1, not-listed'],
   ['has found no room in the map', { owner: 'other', leftOut: '1' }, '0 of 1, map-full'],
   ['has no ReplicaSet yet', { objects: [web(signed.tagged)] }, '0 of 1, no-owner'],
+  ['has a made-up owner', { objects: [ownedPod('a b', [signed.pinned], USED(signed.tagged))] }, '0 of 1, invalid-owner'],
   ['has moved since the refresh', { image: moved }, '0 of 1, not-listed'],
   ['has moved, and both builds are listed', { image: moved, listed: [moved.digest, moved.next] }, '1 of 1'],
   ['has moved in two registries', { documents: [OF_BOTH], image: moved, second: aliased, objects: TWO_TAGS, listed: [moved.digest, moved.next] }, '0 of 1, moved-tags'],

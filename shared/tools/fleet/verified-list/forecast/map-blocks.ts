@@ -58,7 +58,8 @@ export function explainMap(
     .filter(({ digestMap }) => digestMap?.policies.some((each) => pinning.includes(each)))
     .every((list) => mappedHashes?.some((hash) => isHashCompatible(hash, list)) ?? true)
   if (!isSynced) return [toBlock('map-not-synced', cluster)]
-  if (pod.ownerKey === undefined) return [toBlock('no-owner', cluster)]
+  if (pod.ownerKey === undefined)
+    return [toBlock(pod.origin ? 'no-owner' : 'invalid-owner', cluster)]
   const namespace = stringAt(pod.object, 'metadata', 'namespace')
   const owners = listOwnerKeys(pod.object)
   return lacking

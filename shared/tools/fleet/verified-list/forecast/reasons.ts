@@ -124,6 +124,10 @@ const TEXTS: Record<
     'the Pod names a tag, and the Deployment has no ReplicaSet for its template, by which the digest map would know the Pod',
     `resume the Deployment, or correct what keeps it from creating the ReplicaSet, and run \`countersign sync --refresh-only --cluster ${cluster}\``,
   ],
+  'invalid-owner': () => [
+    "the Pod names a tag, and the digest map cannot hold its owner's UID or name, which has an unusual character such as a space",
+    "have the Pod's creator copy the owner's real UID and name into ownerReferences",
+  ],
   'no-map': ({ cluster }) => [
     'the Pod names a tag, and the cluster lacks an object of the digest map',
     `unless you deleted it on purpose, run \`${formatSetupCommand(cluster)}\`, and then \`countersign sync --cluster ${cluster}\``,

@@ -155,6 +155,11 @@ describe('a refresh maps', () => {
         ['a web:1@old'],
       ],
       [
+        'no owner whose UID is made up of odd text',
+        () => ['a', 'b c', 'd\ne', 'é'].map((uid) => pod(`App/${uid}`, spec('web:1'))),
+        ['a web:1@new'],
+      ],
+      [
         "an injector's new tag",
         () => [
           ...deployment('web', spec('web:1')),
@@ -201,7 +206,7 @@ describe('a refresh maps', () => {
         [],
       ],
     ],
-    named(/newest|without replicas|revision|not run|uncovered|not match/),
+    named(/newest|without replicas|revision|not run|odd text|uncovered|not match/),
   )('%s', async (_, list, mapped, getFiles) => {
     const cluster = await startWithMap(list(), { ...WITH_TAGS, ...getFiles?.() })
     const { replacements } = await cluster.run()
