@@ -1,4 +1,5 @@
 import { utf8 } from '../../../bytes.ts'
+import { stringsAt } from '../../../json/fields.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { groupsOf } from '../../grouped.ts'
 import { formatMapRules, type MappedTag } from '../../webhook/digest-map/format.ts'
@@ -13,7 +14,10 @@ interface SizedOwner {
   key: string
   isMapped: boolean
   bytes: number
-  /** Its rule without names, as JSON. Owners with the same one share a rule. */
+  /**
+   * Its rule without names, as JSON. It counts once for all owners with the same one. Splitting a
+   * long rule adds under one percent, for which etcd has room.
+   */
   rule: string
 }
 
@@ -69,8 +73,9 @@ function measure(
   { namespace, owner }: MappedTag,
   isMapped: boolean,
 ): SizedOwner {
-  const [{ resourceNames = [], ...rest } = {}] = formatMapRules(tags)
-  const rule = JSON.stringify({ ...rest, resourceNames: [] })
-  const bytes = utf8(JSON.stringify(resourceNames)).length
+  const rules = formatMapRules(tags)
+  const rule = JSON.stringify({ ...rules[0], resourceNames: [] })
+  const names = rules.flatMap((each) => stringsAt(each, 'resourceNames'))
+  const bytes = utf8(JSON.stringify(names)).length
   return { tags, namespace, key: owner, isMapped, bytes, rule }
 }

@@ -62,9 +62,12 @@ function readOwnerKeys(pod: JsonObject): string[] {
 export const RESOURCE_PREFIX = 'owners-'
 
 /**
- * The policy's time grows with the square of the longest list that it searches. The first character
- * of a UID is random, so it keeps both the rules few and each of them short, whatever the namespaces.
+ * The policy's time grows with the square of the longest list that it searches, and whoever names
+ * CronJobs or makes up owners can put all of them under one resource.
  */
+const MAX_NAMES_IN_RULE = 200
+
+/** The first character of a UID is random, so a Pod searches a small part of the map. */
 function getResource({ owner: [first = ''] }: MappedTag): string {
   return RESOURCE_PREFIX + first
 }
@@ -76,12 +79,16 @@ export function formatMapRules(tags: readonly MappedTag[]): JsonObject[] {
       name: `${each.namespace} ${each.owner} ${each.tag}@${each.digest}`,
     }))
     .sort((a, b) => compareTexts(a.resource, b.resource) || compareTexts(a.name, b.name))
-  return groupsOf(named, ({ resource }) => resource).map((same) => ({
-    verbs: [MAP_VERB],
-    apiGroups: [VERIFIED_GROUP],
-    resources: [same[0].resource],
-    resourceNames: same.map(({ name }) => name),
-  }))
+  return groupsOf(named, ({ resource }) => resource).flatMap((same) =>
+    Array.from({ length: Math.ceil(same.length / MAX_NAMES_IN_RULE) }, (_, at) => ({
+      verbs: [MAP_VERB],
+      apiGroups: [VERIFIED_GROUP],
+      resources: [same[0].resource],
+      resourceNames: same
+        .slice(at * MAX_NAMES_IN_RULE, (at + 1) * MAX_NAMES_IN_RULE)
+        .map(({ name }) => name),
+    })),
+  )
 }
 
 const NAME = new RegExp(`^(\\S+) (\\S+) ([^\\s@]+)@(${DIGEST})$`)

@@ -22,3 +22,10 @@ test.each([
   expect(formatMapRules(tags)).toEqual(formatMapRules(kept.flatMap(toTags)))
   expect(leftOut).toBe(all.length - kept.length)
 })
+
+test('an owner whose tags take several rules counts with all of them', () => {
+  const [first] = toTags('a1')
+  const tags = Array.from({ length: 400 }, (_, at) => ({ ...first!, tag: `web:${at}` }))
+  const room = JSON.stringify(formatMapRules(tags)).length * 0.9
+  expect(fitOwners([tags], () => false, room)).toEqual({ tags: [], leftOut: 1 })
+})

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { stringsAt } from '#shared/json/fields.ts'
 import { formatMapRules, parseMap } from '#shared/tools/webhook/digest-map/format.ts'
 
 const digest = `sha256:${'a'.repeat(64)}`
@@ -22,6 +23,13 @@ test('the map has one rule for each first character of an owner, whatever the or
   expect(formatMapRules([REPORT, QUEUE, WEB])).toEqual(rules)
   expect(formatMapRules([WEB, REPORT, QUEUE])).toEqual(rules)
   expect(parseMap({ rules })).toEqual([WEB, QUEUE, REPORT])
+})
+
+test('owners that share a first character are spread over short rules', () => {
+  const tags = Array.from({ length: 450 }, (_, at) => ({ ...WEB, owner: `report-${100 + at}` }))
+  const rules = formatMapRules(tags)
+  expect(rules.map((rule) => stringsAt(rule, 'resourceNames').length)).toEqual([200, 200, 50])
+  expect(parseMap({ rules })).toEqual(tags)
 })
 
 test.each([

@@ -151,6 +151,12 @@ test('rules of another shape do not keep the policy from the others', async () =
   expect((await store(podOf([WEB]), SILENT, [...others, ...RULES])).images).toEqual([`${WEB}@${A}`])
 })
 
+test('a tag is found in a later rule of the same resource', async () => {
+  const others = Array.from({ length: 200 }, (_, at) => entry(`a.test/other:${at}`))
+  const rules = formatMapRules([...others, entry(WEB)])
+  expect((await store(podOf([WEB]), SILENT, rules)).images).toEqual([`${WEB}@${A}`])
+})
+
 test('the map cannot write anything but a digest', async () => {
   const rules = formatMapRules([entry(WEB, '1', `other.test/web@${A}`), entry(WEB, '1', `${A}0`)])
   expect((await store(podOf([WEB]), SILENT, rules)).images).toEqual([WEB])
