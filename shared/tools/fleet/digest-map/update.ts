@@ -22,23 +22,24 @@ export function getOwnerId({ namespace, owner }: Pick<MappedTag, 'namespace' | '
 
 export function updateMap(stored: MapContents, update: MapUpdate): MapContents {
   const { results, hashes } = update
-  const seen = new Map(results.choices?.map((each) => [getOwnerId(each), each]))
+  const { choices = [] } = results
+  // Workloads can share a key: Jobs whose names end in a date look like those of one CronJob.
+  const seen = grouped(choices, getOwnerId)
   const list = readList(update)
   const before = grouped(stored.tags, getOwnerId)
-  const keep = (id: string) => keepListed(before.get(id) ?? [], seen.get(id), list)
+  const keep = (id: string) => keepListed(before.get(id) ?? [], seen.get(id) ?? [], list)
   if (hashes === undefined)
     return { tags: [...before.keys()].flatMap(keep), leftOut: stored.leftOut }
   // The key of a StatefulSet or DaemonSet changes with its first and its last Pod of a revision. The
   // old key stays until the new one can be mapped.
-  const open = new Set(
-    [...seen.values()].filter(({ isSettled }) => !isSettled).map(getControllerId),
-  )
+  const open = new Set(choices.filter(({ isSettled }) => !isSettled).map(getControllerId))
   const unseen = [...before]
     .filter(([id]) => !seen.has(id))
     .filter(([, [first]]) => !results.isComplete || open.has(getControllerId(first)))
     .map(([id]) => keep(id))
-  const chosen = [...seen].map(([id, owner]) => {
-    const tags = [...choose(owner, list, hashes), ...(owner.isSettled ? [] : keep(id))]
+  const chosen = [...seen].map(([id, same]) => {
+    const kept = same.every(({ isSettled }) => isSettled) ? [] : keep(id)
+    const tags = [...same.flatMap((owner) => choose(owner, list, hashes)), ...kept]
     return groupsOf(tags, ({ tag }) => tag).map(([first]) => first)
   })
   const fitted = fitOwners([...unseen, ...chosen], (tag) => before.has(getOwnerId(tag)))
@@ -95,9 +96,10 @@ function choose(owner: OwnerChoices, list: List, hashes: readonly string[]): Map
  * Keeps the tags of an owner's Pods whose mapped images are all still in an entry, under any hash.
  * The tags of which no Pod is known count as those of one Pod.
  */
-function keepListed(tags: MappedTag[], seen: OwnerChoices | undefined, list: List): MappedTag[] {
+function keepListed(tags: MappedTag[], seen: readonly OwnerChoices[], list: List): MappedTag[] {
   const byTag = grouped(tags, ({ tag }) => tag)
-  const known = (seen?.stored ?? []).map(({ digests, needs }) => ({
+  const pods = seen.flatMap(({ stored }) => stored)
+  const known = pods.map(({ digests, needs }) => ({
     own: [...digests.keys()].flatMap((tag) => byTag.get(tag) ?? []),
     isRejected: needs.some(
       (need) => need.isRequired && list.verdicts.get(getEntryKey(need)) === 'rejected',

@@ -118,6 +118,15 @@ describe('a refresh maps', () => {
         ['agent db:1@new', 'night db:1@new', 'once db:1@new'],
       ],
       [
+        'the tags of a CronJob and of all Jobs whose names add a date to its name',
+        () => [
+          workload('CronJob/night', '', spec('web:1')),
+          workload('Job/night-20260301', '', spec('db:1')),
+          workload('Job/night-20260302', '', spec('db:2')),
+        ],
+        ['night db:1@new', 'night db:2@next', 'night web:1@new'],
+      ],
+      [
         "the sidecar of a CronJob's finished Pod",
         () => [
           workload('CronJob/night', '', spec('web:1')),
@@ -206,7 +215,7 @@ describe('a refresh maps', () => {
         [],
       ],
     ],
-    named(/newest|without replicas|revision|not run|odd text|uncovered|not match/),
+    named(/newest|without replicas|revision|not run|a date|odd text|uncovered|not match/),
   )('%s', async (_, list, mapped, getFiles) => {
     const cluster = await startWithMap(list(), { ...WITH_TAGS, ...getFiles?.() })
     const { replacements } = await cluster.run()
