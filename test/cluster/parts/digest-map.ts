@@ -39,7 +39,7 @@ export type Fate = { images: string[]; mark: string | undefined } | { refusal: s
 export type MappedShop = Awaited<ReturnType<typeof openMappedShop>>
 
 /**
- * Turns the digest map on as a user does, runs a Deployment of each image's tag, and refreshes
+ * Runs a Deployment of each image's tag, turns the digest map on as the guide says, and refreshes
  * with a login that may do nothing else. An injector adds `sidecar` to the Pods of `web`.
  */
 export async function openMappedShop(running: Record<string, Image>, sidecar: Image) {
@@ -62,9 +62,6 @@ export async function openMappedShop(running: Record<string, Image>, sidecar: Im
   workspace.write('tokens/prod-eu.token', read('cluster.token'))
   await project.deploy()
   await project.countersign('sync')
-  await follow('Turn it on', { hasMap: true })
-  await project.deploy()
-  await follow('Turn it on', { index: 2, hasMap: true })
   await neighbours.inForce()
   for (const [name, { tag }] of Object.entries(running)) {
     const deployment = workload('Deployment', tag, { name })
@@ -76,6 +73,10 @@ export async function openMappedShop(running: Record<string, Image>, sidecar: Im
     async () => expect(await ns.list('Pod')).toHaveLength(Object.keys(running).length),
     WAIT,
   )
+  await follow('Turn it on', { hasMap: true })
+  await project.deploy()
+  await follow('Turn it on', { index: 2, hasMap: true })
+  await neighbours.inForce()
   const sets = await ns.list('ReplicaSet')
   const findSet = (name: string) => sets.find(({ metadata }) => metadata.name?.startsWith(name))!
 

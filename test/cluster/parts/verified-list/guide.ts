@@ -19,7 +19,8 @@ export async function follow(
   const { text, output } = blockUnder(markdown, heading, index)
   const { code, stdout } = await stage.project.shell(`exec 2>&1\n${env}\n${text}`)
   expect(code, text + stdout).toBe(exitCode)
-  // The story goes on if only the page is outdated.
-  if (output !== undefined) expect.soft(stdout, text).toMatch(output)
+  // A story goes on if only the page is outdated. The map is turned on in a hook, which cannot do that.
+  const check = hasMap ? expect : expect.soft
+  if (output !== undefined) check(stdout, text).toMatch(output)
   await waitForRbac(stage.plane.api)
 }
