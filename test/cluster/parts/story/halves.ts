@@ -64,7 +64,11 @@ export const SECOND_HALF: Step[] = [
   ['the Helm release with the moving tag gets pinned', pinned.pinHelmRelease, PINNED],
   ['a digest is set by hand', pinned.setDigestByHand, PINNED],
   ['the mesh is upgraded, and the tag of that digest moves', releasing.upgradeMesh, PINNED],
-  ['the verified list is turned on, and restarts nothing', listing.turnListOn],
+  [
+    'the verified list is turned on, and restarts nothing',
+    listing.turnListOn,
+    { ...TOOLS_LATER, hasOwnForecast: true },
+  ],
   ['a restart pins the old tags of a workload', listing.pinByRestarting, PINNED],
   ...listOutageSteps('* with an exception', {
     'the functions are down': TOOLS_LATER,
