@@ -20,10 +20,11 @@ export async function renderNextPod(story: Story, each: Workload): Promise<KubeO
     const next = renderDatabasePod(stored)
     return { ...next, metadata: { ...next.metadata, name } }
   }
-  const { metadata, spec } = (stored.spec.jobTemplate ?? stored).spec.template!
+  const template = (stored.spec.jobTemplate ?? stored).spec.template!
+  const metadata: Metadata = template.metadata ?? {}
   const origin = await findOrigin(story, stored)
-  const labels = { ...metadata?.labels, ...origin.labels }
-  return pod(imagesOf(stored)[0]!, { ...metadata, ...origin, name, labels }, spec)
+  const labels = { ...metadata.labels, ...origin.labels }
+  return pod(imagesOf(stored)[0]!, { ...metadata, ...origin, name, labels }, template.spec)
 }
 
 /** The owner and the labels that a controller gives the Pods of this workload. */
