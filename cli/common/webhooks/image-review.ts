@@ -3,6 +3,7 @@ import type { Endpoints } from '#shared/deployment/endpoints.ts'
 import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
+import { deniesBareTags } from '#shared/policy/bare-tags.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import {
   IMAGE_POLICY_WEBHOOK,
@@ -113,9 +114,7 @@ function pinningNotes(cluster: ClusterConfig, policies: readonly CompiledPolicy[
   if (cluster.mode === 'audit') return []
   const listed = toImageReviewCluster(cluster).policies
   const strict = policies
-    .filter(({ verifyDigest, validationActions }) => {
-      return verifyDigest && validationActions.includes('Deny')
-    })
+    .filter(deniesBareTags)
     .filter((policy) => reviewNeeds(policy).isAsked)
     .map(policyKey)
     .filter((key) => listed?.includes(key) ?? true)

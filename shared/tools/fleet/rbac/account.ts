@@ -11,8 +11,6 @@ export const LOGIN_LABEL = 'countersign.dev/login'
 
 export const RBAC_GROUP = 'rbac.authorization.k8s.io'
 
-export const ADMISSION_GROUP = 'admissionregistration.k8s.io'
-
 export type Rule = RbacRule & { resourceNames?: readonly string[] }
 
 /** The rules of one role. Without a namespace it is a ClusterRole. */

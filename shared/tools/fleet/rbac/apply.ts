@@ -6,16 +6,10 @@ import { AdmissionError } from '../../../errors.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import { canonicalJson, isRecord, type JsonObject } from '../../../json.ts'
 import { wait } from '../../../timeout.ts'
+import { ADMISSION_GROUP } from '../../apiserver/api-version.ts'
 import { toPlural } from '../../plural.ts'
 import { CLUSTER_LABEL } from '../../webhook/names.ts'
-import {
-  ADMISSION_GROUP,
-  LOGIN_LABEL,
-  MANAGED_BY,
-  type Manifest,
-  OWN_NAMESPACE,
-  RBAC_GROUP,
-} from './account.ts'
+import { LOGIN_LABEL, MANAGED_BY, type Manifest, OWN_NAMESPACE, RBAC_GROUP } from './account.ts'
 
 // These functions apply the objects of a login to a cluster, and read its token.
 

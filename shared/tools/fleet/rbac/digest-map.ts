@@ -1,8 +1,9 @@
 import type { ClusterConfig } from '../../../deployment/config.ts'
+import { ADMISSION_GROUP } from '../../apiserver/api-version.ts'
 import { getSelectors } from '../../webhook/cluster-options.ts'
 import { DIGEST_MAP } from '../../webhook/digest-map/format.ts'
 import { createMapPolicy } from '../../webhook/digest-map/policy.ts'
-import { ADMISSION_GROUP, getLabels, type Manifest, RBAC_GROUP, type Rule } from './account.ts'
+import { getLabels, type Manifest, RBAC_GROUP, type Rule } from './account.ts'
 
 // This file has the three objects of the digest map, and the rights on them.
 

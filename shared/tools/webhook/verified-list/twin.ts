@@ -1,5 +1,5 @@
 import { FOR_TWIN, NOT_MARKED } from '../../apiserver/verified-list.ts'
-import { IS_MARKED } from '../digest-map/conditions.ts'
+import { hasNotMarked, IS_MARKED } from '../digest-map/conditions.ts'
 import { twinName } from '../names.ts'
 import type { Webhook } from '../types.ts'
 import { findNotListed, hasExemptTag, NOT_LISTED } from './conditions.ts'
@@ -25,7 +25,7 @@ export async function buildTwins(
   if (list === undefined || !findNotListed(webhook)) return []
   const { matchConditions = [] } = webhook
   const { filter, exemptTags } = list
-  const mapped = matchConditions.some(({ name }) => name === NOT_MARKED) && list.digestMap
+  const mapped = hasNotMarked(webhook) && list.digestMap
   const timeoutSeconds = mapped ? mapped.twinSeconds : exemptTags?.twinSeconds
   if (timeoutSeconds === undefined) return []
   // Any one of these sends a Pod to the twin.
