@@ -1,6 +1,5 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import type { Environment } from '../../cel/compile/environment.ts'
-import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, isValidatingKind } from '../../policy/types.ts'
 import { NOT_MARKED, NOT_PASSING } from '../apiserver/verified-list.ts'
@@ -13,13 +12,7 @@ import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
 import { costsTwin, listTraits, mayTrustOthers } from './sharing.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
-import type {
-  WebhookCondition,
-  WebhookNote,
-  WebhookOptions,
-  WebhookPhase,
-  WebhookRule,
-} from './types.ts'
+import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
 import { NOT_LISTED, notTheListCondition } from './verified-list/conditions.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import { isShadowed, mayConvert } from './versions.ts'
@@ -38,28 +31,6 @@ export interface Entry {
   timeoutSeconds?: number
   /** Its policy would share a webhook if no other signer could then satisfy its `required`. */
   isApartForEvidence?: boolean
-}
-
-/**
- * With the usual timeout, one image policy on trial would take the time of the twins in a silent
- * network, and so turn the digest map off for the policies that deny.
- */
-const TRIAL_MUTATE_SECONDS = 5
-
-export function getTimeout(entry: Entry, phase: WebhookPhase, options: WebhookOptions): number {
-  const isShortened =
-    phase === 'mutate' && options.replacements?.hasDigestMap === true && enforcesNothing(entry)
-  const usual = options.timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
-  const seconds =
-    entry.timeoutSeconds ?? (isShortened ? Math.min(usual, TRIAL_MUTATE_SECONDS) : usual)
-  return Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, seconds))
-}
-
-function enforcesNothing({ identity, sources }: Entry): boolean {
-  return (
-    identity.failure === 'ignore' &&
-    sources.every((each) => checksImages(each) && !each.base.validationActions.includes('Deny'))
-  )
 }
 
 /** A policy and what its webhook needs to know. */

@@ -1,11 +1,12 @@
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { NOT_MARKED_CONDITION } from './digest-map/conditions.ts'
-import { type Entry, getTimeout } from './entries.ts'
+import type { Entry } from './entries.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import type { PolicySource } from './sources.ts'
+import { getTimeout } from './timeout.ts'
 import type {
   ByPhase,
   ClientConfig,
