@@ -9,7 +9,7 @@ import {
   listReportApis,
 } from '../../events/report-store.ts'
 import { REPORT_LABEL } from '../../events/stored-report.ts'
-import { getName, objectAt, objectsAt, stringAt } from '../../json/fields.ts'
+import { getName, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { counted } from '../../numbers.ts'
 import { LIBRARY_LABEL } from '../controls/control.ts'
@@ -180,19 +180,4 @@ export async function removeLeftovers(
   await pLimit(CONCURRENT_DELETIONS).map(reports, ({ collection, name }) =>
     client.delete(collection, name),
   )
-}
-
-/** Names the GitOps tool that manages an object, if there is one. */
-export function findGitOpsOwner(object: JsonObject): 'Flux' | 'Argo CD' | undefined {
-  const keys = ['labels', 'annotations'].flatMap((field) =>
-    Object.keys(objectAt(object, 'metadata', field)),
-  )
-  const managers = objectsAt(object, 'metadata', 'managedFields').map((each) =>
-    stringAt(each, 'manager'),
-  )
-  if (keys.some((key) => /^(kustomize|helm)\.toolkit\.fluxcd\.io\/name$/.test(key))) return 'Flux'
-  const isArgo =
-    keys.includes('argocd.argoproj.io/tracking-id') ||
-    managers.some((name) => name.startsWith('argocd-'))
-  return isArgo ? 'Argo CD' : undefined
 }

@@ -12,15 +12,11 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
 import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import { findGitOpsTool } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { describeObject } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
-import {
-  describeLibraries,
-  findGitOpsOwner,
-  findLeftovers,
-  removeLeftovers,
-} from '#shared/tools/fleet/leftovers.ts'
+import { describeLibraries, findLeftovers, removeLeftovers } from '#shared/tools/fleet/leftovers.ts'
 import { describeManifest } from '#shared/tools/fleet/rbac/apply.ts'
 import { removeWebhooks } from '#shared/tools/fleet/sync/sync.ts'
 import { type CommonFlags, carryOut, noteFailure, type Plan } from '../carry-out.ts'
@@ -91,7 +87,7 @@ async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> 
     )
   const { client, applied } = await readCluster(job)
   const [managed] = applied.own.flatMap((each) => {
-    const owner = findGitOpsOwner(each)
+    const owner = findGitOpsTool(each)?.name
     return owner === undefined ? [] : [`${owner} manages ${describeObject(each)}`]
   })
   if (managed !== undefined)
