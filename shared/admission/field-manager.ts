@@ -5,10 +5,13 @@ import type { AdmissionRequest } from './types.ts'
 
 /**
  * Our name for the field manager of `kubectl rollout undo`, the only kubectl command that changes
- * an image without naming a manager. The API server records it as `kubectl`, which would confuse it
- * with `kubectl apply --server-side`.
+ * an image without naming a manager. The API server records it under the program's file name, and
+ * `kubectl` would confuse it with `kubectl apply --server-side`.
  */
 export const ROLLOUT_UNDO = 'kubectl-rollout-undo'
+
+/** The file names of kubectl, such as `kubectl.exe` or `kubectl1.34`, and of OpenShift's `oc`. */
+const KUBECTL_PROGRAM = /^(kubectl|oc(\.exe)?$)/
 
 /**
  * Returns the field manager of a request that changes the field at this pointer.
@@ -23,8 +26,8 @@ export function findFieldManager(
   const named = stringAt(options, 'fieldManager')
   if (named !== '') return named
   const owners = listFieldOwners(object, pointer)
-  const manager = owners.length === 1 ? owners[0] : ''
-  return manager === 'kubectl' ? ROLLOUT_UNDO : manager || undefined
+  const [manager = ''] = owners.length === 1 ? owners : []
+  return KUBECTL_PROGRAM.test(manager) ? ROLLOUT_UNDO : manager || undefined
 }
 
 /** Names the manager of each entry of `managedFields` that owns the field at this pointer. */

@@ -217,6 +217,21 @@ describe('a client that names no field manager', () => {
     expect(spec).toEqual(deployment(images[stored].pinned).spec)
   })
 
+  test.each([
+    { program: 'kubectl.exe', stored: 'second' },
+    { program: 'kubectl1.34.2', stored: 'second' },
+    { program: 'oc', stored: 'second' },
+    { program: 'oc.exe', stored: 'second' },
+    { program: 'octopus', stored: 'first' },
+  ] as const)('gets the $stored build if its program is $program', async ({ program, stored }) => {
+    const images = await pushTwice()
+    const apply = await openObject()
+    await apply('kubectl-set', deployment(images.first.pinned))
+    const managedFields = [owning(program, 'app')]
+    const { spec } = await apply('', withMetadata(deployment(images.tag), { managedFields }))
+    expect(spec).toEqual(deployment(images[stored].pinned).spec)
+  })
+
   test("is not taken for kubectl's server-side apply, as after kubectl rollout undo", async () => {
     const { tag, first } = await pushTwice()
     const apply = await openObject()
