@@ -150,6 +150,7 @@ function toConfig(document: ConfigDocument): Config {
       ...(pin && { pin }),
       ...(trialUntilDeny && { trialUntilDeny }),
       ...(hasDefault(document.defaults, 'sharedWebhooks') && { sharedWebhooks: true }),
+      ...(hasDefault(document.defaults, 'dropsSuppliedDigests') && { dropsSuppliedDigests: true }),
       ...toCluster(cluster),
     })),
   }

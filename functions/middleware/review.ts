@@ -161,6 +161,7 @@ function engineCall(
     webhookSelects: cluster.api === undefined,
     pin: getPinScope(cluster),
     hasPinPods: cluster.pin === 'pods',
+    dropsSuppliedDigests: cluster.dropsSuppliedDigests,
     pinsOldTags: cluster.replacements !== undefined,
     trialUntilDeny: cluster.trialUntilDeny,
     signal,

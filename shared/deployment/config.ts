@@ -94,6 +94,8 @@ export interface ClusterConfig {
   trialUntilDeny?: true
   /** From `defaults`: policies with the same match conditions share a webhook. */
   sharedWebhooks?: true
+  /** From `defaults`: under `pin: pods`, a digest that somebody has supplied is not written back. */
+  dropsSuppliedDigests?: true
   limits?: { bodyBytes?: number; concurrentReviews?: number }
   /** What the cluster runs on. Admission does not use it. */
   platform?: PlatformName

@@ -22,6 +22,8 @@ const SINCE = {
   newLintWarnings: '0.7',
   /** `clusters add` gives a new verified list `replacements.tags`, if the cluster can have it. */
   digestMap: '0.7',
+  /** Under `pin: pods`, a request that names only a tag removes a digest that anybody has supplied. */
+  dropsSuppliedDigests: '0.7',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

@@ -74,7 +74,12 @@ const FORMERLY_WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   ...['outcomes', 'events', 'metrics', 'clusters.events', 'policyBundle', 'secrets'],
   // An image on the verified list already has a digest, and the policies that the list covers do
   // not read from the cluster.
-  ...['clusters.pin', 'registries.tagCacheSeconds', 'clusters.api'],
+  ...[
+    'clusters.pin',
+    'clusters.dropsSuppliedDigests',
+    'registries.tagCacheSeconds',
+    'clusters.api',
+  ],
   // Not every command reads these files, and what a registry sends is checked by its digest.
   ...['registries.tls', 'clusters.pullSecrets.ca'],
 ])

@@ -40,6 +40,8 @@ export interface EngineCall extends TrialSetting {
   pin?: PinScope
   /** The cluster's config has `pin: pods`. In audit mode, `pin` above is `nothing` either way. */
   hasPinPods?: boolean
+  /** Under `pin: pods`, a digest that somebody has supplied is not written back. */
+  dropsSuppliedDigests?: boolean | undefined
   /** The cluster has `replacements`, so an update that changes a Pod template also pins its old tags. */
   pinsOldTags?: boolean
   /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */

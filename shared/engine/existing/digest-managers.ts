@@ -14,7 +14,7 @@ import { DIGEST_MANAGERS_ANNOTATION, getAnnotation, setAnnotation } from '../../
 
 // The record of who supplied each digest of a workload. `managedFields` cannot tell, because the
 // requester owns a field even if Countersign has added the digest. The record needs no seal: a forged
-// one can only drop a digest, and the tag is then verified as a new image.
+// one can only keep a digest that was admitted, or drop it, and the tag is then verified as a new image.
 
 /** The manager of the digests that Countersign has added. */
 const COUNTERSIGN = 'countersign'
@@ -55,8 +55,8 @@ export function isSuppliedByRequester(request: AdmissionRequest, stored: ImagePl
 }
 
 /**
- * True if this update may remove a digest that somebody has supplied. The same field manager may,
- * and so may `kubectl rollout undo`, which undoes a release of any tool.
+ * True if this update takes back a digest that somebody has supplied. The same field manager does,
+ * and so does `kubectl rollout undo`, which undoes a release of any tool.
  */
 export function mayTakeBack(request: AdmissionRequest, stored: ImagePlace): boolean {
   const manager = findSupplier(request, stored)
@@ -64,7 +64,8 @@ export function mayTakeBack(request: AdmissionRequest, stored: ImagePlace): bool
   return manager !== undefined && (requester === manager || requester === ROLLOUT_UNDO)
 }
 
-function findSupplier(request: AdmissionRequest, stored: ImagePlace): string | undefined {
+/** Returns who supplied the stored image's digest, unless that is unknown or was Countersign. */
+export function findSupplier(request: AdmissionRequest, stored: ImagePlace): string | undefined {
   const manager = findStoredManager(request, stored)
   return manager === COUNTERSIGN ? undefined : manager
 }

@@ -13,8 +13,9 @@ import { bringsImages } from '../../policy/update/new-images.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
+import type { EngineCall } from '../types.ts'
 import { isUnderPinPods, mustStayAsSent } from '../unsealed-workloads.ts'
-import { mayTakeBack } from './digest-managers.ts'
+import { findSupplier, mayTakeBack } from './digest-managers.ts'
 
 /** A tag of an update that gets the old object's digest back. */
 export interface KeptDigest extends ImagePlace {
@@ -56,14 +57,25 @@ export async function keepDigests(view: RequestView, run: EngineRun): Promise<Ke
   }
   const all: KeptDigest[] = []
   for (const { kept, claims } of found.values()) {
+    const stored = { pointer: kept.pointer, image: kept.stored }
     const isDropped =
       mayUnpin(view.request) &&
       (mustStayAsSent(view.request, run) ||
-        mayTakeBack(view.request, { pointer: kept.pointer, image: kept.stored }) ||
+        mayTakeBack(view.request, stored) ||
+        (followsManifest(view.request, run.call) &&
+          findSupplier(view.request, stored) !== undefined) ||
         (await isExemptTag(kept.image, claims, run)))
     if (!isDropped) all.push(kept)
   }
   return all
+}
+
+/**
+ * True if any update that names only a tag removes a digest that somebody has supplied. Otherwise a
+ * tool that corrects drift could not undo an edit by hand, and would still report success.
+ */
+export function followsManifest(request: AdmissionRequest, call: EngineCall): boolean {
+  return call.dropsSuppliedDigests === true && mayUnpin(request) && isUnderPinPods(request, call)
 }
 
 /** Makes the patches that write the digests back. */

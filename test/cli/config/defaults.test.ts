@@ -4,6 +4,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import {
   hashAccess,
   hashAdmissionSettings,
+  hashFormerVerdictSettings,
   hashSettings,
   hashVerdictSettings,
 } from '#shared/deployment/settings-hash.ts'
@@ -37,13 +38,18 @@ test.each([
   expect(() => parseConfig({ ...minimal, defaults })).toThrow(`defaults: ${message}`)
 })
 
-test.each([hashAccess, hashSettings, hashAdmissionSettings, hashVerdictSettings])(
-  'replacing the three keys by the line does not change %o',
-  (hash) => {
-    const [withKeys, withLine] = [NEW, { defaults: '0.7' }].map((keys) => {
-      const config = parseConfig({ ...minimal, ...keys })
-      return hash(config, config.clusters[0]!, nodeHash)
-    })
-    expect(withLine).toBe(withKeys)
-  },
-)
+// The line also makes mutate drop supplied digests, so the functions need a deployment. The verified
+// list stays valid.
+test.each([
+  [hashAccess, false],
+  [hashVerdictSettings, false],
+  [hashFormerVerdictSettings, false],
+  [hashSettings, true],
+  [hashAdmissionSettings, true],
+])('replacing the three keys by the line changes %o: %s', (hash, isChanged) => {
+  const [withKeys, withLine] = [NEW, { defaults: '0.7' }].map((keys) => {
+    const config = parseConfig({ ...minimal, ...keys })
+    return hash(config, config.clusters[0]!, nodeHash)
+  })
+  expect(withLine !== withKeys).toBe(isChanged)
+})

@@ -153,6 +153,7 @@ export function getEngine(
     signal,
     pin: getPinScope(cluster ?? {}),
     hasPinPods: cluster?.pin === 'pods',
+    dropsSuppliedDigests: cluster?.dropsSuppliedDigests,
     trialUntilDeny: cluster?.trialUntilDeny,
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }

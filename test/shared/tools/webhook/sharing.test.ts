@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
-import { hashSettings, hashVerdictSettings } from '#shared/deployment/settings-hash.ts'
+import { hashVerdictSettings } from '#shared/deployment/settings-hash.ts'
 import { planAudit } from '#shared/tools/fleet/audit/policies.ts'
 import { getWebhooks } from '#shared/tools/scan/kyverno/webhooks.ts'
 import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
@@ -68,13 +68,11 @@ describe.each([
     }
   })
 
-  test('one policy keeps its webhooks and the hashes of its settings', async () => {
+  test('one policy keeps its webhooks and the hash of its verified list', async () => {
     const describeUnder = async (config: object) => {
       const { configurations, subject } = await generate([starter('a')], { ...settings, config })
-      const hashes = [hashSettings, hashVerdictSettings].map((each) =>
-        each(subject.deployment.config, subject.cluster, subject.hash),
-      )
-      return { configurations, hashes }
+      const hash = hashVerdictSettings(subject.deployment.config, subject.cluster, subject.hash)
+      return { configurations, hash }
     }
     expect(await describeUnder(RAISED)).toEqual(await describeUnder(KEYS))
   })
