@@ -6,6 +6,7 @@ export const SUITES = [
   'cluster',
   'compat',
   'contract',
+  'gitops',
   'infra',
   'node',
   'package',

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { stringify } from 'yaml'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
@@ -113,8 +113,9 @@ export function createProject(
 
     /** Deploys the files to all functions or `only` some, built once. Each build has its own folder, since functions that still answer load chunks from theirs. */
     async deploy(...only: string[]): Promise<void> {
-      const sources = ['countersign.yaml', 'policies/all.yaml'].map((name) =>
-        readFileSync(inside(name), 'utf8'),
+      const policies = readdirSync(inside('policies')).filter((name) => name.endsWith('.yaml'))
+      const sources = [configFile, ...policies.map((name) => inside('policies', name))].map(
+        (file) => readFileSync(file, 'utf8'),
       )
       const out = `build-${sha256(sources.join())}`
       if (!existsSync(inside(out))) await build(out)
