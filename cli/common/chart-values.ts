@@ -6,7 +6,7 @@ import { resolveFrom } from '#cli/files/resolve.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
-import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
+import { yamlWithoutVariables } from '#shared/tools/kubernetes-yaml.ts'
 import { loadDeployment, onStderr } from './deployment.ts'
 import type { Io } from './io.ts'
 import { selectPolicyFiles } from './policy-folder/load.ts'
@@ -52,7 +52,7 @@ export async function renderChartValues(
     files: Object.fromEntries(named),
     ...(tokenFile !== undefined && { vault: { tokenFile } }),
   }
-  return { values: kubernetesYaml(values), policies: deployment.config.policies }
+  return { values: yamlWithoutVariables(values), policies: deployment.config.policies }
 }
 
 /** The text of each file that the server or the controller reads, by its path in the config. */

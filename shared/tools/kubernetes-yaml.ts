@@ -1,5 +1,6 @@
 import { Document, visit } from 'yaml'
 import { withoutCommands } from '#shared/ci-commands.ts'
+import { DOLLAR_CODE, FLUX_DOLLAR } from './substitution.ts'
 
 /**
  * Characters that Kubernetes' YAML parser rejects or reads as line breaks, even inside quotes, and
@@ -13,21 +14,30 @@ const UNPRINTABLE = /[\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069\ufeff\
  * would misread are quoted.
  */
 export function kubernetesYaml(value: unknown): string {
-  return toYaml(value, false)
+  return toYaml(value, {})
 }
 
 /** As `kubernetesYaml`, with every string on one line, so that none can pass for lines of a report. */
 export function oneLineYaml(value: unknown): string {
-  return toYaml(value, true)
+  return toYaml(value, { escapesBreaks: true })
 }
 
-function toYaml(value: unknown, escapesBreaks: boolean): string {
+/** As `kubernetesYaml`, for the text of a ConfigMap in which Flux may substitute variables. */
+export function yamlWithoutVariables(value: unknown): string {
+  return toYaml(value, { quoted: FLUX_DOLLAR }).replaceAll(FLUX_DOLLAR, DOLLAR_CODE)
+}
+
+function toYaml(
+  value: unknown,
+  { escapesBreaks = false, quoted }: { escapesBreaks?: boolean; quoted?: RegExp },
+): string {
   const document = new Document(value, { version: '1.1', aliasDuplicateObjects: false })
   visit(document, {
     Scalar: (_, node) => {
       if (typeof node.value !== 'string') return
       const hasBreak = escapesBreaks && node.value.includes('\n')
-      if (hasBreak || isMisread(node.value)) node.type = 'QUOTE_DOUBLE'
+      const isQuoted = quoted !== undefined && node.value.search(quoted) >= 0
+      if (hasBreak || isQuoted || isMisread(node.value)) node.type = 'QUOTE_DOUBLE'
     },
   })
   const text = document.toString({ lineWidth: 0, doubleQuotedAsJSON: escapesBreaks })

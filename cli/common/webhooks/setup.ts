@@ -39,6 +39,7 @@ import type { Flavour, SetupFlags, SetupOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
 import { getSafetyNotes, imagePolicyWebhookNotes } from './safety.ts'
 import { resolveUrlToken, type UrlToken } from './token.ts'
+import { findVariables } from './variables.ts'
 import { getStaticNotes } from './version.ts'
 
 export const FLAVOURS: readonly Flavour[] = ['url', 'static', 'kustomize', 'image-policy']
@@ -191,6 +192,8 @@ async function checkedParts(
   if (checked === undefined) return undefined
   const { webhooks, companion, imagePolicyWebhook } = checked
   refusals.add([webhooks, companion, imagePolicyWebhook].flatMap((part) => part?.errors ?? []))
+  if (token?.isPlaceholder && token.text.startsWith('$'))
+    refusals.add(findVariables(webhooks?.configurations ?? []))
   return token === undefined || isKnown ? checked : getParts(inputs, token.text)
 }
 

@@ -2,6 +2,7 @@ import { sha256, toHex, utf8 } from '../../../../bytes.ts'
 import { OLDEST_MINOR } from '../../../../cel/compile/profiles.ts'
 import { CEL_MAX_EXPRESSION_CHARS } from '../../../../limits/cel.ts'
 import { type CompiledPolicy, compareTexts } from '../../../../policy/types.ts'
+import { escapeDollars } from '../../../substitution.ts'
 import { estimateCompileMs, MAX_COMPILE_MS } from '../../compile-time.ts'
 import { type Entry, groupIntoEntries, type Prepared } from '../../entries.ts'
 import { toWebhookRules } from '../../rules.ts'
@@ -100,7 +101,7 @@ export async function planPassing(
 const getCopy = ({ copy }: Member) => copy
 
 function fitsLimits(copies: readonly CopiedPolicy[], { ms, items }: Limits, chars: number) {
-  const passes = formatPasses(copies, formatFits(copies, MAX_ITEMS))
+  const passes = escapeDollars(formatPasses(copies, formatFits(copies, MAX_ITEMS)))
   return passes.length <= chars && estimateCompileMs(passes) <= ms && fitsCost(copies, items)
 }
 

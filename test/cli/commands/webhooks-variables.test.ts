@@ -1,0 +1,89 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: these texts hold variables for Flux
+import { expect, test } from 'vitest'
+import { parse, parseAllDocuments } from 'yaml'
+import type { JsonObject } from '#shared/json.ts'
+import { listChanges } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import { findGaps } from '#shared/tools/webhook/gaps.ts'
+import { readReach } from '#shared/tools/webhook/reach.ts'
+import { POD_RULE, policyDocument } from '#test/shared/tools/webhook/policies.ts'
+import { CONFIG, POLICY, saved } from './saved-project.ts'
+
+const WEBHOOKS = 'webhooks --config @/countersign.yaml --cluster prod --token-placeholder'
+const WRITTEN = "metadata.name in ['${a}', '$$', '$b']"
+const ESCAPED = String.raw`metadata.name in ['\x24{a}', '\x24$', '\x24b']`
+const MATCHING = { matchConditions: [{ name: 'c', expression: `object.${WRITTEN}` }] }
+
+async function generate(policy: object, config = CONFIG, flags = '') {
+  const files = { 'countersign.yaml': config, 'policies/a.json': JSON.stringify(policy) }
+  return (await saved(files)).run(`${WEBHOOKS}${flags}`)
+}
+
+const readObjects = (text: string) => parseAllDocuments(text).map((each) => each.toJS())
+
+test.each([
+  ['a match condition', { spec: MATCHING }, CONFIG, 'ValidatingWebhookConfiguration'],
+  [
+    "a companion policy's copy of a match condition",
+    { spec: { ...MATCHING, failurePolicy: 'Ignore' } },
+    `${CONFIG}    webhooks: { companion: true }\n`,
+    'ValidatingAdmissionPolicy',
+  ],
+  [
+    "the verified list's copy of a validation",
+    {
+      isValidating: true,
+      spec: { validations: [{ expression: `object.${WRITTEN}`, message: '${m}' }] },
+    },
+    `${CONFIG}    replacements: { validHours: 24 }\n`,
+    'ValidatingWebhookConfiguration',
+  ],
+])('leaves only the token to substitute, also in %s', async (_, policy, config, kind) => {
+  const { code, out, err } = await generate(policyDocument(policy), config)
+  expect(code, err).toBe(0)
+  expect(out.replaceAll('${COUNTERSIGN_TOKEN}', '')).not.toMatch(/\$[${\w]/)
+  const objects = readObjects(out).filter((each) => each.kind === kind)
+  expect(JSON.stringify(objects)).toContain(JSON.stringify(ESCAPED).slice(1, -1))
+})
+
+test.each([
+  ['as 0.6 wrote them', WRITTEN, true],
+  ['after Flux has changed what 0.6 wrote', "metadata.name in ['', '$', '$b']", false],
+])('compares stored conditions by their meaning, %s', async (_, stored, isCurrent) => {
+  const policy = policyDocument({ spec: { ...MATCHING, failurePolicy: 'Ignore' } })
+  const wanted = readObjects((await generate(policy, CONFIG, ' --companion')).out)
+  const applied: JsonObject[] = JSON.parse(JSON.stringify(wanted), (key, value) =>
+    key === 'expression' ? value.replace(ESCAPED, () => stored) : value,
+  )
+  expect(applied).not.toEqual(wanted)
+  expect(listChanges(applied, wanted).length === 0).toBe(isCurrent)
+  const [needed, found] = [wanted, applied].map(([first]) => first.webhooks[0])
+  expect(findGaps(needed, [readReach(found)]).unsent.length === 0).toBe(isCurrent)
+})
+
+const RULES = { resourceRules: [POD_RULE, { ...POD_RULE, apiGroups: ['${GROUP}'] }] }
+
+test.each([
+  ["the policy's matchConstraints", { matchConstraints: RULES }, CONFIG],
+  ['the endpoint', {}, CONFIG.replace('.internal', () => '.internal/a$$b')],
+])(
+  'refuses a variable in %s, unless the placeholder is of another kind',
+  async (origin, spec, config) => {
+    const policy = policyDocument({ isValidating: true, spec })
+    expect(await generate(policy, config)).toMatchObject({
+      code: 2,
+      out: '',
+      err: expect.stringContaining(`has \${ or $$ from ${origin}, which Flux would change`),
+    })
+    expect((await generate(policy, config, ' {{token}}')).code).toBe(0)
+  },
+)
+
+test("chart-values has no variable for Flux, and still gives Helm each file's text", async () => {
+  const config = `# yaml-language-server: $schema=a.json\n${CONFIG}`
+  const policy = `# \${a} $$ \\\${b} "$$$"\n${POLICY}`
+  const { run } = await saved({ 'countersign.yaml': config, 'policies/$$.yaml': policy })
+  const { out } = await run('chart-values --config @/countersign.yaml')
+  expect(out).not.toMatch(/\$[${]/)
+  expect(out).toContain('config: |\n  # yaml-language-server: $schema=a.json\n')
+  expect(parse(out)).toEqual({ config, policies: { '$$.yaml': policy }, files: {} })
+})
