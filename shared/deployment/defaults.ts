@@ -24,6 +24,8 @@ const SINCE = {
   digestMap: '0.7',
   /** Under `pin: pods`, a request that names only a tag removes a digest that anybody has supplied. */
   dropsSuppliedDigests: '0.7',
+  /** A sync does not write webhooks that only Argo CD or Flux manages. */
+  leaveGitOpsWebhooks: '0.7',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

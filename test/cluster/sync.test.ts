@@ -23,6 +23,7 @@ import {
   UPDATES,
 } from '#test/shared/tools/webhook/verified-list/requests.ts'
 import { openGuide } from './parts/guide.ts'
+import { testHandOver } from './parts/hand-over.ts'
 import { startNeighbours } from './parts/neighbours.ts'
 import { type KubeObject, pod } from './parts/objects.ts'
 import { matching, ownWebhooks } from './parts/policies.ts'
@@ -333,6 +334,8 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       expect(await names()).toEqual(['mutate.example.org', 'validate.example.org'])
     },
   )
+
+  testHandOver(() => fleet)
 
   test(
     'what kubectl applied is replaced, and kubectl can replace what sync applied',

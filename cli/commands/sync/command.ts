@@ -14,6 +14,7 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
+import { handOver } from '#shared/tools/fleet/sync/hand-over.ts'
 import { createResult } from '#shared/tools/fleet/sync/run.ts'
 import { refreshCluster, removeWebhooks, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
@@ -32,9 +33,13 @@ interface Flags {
   check?: true
   refreshOnly?: true
   remove?: true
+  handOver?: true
+  takeBack?: true
   yes?: true
   output: Format
 }
+
+const OTHER_JOBS = ['check', 'refreshOnly', 'remove']
 
 export function syncCommand(cli: Cli): Command {
   return new Command('sync')
@@ -56,6 +61,17 @@ export function syncCommand(cli: Cli): Command {
         '--refresh-only',
         'only refresh the verified lists, and leave the webhooks alone',
       ).conflicts(['check', 'remove']),
+    )
+    .addOption(
+      new Option(
+        '--hand-over',
+        'leave the webhooks to Argo CD or Flux, which has applied them',
+      ).conflicts([...OTHER_JOBS, 'takeBack', 'tokenFile', 'tokenDir']),
+    )
+    .addOption(
+      new Option('--take-back', 'sync, and take the webhooks back from Argo CD or Flux').conflicts(
+        OTHER_JOBS,
+      ),
     )
     .option('--remove', 'delete the webhooks, their companion policies and the verified list')
     .option('-y, --yes', 'do not ask before --remove')
@@ -130,6 +146,7 @@ async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
     const options = { mode, hash: nodeHash, signal: io.signal } as const
     const connect = () => connectCluster(cluster, io, flags)
     if (flags.remove) return await removeWebhooks(deployment, cluster, await connect(), options)
+    if (flags.handOver) return await handOver(deployment, cluster, await connect(), options)
     const caFile = getCaFile(flags, cluster)
     const ca = caFile === undefined ? undefined : await readCaBundle(caFile, Date.now())
     const client = await connect()
@@ -140,6 +157,7 @@ async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
       {
         ...options,
         ...tokens,
+        takesBack: flags.takeBack,
         caBundle: ca?.base64,
         fetch: nodeFetch,
         trustingFetch,
@@ -184,11 +202,14 @@ registry's login is not set, it is taken from secrets.env beside the config.
 With clusters[].webhooks.flavour: static, sync writes nothing, and only creates the Pod. It is drift
 if no static webhooks answer, or if the cluster still stores webhooks.
 
+--hand-over changes no webhook. It refuses unless the tool has applied all of them, and no
+controller syncs the cluster. Under defaults: "0.7", sync then needs --take-back to write them.
+
 On a terminal, --remove asks first.
 
-Exit codes: 0 done, 1 drift (--check, the older token of a rotation, or in a cluster with static
-webhooks) or, with --refresh-only, workloads missing from the verified list or a full sync needed,
-2 a cluster or a refresh failed, or bad input.
+Exit codes: 0 done, 1 drift (--check, the older token of a rotation, or webhooks that are static or
+come from Git) or, with --refresh-only, workloads missing from the verified list or a full sync
+needed, 2 a cluster or a refresh failed, or bad input.
 
 Examples:
   $ countersign sync
@@ -196,5 +217,6 @@ Examples:
   $ countersign sync --check -o json
   $ countersign sync --refresh-only
   $ countersign sync --cluster prod-eu --token-file -
+  $ countersign sync --cluster prod-eu --hand-over
   $ countersign sync --cluster prod-eu --remove
 `

@@ -2,7 +2,7 @@ import type { Io } from '#cli/common/io.ts'
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import { counted } from '#shared/numbers.ts'
 import type { Change } from '#shared/tools/fleet/inspect/cluster/applied.ts'
-import type { SyncResult } from '#shared/tools/fleet/sync/types.ts'
+import type { SyncResult, Transfer } from '#shared/tools/fleet/sync/types.ts'
 import { describeEntries, describeList } from '#shared/tools/fleet/verified-list/result.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { formatUnifiedDiff } from '#shared/tools/scan/fix/diff.ts'
@@ -34,6 +34,7 @@ export function formatResult(io: Io, result: SyncResult, { showsDiff }: View): s
     ...(status === 'failed' ? [] : changes).map(
       ({ action, kind, name }) => `${action} ${kind} ${name}`,
     ),
+    ...(result.ownership ?? []).map(formatTransfer),
     ...(tested ? ['the functions answered a dry-run Pod'] : []),
     ...(listed === undefined ? [] : [`verified list: ${listed}`]),
     ...(list?.mappedTags === undefined
@@ -47,6 +48,11 @@ export function formatResult(io: Io, result: SyncResult, { showsDiff }: View): s
     ...lines.map((line) => `  ${line}\n`),
     ...(showsDiff ? changes.map((change) => formatDiff(result, change)) : []),
   ].join('')
+}
+
+function formatTransfer({ action, kind, name, tool }: Transfer): string {
+  const [verb, direction] = action === 'hand-over' ? ['hand over', 'to'] : ['take back', 'from']
+  return `${verb} ${kind} ${name}${tool === undefined ? '' : ` ${direction} ${tool}`}`
 }
 
 export function formatSkipped(names: readonly string[]): string {

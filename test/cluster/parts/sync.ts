@@ -165,7 +165,7 @@ export async function startFleet(workspace: Workspace) {
   }
 
   /** Syncs the cluster `one` in this process, where a test can step in between two requests. */
-  async function sync(options: Partial<SyncOptions> = {}, observe?: Observer) {
+  async function sync(options: Partial<SyncOptions> = {}, observe?: Observer, step = syncCluster) {
     const { deployment } = await loadDeployment(file, () => undefined)
     const { signal = new AbortController().signal } = options
     const fetch = await trustingFetch(tls.ca)
@@ -176,7 +176,7 @@ export async function startFleet(workspace: Workspace) {
       await observe?.({ method: init.method ?? 'GET', path })
       return response
     }, signal)
-    return syncCluster(deployment, deployment.config.clusters[0]!, client, {
+    return step(deployment, deployment.config.clusters[0]!, client, {
       token: TOKENS.one,
       caBundle: btoa(tls.ca),
       fetch: nodeFetch,

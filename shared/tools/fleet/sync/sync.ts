@@ -11,6 +11,7 @@ import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { planMapRemoval, refuseUnsupportedMap, removeMap, warnOfLeftMap } from './digest-map.ts'
 import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
+import { describeTakingBack, leaveToTool, takeBack } from './gitops.ts'
 import {
   dropOlderHashes,
   finishList,
@@ -123,7 +124,10 @@ async function syncWebhooks(
     record(result, { warnings: (await notePlatform(client, cluster)).map(formatProblem) })
   const plan = await planSync(run, applied, result)
   if (result.changes.length > 0) record(result, { warnings: await warnOfUncovered(run, plan) })
-  return mode === 'apply' ? apply(run, plan, applied, result) : preview(run, plan, result)
+  const isLeft = leaveToTool(run, plan, result)
+  return mode === 'apply' && !isLeft
+    ? apply(run, plan, applied, result)
+    : preview(run, plan, result)
 }
 
 /** Generates the cluster's objects, and checks that they may replace the stored ones. */
@@ -171,7 +175,9 @@ async function preview(
   }
   const loss = plan.deployed.length > 0 && describeWeakening(run, plan, plan.deployed)
   if (loss) record(result, warnOfWeakening(loss))
-  return result.changes.length > 0 || !plan.isTokenCurrent ? 'drift' : 'unchanged'
+  if (run.takesBack) record(result, describeTakingBack(plan))
+  const differs = result.changes.length > 0 || result.ownership?.length
+  return differs || !plan.isTokenCurrent ? 'drift' : 'unchanged'
 }
 
 async function apply(
@@ -202,8 +208,9 @@ async function apply(
   record(result, await write(run, plan, namespaces))
   if (result.error !== undefined) return 'failed'
   record(result, await dropOlderHashes(run, result.replacements))
+  if (run.takesBack) await takeBack(run, plan, result)
   if (!plan.isTokenCurrent) return 'drift'
-  return hasChanges ? 'synced' : 'unchanged'
+  return hasChanges || result.ownership?.length ? 'synced' : 'unchanged'
 }
 
 /**

@@ -2,6 +2,7 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { HashPort } from '../../../ports.ts'
 import type { Change } from '../inspect/cluster/applied.ts'
+import type { GitOpsTool } from '../inspect/cluster/gitops-tool.ts'
 import type { Caller } from '../inspect/functions/direct.ts'
 import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import type { TokenMask } from '../inspect/mask.ts'
@@ -33,8 +34,18 @@ export interface SyncOptions extends RemovalOptions, Pick<Caller, 'fetch' | 'tru
   savedTokens?: readonly { file: string; token: string }[]
   /** `webhooks.caFile` as base64 of PEM. Without it, the applied one stays. */
   caBundle?: string | undefined
+  /** Makes the sync the only owner of webhooks that a GitOps tool applies. */
+  takesBack?: boolean | undefined
   /** The verified list is refreshed only if this is given. */
   refresher?: RefreshPorts | undefined
+}
+
+/** An object whose owner changes. */
+export interface Transfer {
+  action: 'hand-over' | 'take-back'
+  kind: string
+  name: string
+  tool?: GitOpsTool['name']
 }
 
 /** The result of syncing one cluster. It contains no token. */
@@ -44,6 +55,8 @@ export interface SyncResult {
   status: 'unchanged' | 'synced' | 'drift' | 'paused' | 'failed'
   /** What differed at the start. */
   changes: Change[]
+  /** Present for a hand-over and its reversal. */
+  ownership?: Transfer[]
   paused: boolean
   /** True if a dry-run Pod was answered in every phase that has webhooks. */
   tested: boolean

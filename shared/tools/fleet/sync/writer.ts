@@ -1,7 +1,6 @@
 import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
-import { objectPath } from '../../../cluster/path.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { getName, objectAt, stringAt } from '../../../json/fields.ts'
+import { getName, objectAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { recordLastApplied, recordSelector } from '../inspect/cluster/last-applied.ts'
 import { takeOverFields } from '../inspect/cluster/managed-fields.ts'
@@ -17,6 +16,7 @@ import {
   isWebhookConfiguration,
 } from '../inspect/cluster/objects.ts'
 import { type Expected, withPlatformTerms } from '../inspect/cluster/platform-terms.ts'
+import { getPreconditions, patchMetadata } from './ownership.ts'
 import type { Write } from './plan.ts'
 
 /**
@@ -124,12 +124,7 @@ export class Writer {
     const stored = findObject(this.#stored, object)
     const managedFields = stored && takeOverFields(stored)
     if (stored === undefined || managedFields === undefined) return stored
-    const { body } = await this.#client.send({
-      method: 'PATCH',
-      path: objectPath(getCollection(getKind(object)), getName(object)),
-      headers: { 'content-type': 'application/merge-patch+json' },
-      body: { metadata: { ...getPreconditions(stored), managedFields } },
-    })
+    const body = await patchMetadata(this.#client, stored, { managedFields })
     this.#remember(object, body)
     return body
   }
@@ -148,12 +143,5 @@ export class Writer {
   #remember(object: JsonObject, stored: JsonObject | undefined): void {
     const others = this.#stored.filter((each) => describeObject(each) !== describeObject(object))
     this.#stored = stored === undefined ? others : [...others, stored]
-  }
-}
-
-function getPreconditions(stored: JsonObject | undefined) {
-  return {
-    uid: stringAt(stored, 'metadata', 'uid'),
-    resourceVersion: stringAt(stored, 'metadata', 'resourceVersion'),
   }
 }

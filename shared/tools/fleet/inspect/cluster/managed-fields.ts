@@ -1,5 +1,5 @@
 import { FIELD_MANAGER } from '../../../../cluster/kube-client.ts'
-import { objectAt, objectsAt, withFields } from '../../../../json/fields.ts'
+import { objectAt, objectsAt, stringAt, withFields } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject } from '../../../../json.ts'
 
 /**
@@ -54,6 +54,31 @@ export function takeOverFields(stored: JsonObject): JsonObject[] | undefined {
     .map((entry) => ({ ...entry, fieldsV1: withFields(objectAt(entry, 'fieldsV1'), withoutBody) }))
     .filter((entry) => Object.keys(entry.fieldsV1).length > 0)
   return [{ ...own, fieldsV1 }, ...rest]
+}
+
+/** True if a sync owns any of the webhooks or the spec, alone or with others. */
+export function isOwnedBySync(stored: JsonObject): boolean {
+  return getEntries(stored)
+    .filter(isOwn)
+    .some((entry) => BODY.some((key) => key in objectAt(entry, 'fieldsV1')))
+}
+
+/** Returns the `managedFields` in which `heir`, one of the entries, has all fields of a sync. */
+export function giveFields(stored: JsonObject, heir: JsonObject): JsonObject[] {
+  const entries = getEntries(stored)
+  const fieldsV1 = unite(objectAt(heir, 'fieldsV1'), objectAt(entries.find(isOwn), 'fieldsV1'))
+  return entries
+    .filter((entry) => !isOwn(entry))
+    .map((entry) => (entry === heir ? { ...entry, fieldsV1 } : entry))
+}
+
+/** Names the field managers that own a whole webhook, other than a sync and this entry. */
+export function listHolders(stored: JsonObject, except: JsonObject): string[] {
+  const holds = (entry: JsonObject) =>
+    Object.values(objectAt(entry, 'fieldsV1', 'f:webhooks')).some((each) => '.' in objectAt(each))
+  return getEntries(stored)
+    .filter((entry) => entry !== except && !isOwn(entry) && holds(entry))
+    .map((entry) => stringAt(entry, 'manager'))
 }
 
 function unite(a: JsonObject, b: JsonObject): JsonObject {

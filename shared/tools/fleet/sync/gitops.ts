@@ -1,0 +1,103 @@
+import { hasDefault } from '../../../deployment/defaults.ts'
+import { objectsAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { readApplied } from '../inspect/cluster/applied.ts'
+import {
+  adviseCommit,
+  describeGitOpsTool,
+  findGitOpsTool,
+  findGitOpsToolOfAny,
+} from '../inspect/cluster/gitops-tool.ts'
+import { isOwnedBySync, takeOverFields } from '../inspect/cluster/managed-fields.ts'
+import { findObject } from '../inspect/cluster/objects.ts'
+import { describeTransfer, patchMetadata } from './ownership.ts'
+import { record } from './run.ts'
+import type { Plan, SyncResult, SyncRun } from './types.ts'
+import { Writer } from './writer.ts'
+
+// These are the steps of a sync that concern webhooks which a GitOps tool applies.
+
+/**
+ * Warns if a GitOps tool applies the webhooks too, and returns true if the sync must not write its
+ * changes. One object that only the tool owns is enough, so that no change is written in part.
+ */
+export function leaveToTool(run: SyncRun, { stored }: Plan, result: SyncResult): boolean {
+  const tool = findGitOpsToolOfAny(stored)
+  if (tool === undefined || run.takesBack) return false
+  const { name } = run.cluster
+  const who = describeGitOpsTool(tool)
+  const handOver = `\`countersign sync --cluster ${name} --hand-over\``
+  const takeBack = `\`countersign sync --cluster ${name} --take-back\``
+  const warn = (warning: string) => record(result, { warnings: [warning] })
+  const isManaged = stored.some((each) => findGitOpsTool(each) && !isOwnedBySync(each))
+  if (isManaged && result.changes.length > 0) {
+    const isLeft = hasDefault(run.deployment.config.defaults, 'leaveGitOpsWebhooks')
+    const commit = adviseCommit(tool, name)
+    warn(
+      isLeft
+        ? `${tool.name} manages the webhooks, so sync does not write them: ${commit}. To let sync write them from now on, run ${takeBack}`
+        : `sync takes the webhooks over from ${tool.name}, which may undo the change, and can no longer remove a webhook: ${commit}, and run ${handOver}`,
+    )
+    return isLeft
+  }
+  if (stored.some(isOwnedBySync))
+    warn(
+      `both sync and ${who} own the webhooks, so ${tool.name} may be unable to remove one: run ${handOver}, or ${takeBack} if sync is to keep them`,
+    )
+  return false
+}
+
+/** Lists the objects that a sync keeps and does not own alone. */
+export function listToTakeBack({ stored, wanted }: Plan): JsonObject[] {
+  const isShared = (each: JsonObject) =>
+    findGitOpsTool(each) !== undefined || takeOverFields(each) !== undefined
+  return stored.filter((each) => findObject(wanted, each) && isShared(each))
+}
+
+/**
+ * The labels and annotations by which the tools know their objects. Without them, a tool does not
+ * prune an object, and sees a difference, so that it applies the object again if Git still has it.
+ */
+const MARKS = {
+  labels: {
+    'kustomize.toolkit.fluxcd.io/name': null,
+    'kustomize.toolkit.fluxcd.io/namespace': null,
+    'helm.toolkit.fluxcd.io/name': null,
+    'helm.toolkit.fluxcd.io/namespace': null,
+    'app.kubernetes.io/instance': null,
+  },
+  annotations: { 'argocd.argoproj.io/tracking-id': null },
+}
+
+/** Makes the sync the only owner of the objects, once they have the wanted content. */
+export async function takeBack(run: SyncRun, plan: Plan, result: SyncResult): Promise<void> {
+  const { client, cluster, mask } = run
+  const { wanted } = plan
+  const read = async () => (await readApplied(run, client, mask)).own
+  const stored = await read()
+  const writes = listToTakeBack({ stored, wanted }).map((each) => ({
+    action: 'apply' as const,
+    object: findObject(wanted, each) ?? each,
+  }))
+  const writer = new Writer(client, stored, { platform: cluster.platform, wanted })
+  await writer.run([writes], async () => undefined)
+  for (const object of (await read()).filter(findGitOpsTool)) {
+    const managedFields = objectsAt(object, 'metadata', 'managedFields').filter(
+      (entry) => !findGitOpsTool({ metadata: { managedFields: [entry] } }),
+    )
+    await patchMetadata(client, object, { ...MARKS, managedFields })
+  }
+  record(result, describeTakingBack(plan))
+}
+
+export function describeTakingBack(plan: Plan): Pick<SyncResult, 'ownership' | 'warnings'> {
+  const tool = findGitOpsToolOfAny(plan.stored)
+  return {
+    ownership: listToTakeBack(plan).map((each) => describeTransfer('take-back', each)),
+    warnings: tool
+      ? [
+          `${describeGitOpsTool(tool)} must stop applying the webhooks, and must not delete them: unless you hand them over again, turn off its pruning, and only then remove the files from Git`,
+        ]
+      : [],
+  }
+}
