@@ -1,11 +1,14 @@
 import { appendFileSync, realpathSync } from 'node:fs'
 import path from 'node:path'
+import { expect, vi } from 'vitest'
 import { findProgram, isMissing, MISSING } from '../../cluster/parts/programs.ts'
 import type { Stage } from '../../cluster/parts/stage.ts'
 import { type Running, succeeded, type Workspace } from '../../cluster/parts/workspace.ts'
 import { isIsolated } from './network.ts'
 
-export const ARGO_CD = ['argocd', 'redis-server', 'git', 'kustomize']
+const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions'
+
+export const ARGO_CD = ['argocd', 'redis-server', 'git', 'kustomize', 'helm']
 
 export const findMissing = (programs: readonly string[]) => programs.filter(isMissing)
 
@@ -17,8 +20,13 @@ export function canRun(programs: readonly string[]): boolean {
 /** Creates a tool's CRDs, which are in `crds` beside the folder of its program. */
 export async function installCrds({ plane }: Stage, program: string): Promise<void> {
   const folder = path.join(realpathSync(findProgram(program)!), '../../crds')
-  succeeded(await plane.kubectl(`create --validate=false -f ${folder}`))
-  succeeded(await plane.kubectl('wait --for=condition=Established --timeout=120s crd --all'))
+  const { stdout } = succeeded(await plane.kubectl(`create --validate=false -f ${folder} -o name`))
+  // `kubectl wait` fails for a CRD that has no conditions yet.
+  for (const name of stdout.match(/(?<=\/).+/g) ?? []) {
+    const read = async () => JSON.parse(await plane.api('GET', `${CRDS}/${name}`)).status.conditions
+    const established = expect.objectContaining({ type: 'Established', status: 'True' })
+    await vi.waitFor(async () => expect(await read()).toContainEqual(established), 120_000)
+  }
 }
 
 export interface ToolServer {

@@ -26,6 +26,14 @@ export interface Tool {
    * first call sets the tool up as gitops.md says. The tool prunes.
    */
   releaseWebhooks(): Promise<Outcome>
+  /** Stops applying the webhooks and leaves them in the cluster, as "Take the webhooks back" says. */
+  leaveWebhooks(): Promise<void>
+}
+
+/** What the steps of the story act on. */
+export interface Story {
+  world: World
+  tool: Tool
 }
 
 /** Starts a tool. Countersign's webhooks are in force by then, and the namespace `shop` exists. */

@@ -1,0 +1,4 @@
+// @module-tag full
+import { tellArgo } from './parts/argo-own.ts'
+
+tellArgo('client-side')

@@ -1,0 +1,3 @@
+import { tellArgo } from './parts/argo-own.ts'
+
+tellArgo('server-side')
