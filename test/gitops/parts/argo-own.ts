@@ -133,7 +133,7 @@ async function breakGlass(world: World, argo: Argo): Promise<void> {
       await world.follow(wake)
     })
     await world.follow(removeLabel)
-    await expect.poll(tryUnsigned).toMatchObject({ code: 400 })
+    await expect.poll(tryUnsigned).toMatchObject({ code: 403 })
   })
   for (const name of ['shop', 'pinned']) expect(await argo.refresh(name)).toMatchObject(APPLIED)
   expect(await readTemplates()).toEqual(before)

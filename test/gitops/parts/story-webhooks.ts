@@ -74,7 +74,7 @@ async function tryUnsigned({ stage, shop }: World): Promise<number> {
 }
 
 const ADMITTED = 201
-const DENIED = 400
+const DENIED = 403
 
 export async function handOver(story: Story): Promise<void> {
   const { world } = story
