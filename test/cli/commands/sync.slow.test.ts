@@ -36,6 +36,8 @@ describe('countersign sync refuses before it reaches any cluster', () => {
     ['a folder that is not there', '--token-dir DIR/none', /--token-dir \S+none /],
     ['a refresh without any list', '--refresh-only', /prod-eu has no verified list to refresh/],
     ['a refresh that only checks', '--refresh-only --check', /cannot be used with/],
+    ['both directions', '--hand-over --take-back', /cannot be used with/],
+    ['a hand-over that removes', '--hand-over --remove', /cannot be used with/],
     ['two modes', '--check --dry-run', /cannot be used with/],
   ])('%s', async (_, line, error) => {
     await writeFile(config, CONFIG.replace('admission.example.com', '127.0.0.1'))

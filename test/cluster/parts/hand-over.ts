@@ -5,6 +5,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { handOver } from '#shared/tools/fleet/sync/hand-over.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { openGuide } from './guide.ts'
 import { type Files, type Fleet, type Observer, TOKENS } from './sync.ts'
 import { succeeded } from './workspace.ts'
 
@@ -18,7 +19,10 @@ const TOOLS = {
     marks: { labels: { 'kustomize.toolkit.fluxcd.io/name': 'webhooks' } },
   },
   'Argo CD on the client': { flags: '--field-manager=argocd-controller', marks: ARGO },
-  'Argo CD on the server': { flags: `${SERVER_SIDE} --field-manager=argocd-controller`, marks: ARGO },
+  'Argo CD on the server': {
+    flags: `${SERVER_SIDE} --field-manager=argocd-controller`,
+    marks: ARGO,
+  },
   'a script': { flags: `${SERVER_SIDE} --field-manager=script`, marks: {} },
 }
 
@@ -45,8 +49,13 @@ export function testHandOver(getFleet: () => Fleet): void {
     const { project, one } = getFleet()
     write(action)
     if (!printed.has(action)) {
-      const { stdout } = await project.countersign('webhooks --cluster one --token-file tokens/one.token')
-      printed.set(action, parseAllDocuments(stdout).map((each) => each.toJS()))
+      const { stdout } = await project.countersign(
+        'webhooks --cluster one --token-file tokens/one.token',
+      )
+      printed.set(
+        action,
+        parseAllDocuments(stdout).map((each) => each.toJS()),
+      )
     }
     const { flags, marks } = TOOLS[tool]
     const mark = (object: JsonObject, field: string) => ({
@@ -55,7 +64,12 @@ export function testHandOver(getFleet: () => Fleet): void {
     })
     const items = (printed.get(action) ?? [])
       .filter(select)
-      .map((each) => withMetadata(each, { labels: mark(each, 'labels'), annotations: mark(each, 'annotations') }))
+      .map((each) =>
+        withMetadata(each, {
+          labels: mark(each, 'labels'),
+          annotations: mark(each, 'annotations'),
+        }),
+      )
     succeeded(await one.kubectl(`apply ${flags} -f -`, { apiVersion: 'v1', kind: 'List', items }))
   }
 
@@ -112,17 +126,22 @@ export function testHandOver(getFleet: () => Fleet): void {
 
     test('Argo CD on the server can do so too', FULL_ONLY, story('Argo CD on the server'))
 
-    test('a webhook that Git has dropped is named, and taking back removes it', FULL_ONLY, async () => {
-      await install()
-      const old = (await stored()).flatMap(({ webhooks = [] }) => webhooks).at(-1)?.name ?? ''
-      await commit('Flux', 'Deny')
-      await commit('Flux', 'Audit')
-      await expectRefusal(old)
-      expect(await getFleet().sync({ takesBack: true })).toMatchObject({ status: 'synced' })
-      await commit('Flux', 'Audit')
-      expect(await give()).toMatchObject({ status: 'synced' })
-      expect(await check()).toMatchObject({ status: 'unchanged' })
-    })
+    test(
+      'a webhook that Git has dropped is named, and taking back removes it',
+      FULL_ONLY,
+      async () => {
+        await install()
+        const old = (await stored()).flatMap(({ webhooks = [] }) => webhooks).at(-1)?.name ?? ''
+        await commit('Flux', 'Deny')
+        await commit('Flux', 'Audit')
+        await expectRefusal(old)
+        const follow = openGuide(getFleet().project, 'gitops.md', { 'prod-eu': 'one' })
+        await follow('Take the webhooks back')
+        await commit('Flux', 'Audit')
+        await follow('Hand the webhooks over to Git')
+        expect(await check()).toMatchObject({ status: 'unchanged' })
+      },
+    )
 
     test('an interrupted hand-over goes on', FULL_ONLY, async () => {
       await install()

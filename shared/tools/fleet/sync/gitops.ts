@@ -7,13 +7,15 @@ import {
   describeGitOpsTool,
   findGitOpsTool,
   findGitOpsToolOfAny,
+  type GitOpsTool,
 } from '../inspect/cluster/gitops-tool.ts'
-import { isOwnedBySync, takeOverFields } from '../inspect/cluster/managed-fields.ts'
+import { listUrls } from '../inspect/cluster/installation.ts'
+import { isOwnedBySync } from '../inspect/cluster/managed-fields.ts'
 import { findObject } from '../inspect/cluster/objects.ts'
 import { describeTransfer, patchMetadata } from './ownership.ts'
 import { record } from './run.ts'
 import type { Plan, SyncResult, SyncRun } from './types.ts'
-import { Writer } from './writer.ts'
+import { ifChanged, Writer } from './writer.ts'
 
 // These are the steps of a sync that concern webhooks which a GitOps tool applies.
 
@@ -21,7 +23,8 @@ import { Writer } from './writer.ts'
  * Warns if a GitOps tool applies the webhooks too, and returns true if the sync must not write its
  * changes. One object that only the tool owns is enough, so that no change is written in part.
  */
-export function leaveToTool(run: SyncRun, { stored }: Plan, result: SyncResult): boolean {
+export function leaveToTool(run: SyncRun, plan: Plan, result: SyncResult): boolean {
+  const { stored } = plan
   const tool = findGitOpsToolOfAny(stored)
   if (tool === undefined || run.takesBack) return false
   const { name } = run.cluster
@@ -32,11 +35,11 @@ export function leaveToTool(run: SyncRun, { stored }: Plan, result: SyncResult):
   const isManaged = stored.some((each) => findGitOpsTool(each) && !isOwnedBySync(each))
   if (isManaged && result.changes.length > 0) {
     const isLeft = hasDefault(run.deployment.config.defaults, 'leaveGitOpsWebhooks')
-    const commit = adviseCommit(tool, name)
+    const commit = adviseChange(tool, plan, name)
     warn(
       isLeft
         ? `${tool.name} manages the webhooks, so sync does not write them: ${commit}. To let sync write them from now on, run ${takeBack}`
-        : `sync takes the webhooks over from ${tool.name}, which may undo the change, and can no longer remove a webhook: ${commit}, and run ${handOver}`,
+        : `sync takes the webhooks over from ${tool.name}, which may undo this change and can then no longer remove a webhook: ${commit}. Once they are applied, run ${handOver}`,
     )
     return isLeft
   }
@@ -47,11 +50,26 @@ export function leaveToTool(run: SyncRun, { stored }: Plan, result: SyncResult):
   return false
 }
 
-/** Lists the objects that a sync keeps and does not own alone. */
-export function listToTakeBack({ stored, wanted }: Plan): JsonObject[] {
-  const isShared = (each: JsonObject) =>
-    findGitOpsTool(each) !== undefined || takeOverFields(each) !== undefined
-  return stored.filter((each) => findObject(wanted, each) && isShared(each))
+/** The files in Git have a placeholder for the token, so no commit changes it. */
+function adviseChange(tool: GitOpsTool, { stored, wanted }: Plan, cluster: string): string {
+  const tokens = listUrls(stored).map(({ token }) => token)
+  const commit = adviseCommit(tool, cluster)
+  if (listUrls(wanted).every(({ token }) => tokens.includes(token))) return commit
+  return `${adviseToken(tool)}. For any other change, ${commit}`
+}
+
+/** Warns, in a removal, that a tool may put the webhooks back. */
+export function warnOfReapplying(stored: readonly JsonObject[]): string[] {
+  const tool = findGitOpsToolOfAny(stored)
+  if (tool === undefined) return []
+  return [
+    `${describeGitOpsTool(tool)} may apply the webhooks again: suspend it, or remove their files from Git`,
+  ]
+}
+
+/** Lists the objects that a sync keeps and a tool has applied. */
+function listToTakeBack({ stored, wanted }: Plan): JsonObject[] {
+  return stored.filter((each) => findObject(wanted, each) && findGitOpsTool(each))
 }
 
 /**
@@ -85,7 +103,7 @@ export async function takeBack(run: SyncRun, plan: Plan, result: SyncResult): Pr
     const managedFields = objectsAt(object, 'metadata', 'managedFields').filter(
       (entry) => !findGitOpsTool({ metadata: { managedFields: [entry] } }),
     )
-    await patchMetadata(client, object, { ...MARKS, managedFields })
+    await patchMetadata(client, object, { ...MARKS, managedFields }).catch(ifChanged(object))
   }
   record(result, describeTakingBack(plan))
 }
@@ -100,4 +118,8 @@ export function describeTakingBack(plan: Plan): Pick<SyncResult, 'ownership' | '
         ]
       : [],
   }
+}
+
+function adviseToken(tool: GitOpsTool): string {
+  return `put the newest token into the Secret from which ${describeGitOpsTool(tool)} fills the webhooks' placeholder`
 }

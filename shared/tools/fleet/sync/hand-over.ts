@@ -20,7 +20,7 @@ import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { describeTransfer, getPreconditions, patchMetadata } from './ownership.ts'
 import { describeApplied, record, runSteps } from './run.ts'
 import type { RemovalOptions, Run, SyncResult } from './types.ts'
-import { ConcurrentWriteError } from './writer.ts'
+import { ifChanged } from './writer.ts'
 
 /** What stands in the way of handing one object over, or else the write that does it, if one is needed. */
 type Step = { obstacle: string } | { write?: () => Promise<unknown> }
@@ -85,6 +85,10 @@ async function planStep({ client, cluster }: Run, stored: JsonObject): Promise<S
   if (applies === undefined) {
     // A client-side apply owns only what it changes, and removes what its last-applied annotation
     // lists. So that annotation tells what Git has, and the fields are moved instead of given up.
+    if (tool.kind === 'HelmRelease')
+      return {
+        obstacle: `Helm's client-side apply does not record what it has applied to ${object}, so the HelmRelease needs serverSideApply`,
+      }
     const last = readLastApplied(stored)
     if (getName(last) !== getName(stored))
       return { obstacle: `${tool.name} has left no record of what it has applied to ${object}` }
@@ -93,9 +97,11 @@ async function planStep({ client, cluster }: Run, stored: JsonObject): Promise<S
     if (unapplied) return unapplied
     if (!isOwnedBySync(stored)) return {}
     const managedFields = giveFields(stored, entry)
-    return {
-      write: () => patchMetadata(client, stored, { managedFields }).catch(ifChanged(stored)),
-    }
+    const move = (dryRun: boolean) =>
+      patchMetadata(client, stored, { managedFields }, dryRun).catch(ifChanged(stored))
+    // A missing right must show before the first object is written.
+    await move(true)
+    return { write: () => move(false) }
   }
 
   // The dry run also passes if a third field manager keeps a webhook, which the tool could not remove.
@@ -121,13 +127,6 @@ function applyName(client: KubeClient, stored: JsonObject, dryRun: boolean): Pro
   const metadata = { name: getName(stored), ...getPreconditions(stored) }
   const object = { apiVersion: collection.apiVersion, kind, metadata }
   return client.apply(collection, object, { dryRun }).catch(ifChanged(stored))
-}
-
-function ifChanged(stored: JsonObject) {
-  return (thrown: unknown): never => {
-    const isConflict = thrown instanceof KubeStatusError && thrown.status === 409
-    throw isConflict ? new ConcurrentWriteError(stored) : thrown
-  }
 }
 
 /** Names the parts of an object that `left` lacks, or has with other values. */

@@ -2,11 +2,18 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { objectPath } from '../../../cluster/path.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { findGitOpsTool } from '../inspect/cluster/gitops-tool.ts'
+import { findGitOpsTool, type GitOpsTool } from '../inspect/cluster/gitops-tool.ts'
 import { getCollection, getKind } from '../inspect/cluster/objects.ts'
-import type { Transfer } from './types.ts'
 
 // These are the pieces that change who owns a stored object, and nothing that admission reads.
+
+/** An object whose owner changes. */
+export interface Transfer {
+  action: 'hand-over' | 'take-back'
+  kind: string
+  name: string
+  tool?: GitOpsTool['name']
+}
 
 export function getPreconditions(stored: JsonObject | undefined) {
   return {
@@ -20,10 +27,12 @@ export async function patchMetadata(
   client: KubeClient,
   stored: JsonObject,
   metadata: JsonObject,
+  dryRun = false,
 ): Promise<JsonObject> {
   const { body } = await client.send({
     method: 'PATCH',
     path: objectPath(getCollection(getKind(stored)), getName(stored)),
+    query: { dryRun: dryRun ? 'All' : undefined },
     headers: { 'content-type': 'application/merge-patch+json' },
     body: { metadata: { ...getPreconditions(stored), ...metadata } },
   })

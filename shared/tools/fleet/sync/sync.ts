@@ -11,7 +11,7 @@ import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { planMapRemoval, refuseUnsupportedMap, removeMap, warnOfLeftMap } from './digest-map.ts'
 import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
-import { describeTakingBack, leaveToTool, takeBack } from './gitops.ts'
+import { describeTakingBack, leaveToTool, takeBack, warnOfReapplying } from './gitops.ts'
 import {
   dropOlderHashes,
   finishList,
@@ -91,6 +91,7 @@ export function removeWebhooks(
     const applied = await readApplied(run, client, mask)
     record(result, describeApplied(applied))
     if (isStaticCluster(cluster)) record(result, { warnings: [describeKeptStatic(cluster)] })
+    record(result, { warnings: warnOfReapplying(applied.own) })
     const ofList = await planListRemoval(run, applied)
     const ofMap = await planMapRemoval(run, applied)
     record(result, { warnings: ofMap.warnings })
@@ -124,10 +125,7 @@ async function syncWebhooks(
     record(result, { warnings: (await notePlatform(client, cluster)).map(formatProblem) })
   const plan = await planSync(run, applied, result)
   if (result.changes.length > 0) record(result, { warnings: await warnOfUncovered(run, plan) })
-  const isLeft = leaveToTool(run, plan, result)
-  return mode === 'apply' && !isLeft
-    ? apply(run, plan, applied, result)
-    : preview(run, plan, result)
+  return mode === 'apply' ? apply(run, plan, applied, result) : preview(run, plan, result)
 }
 
 /** Generates the cluster's objects, and checks that they may replace the stored ones. */
@@ -173,7 +171,8 @@ async function preview(
     const { deployed: _, ...found } = await checkThroughCluster(run, plan.stored)
     record(result, found)
   }
-  const loss = plan.deployed.length > 0 && describeWeakening(run, plan, plan.deployed)
+  const isLeft = leaveToTool(run, plan, result)
+  const loss = !isLeft && plan.deployed.length > 0 && describeWeakening(run, plan, plan.deployed)
   if (loss) record(result, warnOfWeakening(loss))
   if (run.takesBack) record(result, describeTakingBack(plan))
   const differs = result.changes.length > 0 || result.ownership?.length
@@ -197,6 +196,7 @@ async function apply(
   record(result, found)
   // Even without a change, the controller must not go on to audit with an older bundle.
   refuseOlderBundle(sequence, deployed)
+  if (leaveToTool(run, plan, result)) return 'drift'
   const loss = (isController || hasChanges) && describeWeakening(run, plan, deployed)
   if (loss && isController) {
     const warning = `nothing was written, because ${loss}: if the change is intended, run \`countersign sync\``

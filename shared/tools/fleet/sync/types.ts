@@ -2,13 +2,13 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { HashPort } from '../../../ports.ts'
 import type { Change } from '../inspect/cluster/applied.ts'
-import type { GitOpsTool } from '../inspect/cluster/gitops-tool.ts'
 import type { Caller } from '../inspect/functions/direct.ts'
 import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import type { TokenMask } from '../inspect/mask.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import type { RefreshPorts } from '../verified-list/refresh.ts'
 import type { ListResult } from '../verified-list/result.ts'
+import type { Transfer } from './ownership.ts'
 import type { Rollback } from './roll-out.ts'
 
 export interface RemovalOptions {
@@ -38,14 +38,6 @@ export interface SyncOptions extends RemovalOptions, Pick<Caller, 'fetch' | 'tru
   takesBack?: boolean | undefined
   /** The verified list is refreshed only if this is given. */
   refresher?: RefreshPorts | undefined
-}
-
-/** An object whose owner changes. */
-export interface Transfer {
-  action: 'hand-over' | 'take-back'
-  kind: string
-  name: string
-  tool?: GitOpsTool['name']
 }
 
 /** The result of syncing one cluster. It contains no token. */

@@ -37,6 +37,14 @@ export class ConcurrentWriteError extends AdmissionError {
   }
 }
 
+/** Returns the handler that explains the conflict of a write with preconditions. */
+export function ifChanged(stored: JsonObject) {
+  return (thrown: unknown): never => {
+    const isConflict = thrown instanceof KubeStatusError && thrown.status === 409
+    throw isConflict ? new ConcurrentWriteError(stored) : thrown
+  }
+}
+
 /** Carries out writes, each only if its object is still as it was read or last written. */
 export class Writer {
   readonly #client: KubeClient

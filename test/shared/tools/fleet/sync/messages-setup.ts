@@ -24,6 +24,10 @@ export interface Scene {
   cluster?: object
   /** The members that the stored webhooks were printed for. Without it, there are no webhooks. */
   applied?: object
+  /** Changes each of those stored objects. */
+  edit?: (object: JsonObject) => JsonObject
+  /** Members of the config. */
+  config?: object
   /** Further objects of the cluster. */
   objects?: JsonObject[]
   version?: string
@@ -40,13 +44,18 @@ export interface Scene {
   options?: Partial<SyncOptions>
 }
 
-export async function createSubject(members: object = {}, policies: PolicyText[] = [{}]) {
+export async function createSubject(
+  members: object = {},
+  policies: PolicyText[] = [{}],
+  rest: object = {},
+) {
   const config = parseConfig({
     policies: 'policies',
     endpoint: 'https://admission.test',
     validatingPolicies: true,
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     clusters: [{ name: 'prod', tokens: [hashOf(TOKEN)], ...members }],
+    ...rest,
   })
   const deployment = await createDeployment(config, await compiled(...policies))
   return { deployment, cluster: config.clusters[0]!, hash: nodeHash }
@@ -84,6 +93,7 @@ export function connect(scene: Scene) {
       return Response.json(stored.find(isNamed) ?? { items })
     }
     if (hasConflict) return refuse(409, 'conflict')
+    if (address.includes('dryRun=All')) return Response.json({})
     const written = method === 'DELETE' ? [] : [JSON.parse(String(body))]
     stored = [...stored.filter((each) => !isNamed(each)), ...written]
     return Response.json(written[0] ?? {})
@@ -91,17 +101,22 @@ export function connect(scene: Scene) {
 }
 
 /** Syncs a cluster, with real functions behind the endpoint. */
-export async function sync(scene: Scene) {
-  const { policies, applied, objects = [] } = scene
-  const { deployment, cluster } = await createSubject(scene.cluster, policies)
+export async function sync(scene: Scene, step = syncCluster) {
+  const { policies, applied, config, objects = [], edit = (object) => object } = scene
+  const { deployment, cluster } = await createSubject(scene.cluster, policies, config)
   const platform = { env: { SEAL }, log() {}, hash: nodeHash, maxBodyBytes: 1e6 }
-  const app = createApp((await createSubject({}, policies)).deployment, platform, ALL_PHASES)
+  const app = createApp(
+    (await createSubject({}, policies, config)).deployment,
+    platform,
+    ALL_PHASES,
+  )
   const fetch: FetchPort = (url, { method = 'POST', headers = {}, body = '' }) =>
     ask(app, url, { method, headers, body })
   const printed =
-    applied && (await generateObjects(await createSubject(applied, policies), TOKEN, undefined))
-  const client = connect({ ...scene, objects: [...objects, ...(printed?.wanted ?? [])] })
+    applied &&
+    (await generateObjects(await createSubject(applied, policies, config), TOKEN, undefined))
+  const client = connect({ ...scene, objects: [...objects, ...(printed?.wanted ?? []).map(edit)] })
   const { signal } = new AbortController()
   const options = { token: TOKEN, fetch, hash: nodeHash, signal, settleMs: 0, ...scene.options }
-  return syncCluster(deployment, cluster, client, options)
+  return step(deployment, cluster, client, options)
 }
