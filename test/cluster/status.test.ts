@@ -12,10 +12,12 @@ import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { STATUS_SAYS } from '#test/sentences/status.ts'
 import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
+import { TOOLS } from '#test/shared/tools/fleet/inspect/gitops-setup.ts'
 import type { Outage } from './parts/functions.ts'
 import { ownedBy, pod, workload } from './parts/objects.ts'
 import { exception, trusting } from './parts/policies.ts'
 import { MISSING } from './parts/programs.ts'
+import { testStuckEntries } from './parts/stuck-entries.ts'
 import { ADMISSION, type Files, type Fleet, startFleet, TOKENS } from './parts/sync.ts'
 import { validatingPolicy } from './parts/validating.ts'
 import { lockRegistry, PASSWORD, runInStrictNamespace, writeLogin } from './parts/verdicts.ts'
@@ -345,6 +347,31 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       expect(await look()).toMatchObject({ code: 0, problems: [] })
     },
   )
+
+  test('names the webhooks that Flux cannot remove after a sync, and its commands remove them', async () => {
+    const { one, project } = fleet
+    const policies = [fleet.policy('signed', { validationActions: ['Audit'] })]
+    fleet.write({ policies, config: { defaults: '0.7' } })
+    const files = await project.countersign('webhooks --cluster one --token-file tokens/one.token')
+    succeeded(await one.kubectl(`apply ${TOOLS.Flux.flags} -f -`, files.stdout))
+    const look = async () => {
+      const { appliedBy, webhooks, problems } = await status()
+      const own = problems.filter(({ type }) => type.startsWith('webhooks-'))
+      return { appliedBy, webhooks, own }
+    }
+    const { own, ...found } = await look()
+    expect({ ...found, types: own.map(({ type }) => type) }).toEqual({
+      appliedBy: { tool: 'Flux', kind: 'Kustomization' },
+      webhooks: 'drifted',
+      types: ['webhooks-drifted', 'webhooks-stuck', 'webhooks-shared'],
+    })
+    expect(own[0]?.fix).not.toContain('countersign sync')
+    for (const [, line = ''] of own[1]?.fix?.matchAll(/`kubectl --context one (.*?)`/g) ?? [])
+      succeeded(await one.kubectl(line.replaceAll("'", '')))
+    expect(await look()).toMatchObject({ webhooks: 'current' })
+  })
+
+  testStuckEntries(() => fleet)
 
   test('notes audit mode and what ends soon, and exits with 0', FULL_ONLY, async () => {
     const soon = new Date(Date.now() + 86_400_000).toISOString()

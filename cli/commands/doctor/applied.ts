@@ -11,6 +11,7 @@ import { compareTexts } from '#shared/policy/types.ts'
 import { validateLabelSelector } from '#shared/tools/apiserver/kinds/validation/selector.ts'
 import { causeText } from '#shared/tools/apiserver/status.ts'
 import { listOtherDeployments } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import { findGitOpsToolOfAny } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import {
   getKind,
@@ -77,7 +78,17 @@ export async function describeApplied(
   )
   const isSafe = webhooks.some(({ reach }) => hasSafeSelector(reach?.namespaceSelector))
   const needed = await getDefaultNeeds(deployment, cluster, isSafe)
-  return { webhooks, hasMutating: true, configurations, needed }
+  const own = configurations.filter((each) =>
+    listUrls([each]).some((url) => url.cluster === cluster.name),
+  )
+  return {
+    webhooks,
+    hasMutating: true,
+    configurations,
+    own,
+    tool: findGitOpsToolOfAny(own),
+    needed,
+  }
 }
 
 function parseDocuments(file: string, text: string): JsonValue[] {

@@ -21,6 +21,7 @@ import { counted } from '#shared/numbers.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import type { NamedPolicies } from '#shared/tools/fleet/inspect/functions/routes.ts'
+import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import { describeApplied, loadAppliedWebhooks } from './applied.ts'
@@ -28,6 +29,7 @@ import { runChecks } from './checks.ts'
 import { checkDigestMap } from './digest-map.ts'
 import { checkLaterWebhooks } from './later-webhooks.ts'
 import { diagnoseLogin } from './logins.ts'
+import { checkManagers } from './managers.ts'
 import { checkMirrors } from './mirrors.ts'
 import { checkPullSecrets } from './pull-secrets.ts'
 import { checkSecrets } from './secrets.ts'
@@ -78,7 +80,8 @@ export function doctorCommand(cli: Cli): Command {
 const MAX_CALLS = 100
 
 async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
-  const { target, endpoint, image } = await toProbeTarget(io, options)
+  const { target, subject, endpoint } = await toProbeTarget(io, options)
+  const image = options.image ?? pickTestImage(target.policies)
   const { config } = target
   const controller = await tryControllerLogin(io, { config, file: options.config }, target.cluster)
   const diagnoses = [
@@ -87,6 +90,7 @@ async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
     ...(controller ? [diagnoseLogin(controller)] : []),
     ...(await checkMirrors(config, options.image, io)),
     ...(await runChecks(target, image)),
+    ...(await checkManagers(subject, target, options)),
     ...(await checkLaterWebhooks(io, options, target, image)),
     ...(await checkDigestMap(io, options, target)),
   ]
@@ -100,11 +104,7 @@ async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
 async function toProbeTarget(
   io: Io,
   options: DoctorOptions,
-): Promise<{
-  target: ProbeTarget
-  endpoint: Config['endpoint']
-  image: string | undefined
-}> {
+): Promise<{ target: ProbeTarget; subject: Subject; endpoint: Config['endpoint'] }> {
   const calls = Number(options.calls)
   if (!Number.isInteger(calls) || calls < 1 || calls > MAX_CALLS) {
     throw new CommandError(`--calls: expected a number from 1 to ${MAX_CALLS}`)
@@ -112,10 +112,11 @@ async function toProbeTarget(
   const { deployment } = await loadDeployment(options.config, onStderr(io, 'doctor'))
   const { config } = deployment
   const cluster = findCluster(config, options.cluster, options.config)
+  const subject = { deployment, cluster, hash: nodeHash }
   const given = await readToken(io, options.tokenFile)
   const { token, stored } =
     given === undefined
-      ? await findToken(io, options, { deployment, cluster, hash: nodeHash })
+      ? await findToken(io, options, subject)
       : { token: given, stored: undefined }
   if (token === '') throw new CommandError(`${options.tokenFile} holds no token`)
   const caPath = getCaFile(options, cluster)
@@ -151,7 +152,7 @@ async function toProbeTarget(
     now: Date.now,
     signal: io.signal,
   }
-  return { target, endpoint, image: options.image ?? pickTestImage(own) }
+  return { target, subject, endpoint }
 }
 
 async function readPem(file: string): Promise<string> {
@@ -225,7 +226,9 @@ deployed, and warns of stale webhooks. See docs/guides/upgrading.md#stalewebhook
 
 With --applied, "coverage" fails if the applied webhooks match fewer requests than those that
 \`countersign webhooks\` generates now (by rules, selectors, matchPolicy or match conditions). It
-warns if a webhook fails open, has a shorter timeout, or is not reinvoked.
+warns if a webhook fails open, has a shorter timeout, or is not reinvoked. If Flux or Argo CD applies
+the webhooks, "managers" warns if sync manages them too, and names the entries that the tool cannot
+remove. For that, kubectl needs --show-managed-fields.
 
 Exit codes: 0 no check failed (there may be warnings), 1 a check failed, 2 bad input.
 

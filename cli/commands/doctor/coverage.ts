@@ -83,7 +83,7 @@ export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks):
       ]),
     }
   })
-  const fix = `deploy, then ${adviseUpdate(cluster, `run \`countersign sync --cluster ${cluster.name}\``)}`
+  const fix = `deploy, then ${adviseUpdate({ ...cluster, tool: applied.tool }, `run \`countersign sync --cluster ${cluster.name}\``)}`
   const unsent = describeDifferences(found.flatMap((each) => each.unsent))
   const others = describeDifferences(found.flatMap((each) => each.others))
   const diagnoses = [
@@ -91,7 +91,7 @@ export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks):
       fail(
         CHECK,
         `the webhooks miss requests that the policies match: ${unsent}`,
-        isStaticCluster(cluster) ? fix : `${fix}; ${WITH_KUBECTL}`,
+        isStaticCluster(cluster) || applied.tool ? fix : `${fix}; ${WITH_KUBECTL}`,
       ),
     others !== '' &&
       warn(

@@ -14,7 +14,7 @@ import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { review, withLocalHashes } from './reviews.ts'
-import type { AppliedWebhook } from './types.ts'
+import type { AppliedWebhook, ProbeTarget } from './types.ts'
 
 /** Checks that the paths of a function's ValidatingPolicies or MutatingPolicies reach it. Silent without any. */
 export async function checkRoutes(probe: Probe, phase: Phase): Promise<Diagnosis[]> {
@@ -63,7 +63,7 @@ export async function checkNames(probe: Probe): Promise<Diagnosis> {
   return fail(
     check,
     `not deployed: ${formatNames(lacking)}; webhooks generated from the local files would deny everything`,
-    `deploy before you ${adviseUpdate(probe.target.cluster)}; for a rename, deploy both names first`,
+    `deploy before you ${adviseUpdateOf(probe.target)}; for a rename, deploy both names first`,
   )
 }
 
@@ -73,14 +73,16 @@ export async function checkApplied(
   applied: readonly AppliedWebhook[],
 ): Promise<Diagnosis> {
   const check = 'applied'
-  const update = adviseUpdate(probe.target.cluster)
+  const update = adviseUpdateOf(probe.target)
   const deciding = applied.filter(({ phase, scope }) => phase === getDecidingPhase(scope))
   const lacking = await askForUndeployed(probe, deciding)
   if (lacking !== undefined && lacking.length > 0) {
     return fail(
       check,
       `the webhooks name ${formatNames(lacking)}, which the functions do not have, so they deny everything`,
-      `deploy the missing policies, or ${update} without them`,
+      probe.target.applied?.tool
+        ? `deploy the missing policies, or remove them from your files and ${update}`
+        : `deploy the missing policies, or ${update} without them`,
     )
   }
   const { hasUrlHashes, policySet } = probe.target
@@ -110,6 +112,11 @@ export async function checkApplied(
   const { mpol, nmpol } = probe.target.names
   const kind = uncovered.some((name) => mpol.has(name) || nmpol.has(name)) ? '' : 'validating '
   return warn(check, `no ${kind}webhook covers ${formatNames(uncovered)}`, `deploy, then ${update}`)
+}
+
+/** Says, as an imperative, how the probed cluster gets the webhooks of the local files. */
+export function adviseUpdateOf({ cluster, applied }: ProbeTarget): string {
+  return adviseUpdate({ ...cluster, tool: applied?.tool })
 }
 
 /** The names that no webhook covers. A URL without names covers all policies of its scope. */

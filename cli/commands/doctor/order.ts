@@ -43,7 +43,10 @@ export function checkOrder(
     fail(
       CHECK,
       `the webhooks run ${found.join('; ')}`,
-      adviseUpdate(cluster, `run \`countersign sync --cluster ${cluster.name}\``),
+      adviseUpdate(
+        { ...cluster, tool: applied.tool },
+        `run \`countersign sync --cluster ${cluster.name}\``,
+      ),
     ),
   ]
 }

@@ -9,7 +9,9 @@ import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import { findGitOpsToolOfAny } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { adviseToken } from '#shared/tools/fleet/inspect/gitops-problems.ts'
 import { adviseRemoval, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { chooseToken, rankToken, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import { describeOutdatedFile } from '#shared/tools/fleet/sync/token.ts'
@@ -78,8 +80,10 @@ async function readAppliedToken(
     return { why: isStatic ? 'its webhooks are static, and cannot be read' : 'it has no webhooks' }
   if (found.listed !== undefined) return { token: found.listed.token, stored: found }
   const { sync, update } = listCommands(cluster, options)
+  const tool = findGitOpsToolOfAny(found.own)
+  const ofStored = tool ? adviseToken(tool) : update
   // A saved token would pass every check, while the cluster is locked out.
   throw new CommandError(
-    `the token of the webhooks of ${cluster.name} is revoked: its hash is not in the config, so functions with this config refuse the cluster. Update these files if they are outdated, or else ${isStatic ? adviseRemoval(sync) : update}`,
+    `the token of the webhooks of ${cluster.name} is revoked: its hash is not in the config, so functions with this config refuse the cluster. Update these files if they are outdated, or else ${isStatic ? adviseRemoval(sync) : ofStored}`,
   )
 }

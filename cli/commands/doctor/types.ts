@@ -5,6 +5,7 @@ import type { Endpoints } from '#shared/deployment/endpoints.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Applied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
+import type { GitOpsTool } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import type { NamedPolicies } from '#shared/tools/fleet/inspect/functions/routes.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
@@ -23,6 +24,10 @@ export interface AppliedWebhooks {
   hasMutating: boolean
   /** All in the file, whoever made them. */
   configurations: readonly JsonObject[]
+  /** Those that call the functions as this cluster. */
+  own: readonly JsonObject[]
+  /** The GitOps tool that applies them, if one does. */
+  tool: GitOpsTool | undefined
   needed: readonly NeededWebhook[]
 }
 

@@ -12,7 +12,12 @@ import { parseYaml, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
+import {
+  findGitOpsToolOfAny,
+  type GitOpsTool,
+} from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { adviseToken } from '#shared/tools/fleet/inspect/gitops-problems.ts'
 import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import {
   formatCommand,
@@ -99,8 +104,9 @@ async function dropAll(job: Job): Promise<Outcome> {
 async function dropOlder(job: Job): Promise<Outcome> {
   const { io, cluster, hashes } = job
   const kept = hashes.slice(-1)
-  const { used, unknown } = await readUsedHashes(job)
-  if (hashes.some((hash) => used.includes(hash) && !kept.includes(hash))) return dropApplied(job)
+  const { used, unknown, tool } = await readUsedHashes(job)
+  if (hashes.some((hash) => used.includes(hash) && !kept.includes(hash)))
+    return dropApplied(job, tool)
   const why = unknown ?? (kept.some((hash) => used.includes(hash)) ? undefined : NEITHER)
   if (why === undefined) return { kept, next: ONLY_NEWER }
   warnOnStderr(io, 'tokens revoke')(`cannot tell which token ${cluster.name} uses, because ${why}`)
@@ -108,12 +114,12 @@ async function dropOlder(job: Job): Promise<Outcome> {
   return { kept, next: `${intro} ${await formatLateSteps(job)}` }
 }
 
-async function dropApplied(job: Job): Promise<Outcome> {
+async function dropApplied(job: Job, tool: GitOpsTool | undefined): Promise<Outcome> {
   const { io, options, cluster, hashes } = job
   const found = `the webhooks of ${cluster.name} have the token that the config lists first, so revoking it locks the cluster out at the next deployment`
   if (!options.yes && !(await confirm(io, `Warning: ${found}. Revoke it?`))) {
     throw new CommandError(
-      `nothing was revoked: ${found}. To finish the rotation, deploy, ${adviseHandOver(job)}, and revoke again. If the other token is lost, or is the older one, run ${formatCommand(options, 'tokens revoke', '--unused')}. If the token has leaked, pass --yes to revoke it anyway`,
+      `nothing was revoked: ${found}. To finish the rotation, deploy, ${adviseHandOver(job, tool)}, and revoke again. If the other token is lost, or is the older one, run ${formatCommand(options, 'tokens revoke', '--unused')}. If the token has leaked, pass --yes to revoke it anyway`,
     )
   }
   const intro = 'The webhooks still have the revoked token, so deploying now locks the cluster out.'
@@ -121,8 +127,9 @@ async function dropApplied(job: Job): Promise<Outcome> {
 }
 
 /** Says how to get the older token out of the stored webhooks. Beside static ones, no sync updates them. */
-function adviseHandOver({ options, cluster }: Job): string {
-  if (!isStaticCluster(cluster)) return `run ${formatCommand(options, 'sync')}`
+function adviseHandOver({ options, cluster }: Job, tool: GitOpsTool | undefined): string {
+  if (!isStaticCluster(cluster))
+    return tool ? adviseToken(tool) : `run ${formatCommand(options, 'sync')}`
   const files = formatCommand(options, 'webhooks', '--out', `out/${cluster.name}`)
   return `install the files of ${files} on every API server, then delete the stored webhooks with ${formatCommand(options, 'sync', '--remove')}`
 }
@@ -143,7 +150,7 @@ async function formatLateSteps({ options, cluster, hashes }: Job): Promise<strin
 
 async function dropUnused(job: Job): Promise<Outcome> {
   const { options, cluster, hashes } = job
-  const { used, unknown } = await readUsedHashes(job)
+  const { used, unknown, tool } = await readUsedHashes(job)
   const refusal = (why: string) => new CommandError(`nothing was revoked: ${why}`)
   if (unknown !== undefined) {
     throw refusal(
@@ -152,7 +159,9 @@ async function dropUnused(job: Job): Promise<Outcome> {
   }
   const inUse = hashes.filter((hash) => used.includes(hash))
   if (inUse.length === hashes.length)
-    throw refusal(`the webhooks of ${cluster.name} have both tokens: ${adviseHandOver(job)} first`)
+    throw refusal(
+      `the webhooks of ${cluster.name} have both tokens: ${adviseHandOver(job, tool)} first`,
+    )
   if (inUse.length === 0)
     return {
       kept: hashes.slice(-1),
@@ -165,18 +174,26 @@ async function dropUnused(job: Job): Promise<Outcome> {
 }
 
 /** The hashes of the tokens in the cluster's webhooks, and why it may use others too. */
-async function readUsedHashes(job: Job): Promise<{ used: string[]; unknown?: string }> {
+async function readUsedHashes(
+  job: Job,
+): Promise<{ used: string[]; unknown?: string; tool?: GitOpsTool | undefined }> {
   const { io, options, cluster } = job
   try {
-    const urls = listUrls(await readClusterBriefly(io, cluster, options, listAdmissionObjects))
-    const own = urls.filter((url) => url.cluster === cluster.name)
+    const objects = await readClusterBriefly(io, cluster, options, listAdmissionObjects)
+    const isOwn = (url: { cluster: string }) => url.cluster === cluster.name
+    const own = listUrls(objects).filter(isOwn)
+    const tool = findGitOpsToolOfAny(objects.filter((each) => listUrls([each]).some(isOwn)))
     const used = await Promise.all(own.map(({ token }) => hashToken(token)))
     if (cluster.imageReview)
-      return { used, unknown: 'the token of its image reviews is in a file of the API server' }
+      return {
+        used,
+        tool,
+        unknown: 'the token of its image reviews is in a file of the API server',
+      }
     if (isStaticCluster(cluster))
       return { used, unknown: 'the token of its static webhooks is in a file of the API server' }
     return used.length > 0
-      ? { used }
+      ? { used, tool }
       : { used, unknown: 'it has no Countersign webhook configurations' }
   } catch (thrown) {
     refuseInterrupted(io.signal)

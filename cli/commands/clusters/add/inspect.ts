@@ -8,6 +8,10 @@ import type { PlatformName } from '#shared/cluster/types.ts'
 import type { EksCluster } from '#shared/deployment/config.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { withOwnListeners, withTimeout } from '#shared/timeout.ts'
+import {
+  findGitOpsToolOfAny,
+  type GitOpsTool,
+} from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { recognizeCluster } from '#shared/tools/fleet/recognize.ts'
 
@@ -37,6 +41,8 @@ export interface Inspected {
   mayWriteWebhooks: boolean
   /** The hashes of the tokens in its webhooks. */
   appliedTokens: string[]
+  /** The GitOps tool that applies its webhooks, if one does. */
+  webhookTool?: GitOpsTool | undefined
 }
 
 /** Asks a context's cluster about itself. It changes nothing. Throws `AdmissionError`. */
@@ -80,6 +86,7 @@ export async function inspectContext(
     ...(eks && { eks }),
     mayWriteWebhooks,
     appliedTokens: await Promise.all(listUrls(objects ?? []).map(({ token }) => hashToken(token))),
+    webhookTool: findGitOpsToolOfAny((objects ?? []).filter((each) => listUrls([each]).length > 0)),
   }
 }
 

@@ -68,14 +68,21 @@ export async function addClusters(
     done: 'saved',
     ask: (count) =>
       `After the next sync, these clusters call the functions. Their Pods can then be stopped by a policy that denies, or by an outage of the functions.\nMake these changes for ${count}?`,
-    next: (changed) => describeNextSteps(run, changed),
+    next: (changed) => describeNextSteps(run, clusters, changed),
   })
 }
 
-function describeNextSteps({ planned, toDeploy }: Run, changed: readonly string[]): string {
+function describeNextSteps(
+  { planned, toDeploy }: Run,
+  selected: readonly Selected[],
+  changed: readonly string[],
+): string {
   const clusters = checkConfig(planned).clusters.filter(({ name }) => changed.includes(name))
   const first = changed.some((name) => toDeploy.has(name)) ? 'deploy, then ' : ''
-  const updates = new Set(clusters.map((cluster) => adviseUpdate(cluster)))
+  const tools = new Map(selected.map(({ name, found }) => [name, found.webhookTool]))
+  const updates = new Set(
+    clusters.map((each) => adviseUpdate({ ...each, tool: tools.get(each.name) })),
+  )
   return `Next: ${first}${[...updates].join(', and ')}.`
 }
 

@@ -7,8 +7,10 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { DescribedCluster } from '#shared/deployment/description.ts'
 import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
+import { findGitOpsToolOfAny } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { adviseToken } from '#shared/tools/fleet/inspect/gitops-problems.ts'
 import { adviseRemoval, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { toTokenHash } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from '../job.ts'
@@ -114,7 +116,9 @@ function findRefusedToken(read: ReadCluster, serving: Serving): Found[] {
   if (refused.length === 0) return []
   if (refused.every((token) => acceptsToken(serving, name, token) === false)) {
     const sync = `countersign sync --cluster ${name}`
-    const fix = isStaticCluster(read.subject.cluster) ? adviseRemoval(sync) : `run \`${sync}\``
+    const tool = findGitOpsToolOfAny(read.applied ?? [])
+    const ofStored = tool ? adviseToken(tool) : `run \`${sync}\``
+    const fix = isStaticCluster(read.subject.cluster) ? adviseRemoval(sync) : ofStored
     const message = `its webhooks have a token that neither version accepts: ${fix}`
     return [{ kind: 'earlier', message }]
   }

@@ -17,6 +17,7 @@ import {
 } from '#shared/policy/types.ts'
 import { selectsByLabels } from '#shared/policy/url-hashes.ts'
 import { listPodPolicies } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
+import { findGitOpsToolOfAny } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { selectForPods } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
@@ -85,15 +86,18 @@ export function checkAppliedWebhooks(
       )
     : []
   if (applied === undefined) return isStatic ? ofStatic : findUnread(read.unreadWebhooks)
+  const tool = findGitOpsToolOfAny(applied)
+  const update = adviseUpdate({ ...cluster, tool }, 'sync')
+  const ofStored = tool ? `First, ${update}` : 'Run `countersign sync` first'
   // No sync updates the stored webhooks of a cluster whose config says that it has static ones.
   const syncFirst = isStatic
     ? `First, ${adviseRemoval(`countersign sync --cluster ${cluster.name}`)}`
-    : 'Run `countersign sync` first'
+    : ofStored
   // If the serving version also has a policy that selects namespaces by label, syncing first would
   // make that version deny Pods in the same way.
   const isDeniedEitherWay = !isStatic && enforced.some(({ labelWebhook }) => labelWebhook)
   const firstStep = isDeniedEitherWay
-    ? 'Set clusters[].api. Without it, some Pods are denied whether you deploy or sync first, so deploy with --force and sync at once'
+    ? `Set clusters[].api. Without it, some Pods are denied whether you deploy or sync first, so deploy with --force and ${update} at once`
     : `${syncFirst}, or set clusters[].api`
   const webhooks = listDenyingWebhooks(applied)
   const stale = selectForStale(subject, webhooks)
@@ -124,7 +128,7 @@ export function checkAppliedWebhooks(
       'denial',
       policyKeys(listUnpinned(subject, applied, stale)),
       (list) =>
-        `until the next sync, policy ${list} would deny every Pod with a tag, because no applied webhook pins images. Deploy it with \`validationActions: [Audit]\` first, and ${adviseUpdate(cluster, 'sync')} (${GUIDE})`,
+        `until the next sync, policy ${list} would deny every Pod with a tag, because no applied webhook pins images. Deploy it with \`validationActions: [Audit]\` first, and ${update} (${GUIDE})`,
     ),
   ]
 }

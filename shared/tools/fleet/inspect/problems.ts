@@ -33,7 +33,7 @@ export function formatProblem({ message, fix }: Problem): string {
 export interface Commands {
   /** `countersign sync --cluster NAME`. */
   sync: string
-  /** How the cluster gets the webhooks of the files, as an imperative: by a sync, unless they are static. */
+  /** How the cluster gets the webhooks of the files, as an imperative: by a sync, unless they are static or come from Git. */
   update: string
   /** `countersign doctor --cluster NAME`. */
   doctor: string

@@ -1,4 +1,5 @@
 import type { ClusterConfig } from '../../../deployment/config.ts'
+import { adviseCommit, type GitOpsTool } from './cluster/gitops-tool.ts'
 
 // Static webhooks are in files of the API server, which no command can read or write. So wherever
 // other clusters are told to sync, a cluster with static webhooks needs other advice.
@@ -22,13 +23,16 @@ export function adviseInstall(command: string): string {
 
 /**
  * Says, as an imperative, how the cluster gets the webhooks of the project's files. `bySync` is the
- * advice for a cluster without static webhooks.
+ * advice for a cluster whose webhooks are neither static nor applied by `tool`.
  */
-export function adviseUpdate(cluster: Named, bySync = 'run `countersign sync`'): string {
-  const { name } = cluster
-  return isStaticCluster(cluster)
-    ? adviseInstall(`countersign webhooks --cluster ${name} --out out/${name}`)
-    : bySync
+export function adviseUpdate(
+  cluster: Named & { tool?: GitOpsTool | undefined },
+  bySync = 'run `countersign sync`',
+): string {
+  const { name, tool } = cluster
+  if (isStaticCluster(cluster))
+    return adviseInstall(`countersign webhooks --cluster ${name} --out out/${name}`)
+  return tool ? adviseCommit(tool, name) : bySync
 }
 
 /**

@@ -15,6 +15,7 @@ import { resolveTarget } from '../../webhook/target.ts'
 import type { GeneratedWebhooks, WebhookOptions } from '../../webhook/types.ts'
 import { findNotListed } from '../../webhook/verified-list/conditions.ts'
 import { parseMinor } from '../../webhook/version.ts'
+import type { GitOpsTool } from './cluster/gitops-tool.ts'
 import { noteListBlockedByLaterWebhooks } from './dry-run/later-webhooks.ts'
 import { formatProblem, type Problem } from './problems.ts'
 
@@ -23,6 +24,8 @@ export interface Subject {
   deployment: Deployment
   cluster: ClusterConfig
   hash: HashPort
+  /** The GitOps tool that applies the cluster's webhooks, if they have been read and one does. */
+  tool?: GitOpsTool | undefined
 }
 
 /**

@@ -124,7 +124,7 @@ async function noteLeftOver({ client, cluster, commands }: Reader): Promise<Prob
 export function findMissingTwins(
   stored: readonly JsonObject[],
   wanted: readonly JsonObject[],
-  { sync }: Commands,
+  { update }: Commands,
 ): Problem[] {
   const webhooks = stored.flatMap(getWebhooks)
   const toName = (webhook: JsonObject) => stringAt(webhook, 'name')
@@ -142,7 +142,7 @@ export function findMissingTwins(
       : fail(
           'digest-map-no-twin',
           `${effect}, because these webhooks have no twin for the Pods that the digest map marks: ${some.map(toName).join(', ')}`,
-          `run \`${sync}\``,
+          update,
         )
   return [
     describe(alone, 'some tags get no digest even while the functions are up'),

@@ -25,6 +25,7 @@ import {
 } from '../inspect/functions/through-cluster.ts'
 import { findStaticWebhooks } from '../inspect/functions/through-static.ts'
 import type { CodeVersion } from '../inspect/functions/version.ts'
+import { withGitOpsTool } from '../inspect/gitops-problems.ts'
 import type { TokenMask } from '../inspect/mask.ts'
 import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
 import { describeEndedTrial, noteUnstatedFlavour } from '../inspect/static-problems.ts'
@@ -60,7 +61,7 @@ interface Run extends StatusOptions {
 }
 
 /** What one step has found. Its problems are added to the earlier ones, and its other fields replace theirs. */
-export type Findings = Partial<ClusterStatus> & { isDryRunDenied?: boolean }
+export type Findings = Partial<ClusterStatus> & Pick<Run, 'tool'> & { isDryRunDenied?: boolean }
 
 type Recorder = (found: Findings) => void
 
@@ -68,16 +69,17 @@ type Recorder = (found: Findings) => void
  * Reads the cluster and tries its webhooks. It passes on the findings of each step at once, so that
  * a timeout keeps what was found before it.
  */
-export async function examine(run: Run, record: Recorder): Promise<void> {
-  const { deployment, cluster, client, hash, mask, commands } = run
+export async function examine(start: Run, record: Recorder): Promise<void> {
+  const { deployment, cluster, client, hash, mask } = start
   const { platform } = cluster
-  const [applied, namespaces, ...notes] = await Promise.all([
-    readApplied(run, client, mask),
+  const [applied, namespaces, notes] = await Promise.all([
+    readApplied(start, client, mask),
     listNamespaces(client),
     notePlatform(client, cluster),
-    noteVersion(client, cluster),
   ])
-  record({ problems: notes.flat() })
+  const run = withGitOpsTool(start, applied.own)
+  const { commands, tool } = run
+  record({ tool, problems: [...notes, ...(await noteVersion(client, run))] })
   const { ofList, ofForecast } = await checkVerifiedList(run, applied)
   record(ofList)
   const token = applied.listed?.token

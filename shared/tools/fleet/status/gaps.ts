@@ -78,8 +78,8 @@ export function listUnlistedPolicies({ deployment, cluster }: Subject): Compiled
   )
 }
 
-export function adviseListing({ cluster }: Subject): string {
-  return `add it to the cluster's policies in the config, then deploy and ${adviseUpdate(cluster, 'sync')}`
+export function adviseListing({ cluster, tool }: Subject): string {
+  return `add it to the cluster's policies in the config, then deploy and ${adviseUpdate({ ...cluster, tool }, 'sync')}`
 }
 
 /**
@@ -93,7 +93,7 @@ function noteNoImagePolicy(subject: Subject, own: readonly CompiledPolicy[]): Pr
       note(
         'missing-policy',
         `no image policy of the cluster matches the creation of Pods, so a Pod may run any image: ${policyKeys(own).join(', ')}`,
-        `add pods with the operation CREATE to its resourceRules, then deploy and ${adviseUpdate(subject.cluster, 'sync')}`,
+        `add pods with the operation CREATE to its resourceRules, then deploy and ${adviseUpdate({ ...subject.cluster, tool: subject.tool }, 'sync')}`,
       ),
     ]
   const unlisted = policyKeys(listUnlistedPolicies(subject))

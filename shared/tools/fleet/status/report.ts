@@ -2,6 +2,7 @@ import type { LoginResult } from '../../../admission/dry-run/logins.ts'
 import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import type { ObstacleReason } from '../../webhook/verified-list/obstacles.ts'
 import type { CheckFinding } from '../inspect/check/findings.ts'
+import type { GitOpsTool } from '../inspect/cluster/gitops-tool.ts'
 import type { Problem } from '../inspect/problems.ts'
 import type { RecordedForecast } from '../verified-list/recorded-forecast.ts'
 
@@ -30,6 +31,8 @@ export interface ClusterStatus {
   /** It is absent if no Pods could be read, or if the functions run other policies than the files. */
   coverage?: Coverage
   webhooks: WebhooksState
+  /** The GitOps tool that applies the webhooks, with the kind and the name of its own object. */
+  appliedBy?: { tool: GitOpsTool['name']; kind: GitOpsTool['kind']; name: string | undefined }
   /** The result of the dry-run Pod. */
   dryRun: 'answered' | 'failed' | 'unknown'
   /** What each function that answered says it runs. Instances that differ have one entry each. */

@@ -33,7 +33,14 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
     problems: [],
   }
   let isDryRunDenied = false
-  const record = ({ problems = [], isDryRunDenied: isDenied = false, ...found }: Findings) => {
+  let tool: Findings['tool']
+  const record = ({
+    problems = [],
+    isDryRunDenied: isDenied = false,
+    tool: seen,
+    ...found
+  }: Findings) => {
+    tool ??= seen
     isDryRunDenied ||= isDenied
     result = { ...result, ...found, problems: [...result.problems, ...problems] }
   }
@@ -55,10 +62,16 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
   const problems = [
     ...result.problems,
     ...listFileProblems(result, policies, cluster, now),
-    ...noteGaps(options),
+    ...noteGaps({ ...options, tool }),
   ].map((problem) => ({ ...problem, message: mask.apply(problem.message) }))
   const failsClosed = isFailingClosed({ ...result, problems, isDryRunDenied }, policies, cluster)
-  return { ...result, status: getStatus(problems), ...(failsClosed && { failsClosed }), problems }
+  return {
+    ...result,
+    status: getStatus(problems),
+    ...(failsClosed && { failsClosed }),
+    ...(tool && { appliedBy: { tool: tool.name, kind: tool.kind, name: tool.source } }),
+    problems,
+  }
 }
 
 function describeError(

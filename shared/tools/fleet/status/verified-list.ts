@@ -93,7 +93,7 @@ export async function examineVerifiedList(
   config: NonNullable<ClusterConfig['replacements']>,
   stored: readonly JsonObject[],
 ): Promise<ExaminedList> {
-  const { client, cluster, commands, now } = reader
+  const { client, cluster, commands, tool, now } = reader
   const [found, isBound, files] = await Promise.all([
     readList(client, { ...config, now }).catch(ifForbidden),
     isListBound(client),
@@ -106,7 +106,8 @@ export async function examineVerifiedList(
   }
   if (found === undefined) {
     const message = `ClusterRole ${VERIFIED_ROLE} is missing, so no Pod comes back during an outage`
-    const problem = fail('replacements-missing', message, `${setUp}, and then \`${commands.sync}\``)
+    const fill = tool ? `${commands.sync} --refresh-only` : commands.sync
+    const problem = fail('replacements-missing', message, `${setUp}, and then \`${fill}\``)
     return { list: { state: 'missing' }, problems: [problem] }
   }
   const hashes = listHashes(files)
@@ -194,7 +195,7 @@ function examineEntries(
   { role, entries: all, edited, neededUntil }: StoredList,
   files: Lists,
   config: NonNullable<ClusterConfig['replacements']>,
-  { commands, now }: Reader,
+  { commands, tool, now }: Reader,
 ): ExaminedList {
   const entries = all.filter(({ hash }) => isUsable(hash, files))
   const outdated = all.length - entries.length
@@ -223,7 +224,9 @@ function examineEntries(
       note(
         'replacements-outdated',
         `${VERIFIED_LIST} has ${counted(outdated, 'entry', 'entries')} that ${outdated === 1 ? 'was' : 'were'} verified with other policies or settings than those in your files`,
-        `deploy these files, and run \`${commands.sync}\``,
+        tool
+          ? `deploy these files, ${commands.update}, and then ${refresh}`
+          : `deploy these files, and run \`${commands.sync}\``,
       ),
     all.length === 0 &&
       edited === undefined &&

@@ -1,4 +1,3 @@
-import type { ClusterConfig } from '../../../deployment/config.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
@@ -12,10 +11,12 @@ import {
   listDenyingWebhooks,
   PAUSED_ANNOTATION,
 } from '../inspect/cluster/objects.ts'
+import { adviseToken, listGitOpsProblems } from '../inspect/gitops-problems.ts'
 import { PROBLEM_TYPES } from '../inspect/problem-types.ts'
 import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
 import { describeSecondSet } from '../inspect/static-problems.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
+import type { Subject } from '../inspect/wanted.ts'
 import type { WebhooksState } from './report.ts'
 
 /**
@@ -26,8 +27,9 @@ export function examineWebhooks(
   { own: stored, listed }: Applied,
   wanted: readonly JsonObject[],
   { changes, unstated }: Differences,
-  { cluster, commands: { sync, kubectl } }: { cluster: ClusterConfig; commands: Commands },
+  { cluster, tool, commands }: Pick<Subject, 'cluster' | 'tool'> & { commands: Commands },
 ): { state: WebhooksState; problems: Problem[] } {
+  const { sync, update, kubectl } = commands
   if (isStaticCluster(cluster)) {
     // The stored webhooks may be all that protects the cluster, so it counts whether they do.
     const secondSet = describeSecondSet(stored, sync)
@@ -38,7 +40,7 @@ export function examineWebhooks(
       'the stored webhooks are incomplete or fail open, and static ones cannot be tested beside them'
     return { state: 'drifted', problems: [secondSet, unknown('not-tested', message)] }
   }
-  const fix = [...unstated, `run \`${sync}\``].join('; then ')
+  const fix = [...unstated, update].join('; then ')
   const missing = changes.filter(({ action }) => action === 'create')
   const drifted = changes.filter(({ action }) => action !== 'create')
   const opened = findOpened(stored, wanted)
@@ -52,21 +54,27 @@ export function examineWebhooks(
         `these webhooks fail open, although the files say failurePolicy: Fail: ${opened.join(', ')}`,
         fix,
       ),
-    isRevoked && fail('token', 'the webhooks have a token that the config does not list', fix),
+    isRevoked &&
+      fail(
+        'token',
+        'the webhooks have a token that the config does not list',
+        tool ? adviseToken(tool) : fix,
+      ),
     // A different token makes every webhook differ, so drift is not reported beside it.
     !isRevoked &&
       drifted.length > 0 &&
       fail(
         'webhooks-drifted',
         `these objects differ from your files: ${listObjects(drifted)}`,
-        `${fix} (add --dry-run to see the difference first)`,
+        tool ? fix : `${fix} (add --dry-run to see the difference first)`,
       ),
+    ...(tool ? listGitOpsProblems(tool, { stored, wanted, unstated }, commands) : []),
     ...stored.filter(isPaused).map((object) => describePause(object, kubectl)),
     listed?.isSuperseded === true &&
       note(
         'token',
         'the webhooks have the older token of a rotation',
-        `deploy, and run \`${sync}\` on the machine that has the newer token, before you run \`countersign tokens revoke\``,
+        `deploy, and ${tool ? adviseToken(tool) : `run \`${sync}\` on the machine that has the newer token`}, before you run \`countersign tokens revoke\``,
       ),
   ].filter((problem) => problem !== false)
   const worst = problems.find(({ level }) => level === 'fail')

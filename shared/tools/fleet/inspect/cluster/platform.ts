@@ -5,6 +5,7 @@ import { findPlatformRisks, PLATFORMS } from '../../../webhook/platforms.ts'
 import { listShownPlatforms, readVersion } from '../../recognize.ts'
 import { note, type Problem } from '../problems.ts'
 import { adviseUpdate } from '../static-webhooks.ts'
+import type { Subject } from '../wanted.ts'
 
 /**
  * Returns a note if the cluster runs on another platform than its config names, and one for each
@@ -37,7 +38,10 @@ export async function notePlatform(client: KubeClient, cluster: ClusterConfig): 
  * Returns a note if `clusters[].kubernetes` is not the version that the cluster runs, as after an
  * upgrade.
  */
-export async function noteVersion(client: KubeClient, cluster: ClusterConfig): Promise<Problem[]> {
+export async function noteVersion(
+  client: KubeClient,
+  { cluster, tool }: Pick<Subject, 'cluster' | 'tool'>,
+): Promise<Problem[]> {
   if (cluster.kubernetes === undefined) return []
   const { kubernetes } = await readVersion(client).catch((thrown) => {
     if (thrown instanceof AdmissionError) return cluster
@@ -45,6 +49,6 @@ export async function noteVersion(client: KubeClient, cluster: ClusterConfig): P
   })
   if (kubernetes === cluster.kubernetes) return []
   const message = `the cluster runs Kubernetes ${kubernetes}, but its webhooks, scans and simulations are made for ${cluster.kubernetes}`
-  const fix = `set \`kubernetes: "${kubernetes}"\` for the cluster in the config, then deploy and ${adviseUpdate(cluster, 'sync')}`
+  const fix = `set \`kubernetes: "${kubernetes}"\` for the cluster in the config, then deploy and ${adviseUpdate({ ...cluster, tool }, 'sync')}`
   return [note('kubernetes-version', message, fix)]
 }

@@ -16,6 +16,18 @@ export const CLUSTER_PROBLEMS = {
     advice:
       'Sync, or [delete the stored webhooks](docs/guides/api-server.md#replace-stored-webhooks)',
   },
+  'webhooks-stuck': {
+    ...about('webhooks', ['fail'], 'difference'),
+    webhooks: 'drifted',
+    meaning:
+      'The cluster has an entry that your files lack, and that Flux or Argo CD cannot remove because somebody else wrote it',
+    advice: 'Run the `kubectl` command that status prints',
+  },
+  'webhooks-shared': {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning: 'Both `sync` and a GitOps tool manage the webhooks',
+    advice: '[Give them one owner](docs/guides/gitops.md#hand-the-webhooks-over-to-git)',
+  },
   'webhooks-flavour': {
     ...about('webhooks', ['note'], 'plain'),
     meaning: 'Static webhooks answer, but the config does not say that the cluster has them',

@@ -21,7 +21,7 @@ import { cluster } from './table-setup.ts'
 
 // Programs read these names in the JSON of status, so none may change.
 const DIFFERENCES = `webhooks-drifted paused token other-policies other-mode other-config
-  digest-map-no-twin`
+  digest-map-no-twin webhooks-stuck`
 const GAPS = `unused-selector excluded-images missing-policy skipped-policy exception-too-wide
   replacements-none digest-map-full`
 const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass cluster-unread
@@ -32,7 +32,7 @@ const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass clust
   exception-ended trusted-root certificate replacements-missing replacements-edited
   replacements-end replacements-not-granted replacements-unread replacements-empty
   replacements-outdated replacements-blocked digest-map-unsupported digest-map-missing
-  digest-map-changed digest-map-left-over`
+  digest-map-changed digest-map-left-over webhooks-shared`
 
 const listTypes = (names: string) => names.split(/\s+/) as ProblemType[]
 const ALL = [DIFFERENCES, GAPS, OTHERS].flatMap(listTypes)
