@@ -111,6 +111,6 @@ export class MapRefresh {
 }
 
 function describeFull(leftOut: number): RefreshProblem {
-  const message = `the digest map is full, and lacks the tags of ${counted(leftOut, 'owner', 'owners')} of Pods: \`countersign audit\` names their workloads. Write digests into the templates of the largest namespaces`
+  const message = `the digest map is full, and lacks the tags of ${counted(leftOut, 'owner', 'owners')} of Pods: \`countersign audit\` names their workloads. Write digests into the manifests of the largest namespaces`
   return { level: 'warning', message }
 }

@@ -87,7 +87,7 @@ export async function examineDigestMap(
       note(
         'digest-map-full',
         `the digest map is full, so the Pods of ${counted(map.leftOut, 'owner')} do not come back during an outage`,
-        `run \`countersign audit --cluster ${cluster.name}\`, and put digests into the templates of the workloads that it names`,
+        `run \`countersign audit --cluster ${cluster.name}\`, and put digests into the manifests of the workloads that it names`,
       ),
   ].filter((problem) => problem !== false)
   return { ...(map && { mappedTags: map.tags.length }), problems }

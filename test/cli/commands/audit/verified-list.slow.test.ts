@@ -220,7 +220,7 @@ describe('the output', () => {
         'the verified list was not read: a dump does not include it',
         '4 workloads the template has no digest for an image that policy signed covers',
         'shop/CronJob/a, shop/CronJob/b, shop/CronJob/c and 1 more (--verbose)',
-        'To fix it, write the digest into the template, as IMAGE:TAG@sha256:…',
+        "To fix it, write the digest into the workload's manifest, as IMAGE:TAG@sha256:…",
         '1 workload another webhook or an operator sets an image',
       ].join(' '),
     )

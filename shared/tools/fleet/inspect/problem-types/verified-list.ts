@@ -73,7 +73,7 @@ export const LIST_PROBLEMS = {
   'digest-map-full': {
     ...about('list', ['note'], 'gap'),
     meaning: 'The last refresh has left owners of Pods out, because the digest map is full',
-    advice: 'Put digests into the templates of some workloads',
+    advice: 'Put digests into the manifests of some workloads',
   },
   'digest-map-left-over': {
     ...about('list', ['note'], 'plain'),

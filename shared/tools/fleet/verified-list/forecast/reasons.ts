@@ -35,7 +35,8 @@ const DEPLOY_AND_SYNC = 'and then deploy and sync'
 /** With the default timeout, one image policy that fails open leaves a twin no time. */
 const SHORT_TIMEOUT = 'webhookConfiguration.timeoutSeconds: 5'
 
-const WRITE_DIGEST = 'write the digest into the template, as IMAGE:TAG@sha256:…'
+/** The manifest is the place, since its next apply may remove a digest that was set by hand. */
+const WRITE_DIGEST = "write the digest into the workload's manifest, as IMAGE:TAG@sha256:…"
 
 const TEXTS: Record<
   Exclude<
@@ -64,7 +65,7 @@ const TEXTS: Record<
   ],
   'exempt-tag': ({ policy }) => [
     `the Pod passes policy ${policy} only with the digest of an exempt tag, which is not pinned during an outage`,
-    `write the digest into the template or the injector's settings, as IMAGE@sha256:…, and exempt 'IMAGE@*' unless the exception matches that already`,
+    `write the digest into the workload's manifest or the injector's settings, as IMAGE@sha256:…, and exempt 'IMAGE@*' unless the exception matches that already`,
   ],
   'too-large': ({ maxItems }) => [
     maxItems === undefined
@@ -224,7 +225,7 @@ export function adviseOnTag(
   if (pinsOnlyPods)
     return {
       ...advise(
-        `write the digest into the template, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that the next change of its template pins it`,
+        `write the digest into the workload's manifest, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that the next change of its template pins it`,
       ),
       reason: 'pin-pods',
       message: `only Pods are pinned (pin: pods), so the template has no digest for an image that policy ${policy} covers`,
