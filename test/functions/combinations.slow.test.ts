@@ -32,7 +32,7 @@ beforeAll(async () => {
 afterAll(() => world.close())
 
 async function startCluster(
-  { onMissing, pin, trialUntilDeny }: Project,
+  { onMissing, pin, trialUntilDeny, hasNewDefaults }: Project,
   documents: object[],
   random: Random,
 ) {
@@ -42,6 +42,8 @@ async function startCluster(
     onMissing,
     { pin },
     { trialUntilDeny },
+    // The URLs of these webhooks carry no hash of the policies.
+    hasNewDefaults ? { defaults: '0.7', staleWebhooks: 'deny' } : {},
   )
   const chain = await createChain([mutating, validating])
   const ports = { answer, startedAt: world.clock.now, random: () => random.next() }
@@ -59,8 +61,10 @@ async function startCluster(
   return {
     create: (object: JsonObject) =>
       follow(toChainRequest({ operation: 'CREATE', object }, catalog)),
-    update: (object: JsonObject, oldObject: JsonObject) =>
-      chain.admit(toChainRequest({ operation: 'UPDATE', object, oldObject }, catalog), ports),
+    update: (object: JsonObject, oldObject: JsonObject, fieldManager = 'gitops') => {
+      const request = toChainRequest({ operation: 'UPDATE', object, oldObject }, catalog)
+      return chain.admit({ ...request, options: { fieldManager } }, ports)
+    },
   }
 }
 
@@ -116,5 +120,18 @@ test.each(listSeeds(40, 12))('policies of all kinds hold together (seed %i)', as
       '',
       stored,
     ])
+
+    if (name !== 'signed' || !isSound || project.pin !== 'pods' || !project.hasNewDefaults) continue
+    // An exception can make mutate pin the template, and the edit would then change nothing.
+    if (JSON.stringify(stored.spec).includes([...signed][0]!)) continue
+    const withDigest = JSON.parse(JSON.stringify(workload(kind, [...signed][0]!, metadata)))
+    const edit = withMetadata(withDigest, objectAt(stored, 'metadata'))
+    const edited = (await cluster.update(edit, stored, 'kubectl-set')).object!
+    expect(edited.spec, `an edit by hand is lost: ${about}`).not.toEqual(stored.spec)
+    const healed = await cluster.update(
+      withMetadata(manifest, objectAt(edited, 'metadata')),
+      edited,
+    )
+    expect(healed.object?.spec, `an edit by hand outlasts an apply: ${about}`).toEqual(stored.spec)
   }
 })

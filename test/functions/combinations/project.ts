@@ -16,6 +16,8 @@ export interface Project {
   pin: 'workloads' | 'pods'
   onMissing: 'verify' | 'deny'
   trialUntilDeny: boolean
+  /** The config has `defaults: "0.7"`. */
+  hasNewDefaults: boolean
   /** The rewrite, if there is one, leads to a name that a denying policy verifies. */
   isSound: boolean
   description: string
@@ -50,6 +52,7 @@ export function drawProject(random: Random, { keys, registry: { host } }: World)
     onMissing: random.pick(['verify', 'deny'] as const),
     trialUntilDeny: random.chance(0.5),
     tries: random.chance(0.4),
+    hasNewDefaults: random.chance(0.7),
   }
   const { cache, rewrites, hasAutogen, relies, defaults, injects, conditions, pin, onMissing } =
     settings
@@ -127,6 +130,7 @@ export function drawProject(random: Random, { keys, registry: { host } }: World)
     pin,
     onMissing,
     trialUntilDeny: settings.trialUntilDeny,
+    hasNewDefaults: settings.hasNewDefaults,
     isSound: !rewrites || cache === 'glob' || cache === 'policy',
     description: JSON.stringify({ ...settings, images: exceptions.map(({ spec }) => spec.images) }),
   }

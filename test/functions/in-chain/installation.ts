@@ -84,10 +84,12 @@ export async function installDocuments(
   onMissing: Installation['onMissing'],
   cluster: object = {},
   trial: TrialSetting = {},
+  config: object = {},
 ): Promise<Pick<Installation, 'mutating' | 'validating' | 'answer'>> {
   const deployment = await deploymentOf(
     documents,
     {
+      ...config,
       ...trial,
       outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] }, onMissing },
       registries: { plainHttp: [world.registry.host] },

@@ -25,7 +25,7 @@ export interface Scene {
   /** The stored versions, by name. */
   old?: JsonObject[]
   user?: UserInfo
-  cluster?: { pin: string; trialUntilDeny?: boolean | undefined }
+  cluster?: { pin: string; trialUntilDeny?: boolean | undefined; dropsSuppliedDigests?: boolean }
   load?: LoadOptions
   live: Live
 }
@@ -62,6 +62,7 @@ export async function playInEngine(scene: Scene): Promise<Verdicts> {
     callFor({
       scope,
       pin: getPinScope(scene.cluster ?? {}),
+      dropsSuppliedDigests: scene.cluster?.dropsSuppliedDigests,
       trialUntilDeny: scene.cluster?.trialUntilDeny,
     })
   const verdicts: Verdicts = {}

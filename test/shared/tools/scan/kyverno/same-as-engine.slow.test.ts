@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
+import { DIGEST_MANAGERS_ANNOTATION } from '#shared/seal/annotation.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { FOLDER, objectsOf, publishImages, registries, sigstore } from '#test/contract/fixtures.ts'
@@ -278,6 +279,27 @@ describe('the scan says what the engine says about updates, owners and mirror Po
   test.each(PINNING_ROWS)('with %s under pin: pods', async (_, documents) => {
     await play(documents(), 'pods')
   })
+
+  test.each([
+    { dropsSuppliedDigests: true, verdict: ['fail signed'] },
+    { dropsSuppliedDigests: false, verdict: [] },
+  ])(
+    'with a digest set by hand behind an unsigned tag (dropped: $dropsSuppliedDigests)',
+    async ({ dropsSuppliedDigests, verdict }) => {
+      const image = `${IMAGES.unsigned}@sha256:${'a'.repeat(64)}`
+      const record = {
+        'spec.template.spec.containers[app].image': { image, manager: 'kubectl-set' },
+      }
+      const annotations = { [DIGEST_MANAGERS_ANNOTATION]: JSON.stringify(record) }
+      const verdicts = await expectSame({
+        documents: [signed()],
+        objects: [running('Deployment', IMAGES.unsigned, { name: 'web' })],
+        old: [running('Deployment', image, { name: 'web', annotations })],
+        cluster: { pin: 'pods', dropsSuppliedDigests },
+      })
+      expect(verdicts).toEqual({ web: verdict })
+    },
+  )
 
   test('with a policy on trial, whose digests another policy does not get', async () => {
     const validationConfigurations = { mutateDigest: false, required: false }
