@@ -15,7 +15,7 @@ import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
 import { recordDigestManagers } from './existing/digest-managers.ts'
-import { warnOfOldDigests } from './existing/old-digests.ts'
+import { warnOfDroppedDigests, warnOfOldDigests } from './existing/old-digests.ts'
 import {
   addsNoImage,
   keepDigests,
@@ -103,7 +103,12 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
   return {
     ...decision,
     patch: [...restored, ...decision.patch, ...(await recordManagers(view, decision, run))],
-    warnings: [...warnOfIgnoredAnnotation(view.request), ...warnings, ...decision.warnings],
+    warnings: [
+      ...warnOfIgnoredAnnotation(view.request),
+      ...warnOfDroppedDigests(view, run),
+      ...warnings,
+      ...decision.warnings,
+    ],
     record: { ...decision.record, ...(hasAsked && { kept: kept.length, calls }) },
   }
 }

@@ -12,6 +12,7 @@ import {
   pinHelmRelease,
   pinHelmReleaseInPlace,
   pinInPlace,
+  pinInPlaceAndEdit,
   restartAfterPush,
   unpinWorkload,
 } from './parts/pinning-guide.ts'
@@ -102,6 +103,12 @@ describeCluster('GitOps', () => {
       'a release of Helm 4 that got its digest as the guide says can be upgraded and rolled back',
       pinHelmRelease,
     )
+  })
+
+  describe('with pin: pods and defaults', () => {
+    installed(() => ({ defaults: '0.7', cluster: { pin: 'pods' } }))
+
+    test("an apply keeps the guide's digest, and undoes one set by hand", pinInPlaceAndEdit)
   })
 
   describe('with pinned workloads and replacements', () => {

@@ -8,8 +8,13 @@ import { findOldImage } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { cancelled, withTimeout } from '../../timeout.ts'
 import type { EngineRun } from '../instance.ts'
-import { isAddedByCountersign, isSuppliedByRequester } from './digest-managers.ts'
-import { changesTemplate, type KeptDigest } from './unchanged.ts'
+import {
+  findSupplier,
+  isAddedByCountersign,
+  isSuppliedByRequester,
+  mayTakeBack,
+} from './digest-managers.ts'
+import { changesTemplate, followsManifest, type KeptDigest } from './unchanged.ts'
 
 /**
  * How long an update waits to learn whether its tags have moved, milliseconds: enough for a login
@@ -45,15 +50,17 @@ export async function warnOfOldDigests(
   if (all.length === 0) return []
   const distinct = new Map(all.map((each) => [each.stored, each]))
   const warnings = new Map<string, string>()
+  // A digest that is set by hand would last only until the manifest is applied again.
+  const where = followsManifest(view.request, run.call) ? " in the workload's manifest" : ''
   const check = async (old: OldDigest, signal: AbortSignal) => {
     const lookUp = (reference: string) =>
       run.resolver.resolveOnce(reference, old.policy, signal).catch(ignoreNotFound)
     const current = await lookUp(old.tag)
     if (current === pinnedDigest(old.stored)) return
     const moved = describeMoved(old, current, changesTemplate(view))
-    if (moved !== undefined) warnings.set(old.stored, moved)
+    if (moved !== undefined) warnings.set(old.stored, moved + (current ? where : ''))
     if ((await lookUp(old.stored)) === undefined)
-      warnings.set(old.stored, describeDeleted(old, current))
+      warnings.set(old.stored, describeDeleted(old, current) + where)
   }
   const { signal, timeMs = Number.POSITIVE_INFINITY } = run.call
   const what = 'checking tags'
@@ -63,6 +70,24 @@ export async function warnOfOldDigests(
   const giveUp = () => cancelled({ what })
   await withTimeout(signal, timeoutMs, what, checkAll, giveUp).catch(() => undefined)
   return [...distinct.keys()].flatMap((stored) => warnings.get(stored) ?? [])
+}
+
+/**
+ * Warns of each digest that an update removes although another field manager has supplied it. In
+ * `view`, the kept digests are already written back.
+ */
+export function warnOfDroppedDigests(view: RequestView, { call }: EngineRun): string[] {
+  const { extraction, request } = view
+  if (extraction.status !== 'ok' || !followsManifest(request, call)) return []
+  return extraction.found.images.flatMap((place) => {
+    const image = findOldImage(view, place)
+    if (!image?.startsWith(`${place.image}@`)) return []
+    const stored = { pointer: place.pointer, image }
+    const supplier = findSupplier(request, stored)
+    return supplier === undefined || mayTakeBack(request, stored)
+      ? []
+      : `this update names only the tag, so it removes the digest that ${supplier} has set; to keep it, write ${image} into the workload's manifest`
+  })
 }
 
 /** Finds the images that the request sends with their old digest, perhaps unintentionally. */

@@ -131,6 +131,26 @@ export async function pinInPlace(): Promise<void> {
   await expectNoRollout(pinned, (image) => follow(IN_PLACE, 0, image))
 }
 
+/** Under `pin: pods`, a tool's apply keeps the digest of the guide's steps, and undoes one that is set by hand. */
+export async function pinInPlaceAndEdit(): Promise<void> {
+  const { tag, pinned } = await stage.registry.push(ns.name, { key: 'team' })
+  const apply = () =>
+    ns.kubectl(
+      'apply --server-side --force-conflicts --field-manager=gitops -f -',
+      workload('Deployment', tag),
+    )
+  await apply()
+  await expect.poll(() => ns.images('Pod')).toEqual([pinned])
+  await expectNoRollout(pinned, (image) => follow(IN_PLACE, 0, image).then(apply))
+
+  const hotfix = await stage.registry.push(ns.name, { key: 'team' })
+  await ns.kubectl(`set image deployment/web app=${hotfix.pinned}`)
+  await ns.kubectl('rollout restart deployment/web')
+  expect(await ns.images('Deployment')).toEqual([hotfix.pinned])
+  await apply()
+  expect(await ns.images('Deployment')).toEqual([tag])
+}
+
 export async function pinHelmReleaseInPlace(): Promise<void> {
   const { pinned } = await installOldRelease()
   const upgrade = readBlock('Give a workload a digest', 1).text.trim()

@@ -70,7 +70,7 @@ describe.each([
   )
 
   test.each([undefined, 'pods'] as const)(
-    "another manager's digest survives every apply (pin: %s)",
+    "without defaults, another manager's digest survives every apply (pin: %s)",
     async (pin) => {
       const { tag, first } = await pushTwice()
       const apply = await openObject({ pin }, how)
