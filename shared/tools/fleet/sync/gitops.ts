@@ -12,6 +12,7 @@ import {
 import { listUrls } from '../inspect/cluster/installation.ts'
 import { isOwnedBySync } from '../inspect/cluster/managed-fields.ts'
 import { findObject } from '../inspect/cluster/objects.ts'
+import { adviseToken } from '../inspect/gitops-problems.ts'
 import { describeTransfer, patchMetadata } from './ownership.ts'
 import { record } from './run.ts'
 import type { Plan, SyncResult, SyncRun } from './types.ts'
@@ -118,8 +119,4 @@ export function describeTakingBack(plan: Plan): Pick<SyncResult, 'ownership' | '
         ]
       : [],
   }
-}
-
-function adviseToken(tool: GitOpsTool): string {
-  return `put the newest token into the Secret from which ${describeGitOpsTool(tool)} fills the webhooks' placeholder`
 }
