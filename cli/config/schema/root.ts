@@ -78,7 +78,7 @@ export const CONFIG = z
       ),
     exceptions: EXCEPTIONS.exactOptional().describe('Restricts which policy exceptions apply.'),
     pin: PIN.exactOptional().describe(
-      'Where tags are pinned to digests. With pods, the images of a workload are left as written if the same policy pins its Pods. Defaults to workloads.',
+      'Where tags are pinned to digests. With pods, the images of a workload are left as written if the same policy pins its Pods. With workloads, Argo CD and Flux cannot apply a manifest that names a tag while the functions are down. Defaults to workloads.',
     ),
     staleWebhooks: z
       .enum(['evaluate', 'deny'])

@@ -13,6 +13,7 @@ import {
   VALIDATING,
 } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import { PINNING_COST } from '#shared/tools/fleet/pinning-cost.ts'
 import {
   applyAccount,
   describeWrite,
@@ -59,7 +60,7 @@ function warnOfTags({ name, pin, replacements }: ClusterConfig): string[] {
     ]
   return [
     `under pin: pods, a workload that names a tag does not come back in an outage: put digests in your manifests, or add \`pin: workloads\` to the entry of ${name}, and deploy (${PINNING_GUIDE})`,
-    `pin: workloads writes digests into templates, so a restart no longer follows a moved tag, Argo CD needs server-side diff, and Terraform's workloads need the annotation ${PIN_ANNOTATION}: pods`,
+    `pin: workloads writes digests into templates, so a restart no longer follows a moved tag, Argo CD needs server-side diff, and Terraform's workloads need the annotation ${PIN_ANNOTATION}: pods; ${PINNING_COST}`,
   ]
 }
 

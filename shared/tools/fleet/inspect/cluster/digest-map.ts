@@ -6,6 +6,7 @@ import { getName } from '../../../../json/fields.ts'
 import { isRecord, type JsonObject } from '../../../../json.ts'
 import { compareTexts } from '../../../../policy/types.ts'
 import { DIGEST_MAP, DIGEST_MAP_MINOR } from '../../../webhook/digest-map/format.ts'
+import { PINNING_COST } from '../../pinning-cost.ts'
 import type { Manifest } from '../../rbac/account.ts'
 import { getCollection } from '../../rbac/apply.ts'
 import { MAP_KINDS } from '../../rbac/digest-map.ts'
@@ -17,7 +18,7 @@ import { fail, type Problem } from '../problems.ts'
 export const MAP_UNSUPPORTED = fail(
   'digest-map-unsupported',
   `replacements.tags is set, but the cluster does not serve MutatingAdmissionPolicy v1, which came with Kubernetes 1.${DIGEST_MAP_MINOR}`,
-  "remove tags from the cluster's replacements, and pin its workloads instead (docs/guides/outage.md)",
+  `remove tags from the cluster's replacements, and pin its workloads instead (docs/guides/outage.md); ${PINNING_COST}`,
 )
 
 /** Asks the discovery, since an emulated version or a flag can take the kind from a newer server. */

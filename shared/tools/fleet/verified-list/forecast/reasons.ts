@@ -4,6 +4,7 @@ import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { MAX_LISTED_ITEMS } from '../../../webhook/verified-list/names.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import type { BlockReason, RiskReason, WorkloadGroup } from '../../audit/report.ts'
+import { PINNING_COST } from '../../pinning-cost.ts'
 import { formatSetupCommand } from '../../rbac/verified-list.ts'
 import type { ReplacedWorkload } from '../workloads.ts'
 
@@ -225,7 +226,7 @@ export function adviseOnTag(
   if (pinsOnlyPods)
     return {
       ...advise(
-        `write the digest into the workload's manifest, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that the next change of its template pins it`,
+        `write the digest into the workload's manifest, or annotate the workload with ${PIN_ANNOTATION}: workloads, so that the next change of its template pins it; ${PINNING_COST}`,
       ),
       reason: 'pin-pods',
       message: `only Pods are pinned (pin: pods), so the template has no digest for an image that policy ${policy} covers`,
