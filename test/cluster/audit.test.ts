@@ -16,9 +16,10 @@ import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { openGuide } from './parts/guide.ts'
 import { Namespace } from './parts/namespace.ts'
-import { imagesOf, pod, workload } from './parts/objects.ts'
+import { imagesOf, ownedBy, pod, workload } from './parts/objects.ts'
 import { DENIED, exception, trusting, UNSIGNED } from './parts/policies.ts'
 import type { Image } from './parts/registry.ts'
+import { defineRollouts, ROLLOUT } from './parts/rollouts.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
 import { createMix, MEMBERS, toPatch, wakeMix } from './parts/workload-mix.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
@@ -170,6 +171,27 @@ describeCluster('audit', () => {
           notInDump: expect.arrayContaining(['cronjobs.batch']),
         },
       ])
+    await deleteWorkloads()
+  })
+
+  test('a Rollout without replicas counts by its current ReplicaSet', async () => {
+    await defineRollouts()
+    const rollout = await ns.create(ROLLOUT)
+    const create = (name: string, { tag }: Image, revision: string) => {
+      const annotations = { 'rollout.argoproj.io/revision': revision }
+      const metadata = { name, annotations, ...ownedBy(rollout) }
+      return ns.create(workload('ReplicaSet', tag, metadata, { replicas: 0 }))
+    }
+    await create('current', images.unsigned, '2')
+    await create('older', images.signed, '1')
+    stage.project.write({ policies: [stage.policy('signed')], cluster: { context: 'prod-eu' } })
+    const { code, found, report } = await audit('countersign audit')
+    expect({ code, found }).toEqual({ code: 1, found: [['Rollout web fail 0']] })
+    expect(report.clusters[0]?.workloads).toMatchObject([
+      { uid: rollout.metadata.uid, isIdle: true, findings: [{ template: { name: 'current' } }] },
+    ])
+    await ns.kubectl('annotate --overwrite replicaset/older rollout.argoproj.io/revision=3')
+    expect(await audit('countersign audit')).toMatchObject({ code: 0, found: [[]] })
     await deleteWorkloads()
   })
 

@@ -1,43 +1,10 @@
-import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, testVariants } from '#test/runner/variants.ts'
-import {
-  imagesOf,
-  type KubeObject,
-  ownedBy,
-  pod,
-  type Workload,
-  workload,
-} from './parts/objects.ts'
+import { imagesOf, ownedBy, pod, type Workload, workload } from './parts/objects.ts'
 import { DENIED, matching, UNSIGNED } from './parts/policies.ts'
+import { defineRollouts, ROLLOUT } from './parts/rollouts.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
-import { succeeded } from './parts/workspace.ts'
-
-/** The custom resource of an operator that rolls out workloads. */
-const ROLLOUTS = {
-  apiVersion: 'apiextensions.k8s.io/v1',
-  kind: 'CustomResourceDefinition',
-  metadata: { name: 'rollouts.example.com' },
-  spec: {
-    group: 'example.com',
-    scope: 'Namespaced',
-    names: { kind: 'Rollout', plural: 'rollouts' },
-    versions: [
-      {
-        name: 'v1',
-        served: true,
-        storage: true,
-        schema: { openAPIV3Schema: { type: 'object', properties: { spec: { type: 'object' } } } },
-      },
-    ],
-  },
-}
-const ROLLOUT: KubeObject = {
-  apiVersion: 'example.com/v1',
-  kind: 'Rollout',
-  metadata: { name: 'web' },
-  spec: {},
-}
 
 /** Applies a manifest that names a tag, and expects that doing so again would change nothing and does change nothing. */
 async function appliesTwice(kind: Workload, side: 'client' | 'server'): Promise<void> {
@@ -55,17 +22,7 @@ async function appliesTwice(kind: Workload, side: 'client' | 'server'): Promise<
 }
 
 describeCluster('objects that were admitted', () => {
-  beforeAll(async () => {
-    await stage.plane.api(
-      'POST',
-      '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
-      ROLLOUTS,
-    )
-    await vi.waitFor(
-      async () => succeeded(await stage.plane.kubectl('create --dry-run=server -f -', ROLLOUT)),
-      60_000,
-    )
-  })
+  beforeAll(defineRollouts)
 
   describeVariants(['Deny', 'Audit', 'Warn'])('under %s', (action) => {
     installed(() => ({ policies: [stage.policy('signed', { validationActions: [action] })] }))

@@ -34,8 +34,9 @@ import type { Template } from './templates/list.ts'
 import { createPodMutator } from './templates/mutations.ts'
 import { mayTellPodsApart } from './templates/owned-plan.ts'
 import { createPodMaker, isShownBySample, type NextPod } from './templates/pods.ts'
+import { UNKNOWN_REVISION } from './templates/revisions.ts'
 import { addTemplates, type EvaluatedTemplate } from './templates/workloads.ts'
-import { addWarnings } from './warnings.ts'
+import { addWarnings, type OwnedWarning } from './warnings.ts'
 import { markNew } from './what-if.ts'
 import { type EvaluatedPod, groupByOwner } from './workloads.ts'
 
@@ -66,7 +67,10 @@ export async function auditCluster(
   )
   const running = groupByOwner(pods)
   const stored = objects ? addObjects(running, validated, objects) : running
-  const workloads = addWarnings(addTemplates(stored, templates), warnings)
+  const workloads = addWarnings(addTemplates(stored, templates), [
+    ...warnings,
+    ...warnOfUnknownRevisions(contents, run),
+  ])
   const digests = await checkDigests({ pods, templates: next }, shared.plan, run.ports)
   const { unlisted, notInDump } = contents
   const ofTemplates = templates.flatMap((each) => [each, ...each.validated])
@@ -85,6 +89,14 @@ export async function auditCluster(
     ...(shared.plan.policies.size > 0 && { coverage: getCoverage(pods, run) }),
     ...(unusedPolicies.length > 0 && { unusedPolicies }),
   }
+}
+
+function warnOfUnknownRevisions({ unknownRevisions }: Contents, run: AuditRun): OwnedWarning[] {
+  return unknownRevisions.flatMap((each) => {
+    const exclusion = run.findExclusion(each.namespace)
+    const isCovered = !exclusion || isEvaluatedAnyway(exclusion, run.isWhatIf)
+    return isCovered ? { ...each, warning: UNKNOWN_REVISION } : []
+  })
 }
 
 function listPolicies({ policies }: AuditPlan) {

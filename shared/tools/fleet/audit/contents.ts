@@ -22,6 +22,7 @@ export interface Contents {
   unlisted: readonly UnlistedResource[]
   /** The workload resources that could not be listed, so that their templates are unknown. */
   templateGaps: ListedTemplates['gaps']
+  unknownRevisions: ListedTemplates['unknownRevisions']
   notInDump: readonly string[]
   namespaces: Namespaces
   findTopOwner: (pod: Owned) => Owner
@@ -47,7 +48,8 @@ export async function listContents(
   const needsTemplates = policies.length > 0 || cluster.needsNextPods
   const readTemplates = needsTemplates ? reserveTemplates(source, finished, options) : undefined
   const readOwners = reserveOwners(source)
-  const { templates = [], gaps = [], notInDump = [] } = (await readTemplates?.(pods)) ?? {}
+  const read = await readTemplates?.(pods)
+  const { templates = [], gaps = [], notInDump = [], unknownRevisions = [] } = read ?? {}
   const findTopOwner = await readOwners()
   const namespaces = await Namespaces.list(source)
   const listed = await finishObjects?.()
@@ -61,6 +63,7 @@ export async function listContents(
     objects,
     unlisted,
     templateGaps: gaps,
+    unknownRevisions,
     notInDump,
     namespaces,
     findTopOwner,

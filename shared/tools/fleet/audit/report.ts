@@ -191,7 +191,8 @@ export interface AuditedWorkload {
  * `untagged-digest`: no tag points to a digest that new Pods need. `unchecked-digest`: the audit
  * could not find out whether such a digest exists and has a tag. `moved-tag`: Pods got a digest from
  * the digest map that their tag no longer points to. `unchecked-tag`: the audit could not resolve
- * such a tag.
+ * such a tag. `unknown-revision`: a custom workload has no replicas, and its current ReplicaSet
+ * cannot be told.
  */
 export type AuditWarningType =
   | 'operator-tag'
@@ -199,6 +200,7 @@ export type AuditWarningType =
   | 'unchecked-digest'
   | 'moved-tag'
   | 'unchecked-tag'
+  | 'unknown-revision'
 
 export interface AuditWarning {
   type: AuditWarningType

@@ -56,6 +56,38 @@ const ZERO = { replicas: 0 }
 const child = (name: string, is: 'good' | 'bad', spec = {}, metadata = {}) =>
   workload('ReplicaSet', name, is, { ...of('Deployment', 'web'), spec, metadata })
 
+/** A ReplicaSet of the custom workload `canary`. */
+function revision(number: string, is: 'good' | 'bad', options: Options = {}, kind = 'Rollout') {
+  const annotations = { 'rollout.argoproj.io/revision': number }
+  return workload('ReplicaSet', `canary-${is}`, is, {
+    owner: ['argoproj.io/v1alpha1', kind, 'canary'],
+    spec: ZERO,
+    metadata: { annotations },
+    ...options,
+  })
+}
+
+test.each<[string, object[], string[]]>([
+  ['no revisions', [revision('', 'bad'), revision('', 'good')], ['unknown-revision']],
+  ['one revision missing', [revision('2', 'bad'), revision('', 'good')], ['unknown-revision']],
+  ['equal revisions', [revision('2', 'bad'), revision('2', 'good')], ['unknown-revision']],
+  ['a highest revision', [revision('1', 'bad'), revision('2', 'good')], []],
+  [
+    'no revisions in an excluded namespace',
+    (['bad', 'good'] as const).map((is) => revision('', is, { namespace: 'kube-system' })),
+    [],
+  ],
+])(
+  'an idle custom workload with %s is warned of only if its next Pod is unknown',
+  async (_, objects, expected) => {
+    const { found, workloads } = await audit([goodPod(), ...objects])
+    expect(found).toEqual([0])
+    expect(workloads.flatMap(({ warnings = [] }) => warnings.map(({ type }) => type))).toEqual(
+      expected,
+    )
+  },
+)
+
 describe.each<[string, Setup]>([
   ['an image policy', {}],
   ['a ValidatingPolicy', { policies: [team()] }],
@@ -89,6 +121,18 @@ describe.each<[string, Setup]>([
       [workload('Deployment', 'web', 'good', { spec: ZERO }), child('web-1', 'bad', ZERO)],
       [0],
     ],
+    ['a custom workload without replicas fails', [revision('', 'bad')], ['canary fail', 1]],
+    [
+      'the highest revision of an idle Rollout fails',
+      [revision('10', 'bad'), revision('9', 'good')],
+      ['canary fail', 1],
+    ],
+    [
+      'a revision without replicas does not count beside one that has some',
+      [revision('2', 'bad'), revision('1', 'good', { spec: { replicas: 1 } })],
+      [0],
+    ],
+    ['an Experiment that has ended does not count', [revision('1', 'bad', {}, 'Experiment')], [0]],
     [
       'a finished Job is not judged',
       [

@@ -7,7 +7,7 @@ import { fieldAt, listAt, objectAt, stringAt } from '../../../../json/fields.ts'
 import { canonicalJson } from '../../../../json/write.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { jobLabels, TEMPLATE_GENERATION } from '../../../apiserver/kinds/strategy/workloads.ts'
-import { grouped } from '../../../grouped.ts'
+import { grouped, groupsOf } from '../../../grouped.ts'
 import { REVISION_LABEL } from '../../../webhook/digest-map/format.ts'
 import { hasJobEnded } from '../objects/stored.ts'
 import { getOwnerKey } from '../owners.ts'
@@ -16,6 +16,7 @@ import type { UnlistedResource } from '../report.ts'
 import { formatResource, WORKLOAD_RESOURCES } from '../resources.ts'
 import type { SharedSource } from '../shared-source.ts'
 import { type FinishedPods, findInjected, type InjectedPod, listFinished } from './finished.ts'
+import { findCurrentRevision, mayBeScaledByOperator } from './revisions.ts'
 
 /** The labels that a controller adds to the template that it copies from its owner. */
 const ADDED_LABELS = ['pod-template-hash', ...Object.keys(jobLabels('', ''))]
@@ -53,6 +54,8 @@ export interface Template extends Workload {
 
 export interface ListedTemplates {
   templates: Template[]
+  /** The custom owners without replicas whose current ReplicaSet cannot be told. */
+  unknownRevisions: Pick<Workload, 'namespace' | 'owner'>[]
   gaps: Omit<UnlistedResource, 'policies'>[]
   /** The resources of which a dump has no object. */
   notInDump: string[]
@@ -81,12 +84,13 @@ export function reserveTemplates(
       const isKept =
         !isOld(workload) ||
         paused.has(owner) ||
+        mayBeScaledByOperator(item) ||
         (idle.has(owner) && idle.get(owner) === getTemplateKey(workload))
       return mayMakePods(item) && isKept ? [workload] : []
     }),
   }))
   return async (pods) => {
-    const listed: Omit<ListedTemplates, 'templates'> = { gaps: [], notInDump: [] }
+    const listed: Pick<ListedTemplates, 'gaps' | 'notInDump'> = { gaps: [], notInDump: [] }
     const workloads: Workload[][] = []
     for (const { kind, resource, read } of readers) {
       try {
@@ -101,11 +105,18 @@ export function reserveTemplates(
         listed.gaps.push({ resource, ...explainFailure(resource, thrown, options) })
       }
     }
-    const templates = chooseTemplates(workloads.flat(), pods).map((template) => {
+    const owners = groupsOf(workloads.flat(), ({ namespace, owner }) =>
+      getOwnerKey(namespace, owner),
+    ).map((own) => ({ ...own[0], current: dropOld(own) }))
+    const unknownRevisions = owners
+      .filter(({ current }) => current.length === 0)
+      .map(({ namespace, owner }) => ({ namespace, owner }))
+    const byOwner = owners.map(({ current }) => current)
+    const templates = chooseTemplates(byOwner, pods).map((template) => {
       const finished = newest.size > 0 && !template.sample && newest.get(getInjectionKey(template))
       return finished && finished.injected.length > 0 ? { ...template, finished } : template
     })
-    return { ...listed, templates }
+    return { ...listed, templates, unknownRevisions }
   }
 }
 
@@ -174,7 +185,7 @@ function explainFailure(
  * Merges the equal templates of a top owner. Each is attributed to the workload that is highest in
  * the chain of owners, such as the Deployment and not its ReplicaSet.
  */
-function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPod[]): Template[] {
+function chooseTemplates(byOwner: readonly Workload[][], pods: readonly ListedPod[]): Template[] {
   const podsByOwner = grouped(pods, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   const findPods = (workload: Workload) =>
     (podsByOwner.get(getOwnerKey(workload.namespace, workload.self)) ?? []).filter((pod) =>
@@ -185,9 +196,8 @@ function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPo
     const revision = stringAt(pod?.owned, 'metadata', 'labels', REVISION_LABEL)
     return { self: workload.self, revision }
   }
-  const byOwner = grouped(workloads, ({ namespace, owner }) => getOwnerKey(namespace, owner))
-  return [...byOwner.values()].flatMap((own) =>
-    [...grouped(dropOld(own), getTemplateKey).values()].map((same) => ({
+  return byOwner.flatMap((own) =>
+    groupsOf(own, getTemplateKey).map((same) => ({
       ...same[0],
       sample: same.flatMap(findPods).find(({ isEdited }) => !isEdited),
       makers: same.map(toMaker),
@@ -196,15 +206,20 @@ function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPo
 }
 
 /**
- * Drops the ReplicaSets that are scaled to zero. The newest is kept if no other remains, because a
- * paused Deployment would scale that one up.
+ * Drops the ReplicaSets that are scaled to zero. If no other remains, the one that would be scaled up
+ * is kept: the newest of a paused Deployment, or the current one of a custom owner, if that is known.
  */
 function dropOld(workloads: readonly Workload[]): Workload[] {
   const kept = workloads.filter((each) => !isOld(each))
   if (kept.some(({ self }) => self.kind === 'ReplicaSet')) return kept
+  const old = workloads.filter(isOld)
+  if (old.some(({ object }) => mayBeScaledByOperator(object))) {
+    const current = findCurrentRevision(old)
+    return current ? [...kept, current] : kept
+  }
   const getTime = ({ object }: Workload) =>
     Date.parse(stringAt(object, 'metadata', 'creationTimestamp')) || 0
-  const newestFirst = workloads.filter(isOld).sort((a, b) => getTime(b) - getTime(a))
+  const newestFirst = old.sort((a, b) => getTime(b) - getTime(a))
   return [...kept, ...newestFirst.slice(0, 1)]
 }
 
