@@ -12,7 +12,16 @@ import {
   UNCOVERED,
 } from './parts/digest-map.ts'
 import type { Outage } from './parts/functions.ts'
+import {
+  FLUX_CONTROLLERS,
+  FLUX_NAMESPACE,
+  installFlux,
+  listControllersInStatus,
+  listNamedControllers,
+  listRefusedControllers,
+} from './parts/gitops-pods.ts'
 import type { KubeObject } from './parts/objects.ts'
+import { isMissing } from './parts/programs.ts'
 import type { Image } from './parts/registry.ts'
 import { describeCluster, images, stage } from './parts/suite.ts'
 import { follow } from './parts/verified-list/guide.ts'
@@ -201,6 +210,18 @@ function testMap(): void {
     expect((await shop.sendAsRefresh('PUT', MAP_ROLE, role)).code).toBe(200)
   })
 
+  test.skipIf(isMissing('flux'))(
+    "status names Flux's Pods until a refresh has listed them",
+    async () => {
+      await installFlux()
+      expect(await listRefusedControllers()).toEqual(FLUX_CONTROLLERS)
+      expect(await listControllersInStatus()).toEqual(FLUX_CONTROLLERS)
+      await shop.refresh()
+      expect(await listRefusedControllers()).toEqual([])
+      expect(await listControllersInStatus()).toEqual([])
+    },
+  )
+
   test('a revoked image leaves the map with its entry', async () => {
     const { revoked } = running
     const listTags = async () => (await shop.readMap()).map(({ tag }) => tag)
@@ -233,6 +254,35 @@ function testMap(): void {
     for (const where of [MAP_ROLE, POLICY, BINDING])
       expect((await stage.plane.send('GET', where)).code).toBe(404)
   })
+
+  test.skipIf(isMissing('flux'))(
+    "without the list, Flux's Pods are named until their namespace is excluded",
+    FULL_ONLY,
+    async () => {
+      const { project } = stage
+      const release = async (webhooks: object) => {
+        const cluster = { pin: 'pods', webhooks: { caFile: 'ca.pem', ...webhooks } }
+        project.write({ policies: [stage.policy('signed')], defaults: '0.7', cluster })
+        await project.deploy()
+        await project.countersign('sync')
+        await stage.neighbours.inForce()
+        const named = await listControllersInStatus()
+        const { stdout } = await project.countersign('clusters add prod-eu --yes -o json')
+        return [named, listNamedControllers(stdout), await listRefusedControllers()]
+      }
+      expect(await release({})).toEqual([FLUX_CONTROLLERS, FLUX_CONTROLLERS, FLUX_CONTROLLERS])
+      const term = {
+        key: 'kubernetes.io/metadata.name',
+        operator: 'NotIn',
+        values: [FLUX_NAMESPACE],
+      }
+      expect(await release({ namespaceSelector: { matchExpressions: [term] } })).toEqual([
+        [],
+        [],
+        [],
+      ])
+    },
+  )
 }
 
 if (SERVER_MINOR >= DIGEST_MAP_MINOR) describeCluster('the digest map', testMap)

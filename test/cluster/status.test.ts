@@ -30,8 +30,8 @@ const RUNNING = '/api/v1/namespaces/default/pods'
 const ANY_TOKEN = new RegExp(Object.values(TOKENS).join('|'))
 const OPEN = { webhooks: { forceIgnore: true } }
 
-/** This machine does not trust the certificate, and the login of a sync may not list Pods. */
-const USUAL_NOTES = ['certificate', 'policy-not-tried']
+/** This machine does not trust the certificate, and the login of a sync may not list Pods or workloads. */
+const USUAL_NOTES = ['certificate', 'policy-not-tried', 'gitops-unread']
 
 const GUIDE = readFileSync(new URL('../../docs/guides/status.md', import.meta.url), 'utf8')
 
@@ -287,8 +287,9 @@ describe.skipIf(MISSING.length > 0)('status', () => {
         await fleet.one.api('GET', '/api/v1/pods').then((text) => JSON.parse(text).items),
       ])
     const [, script = '', shown = ''] = /```sh\n(.*?)```\n\n```text\n(.*?)```/s.exec(GUIDE)!
-    // The guide's reader may list Pods, and a sync may not.
-    const viewer = 'clusterrolebinding viewer --clusterrole system:node --user sync'
+    // The guide's reader may list Pods and workloads, and a sync may not.
+    const viewer =
+      'clusterrolebinding viewer --clusterrole system:kube-controller-manager --user sync'
     const members = [fleet.one, fleet.two]
     for (const each of members) succeeded(await each.kubectl(`create ${viewer}`))
     onTestFinished(async () => {

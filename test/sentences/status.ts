@@ -13,6 +13,8 @@ export const STATUS_SAYS = {
     `policy ${policy} cannot verify ${subject}.* cannot read from ${host}`,
   laterWebhook: (name: string, image: string) =>
     new RegExp(`the webhook ${name} of \\S+ is called after .* to ${image} in a dry run`),
+  gitOpsBlocked: (tool: string, namespace: string) =>
+    `these workloads of ${tool} in namespace ${namespace} would get no new Pods while the functions are down: `,
   accessDenied: 'access denied',
   correctPassword: 'correct its password',
   rejectsAll: (policy: string, count: number) =>

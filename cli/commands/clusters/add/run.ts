@@ -22,6 +22,7 @@ import { type Entry, preview, readDocument } from '../entries.ts'
 import { planLogin } from './accounts.ts'
 import { describeCluster, describeExclusions } from './describe.ts'
 import { inheritSettings, listChanges, type Wanted } from './entry.ts'
+import { warnOfGitOpsPods } from './gitops-pods.ts'
 import { describeLogins } from './logins.ts'
 import { type Selected, selectClusters } from './select.ts'
 import { type AddFlags, listWantedLogins } from './types.ts'
@@ -157,6 +158,7 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
   for (const word of listWantedLogins(flags)) steps.push(await planLogin(plan, job, word))
   const list = await planList(plan, job)
   steps.push(list.step)
+  plan.warnings.push(...(await warnOfGitOpsPods(job)))
   // A deployed controller may not know `replacements.tags` yet, and would remove the twins.
   const isControllerBehind = list.createsMap && cluster.controller !== undefined
   if (

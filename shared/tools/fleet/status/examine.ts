@@ -3,7 +3,9 @@ import { toAdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
+import { noteGitOpsPods } from '../gitops-pods/problems.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
+import { getWebhooks } from '../inspect/cluster/objects.ts'
 import { notePlatform, noteVersion } from '../inspect/cluster/platform.ts'
 import {
   describeBreakGlass,
@@ -177,7 +179,16 @@ async function checkRunningPods(
   const endsTheTest = ({ type }: Problem) =>
     type === 'functions-down' || type === 'functions-too-old' || type === 'other-cluster'
   if (comparison.problems.some(endsTheTest)) return {}
-  return examineRunningPods(run, { ...known, outcomes: comparison.outcomes })
+  const found = await examineRunningPods(run, { ...known, outcomes: comparison.outcomes })
+  return { ...found, problems: [...found.problems, ...(await checkGitOpsPods(run, known))] }
+}
+
+/** It reads nothing in a cluster where an outage stops nothing, as during a trial. */
+async function checkGitOpsPods(run: Run, { wanted, stored }: Omit<Known, 'outcomes'>) {
+  const hasClosed = wanted.flatMap(getWebhooks).some((each) => each.failurePolicy !== 'Ignore')
+  if (!hasClosed && !run.cluster.imageReview) return []
+  const read = async () => ({ ...run, stored })
+  return noteGitOpsPods({ ...run, update: run.commands.update, read })
 }
 
 /** Sends the dry-run Pod. If a webhook fails open, a direct call finds out why. */

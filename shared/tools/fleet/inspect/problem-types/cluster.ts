@@ -58,6 +58,18 @@ export const CLUSTER_PROBLEMS = {
     meaning: 'A namespace has the break-glass label',
     advice: 'Remove the label',
   },
+  'gitops-blocked': {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning: 'Workloads of Argo CD or Flux would get no new Pods while the functions are down',
+    advice:
+      '[Use the verified list, or exclude their namespace](docs/guides/outage.md#keep-argo-cd-and-flux-running)',
+  },
+  'gitops-unread': {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning:
+      'It is unknown whether the cluster has such workloads, or whether they would come back',
+    advice: 'Use a login that may list workloads and Pods',
+  },
   'cluster-unread': {
     ...about('webhooks', ['unknown'], 'plain'),
     meaning:

@@ -46,7 +46,7 @@ export interface ListLookup {
  * files describe.
  */
 export async function createListLookup(
-  { client, listConditions }: Listing,
+  { client, listConditions }: Pick<Listing, 'client' | 'listConditions'>,
   clock: ListClock,
   next?: readonly Entry[],
 ): Promise<ListLookup> {
