@@ -52,7 +52,7 @@ export function markFollowedTags(
     const followedTags = pinned
       .filter((each) =>
         group.hasCustomController
-          ? pod.hasOutcomes && !named.has(each.image)
+          ? pod.mayHaveAddedDigests && !named.has(each.image)
           : followsTag(each, own, cluster),
       )
       .map(({ image }) => image)

@@ -40,7 +40,7 @@ export interface ListedPod extends Owned {
   /** A controller would create another Pod in its place. */
   isReplaced: boolean
   /** Mutate or the digest map may have added the digests of its images. */
-  hasOutcomes: boolean
+  mayHaveAddedDigests: boolean
   /** The stored Pod. It is kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
   /**
@@ -90,7 +90,7 @@ export async function listPods(
       mappedImages: listMappedImages(stored),
       isEdited: isEdited(stored),
       isReplaced: findReplacer(stored) !== undefined,
-      hasOutcomes: mayHaveAddedDigests(stored),
+      mayHaveAddedDigests: mayHaveAddedDigests(stored),
       ...readOwned(stored, pod.namespace),
       stored: isNeeded ? readObject(stored, PODS) : undefined,
       owned: keepOwned?.(pod),
