@@ -9,13 +9,6 @@ import { grouped } from '../../grouped.ts'
 import { openNativePolicies } from '../native/open.ts'
 import { MUTATING_KIND } from '../native/read.ts'
 import { AttestorTally } from './attestors.ts'
-import {
-  type AuditRun,
-  type ClusterOptions,
-  evaluatePods,
-  evaluateTemplates,
-  startRun,
-} from './cluster.ts'
 import { type AuditTarget, getAddedTerms, openSource } from './fleet.ts'
 import { type Listing, listCluster } from './listing.ts'
 import { getOwnerKey } from './owners.ts'
@@ -27,7 +20,9 @@ import { listImages, readImages } from './pod-images.ts'
 import type { PodFinding } from './report.ts'
 import { formatResource, type ObjectSource, WORKLOAD_RESOURCES } from './resources.ts'
 import { listRestartImages } from './restart.ts'
+import { type AuditRun, type ClusterOptions, startRun } from './run.ts'
 import { createPodMutator } from './templates/mutations.ts'
+import { evaluatePods, evaluateTemplates } from './verdicts.ts'
 import { ignoreBackground } from './what-if.ts'
 
 /** A Pod that a cluster may be asked to admit, and what the what-if has found about it. */

@@ -1,0 +1,95 @@
+import pLimit from 'p-limit'
+import { withOwnListeners } from '../../../timeout.ts'
+import type { NativeAdmission } from '../native/admission.ts'
+import type { AttestorTally } from './attestors.ts'
+import type { Exclusion } from './coverage.ts'
+import type { DigestPorts } from './digests/check.ts'
+import { CONCURRENT_PODS, createPodEvaluator, type PodVerdict } from './evaluate-pod.ts'
+import { getNativeMutations, type Listing, type ListingOptions, toRunPorts } from './listing.ts'
+import { dropNeedlessSkips } from './needless-skips.ts'
+import { createObjectEvaluator } from './objects/evaluate.ts'
+import type { StoredObject } from './objects/stored.ts'
+import type { SharedPlan } from './plans.ts'
+import type { PodGroup } from './pod-groups.ts'
+import type { AuditedCluster } from './policies.ts'
+import { markNew } from './what-if.ts'
+
+export interface ClusterOptions extends DigestPorts, ListingOptions {
+  tally: AttestorTally
+}
+
+/** What the evaluations of Pods, templates and other objects share. */
+export interface AuditRun {
+  cluster: AuditedCluster
+  shared: SharedPlan
+  ports: ClusterOptions
+  native: NativeAdmission | undefined
+  isWhatIf: boolean
+  findExclusion: (namespace: string) => Exclusion | undefined
+  evaluateGroup: (group: PodGroup) => Promise<PodVerdict>
+  evaluateReviewed: AuditRun['evaluateGroup'] | undefined
+  evaluateObject: (object: StoredObject) => Promise<PodVerdict>
+  evaluateByImages: AuditRun['evaluateObject']
+}
+
+export async function startRun(listing: Listing, options: ClusterOptions): Promise<AuditRun> {
+  const { cluster, shared } = listing
+  const { namespaces } = listing.contents
+  const ports = toRunPorts(listing, options)
+  const exclusions = new Map<string, Exclusion | undefined>()
+  const findExclusion = (namespace: string) => {
+    if (!exclusions.has(namespace))
+      exclusions.set(namespace, namespaces.findExclusion(namespace, cluster))
+    return exclusions.get(namespace)
+  }
+  const createEvaluator = ({ plan, current }: SharedPlan['owned']) =>
+    createObjectEvaluator(plan, current, {
+      ...ports,
+      signal: withOwnListeners(ports.signal),
+      onTurn: () => options.onProgress?.('evaluated', 0),
+    })
+  return {
+    cluster,
+    shared,
+    ports,
+    native: getNativeMutations(listing),
+    isWhatIf: shared.current !== undefined,
+    findExclusion,
+    evaluateGroup: createGroupEvaluator(shared, ports),
+    evaluateReviewed: await createReviewEvaluator(cluster, ports),
+    evaluateObject: createEvaluator(shared.objects),
+    evaluateByImages: createEvaluator(shared.owned),
+  }
+}
+
+/** Returns a function that evaluates each group once. */
+function createGroupEvaluator({ plan, current, share }: SharedPlan, options: ClusterOptions) {
+  const evaluate = dropNeedlessSkips(plan, (each) => createPodEvaluator(each, options))
+  const before = current && { plan: current, evaluate: createPodEvaluator(current, options) }
+  const limit = pLimit(CONCURRENT_PODS)
+  const verdicts = new Map<PodGroup, Promise<PodVerdict>>()
+  const evaluateOnce = async (group: PodGroup) => {
+    const { first, current: now = first } = group
+    await options.onProgress?.('evaluated', 0)
+    const verdict = await evaluate(first, group)
+    for (const each of verdict.evidence) options.tally.add(each)
+    if (before === undefined || verdict.findings.length === 0) return verdict
+    const old = await before.evaluate(now, group)
+    return markNew({ plan, verdict }, { plan: before.plan, verdict: old })
+  }
+  return (group: PodGroup) => {
+    const verdict = verdicts.get(group) ?? share(group.key, () => limit(evaluateOnce, group))
+    verdicts.set(group, verdict)
+    return verdict
+  }
+}
+
+/**
+ * ImagePolicyWebhook has no selectors, so its policies also evaluate what the webhooks leave out.
+ */
+async function createReviewEvaluator({ name, reviewed }: AuditedCluster, options: ClusterOptions) {
+  if (reviewed === undefined) return undefined
+  const shared = await options.getPlan({ name, ...reviewed })
+  // The keys of the groups are from another plan, so they mean nothing to other clusters.
+  return createGroupEvaluator({ ...shared, share: (_, evaluate) => evaluate() }, options)
+}
