@@ -8,6 +8,7 @@ import {
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
+import type { OutageForecast } from '#shared/tools/fleet/audit/outage-report.ts'
 import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
 import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import type {
@@ -16,7 +17,6 @@ import type {
   AuditFindingType,
   AuditReport,
   ClusterAudit,
-  OutageForecast,
 } from '#shared/tools/fleet/audit/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'

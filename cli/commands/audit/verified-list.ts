@@ -1,5 +1,5 @@
 import { counted, numberText } from '#shared/numbers.ts'
-import type { OutageForecast, WorkloadGroup } from '#shared/tools/fleet/audit/report.ts'
+import type { OutageForecast, WorkloadGroup } from '#shared/tools/fleet/audit/outage-report.ts'
 
 /** Says how many workloads would get new Pods in an outage, and whether the list was unreadable. */
 export function describeCount(forecast: OutageForecast): string[] {

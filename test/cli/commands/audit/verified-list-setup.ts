@@ -1,6 +1,6 @@
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
-import type { OutageForecast } from '#shared/tools/fleet/audit/report.ts'
+import type { OutageForecast } from '#shared/tools/fleet/audit/outage-report.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
 import { keyAttestor, POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'

@@ -1,5 +1,5 @@
 import { expect, onTestFinished } from 'vitest'
-import type { OutageForecast } from '#shared/tools/fleet/audit/report.ts'
+import type { OutageForecast } from '#shared/tools/fleet/audit/outage-report.ts'
 import { replacing } from '#test/fakes/native-policies.ts'
 import { stage } from '../suite.ts'
 import { hardened, owned } from './objects.ts'
