@@ -93,27 +93,34 @@ async function applyListObjects(world: World, argo: Argo): Promise<void> {
   await refresh()
 }
 
-function releasePinned(argo: Argo, image: string) {
+/** Releases a pinned Deployment with this image, and a bare Pod that names a tag. */
+function releasePinned({ stage }: World, argo: Argo, image: string) {
   const { metadata } = parse(readBlocks('pinning.md', 'Argo CD and Flux', 'yaml')[0])
   const annotations = { 'countersign.dev/pin': 'workloads' }
   const pinned = workload('Deployment', image, { name: 'pinned', annotations })
-  return argo.releaseApp('pinned', [pinned], metadata)
+  const bare = pod(stage.images.signed.tag, { name: 'bare' })
+  return argo.releaseApp('pinned', [pinned, bare], metadata)
 }
 
-async function comparePinned({ stage, shop }: World, argo: Argo): Promise<void> {
+async function comparePinned(world: World, argo: Argo): Promise<void> {
+  const { stage, shop } = world
   const { signed, alsoSigned, unsigned } = stage.images
   const readImages = async () => imagesOf(await shop.get('Deployment', 'pinned'))
   for (const image of [alsoSigned, signed]) {
-    expect(await releasePinned(argo, image.tag)).toMatchObject(APPLIED)
+    expect(await releasePinned(world, argo, image.tag)).toMatchObject(APPLIED)
     expect(await readImages()).toEqual([image.pinned])
   }
-  expect(await releasePinned(argo, unsigned.tag)).toEqual({
+  expect(await releasePinned(world, argo, unsigned.tag)).toEqual({
     isApplied: false,
     message: expect.stringContaining(ADMISSION_SAYS.notSignedBy(ADMISSION_SAYS.projectKey)),
   })
   expect(await argo.readStatus('pinned')).toBe('Unknown')
-  expect(await releasePinned(argo, signed.tag)).toMatchObject(APPLIED)
+  expect(await releasePinned(world, argo, signed.tag)).toMatchObject(APPLIED)
   expect(await readImages()).toEqual([signed.pinned])
+
+  await world.whileDown(() => argo.refresh('pinned'))
+  expect(await argo.readStatus('pinned')).toBe('Unknown')
+  expect(await argo.refresh('pinned')).toMatchObject(APPLIED)
 }
 
 /** The controller is a process here, so stopping it stands for the runbook's `kubectl scale`. */
@@ -140,7 +147,7 @@ async function breakGlass(world: World, argo: Argo): Promise<void> {
 }
 
 async function applyChart(world: World, argo: Argo): Promise<void> {
-  const { workspace, stage, shop } = world
+  const { workspace, stage } = world
   const [diff = '', ...checks] = readBlocks('gitops.md', 'The chart from Git', 'sh')
   const [repository, tag] = stage.images.signed.tag.split(/:(?=\w+$)/)
   world.edit('values.yaml', (values) => values.set('image', { repository, tag }))
@@ -151,8 +158,11 @@ async function applyChart(world: World, argo: Argo): Promise<void> {
     cp values.yaml deploy/project-values.yaml chart/project`)
   const helm = { valueFiles: ['project/values.yaml', 'project/project-values.yaml'] }
   const folder = path.join(workspace.folder, 'chart')
-  expect(await argo.releaseFolder('edge', folder, { source: { helm } })).toMatchObject(APPLIED)
-  const { stdout } = await shop.kubectl('get configmaps -l app.kubernetes.io/instance=edge -o json')
-  expect(stdout).toContain('signed-images')
+  const settings = { source: { helm }, namespace: 'edge' }
+  expect(await argo.releaseFolder('edge', folder, settings)).toMatchObject(APPLIED)
+  const { items } = JSON.parse(await stage.plane.api('GET', '/api/v1/namespaces/edge/configmaps'))
+  expect(items.flatMap(({ data = {} }) => Object.values(data))).toContain(
+    world.read('policies/signed-images.yaml'),
+  )
   await world.follow(checks.join(''))
 }

@@ -26,6 +26,7 @@ interface Application {
 export interface AppSettings {
   annotations?: object
   source?: object
+  namespace?: string
 }
 
 export const PLUGIN: AppSettings = { source: { plugin: { name: 'countersign' } } }
@@ -79,7 +80,8 @@ export async function startArgo(world: World, apply: 'server-side' | 'client-sid
   }
 
   /** Commits the repository's files, and creates the Application unless it exists. */
-  async function commit(name: string, { annotations, source }: AppSettings = {}): Promise<Outcome> {
+  async function commit(name: string, settings: AppSettings = {}): Promise<Outcome> {
+    const { annotations, source, namespace = 'shop' } = settings
     await git('add --all')
     if ((await git('status --porcelain')) !== '')
       await git(`-c user.name=test -c user.email=test@example.com commit --message=${name}`)
@@ -91,7 +93,7 @@ export async function startArgo(world: World, apply: 'server-side' | 'client-sid
       spec: {
         project: 'default',
         source: { repoURL: `file://${inside(REPOSITORY)}`, path: name, ...source },
-        destination: { name: 'in-cluster', namespace: 'shop' },
+        destination: { name: 'in-cluster', namespace },
         syncPolicy: {
           automated: { prune: true, selfHeal: true },
           syncOptions: apply === 'server-side' ? ['ServerSideApply=true'] : [],
