@@ -1,6 +1,6 @@
+import { once } from 'node:events'
 import { existsSync, mkdirSync } from 'node:fs'
 import { connect } from 'node:net'
-import { once } from 'node:events'
 import path from 'node:path'
 import { readBlocks } from '../../cluster/parts/guide.ts'
 import { freePort } from '../../cluster/parts/ports.ts'
