@@ -43,7 +43,7 @@ export async function listRefusedControllers(): Promise<string[]> {
       const { code, text } = await stage.plane.send('POST', where, pod)
       if (code === 201) continue
       expect(text).toContain('failed calling webhook')
-      refused.push(metadata?.labels?.app ?? '')
+      refused.push(set.metadata.name?.replace(/-[^-]+$/, '') ?? '')
     }
     return refused
   })
