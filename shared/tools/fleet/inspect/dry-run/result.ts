@@ -1,6 +1,5 @@
 import { DRY_RUN_POD } from '../../../../admission/dry-run/pod.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { adviseCommit } from '../cluster/gitops-tool.ts'
 import { explainRefusal, readRefusedStatus } from '../functions/gateway-errors.ts'
 import { formatProblem } from '../problems.ts'
 import { DRY_RUN_IMAGE } from './pod.ts'
@@ -29,9 +28,9 @@ export type DryRunResult =
   /** The Pod was admitted, or denied by one of our webhooks, without the functions' warning. */
   | 'unmarked'
 
-function explainFailedCall({ isStatic, tool }: WebhookGroup, refusal = ''): string {
+function explainFailedCall({ isStatic, commit }: WebhookGroup, refusal = ''): string {
   if (refusal.includes('signed by unknown authority')) {
-    const ofStored = tool ? adviseCommit(tool, 'NAME') : 'run `countersign sync`'
+    const ofStored = commit ?? 'run `countersign sync`'
     const update = isStatic ? 'replace the files of the static webhooks' : ofStored
     return ` (the webhooks lack the CA of the endpoint's certificate: name it in webhooks.caFile, and ${update})`
   }

@@ -7,7 +7,7 @@ import type { HashPort } from '../../../../ports.ts'
 import { readReach } from '../../../webhook/reach.ts'
 import { parseWebhookUrl, type WebhookUrl } from '../../../webhook/url.ts'
 import { isTwin } from '../../../webhook/verified-list/twin.ts'
-import { findGitOpsToolOfAny, type GitOpsTool } from '../cluster/gitops-tool.ts'
+import { adviseCommit, findGitOpsToolOfAny } from '../cluster/gitops-tool.ts'
 import { listUrls } from '../cluster/installation.ts'
 import { getWebhooks } from '../cluster/objects.ts'
 import type { OwnReport } from './other-deployments.ts'
@@ -20,8 +20,8 @@ export interface WebhookGroup extends Pick<WebhookUrl, 'phase'> {
   name: string
   webhooks: readonly JsonObject[]
   isStatic?: true
-  /** The GitOps tool that applies the webhooks, if one does. */
-  tool?: GitOpsTool | undefined
+  /** How the webhooks are changed, as an imperative, if a GitOps tool applies them. */
+  commit?: string | undefined
   /**
    * What our functions would report. It is set if the token is unknown, because deployments can
    * then be distinguished only by their reports.
@@ -50,9 +50,11 @@ const GROUPS = Object.entries(POLICY_KINDS)
 
 /** Groups the webhooks of a cluster's stored configurations. */
 export function groupWebhooks(stored: readonly JsonObject[], hash: HashPort): WebhookGroup[] {
-  const callers = new Set(listUrls(stored).map(({ path }) => hashCaller(path, hash)))
+  const urls = listUrls(stored)
+  const callers = new Set(urls.map(({ path }) => hashCaller(path, hash)))
   const names = listNames(stored)
   const tool = findGitOpsToolOfAny(stored)
+  const commit = tool && urls[0] && adviseCommit(tool, urls[0].cluster)
   return GROUPS.flatMap(({ name, phase, scope }) => {
     const webhooks = stored.flatMap(getWebhooks).filter((webhook) => {
       const url = parseWebhookUrl(webhook)
@@ -67,7 +69,7 @@ export function groupWebhooks(stored: readonly JsonObject[], hash: HashPort): We
       name,
       phase,
       webhooks,
-      tool,
+      commit,
       isOwnAnswer: (each: string) => answers.has(each),
       isOwnReport: (each: string) => callers.has(each),
       isOurWebhook: (each: string) => names.has(each),

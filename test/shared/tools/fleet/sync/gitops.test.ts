@@ -64,6 +64,11 @@ test('a sync says nothing of a tool that has applied what the files need', async
   expect([status, warnings.join()]).toEqual(['unchanged', expect.not.stringContaining('Flux')])
 })
 
+test("an unknown CA is mended by a commit of this cluster's files", async () => {
+  const { error } = await sync({ ...ownedBy(FLUX), ...NEW, failure: 'signed by unknown authority' })
+  expect(error).toMatch(/webhooks\.caFile, and generate .*--cluster prod`.*commit them for Flux/)
+})
+
 test('a removal warns that the tool may apply the webhooks again', async () => {
   expect((await sync(ownedBy(FLUX), removeWebhooks)).warnings).toEqual([
     expect.stringMatching(/^Flux may apply/),
