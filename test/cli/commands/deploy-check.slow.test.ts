@@ -63,6 +63,8 @@ interface Scenario {
   isForced?: boolean
   /** The end of the URL of a mutating webhook that the cluster has. Null if its login may not read webhooks. */
   route?: string | null
+  /** Further labels of its configuration. */
+  labels?: Record<string, string>
   obstacle?: string
   /** What the platform says once the traffic has moved. */
   servingInTheEnd?: string
@@ -71,11 +73,15 @@ interface Scenario {
   on?: Partial<Record<'deploy' | 'promote', () => void>>
 }
 
-function toWebhooks(route: Scenario['route']): object[] | null {
+function toWebhooks({ route, labels }: Scenario): object[] | null {
   if (route === null) return null
   const metadata = {
     name: 'mutate.countersign.dev',
-    labels: { 'app.kubernetes.io/managed-by': 'countersign', 'countersign.dev/cluster': 'prod' },
+    labels: {
+      'app.kubernetes.io/managed-by': 'countersign',
+      'countersign.dev/cluster': 'prod',
+      ...labels,
+    },
   }
   const clientConfig = { url: `https://admission.shop.dev/v1/prod/token/${route}` }
   return route === undefined ? [] : [{ metadata, webhooks: [{ name: 'a', clientConfig }] }]
@@ -90,7 +96,7 @@ async function deploy(scenario: Scenario) {
   const { release, folder, configFile, env } = await createProject(
     world,
     running,
-    toWebhooks(scenario.route),
+    toWebhooks(scenario),
   )
   const old = before && { ...(await release('v1', before)).version, ...scenario.serving }
   const { version, config } = await release('v2', after)
@@ -429,6 +435,12 @@ describe('a webhook that names a policy which the new version lacks', () => {
       new RegExp(
         `^error: ${advice}.*\\n${DEPLOY_SAYS.nothingDeployed}. ${DEPLOY_SAYS.serving} the previous`,
       ),
+    ],
+    [
+      'asks for a commit if Flux applies it',
+      () => ({ after: good(), route, labels: { 'kustomize.toolkit.fluxcd.io/name': 'hooks' } }),
+      '1',
+      /name first, .* First, generate .*--cluster prod`.*commit them for Flux/,
     ],
     [
       'stops it under evaluate too, if it is from before evaluate',

@@ -2,6 +2,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
+import { objectAt } from '#shared/json/fields.ts'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
@@ -98,6 +99,19 @@ describe('a token', () => {
       { after: BOTH, prepare: (fleet) => fleet.sync('east', 'lost') },
       0,
       /not caused by this deployment: east: its webhooks have a token that neither/,
+    ],
+    [
+      "that neither version accepts is replaced in Flux's Secret",
+      {
+        after: BOTH,
+        async prepare(fleet) {
+          await fleet.sync('east', 'lost')
+          for (const each of fleet.clusters.east!.webhooks)
+            objectAt(each, 'metadata', 'labels')['kustomize.toolkit.fluxcd.io/name'] = 'hooks'
+        },
+      },
+      0,
+      /neither version accepts: put the newest token into the Secret from which Flux/,
     ],
     [
       'of static webhooks must not be replaced at once',

@@ -3,6 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { objectAt } from '#shared/json/fields.ts'
 import { TOKEN_SAYS } from '#test/sentences/tokens.ts'
 import { countersign } from '../harness.ts'
 import {
@@ -30,6 +31,8 @@ interface Given {
   instead?: 'nothing' | 'an error'
   /** More members of the cluster's entry. */
   more?: string
+  /** Further labels of the webhook configurations. */
+  labels?: Record<string, string>
 }
 
 /** Runs a command about a cluster whose functions do not answer. */
@@ -58,6 +61,7 @@ clusters: [{ name: prod, tokens: ${JSON.stringify(tokens.map(hashOf))}, ${more} 
   await list([applied])
   const printed = await webhooks(['--cluster', 'prod'], { env: { COUNTERSIGN_TOKEN: applied } })
   if (instead === undefined) objects = documents(printed.out)
+  for (const each of objects) Object.assign(objectAt(each, 'metadata', 'labels'), given.labels)
   await list(listed)
   await mkdir(path.join(folder, 'tokens'), { recursive: true })
   if (saved) await writeFile(path.join(folder, 'tokens/prod.token'), saved)
@@ -70,6 +74,8 @@ clusters: [{ name: prod, tokens: ${JSON.stringify(tokens.map(hashOf))}, ${more} 
 }
 
 const LOCKS_OUT = /still have the revoked token, so deploying now locks the cluster out/
+const labels = { 'kustomize.toolkit.fluxcd.io/name': 'hooks' }
+const INTO_SECRET = /put the newest token into the Secret from which Flux's Kustomization hooks/
 const ONLY_NEWER = /from then on only the newer token is accepted/
 
 test.each<[string, string, Given, RegExp]>([
@@ -77,6 +83,7 @@ test.each<[string, string, Given, RegExp]>([
   ['the applied token after a no', '', { applied: OLDER, answer: 'n' }, /nothing was revoked/],
   ['the applied token after a yes', '', { applied: OLDER, answer: 'y' }, LOCKS_OUT],
   ['the applied token with --yes', ' --yes', { applied: OLDER }, LOCKS_OUT],
+  ['the token that Flux has applied', '', { applied: OLDER, labels }, INTO_SECRET],
   ['a token that is not applied', '', { applied: NEWER }, ONLY_NEWER],
   ['an unused newer token', ' --unused', { applied: OLDER }, /that one is still accepted/],
   ['an unused older token', ' --unused', { applied: NEWER }, ONLY_NEWER],
@@ -138,6 +145,7 @@ test.each<[string, Given, RegExp]>([
     { applied: OLDER, listed: [NEWER], saved: NEWER },
     TOKEN_SAYS.webhooksAreRevoked('prod'),
   ],
+  ['Flux applies a revoked token', { applied: OLDER, listed: [NEWER], labels }, INTO_SECRET],
 ])('doctor says that %s', async (_, given, says) => {
   expect(await run('doctor --calls 1', given)).toMatch(says)
 })
