@@ -22,6 +22,8 @@ import { describeApplied, record, runSteps } from './run.ts'
 import type { RemovalOptions, Run, SyncResult } from './types.ts'
 import { ifChanged } from './writer.ts'
 
+const GUIDE = 'docs/guides/gitops.md#webhooks-from-git'
+
 /** What stands in the way of handing one object over, or else the write that does it, if one is needed. */
 type Step = { obstacle: string } | { write?: () => Promise<unknown> }
 
@@ -151,7 +153,7 @@ function listLostParts(object: JsonObject, left: JsonObject): string[] {
  */
 function adviseApplying({ cluster: { name } }: Run, own: readonly JsonObject[]): string {
   const tool = findGitOpsToolOfAny(own)?.name
-  const commit = `Commit what \`countersign webhooks --cluster ${name}\` generates, let ${tool ?? 'your tool'} apply it, and run this again`
+  const commit = `Commit the webhooks with a placeholder for the token (${GUIDE}), let ${tool ?? 'your tool'} apply them, and run this again`
   if (tool === undefined) return commit
   return `${commit}. If Git has those files already, run \`countersign sync --cluster ${name} --take-back\`, let ${tool} apply them once more, and run this again`
 }

@@ -80,7 +80,7 @@ test.each<[string, Scene, RegExp]>([
   ['the cluster has no webhooks', {}, /has no webhooks/],
   ['they are static', { cluster: { webhooks: { flavour: 'static' } } }, /static webhooks/],
   ['a controller syncs', { ...ownedBy(FLUX), cluster: { controller: CONTROLLER } }, /remove clusters\[\].controller.sync/],
-  ['no tool has applied them', ownedBy(OURS), /neither Argo CD nor Flux has applied Mutating.*let your tool apply/],
+  ['no tool has applied them', ownedBy(OURS), /neither Argo CD nor Flux has applied Mutating.*with a placeholder for the token.*let your tool apply/],
   ['Argo CD has left no record', ownedBy(OURS, ARGO), /no record.*--take-back/],
   ['Helm applies on the client', ownedBy(OURS, entry('helm-controller', 'Update')), /needs serverSideApply/],
   ['Git lacks a webhook', appliedOnClient((each) => ({ ...each, webhooks: [] })), /Argo CD has not applied the webhook \S+ of Mutating/],
