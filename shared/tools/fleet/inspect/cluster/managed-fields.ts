@@ -56,11 +56,15 @@ export function takeOverFields(stored: JsonObject): JsonObject[] | undefined {
   return [{ ...own, fieldsV1 }, ...rest]
 }
 
-/** True if a sync owns any of the webhooks or the spec, alone or with others. */
+/**
+ * True if a sync owns any of the webhooks or the spec, alone or with others. The verified list leaves
+ * a configuration without webhooks, and there any field counts.
+ */
 export function isOwnedBySync(stored: JsonObject): boolean {
+  const isEmpty = stored.spec === undefined && objectsAt(stored, 'webhooks').length === 0
   return getEntries(stored)
     .filter(isOwn)
-    .some((entry) => BODY.some((key) => key in objectAt(entry, 'fieldsV1')))
+    .some((entry) => isEmpty || BODY.some((key) => key in objectAt(entry, 'fieldsV1')))
 }
 
 /** Returns the `managedFields` in which `heir`, one of the entries, has all fields of a sync. */

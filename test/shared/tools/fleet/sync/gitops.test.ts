@@ -25,6 +25,16 @@ const ownedBy = (...managedFields: JsonObject[]): Scene => ({
   applied: {},
   edit: (object) => withMetadata(object, { managedFields }),
 })
+/** As under the verified list, the mutating configuration has no webhooks for anybody to own. */
+const sharedWithEmpty: Scene = {
+  applied: {},
+  edit(object) {
+    if (object.kind !== 'MutatingWebhookConfiguration')
+      return withMetadata(object, { managedFields: [OURS, FLUX] })
+    const managedFields = [OURS, FLUX].map((each) => ({ ...each, fieldsV1: { 'f:metadata': {} } }))
+    return withMetadata({ ...object, webhooks: [] }, { managedFields })
+  },
+}
 const appliedOnClient = (inGit: (object: JsonObject) => JsonObject): Scene => ({
   applied: {},
   edit: (object) =>
@@ -53,6 +63,7 @@ test.each<[string, Scene, string, RegExp]>([
   ['leaves a new token to the tool', { ...ownedBy(FLUX), ...NEW, cluster: { tokens: [TOKEN, ROTATED].map(hashOf) }, options: { token: ROTATED, mode: 'check' } }, 'drift', /newest token into the Secret/],
   ['takes them over without the default', { ...ownedBy(FLUX), ...CHANGED }, 'failed', /takes the webhooks over from Flux.*--hand-over/],
   ['writes webhooks that it shares', { ...ownedBy(OURS, FLUX), ...CHANGED, ...NEW }, 'failed', /both sync and Flux.*--hand-over/],
+  ['writes them beside an empty configuration too', { ...sharedWithEmpty, ...NEW }, 'failed', /both sync and Flux.*--hand-over/],
   ['would take back what is up to date', { ...ownedBy(ARGO), ...NEW, options: { mode: 'dry-run', takesBack: true } }, 'drift', /Argo CD must stop applying.*pruning/],
 ])('a sync %s', async (_, scene, status, warning) => {
   const result = await sync({ ...scene, ...NO_WRITES })
