@@ -7,7 +7,7 @@ import {
   type GitOpsTool,
 } from './cluster/gitops-tool.ts'
 import { isOwnedBySync } from './cluster/managed-fields.ts'
-import { describeObject } from './cluster/objects.ts'
+import { describeObject, findObject } from './cluster/objects.ts'
 import { listStuck } from './cluster/stuck-entries.ts'
 import { type Commands, fail, note, type Problem } from './problems.ts'
 import { isStaticCluster } from './static-webhooks.ts'
@@ -64,4 +64,15 @@ export function listGitOpsProblems(
 /** Says, as an imperative, how webhooks from Git get another token. Their files have a placeholder. */
 export function adviseToken(tool: GitOpsTool): string {
   return `put the newest token into the Secret from which ${describeGitOpsTool(tool)} fills the webhooks' placeholder`
+}
+
+/**
+ * Returns what to add to the advice of a commit if the files no longer have an object that the tool
+ * has applied. Neither tool prunes unless it is told to, and no further commit would help.
+ */
+export function advisePruning({ stored, wanted }: Omit<Comparison, 'unstated'>): string {
+  const dropped = stored.filter((each) => findGitOpsTool(each) && !findObject(wanted, each))
+  const tool = findGitOpsToolOfAny(dropped)
+  if (tool === undefined) return ''
+  return `. If ${tool.name} does not prune, wait until it has applied them, and then delete ${dropped.map(describeObject).join(', ')}`
 }

@@ -11,7 +11,7 @@ import {
   listDenyingWebhooks,
   PAUSED_ANNOTATION,
 } from '../inspect/cluster/objects.ts'
-import { adviseToken, listGitOpsProblems } from '../inspect/gitops-problems.ts'
+import { advisePruning, adviseToken, listGitOpsProblems } from '../inspect/gitops-problems.ts'
 import { PROBLEM_TYPES } from '../inspect/problem-types.ts'
 import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
 import { describeSecondSet } from '../inspect/static-problems.ts'
@@ -45,6 +45,8 @@ export function examineWebhooks(
   const drifted = changes.filter(({ action }) => action !== 'create')
   const opened = findOpened(stored, wanted)
   const isRevoked = listed === undefined
+  // Files that were generated with flags may have what the config alone does not ask for.
+  const pruning = unstated.length > 0 ? '' : advisePruning({ stored, wanted })
   const problems = [
     missing.length > 0 &&
       fail('webhooks-missing', `missing in the cluster: ${listObjects(missing)}`, fix),
@@ -66,7 +68,7 @@ export function examineWebhooks(
       fail(
         'webhooks-drifted',
         `these objects differ from your files: ${listObjects(drifted)}`,
-        tool ? fix : `${fix} (add --dry-run to see the difference first)`,
+        tool ? fix + pruning : `${fix} (add --dry-run to see the difference first)`,
       ),
     ...(tool ? listGitOpsProblems(tool, { stored, wanted, unstated }, commands) : []),
     ...stored.filter(isPaused).map((object) => describePause(object, kubectl)),

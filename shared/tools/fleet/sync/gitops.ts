@@ -12,7 +12,7 @@ import {
 import { listUrls } from '../inspect/cluster/installation.ts'
 import { isOwnedBySync } from '../inspect/cluster/managed-fields.ts'
 import { findObject } from '../inspect/cluster/objects.ts'
-import { adviseToken } from '../inspect/gitops-problems.ts'
+import { advisePruning, adviseToken } from '../inspect/gitops-problems.ts'
 import { describeTransfer, patchMetadata } from './ownership.ts'
 import { record } from './run.ts'
 import type { Plan, SyncResult, SyncRun } from './types.ts'
@@ -39,7 +39,7 @@ export function leaveToTool(run: SyncRun, plan: Plan, result: SyncResult): boole
     const commit = adviseChange(tool, plan, name)
     warn(
       isLeft
-        ? `${tool.name} manages the webhooks, so sync does not write them: ${commit}. To let sync write them from now on, run ${takeBack}`
+        ? `${tool.name} manages the webhooks, so sync does not write them: ${commit}${advisePruning(plan)}. To let sync write them from now on, run ${takeBack}`
         : `sync takes the webhooks over from ${tool.name}, which may undo this change and can then no longer remove a webhook: ${commit}. Once they are applied, run ${handOver}`,
     )
     return isLeft

@@ -138,6 +138,12 @@ test('status advises a commit, a removal after it, and handing over', () => {
   })
 })
 
+test('status names an object that a commit removes only by pruning', () => {
+  expect(examine(withMetadata(ARGO, { name: 'old' }))['fail webhooks-drifted']).toMatch(
+    /If Argo CD does not prune, .* delete MutatingWebhookConfiguration old$/,
+  )
+})
+
 test('status says nothing of a second manager once the webhooks are handed over', () => {
   expect(examine(withEntry(RECORDED.Flux, 'countersign'))).not.toHaveProperty(
     'note webhooks-shared',

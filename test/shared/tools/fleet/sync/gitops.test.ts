@@ -59,6 +59,7 @@ const CONTROLLER = { server: 'https://cluster.test', tokenEnv: 'KUBE', sync: tru
 test.each<[string, Scene, string, RegExp]>([
   ['leaves outdated webhooks to the tool', { ...ownedBy(FLUX), ...CHANGED, ...NEW }, 'drift', /Flux manages the webhooks.*commit them.*--take-back/],
   ['leaves them as the controller too', { ...ownedBy(FLUX), ...CHANGED, ...NEW, options: { isController: true } }, 'drift', /Flux manages the webhooks/],
+  ['names what a commit removes only by pruning', { ...ownedBy(FLUX), applied: { webhooks: { companion: true, forceIgnore: true } }, cluster: { webhooks: { companion: false, forceIgnore: false } }, ...NEW }, 'drift', /If Flux does not prune, .* delete ValidatingAdmissionPolicy /],
   ['says so in a preview', { ...ownedBy(FLUX), ...CHANGED, ...NEW, ...CHECK }, 'drift', /Flux manages the webhooks/],
   ['leaves a new token to the tool', { ...ownedBy(FLUX), ...NEW, cluster: { tokens: [TOKEN, ROTATED].map(hashOf) }, options: { token: ROTATED, mode: 'check' } }, 'drift', /newest token into the Secret/],
   ['takes them over without the default', { ...ownedBy(FLUX), ...CHANGED }, 'failed', /takes the webhooks over from Flux.*--hand-over/],
