@@ -45,7 +45,7 @@ async function installSettings({ stage }: World): Promise<void> {
 }
 
 /**
- * Starts Redis, the repo server, the plugin of gitops.md and the application controller. Returns a
+ * Starts Redis, the repo server, the plugin of the guide and the application controller. Returns a
  * function that gives what `work` gives while the controller is stopped.
  */
 export async function startArgoServers(world: World) {

@@ -1,6 +1,6 @@
 import type { World } from './world.ts'
 
-/** The folder of the project into which gitops.md generates the webhooks. */
+/** The folder of the project into which the guide generates the webhooks. */
 export const WEBHOOKS_FOLDER = 'deploy/prod-eu'
 
 /** What a tool's status says once it has applied a commit, or has given up. */
@@ -19,11 +19,11 @@ export interface Tool {
   release(objects: readonly object[]): Promise<Outcome>
   /** Makes the tool compare the shop with the last commit now, and undo what differs. */
   heal(): Promise<Outcome>
-  /** Runs the tool's steps under "After an outage" in outage.md, for a release that has failed. */
+  /** Runs the tool's steps under "After an outage" in the manual, for a release that has failed. */
   retry(): Promise<Outcome>
   /**
    * Commits `WEBHOOKS_FOLDER` as it is, and gives the tool the token in `tokens/prod-eu.token`. The
-   * first call sets the tool up as gitops.md says. The tool prunes.
+   * first call sets the tool up as the guide says. The tool prunes.
    */
   releaseWebhooks(): Promise<Outcome>
   /** Stops applying the webhooks and leaves them in the cluster, as "Take the webhooks back" says. */
