@@ -150,8 +150,13 @@ async function applyChart(world: World, argo: Argo): Promise<void> {
   const { workspace, stage } = world
   const [diff = '', ...checks] = readBlocks('gitops.md', 'The chart from Git', 'sh')
   const [repository, tag] = stage.images.signed.tag.split(/:(?=\w+$)/)
-  world.edit('values.yaml', (values) => values.set('image', { repository, tag }))
-  await world.follow(`countersign chart-values > deploy/project-values.yaml
+  world.edit('values.yaml', (values) => {
+    values.set('image', { repository, tag })
+    // This cluster is also the protected one, where the chart's label would make `status` fail.
+    values.set('namespace', { breakGlass: false })
+  })
+  await world.follow(`mkdir -p deploy
+    countersign chart-values > deploy/project-values.yaml
     ${diff}
     cp -r ${CHART} chart
     mkdir chart/project
