@@ -14,7 +14,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/tools/scan': '* < read attribution kyverno suppressions < cluster < judge < fix reports',
   'shared/tools/fleet':
-    '* inspect audit digest-map native rbac reports signers verified-list < status sync',
+    '* inspect audit digest-map native rbac reports signers verified-list < gitops-pods status sync',
   functions: 'adapters < events < middleware < check policy-bundle fleet < * < runtimes',
   cli: 'files crypto http < config < signing < emulators < pages module < common < sources < render < commands < *',
 }
