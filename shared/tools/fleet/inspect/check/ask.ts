@@ -96,6 +96,17 @@ export async function askForChecks(
       wanted.set(pod, [...new Set(sharing.map(({ policy }) => policy))])
     }
     await askAll(wanted)
+    // A new instance's first call to a key service can time out, which says nothing about the key.
+    for (const [pod, policies] of wanted) {
+      const first = answers.get(pod)
+      if (!first?.results.some(isKeyOutage)) continue
+      left--
+      const again = await askAbout(subject, pod, policies, options)
+      if (isLimited(again) || !repeatsKeys(again, first)) break
+      answers.set(pod, again)
+      // The outage lasts, so each further Pod would only wait for the same service.
+      if (again.results.some(isKeyOutage)) break
+    }
     wanted = new Map()
   }
   return [...answers.values()]
@@ -124,6 +135,21 @@ const OUTAGES = [
   'REGISTRY_THROTTLED',
   'KMS_UNAVAILABLE',
 ]
+
+/** True if the service that has a key or a stored secret did not answer. */
+function isKeyOutage({ type, code = '', cause }: CheckResult): boolean {
+  return type !== 'policy' && (cause === 'outage' || OUTAGES.includes(code))
+}
+
+/** False if the second answer is silent about a failure of the first, which then has to stand. */
+function repeatsKeys(again: PodAnswer, first: PodAnswer): boolean {
+  const tried = new Set(again.results.map(getSubject))
+  return first.results.filter(isKeyOutage).every((each) => tried.has(getSubject(each)))
+}
+
+function getSubject({ phase, type, name, attestor }: CheckResult): string {
+  return [phase, type, name, attestor].join()
+}
 
 /**
  * True if no more Pods of this group need to be sent: one has passed the policy, or the functions
@@ -186,8 +212,6 @@ async function askAbout(
   if (isAnswered || isLimited(own) || fallback === undefined || fallback === pod.namespace.name)
     return own
   const relayed = await askIn(fallback)
-  const getSubject = ({ phase, type, name, attestor }: CheckResult) =>
-    [phase, type, name, attestor].join()
   const known = new Set(own.results.map(getSubject))
   const added = relayed.results.filter(
     (each) => each.state === 'limited' || !known.has(getSubject(each)),
