@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
+import { objectAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { readRunningPods, sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { podWith } from '#test/fakes/world.ts'
@@ -31,13 +33,29 @@ type Row = [
   text?: RegExp,
 ]
 
-function sealInKms(code: ErrorCode): Setup {
-  const generateMac = () => Promise.reject(new AdmissionError(code, 'no MAC'))
+function sealInKms(code: ErrorCode, failures = Infinity): Setup {
+  let calls = 0
+  const generateMac = async () => {
+    if (calls++ < failures) throw new AdmissionError(code, 'no MAC')
+    return new Uint8Array(32)
+  }
   return {
     policies: [signed()],
     config: { ...KMS, outcomes: { key: { kms: 'awskms:///alias/seal' } } },
     platform: { kms: { ...createKms({ read: true }), generateMac } },
   }
+}
+
+const withVolumes = () =>
+  signed(
+    `  images: [{name: volumes, expression: ${JSON.stringify(IMAGE_VOLUMES)}}]`,
+    '    - expression: (images.containers + images.volumes).all(i, verifyImageSignatures(i, [attestors.release]) > 0)',
+  )
+
+function mounting(): JsonObject {
+  const pod = running('mounting', images.signed)
+  const volumes = [{ name: 'data', image: { reference: images.other.pinned } }]
+  return { ...pod, spec: { ...objectAt(pod, 'spec'), volumes } }
 }
 
 const ROWS: Row[] = [
@@ -207,6 +225,26 @@ const ROWS: Row[] = [
     () => pods('signed'),
     ['fail key-fails'],
     /sealing key.*KMS did not answer/,
+  ],
+  ['a sealing key that times out once', () => sealInKms('DEADLINE_EXCEEDED', 1), () => [], []],
+  ['a sealing key while KMS fails once', () => sealInKms('KMS_UNAVAILABLE', 1), () => [], []],
+  [
+    'a sealing key that KMS refuses once',
+    () => sealInKms('KMS_REFUSED', 1),
+    () => [],
+    ['fail key-fails'],
+  ],
+  [
+    'an image volume that was verified, and whose repository is now refused',
+    () => ({ policies: [withVolumes()], platform: { fetch: refuse('/shop/other/') } }),
+    () => [
+      ...pods('signed'),
+      sealed(
+        mounting(),
+        [images.signed, images.other].map(({ pinned }) => ({ image: pinned })),
+      ),
+    ],
+    ['fail registry-fails'],
   ],
   [
     'a typo in an image policy',

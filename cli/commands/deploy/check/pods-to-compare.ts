@@ -1,17 +1,13 @@
 import type { Changes } from '#shared/deployment/changes.ts'
-import { isJsonEqual } from '#shared/json.ts'
+import { isJsonEqual, type JsonObject } from '#shared/json.ts'
 import { shortenImages } from '#shared/policy/denial-message.ts'
 import { isMutatingKind, isValidatingKind, policyId } from '#shared/policy/types.ts'
 import type { NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
-import {
-  getRepository,
-  listImages,
-  readImages,
-  withImages,
-} from '#shared/tools/fleet/audit/pod-images.ts'
+import { getRepository, readImages, withImages } from '#shared/tools/fleet/audit/pod-images.ts'
 import type { PodFinding } from '#shared/tools/fleet/audit/report.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { selectForPods, selectsPod } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
+import { getImage, listImageItems } from '#shared/tools/fleet/verified-list/pod-images.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import type { ReadCluster } from './clusters.ts'
@@ -103,11 +99,21 @@ export function selectPodsToCompare(
     const login = cluster.pullSecrets ? `${cluster.name}/${pod.namespace.name}` : ''
     const untried = policies
       .flatMap((id) =>
-        listImages(pod.object).map((image) => `${login} ${id} ${getRepository(image)}`),
+        listRepositories(pod.object).map((repository) => `${login} ${id} ${repository}`),
       )
       .filter((key) => !tried.has(key) && tried.add(key))
     return untried.length > 0 ? [{ ...podToCompare, policies, sameAs: pod }] : []
   })
+}
+
+/**
+ * Lists the repositories of a Pod's containers and image volumes. Those of volumes are marked,
+ * because a policy may ignore volumes, and then a volume proves nothing for a container.
+ */
+function listRepositories(pod: JsonObject): string[] {
+  return listImageItems(pod).map(
+    (item) => `${typeof item.image === 'string' ? '' : 'volume '}${getRepository(getImage(item))}`,
+  )
 }
 
 /**

@@ -4,7 +4,7 @@ import { json } from 'node:stream/consumers'
 import { createChain } from '#cli/emulators/apiserver/server.ts'
 import { toChainRequest } from '#cli/http/submission.ts'
 import type { App } from '#functions/middleware/http.ts'
-import { withMetadata } from '#shared/json/fields.ts'
+import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
@@ -24,6 +24,9 @@ export interface Workload {
   /** Another webhook adds this image to its Pods, before ours see them. */
   sidecar?: ImageName
   labels?: Record<string, string>
+  /** More fields for the spec of its template, and unless `isRollingOut` for that of its Pod. */
+  spec?: JsonObject
+  isRollingOut?: boolean
 }
 
 export interface Cluster {
@@ -47,7 +50,13 @@ export const listImages = (workload: Workload): Workload[] => [
 ]
 
 function listObjects({ workloads, folder }: Cluster): JsonObject[] {
-  return workloads.flatMap((workload): JsonObject[] => {
+  const addSpec = (object: JsonObject, { spec, isRollingOut }: Workload) => {
+    const copy = structuredClone(object)
+    if (object.kind !== 'Pod') Object.assign(objectAt(copy, 'spec', 'template', 'spec'), spec)
+    else if (!isRollingOut) Object.assign(objectAt(copy, 'spec'), spec)
+    return copy
+  }
+  const create = (workload: Workload): JsonObject[] => {
     const { name, kind = 'Deployment', namespace = 'shop', labels = {} } = workload
     const [images, options] = [[getImage(workload)], { namespace, labels }]
     const running = listImages(workload).map(
@@ -72,7 +81,10 @@ function listObjects({ workloads, folder }: Cluster): JsonObject[] {
     const owner = ['apps/v1', kind, name] as const
     const set = storedWorkload('ReplicaSet', `${name}-1`, images, { ...options, owner })
     return [deployment, set, toPod(['apps/v1', 'ReplicaSet', `${name}-1`])]
-  })
+  }
+  return workloads.flatMap((each) =>
+    create(each).map((object) => (each.spec ? addSpec(object, each) : object)),
+  )
 }
 
 const NAMESPACES = [

@@ -21,6 +21,7 @@ export interface Files {
   rewrite?: string | undefined
   /** Lines for the spec of the image policy. */
   spec?: string
+  validations?: string
   more?: object[]
   config?: object
   env?: Record<string, string>
@@ -47,7 +48,7 @@ export function toPolicies({ keys = ['release', 'other'], action = 'Deny', ...fi
   const rewrite = files.rewrite ? [rewriting('/shop/', `/${files.rewrite}/`)] : []
   const documents = [...exceptions, ...rewrite, ...(files.more ?? [])]
   return [
-    policyText(world.keys, { attestors: keys, spec }),
+    policyText(world.keys, { attestors: keys, spec, validations: files.validations ?? '' }),
     ...documents.map((each) => JSON.stringify(each)),
   ]
 }

@@ -3,6 +3,7 @@ import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { labelsIn } from '../../../../policy/selector.ts'
 import { policyKey } from '../../../../policy/types.ts'
 import { needsPods, type ResourceNeed } from '../../needs.ts'
+import { getImage } from '../../verified-list/pod-images.ts'
 import type { PodVerdict } from '../evaluate-pod.ts'
 import { matchesResource } from '../objects/list.ts'
 import { JOBS, PODS, REPLICA_SETS, readObject, type StoredObject } from '../objects/stored.ts'
@@ -134,7 +135,14 @@ function renew(sample: Template['sample'], made: JsonObject): JsonObject {
 export function isShownBySample({ object, sample }: Template): boolean {
   if (sample === undefined) return false
   const spec = objectAt(getTemplate(object), 'spec')
-  const { containers } = sample.group.first
+  const { containers, object: running } = sample.group.first
+  const mounted = objectsAt(running, 'spec', 'volumes').map(getImage)
+  if (
+    objectsAt(spec, 'volumes')
+      .map(getImage)
+      .some((each) => each && !mounted.includes(each))
+  )
+    return false
   return [...objectsAt(spec, 'containers'), ...objectsAt(spec, 'initContainers')].every((own) =>
     containers.some(({ name, image }) => name === own.name && image === own.image),
   )

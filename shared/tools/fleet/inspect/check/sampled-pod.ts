@@ -14,6 +14,7 @@ import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy
 import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
 import { dropDebugContainers, readPod, toPodCreation } from '../../audit/pod.ts'
+import { listImages } from '../../verified-list/pod-images.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
 import type { Subject } from '../wanted.ts'
 
@@ -35,7 +36,7 @@ export interface SampledPod {
   name: string
   namespace: Namespace
   object: JsonObject
-  /** The images as the Pod's spec names them. */
+  /** The images of the containers, as the Pod's spec names them. */
   images: string[]
   /** A key that is equal for all Pods of one workload, whatever their images are. */
   workload: string
@@ -89,14 +90,15 @@ export function toSampledPod(
   })
   if (stringifyJson(kept).length > MAX_POD_CHARS) return undefined
   const images = [...new Set(containers.map(({ image }) => image))]
+  const withVolumes = [...new Set(listImages(object))]
   const [owner] = objectsAt(object, 'metadata', 'ownerReferences')
   return {
     name: `${namespace.name}/${name}`,
     namespace,
     object: kept,
     images,
-    workload: `${namespace.name}/${getWorkloadName(owner) ?? images}`,
-    sealedImages: selectSealed(images, stored),
+    workload: `${namespace.name}/${getWorkloadName(owner) ?? withVolumes}`,
+    sealedImages: selectSealed(withVolumes, stored),
     verifiedBy: new Set(),
     hasDigests: containers.every(({ digest, configDigest }) => digest ?? configDigest),
     created: stringAt(object, 'metadata', 'creationTimestamp'),
