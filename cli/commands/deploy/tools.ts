@@ -44,12 +44,15 @@ const SHOWN_LINES = { stdout: 20, stderr: 200 }
  */
 const UNDERLINE = '\u001b[4m'
 
-/** A program that ran quietly has failed. */
+/** A program whose errors were read has failed. */
 export class ToolFailed extends CommandError {
   readonly stderr: string
+  /** The end of its output. Some programs, such as osls, write their errors to stdout. */
+  readonly shown: string
 
-  constructor(message: string, stderr: string) {
+  constructor(message: string, stderr: string, shown = stderr) {
     super(message)
+    this.shown = shown
     this.stderr = stderr
   }
 }
@@ -122,13 +125,22 @@ export class Tools {
     const errors = stderr.join('\n')
     const last = [...stdout.slice(-SHOWN_LINES.stdout), ...stderr.slice(-SHOWN_LINES.stderr)]
     if (last.length > 0 && !options.expected?.test(errors)) err(`${last.join('\n')}\n`)
-    throw new ToolFailed(failure, errors)
+    throw new ToolFailed(failure, errors, last.join('\n'))
   }
 
-  /** Like `run`, but shows the lines that match `progress` only in the terminal's status line. */
+  /**
+   * Like `run`, but shows the lines that match `progress` only in the terminal's status line. Throws
+   * `ToolFailed`.
+   */
   async runWithoutProgress(name: string, args: readonly string[], progress: RegExp): Promise<void> {
-    const { out, status } = this.#io
-    const child = this.#start(name, args, ['inherit', 'pipe', 'inherit'], {})
+    const { out, err, status } = this.#io
+    const child = this.#start(name, args, ['inherit', 'pipe', 'pipe'], {})
+    let errors = ''
+    child.stderr?.setEncoding('utf8').on('data', (chunk: string) => {
+      errors += chunk
+      status?.('')
+      err(chunk.replaceAll(UNDERLINE, ''))
+    })
     // Output is passed on in chunks and not in lines, because a prompt does not end with a newline.
     child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
       for (const text of chunk.split(/(?<=\n)/)) {
@@ -139,7 +151,7 @@ export class Tools {
       }
     })
     const failure = await waitForEnd(child, name, args)
-    if (failure !== undefined) throw new CommandError(failure)
+    if (failure !== undefined) throw new ToolFailed(failure, stripVTControlCharacters(errors))
   }
 
   /** Starts a program, and leaves its stdin, stdout and stderr to the caller as pipes. */

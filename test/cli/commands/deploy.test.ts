@@ -220,9 +220,15 @@ describe("deploy reads the account's Lambda concurrency once, and goes on", () =
       'aws',
       NEW,
       PLACEHOLDER,
-      /run 10 .*least 200.*`validateConcurrency: -1`.*forceIgnore/s,
+      /run 10 .*least 1000\..*`validateConcurrency: -1`.*forceIgnore.*`memory: 512`.*29% of a vCPU/s,
     ],
-    ['a new account', 'terraform', NEW, PLACEHOLDER, /= { mutate = -1, validate = -1 }/],
+    [
+      'a new account',
+      'terraform',
+      NEW,
+      PLACEHOLDER,
+      /= { mutate = -1, validate = -1 }.*`memory_size = 512`/s,
+    ],
     ['a later deployment to it', 'aws', NEW, URLS, /run 10 /],
     [
       "others' reservations",

@@ -17,7 +17,7 @@ export interface FakeBuild {
 }
 
 export interface LambdaCall {
-  action: 'GetAccountSettings' | 'GetAlias' | 'Invoke' | 'UpdateAlias'
+  action: 'GetAccountSettings' | 'GetAlias' | 'GetFunctionConcurrency' | 'Invoke' | 'UpdateAlias'
   kind?: Kind | undefined
   /** The version that is invoked, or that the alias is to move to. */
   version?: string | undefined
@@ -64,6 +64,11 @@ export class FakeLambda {
   readonly calls: LambdaCall[] = []
   stage = 'prod'
   quota = { total: 1000, unreserved: 1000 }
+  /** The executions that each function reserves. */
+  reserved: number | undefined
+  /** The most invocations that have run at once. */
+  peakExecutions = 0
+  #executions = 0
   /** With provisioned concurrency: for how many readings a moved alias keeps its calls where they were. */
   warmUpReadings = 0
   /** Runs before each call. It may wait, change the account, or return the error that Lambda answers. */
@@ -106,7 +111,8 @@ export class FakeLambda {
       /countersign-(\w+)-(\w+)(?::(\d+))?\/(\w+)/.exec(decodeURIComponent(url)) ?? []
     const input = JSON.parse(body || '{}')
     const ofAlias = method === 'PUT' ? 'UpdateAlias' : 'GetAlias'
-    const ofFunction = resource === 'invocations' ? 'Invoke' : ofAlias
+    const ofSettings = resource === 'concurrency' ? 'GetFunctionConcurrency' : ofAlias
+    const ofFunction = resource === 'invocations' ? 'Invoke' : ofSettings
     const call: LambdaCall = {
       action: name === undefined ? 'GetAccountSettings' : ofFunction,
       kind: KINDS.find((each) => each === name),
@@ -124,10 +130,17 @@ export class FakeLambda {
       const { total: ConcurrentExecutions, unreserved: UnreservedConcurrentExecutions } = this.quota
       return ok({ AccountLimit: { ConcurrentExecutions, UnreservedConcurrentExecutions } })
     }
+    if (action === 'GetFunctionConcurrency')
+      return ok({ ReservedConcurrentExecutions: this.reserved })
     if (action === 'Invoke') {
       const build = this.versions[Number(version ?? this.versions.length) - 1]
       if (build === undefined) return refuse(NOT_FOUND)
-      return ok(await build.invoke(kind, input).catch((error) => ({ errorMessage: `${error}` })))
+      this.peakExecutions = Math.max(this.peakExecutions, ++this.#executions)
+      const result = await build
+        .invoke(kind, input)
+        .catch((error) => ({ errorMessage: `${error}` }))
+      this.#executions--
+      return ok(result)
     }
     const alias = this.aliases[kind]
     if (alias === undefined) return refuse(NOT_FOUND)

@@ -5,6 +5,7 @@ import { getErrorName, getStatus } from '#functions/adapters/aws/errors.ts'
 import { VersionDown } from '../rollout.ts'
 import { type LambdaCall, LambdaClient } from './client.ts'
 import { cannotStart } from './errors.ts'
+import { Executions } from './executions.ts'
 import { type AtVersion, LATEST, type LambdaFunction, parseArn, toName } from './functions.ts'
 
 /** What Lambda returns for a function that has thrown, exited or timed out. */
@@ -25,10 +26,17 @@ type CallOptions = Pick<LambdaCall, 'outlastsInterruption'>
 export class LambdaApi {
   readonly #client: LambdaClient
   readonly #signal: AbortSignal
+  readonly #executions: Executions
 
   constructor(io: Io, profile: string | undefined) {
     this.#client = new LambdaClient(io, profile)
     this.#signal = io.signal
+    this.#executions = new Executions(this.#client, io.signal)
+  }
+
+  /** Call this after a tool has run, which may have changed what the functions reserve. */
+  forgetLimits(): void {
+    this.#executions.forgetLimits()
   }
 
   /** Returns undefined if the function or its alias was deleted. It also works after Ctrl-C. */
@@ -71,16 +79,19 @@ export class LambdaApi {
     const { arn, version } = invoked
     const FunctionName = version === LATEST ? arn : `${arn}:${version}`
     const input = { FunctionName, Payload: JSON.stringify(body) }
-    const result = await this.#client
-      .call(this.#describe('InvokeFunction', FunctionName, options), async (lambda, abort) => {
-        const { Payload } = await lambda.invoke(input, abort)
-        return JSON.parse(Payload?.transformToString() || 'null')
-      })
-      .catch((thrown: Error) => {
-        if (!cannotStart(thrown.cause)) throw thrown
-        const name = getErrorName(thrown.cause)
-        throw new VersionDown(`Lambda cannot start ${toName(invoked)}, and answered ${name}`)
-      })
+    const send = () =>
+      this.#client.call(
+        this.#describe('InvokeFunction', FunctionName, options),
+        async (lambda, abort) => {
+          const { Payload } = await lambda.invoke(input, abort)
+          return JSON.parse(Payload?.transformToString() || 'null')
+        },
+      )
+    const result = await this.#executions.run(arn, send).catch((thrown: Error) => {
+      if (!cannotStart(thrown.cause)) throw thrown
+      const name = getErrorName(thrown.cause)
+      throw new VersionDown(`Lambda cannot start ${toName(invoked)}, and answered ${name}`)
+    })
     if (!FAILED.safeParse(result).success) return result
     throw new VersionDown(`${toName(invoked)} has crashed or timed out: its log has the error`)
   }

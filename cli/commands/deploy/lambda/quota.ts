@@ -1,10 +1,10 @@
 import * as z from 'zod'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
-import type { Io } from '#cli/common/io.ts'
 import { getRegion } from '#functions/adapters/aws/client.ts'
 import type { Job } from '../job.ts'
 import { LambdaClient } from './client.ts'
 import type { LambdaFunction } from './functions.ts'
+import { adviseOnNewAccount } from './memory.ts'
 import type { LambdaTemplate } from './template.ts'
 
 /** Lambda lets no function reserve the last 100 concurrent executions of an account's region. */
@@ -12,15 +12,12 @@ const ALWAYS_UNRESERVED = 100
 /** What both templates reserve by default for each function that API servers call. */
 const DEFAULT_RESERVED = 50
 /**
- * The quota of an established account. Finding out what the template reserves may take a Terraform
- * plan, so that is done only below this quota.
+ * The quota of an established account, and the least that Service Quotas lets one ask for. Finding
+ * out what the template reserves may take a Terraform plan, so that is done only below this quota.
  */
 const USUAL_QUOTA = 1000
-/**
- * The timeout for reading the quota, milliseconds. It is short because a deployment can go on
- * without the quota.
- */
-const TIMEOUT_MS = 5000
+/** Reading a quota gives up early, because a deployment can go on without it. */
+export const QUOTA_CALL = { attempts: 2, timeoutMs: 5000 }
 
 const SETTINGS = z.object({
   AccountLimit: z.object({
@@ -52,7 +49,8 @@ export async function checkQuota(
     io.err(`note: the account's Lambda concurrency was not checked: ${why}\n`)
   const { target, profile, region = config.kms.region ?? getRegion(io.env) } = template
   if (region === undefined) return skip('the config has no kms.region')
-  const limit = await readLimit(io, profile, region)
+  const limit = await readLimit(new LambdaClient(io, profile), region, io.signal)
+  refuseInterrupted(io.signal)
   if (typeof limit === 'string') return skip(limit)
   const { ConcurrentExecutions: quota, UnreservedConcurrentExecutions: unreserved } = limit
   // After the first deployment, the functions' own reservations are missing from `unreserved`.
@@ -64,16 +62,23 @@ export async function checkQuota(
   const names = ['mutate', 'validate', ...(hasImageReview ? ['image-review'] : [])]
   // A project that reserves nothing needs as many executions as one that does.
   const needed = ALWAYS_UNRESERVED + (reserved || DEFAULT_RESERVED * names.length)
-  if (available >= needed) return
+  // Once the functions exist, Lambda has accepted their memory.
+  const memory = quota < USUAL_QUOTA && !deployed?.length ? [adviseOnNewAccount(target)] : []
+  if (available >= needed) {
+    for (const advice of memory) io.err(`warning: ${advice}\n`)
+    return
+  }
   const left = available < quota ? `, of which ${available} are unreserved` : ''
   const account = `this AWS account may run ${quota} Lambda executions at once in ${region}${left}`
-  const raise = `Ask Service Quotas to raise Lambda's "Concurrent executions" to at least ${quota - available + needed}.`
+  const wanted = Math.max(quota - available + needed, USUAL_QUOTA)
+  const raise = `Ask Service Quotas to raise Lambda's "Concurrent executions" to at least ${wanted}.`
   const reserveNone = RESERVE_NONE[target](names)
   const failOpen =
     '`webhooks.forceIgnore: true` for each cluster. A call that is throttled, or fails in any other way, then admits the Pod unchecked, so set it to false once the quota is raised.'
   if (reserved) {
     const why = `nothing was deployed, because the functions would reserve ${reserved} executions, but ${account}, and Lambda keeps ${ALWAYS_UNRESERVED} unreserved.`
-    throw new CommandError(`${why} ${raise} Until then, ${reserveNone}, and set ${failOpen}`)
+    const advice = `${raise} Until then, ${reserveNone}, and set ${failOpen}`
+    throw new CommandError([why, advice, ...memory].join(' '))
   }
   const lines = [
     `warning: ${account}. Above the limit, Lambda answers 429, and clusters deny Pods.`,
@@ -84,18 +89,18 @@ export async function checkQuota(
         ]
       : []),
     `  - Set ${failOpen}`,
+    ...memory.map((advice) => `  ${advice}`),
   ]
   io.err(`${lines.join('\n')}\n`)
 }
 
 /** Calls GetAccountSettings, and returns the limits or why it could not read them. */
-async function readLimit(io: Io, profile: string | undefined, region: string) {
+export async function readLimit(client: LambdaClient, region: string, signal: AbortSignal) {
   const what = 'lambda:GetAccountSettings'
-  const call = { what, region, signal: io.signal, attempts: 2, timeoutMs: TIMEOUT_MS }
-  const settings = await new LambdaClient(io, profile)
+  const call = { ...QUOTA_CALL, what, region, signal }
+  const settings = await client
     .call(call, (lambda, options) => lambda.getAccountSettings({}, options))
     .catch((thrown: Error) => thrown.message)
-  refuseInterrupted(io.signal)
   if (typeof settings === 'string') return settings
   return SETTINGS.safeParse(settings).data?.AccountLimit ?? `${what}: the response has no limits`
 }

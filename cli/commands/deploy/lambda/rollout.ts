@@ -14,6 +14,7 @@ import {
 } from './aliases.ts'
 import { LambdaApi } from './api.ts'
 import { type AtVersion, LATEST, type LambdaFunction } from './functions.ts'
+import { adviseOnMemory } from './memory.ts'
 import { moveAliases } from './move.ts'
 import { checkQuota } from './quota.ts'
 import { describeReplaced } from './replaced.ts'
@@ -88,7 +89,15 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
       )
     }
     this.#kept = keepsServing && hasAliases ? serving : []
-    await this.#template.apply(this.#kept)
+    try {
+      await this.#template.apply(this.#kept)
+    } catch (thrown) {
+      const { io } = this.#job
+      const advice = adviseOnMemory(thrown, this.#template.target, !this.#serving?.length)
+      if (advice !== undefined && !io.signal.aborted) io.err(`${advice}\n`)
+      throw thrown
+    }
+    this.#api.forgetLimits()
     this.isApplied = true
   }
 

@@ -1,3 +1,4 @@
+import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
 import { needsKmsSigningKey, type Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
 import { DEPLOY } from '../package-json.ts'
@@ -5,9 +6,6 @@ import { createJsonFile } from '../templates.ts'
 import type { TargetSetup } from './types.ts'
 
 const STAGE = 'prod'
-
-/** Lambda gives a function CPU in proportion to its memory, and a review can use only one core. */
-export const FULL_CPU_MEMORY_MB = 1769
 
 /** The CDK stack creates these keys. */
 export const STACK_KEYS = {
@@ -67,7 +65,7 @@ export async function setUpAws(
     ignored: ['/.serverless/'],
     steps: [
       {
-        text: `With your AWS credentials in the environment, deploy the keys, functions and alarms to ${region}. The functions reserve 100 concurrent executions; a new AWS account needs a Lambda quota increase for that.`,
+        text: `With your AWS credentials in the environment, deploy the keys, functions and alarms to ${region}. The functions reserve 100 concurrent executions; in a new AWS account, first ask for a Lambda quota of 1000.`,
         commands: [DEPLOY],
       },
       ...(hasDomain

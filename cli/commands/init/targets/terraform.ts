@@ -1,7 +1,7 @@
+import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
 import { needsKmsSigningKey, type Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
 import { DEPLOY } from '../package-json.ts'
-import { FULL_CPU_MEMORY_MB } from './aws.ts'
 import type { TargetSetup } from './types.ts'
 
 const MODULE = './node_modules/countersign/infra/terraform/aws'
@@ -20,7 +20,7 @@ export async function setUpTerraform(
     ignored: ['/.terraform/', '/*.tfstate', '/*.tfstate.*'],
     steps: [
       {
-        text: `With your AWS credentials in the environment, deploy to ${project.region} with OpenTofu or Terraform. Git ignores the state, so add your backend to main.tf first. The functions reserve 100 concurrent executions; a new AWS account needs a Lambda quota increase for that.`,
+        text: `With your AWS credentials in the environment, deploy to ${project.region} with OpenTofu or Terraform. Git ignores the state, so add your backend to main.tf first. The functions reserve 100 concurrent executions; in a new AWS account, first ask for a Lambda quota of 1000.`,
         commands: [DEPLOY],
       },
       ...(hasDomain

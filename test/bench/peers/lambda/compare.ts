@@ -1,4 +1,4 @@
-import { FULL_CPU_MEMORY_MB } from '#cli/commands/init/targets/aws.ts'
+import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { Api } from '#test/cluster/parts/api.ts'

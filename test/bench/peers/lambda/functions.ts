@@ -1,7 +1,7 @@
 import { createServer } from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseAllDocuments } from 'yaml'
-import { FULL_CPU_MEMORY_MB } from '#cli/commands/init/targets/aws.ts'
+import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { Workspace } from '#test/cluster/parts/workspace.ts'

@@ -1,4 +1,4 @@
-import { FULL_CPU_MEMORY_MB } from '#cli/commands/init/targets/aws.ts'
+import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
 import { median } from '../../measure.ts'
 import type { Role } from '../contender.ts'
 import { beside, p99, type Verdict } from '../report.ts'

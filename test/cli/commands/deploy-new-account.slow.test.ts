@@ -1,0 +1,83 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { describe, expect, test } from 'vitest'
+import { FAULTS, type LambdaCall } from '#test/fakes/lambda/service.ts'
+import { testVariants } from '#test/runner/variants.ts'
+import { openFleet } from './deploy-fleet/fleet.ts'
+import { useRegistries } from './deploy-fleet/registries.ts'
+import { openAccount, type Target, useRegistry } from './deploy-lambda-setup.ts'
+
+useRegistry()
+useRegistries()
+
+describe('the check takes a quarter of the executions', () => {
+  interface Account {
+    quota: number
+    reserved?: number
+    forbidden?: LambdaCall['action']
+  }
+  const workloads = (['old', 'new', 'both'] as const).map((image) => ({ name: image, image }))
+
+  testVariants<[string, Account, number]>(
+    [
+      ['of a new account', { quota: 10 }, 2],
+      ['that each function reserves', { quota: 1000, reserved: 4 }, 2],
+      ['of a new account, without a quota', { quota: 1000, forbidden: 'GetAccountSettings' }, 2],
+      [
+        'of the quota, without a reservation',
+        { quota: 12, forbidden: 'GetFunctionConcurrency' },
+        3,
+      ],
+      ['but at least one', { quota: 3 }, 1],
+    ],
+    (_, at) => at < 2,
+  )('%s', async (_, { quota, reserved, forbidden }, expected) => {
+    const clusters = { east: {}, west: {} }
+    const fleet = await openFleet({ clusters }, { east: workloads, west: workloads })
+    const { lambda } = fleet.account
+    Object.assign(lambda, { quota: { total: quota, unreserved: quota }, reserved })
+    lambda.beforeCall = async ({ action }) => {
+      // Calls that were sent together get the time to arrive together.
+      await nextTurn()
+      return action === forbidden ? FAULTS.missingRight : undefined
+    }
+    await fleet.edit({ clusters, keys: ['other', 'release'] })
+    expect(await fleet.deploy()).toMatchObject({ code: 0, hasMoved: true })
+    expect(lambda.peakExecutions).toBe(expected)
+  })
+})
+
+describe('a first deployment that fails', () => {
+  const refusal = (mb: number, space = ' ') =>
+    `ValidationException: 'MemorySize' value failed to satisfy constraint: Member must have value less than or${space}equal to ${mb}`
+
+  test.each<[string, Target, string[], string, RegExp | undefined]>([
+    [
+      'at the memory',
+      'terraform',
+      [],
+      refusal(512),
+      /only 512 MB in .*`memory_size = 512`.*29% of/,
+    ],
+    ['at the memory', 'aws', [], refusal(512), /only 512 MB in .*`memory: 512`.*29% of a vCPU/],
+    [
+      'at a higher limit, after an approval',
+      'terraform',
+      ['-auto-approve=false'],
+      refusal(3008, '\n│ '),
+      /only 3008 MB in .*`memory_size = 3008`, and deploy again\.\n/,
+    ],
+    ['in a tool that has the terminal', 'aws', ['--verbose'], 'no', /If Lambda .*`memory: 512`/],
+    ['at something else', 'terraform', [], 'AccessDenied', undefined],
+  ])('%s gets the advice that fits: %s', async (_, target, args, error, advice) => {
+    const { account, checkOut } = await openAccount(target)
+    const project = await checkOut()
+    await project.edit('first')
+    account.beforeTool = ({ command }) => {
+      if (command === 'tofu apply' || command === 'osls deploy') throw new Error(error)
+    }
+    const { code, said } = await project.deploy(args)
+    expect(code).toBe(2)
+    if (advice === undefined) expect(said).not.toMatch(/memory/i)
+    else expect(said).toMatch(advice)
+  })
+})
