@@ -28,7 +28,10 @@ jobs:
     runs-on: ubuntu-24.04
     # .ci/programs and .ci/browser install Debian's packages, whose versions its release pins.
     # These runners have cgroup v2, so the cluster job skips test:node and says so.
-    container: node:20-bookworm
+    container:
+      image: node:20-bookworm
+      # Docker's defaults forbid the namespaces in which test:gitops runs.
+      options: ${{ matrix.job == 'cluster' && '--privileged' || '' }}
     timeout-minutes: 120
     env:
       NEEDS_PROGRAMS: ${{ matrix.job == 'cluster' || matrix.job == 'package' }}
