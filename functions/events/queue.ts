@@ -35,6 +35,8 @@ export class SinkQueue<Event = PolicyEvent> {
   #pausedUntil = 0
   /** Blocks other deliveries until then. It expires because a platform may kill one silently. */
   #busyUntil = 0
+  /** Ends the flush that waits for the deliveries of an earlier one. */
+  #release: (() => void) | undefined
 
   constructor(sink: Sink<Event>, options: QueueOptions) {
     this.#sink = sink
@@ -46,15 +48,20 @@ export class SinkQueue<Event = PolicyEvent> {
     this.#drop(this.#waiting.length - MAX_QUEUED_EVENTS)
   }
 
-  /** Sends queued events, unless a flush is running or the sink is backing off. Never rejects. */
+  /**
+   * Sends queued events, unless the sink is backing off. If an earlier flush is sending, this one
+   * waits for it, because Lambda freezes the work that no review waits for. Never rejects.
+   */
   async flush(): Promise<void> {
     const { now } = this.#options
-    if (now() < this.#busyUntil) return
+    const busyMs = this.#busyUntil - now()
+    if (busyMs > 0) return this.#waitForEarlier(busyMs)
     while (this.#waiting.length > 0 && now() >= this.#pausedUntil) {
       this.#busyUntil = now() + this.#timeoutMs + 1000
       if (!(await this.#sendNext())) break
     }
     this.#busyUntil = 0
+    this.#release?.()
   }
 
   /** A last try, even during a pause. What is left after it is logged as dropped. Never rejects. */
@@ -69,7 +76,20 @@ export class SinkQueue<Event = PolicyEvent> {
     return this.#options.timeoutMs ?? SINK_TIMEOUT_MS
   }
 
+  /** Only the newest flush waits, so that finished reviews do not pile up behind a slow sink. */
+  async #waitForEarlier(ms: number): Promise<void> {
+    this.#release?.()
+    const released = new Promise<void>((resolve) => {
+      this.#release = resolve
+    })
+    const { signal } = new AbortController()
+    // The earlier flush reports its own timeout.
+    await withTimeout(signal, ms, this.#sink.name, () => released).catch(() => undefined)
+  }
+
   async #sendNext(): Promise<boolean> {
+    const { now } = this.#options
+    const expiresAt = this.#busyUntil
     const batch = this.#waiting.splice(0, this.#sink.maxEvents)
     const events = batch.map(({ event }) => event)
     try {
@@ -81,6 +101,8 @@ export class SinkQueue<Event = PolicyEvent> {
       return true
     } catch (thrown) {
       this.#failed(batch, thrown)
+      // A delivery outlasts its timeout only if we were frozen, which is no fault of the sink.
+      if (now() < expiresAt) this.#pausedUntil = now() + SINK_PAUSE_MS
       return false
     }
   }
@@ -93,7 +115,6 @@ export class SinkQueue<Event = PolicyEvent> {
     this.#dropped += (refused ?? batch).length - again.length
     this.#waiting.unshift(...again.map(({ event, tries }) => ({ event, tries: tries + 1 })))
     this.#drop(this.#waiting.length - MAX_QUEUED_EVENTS)
-    this.#pausedUntil = this.#options.now() + SINK_PAUSE_MS
     this.#report(reason)
   }
 

@@ -1,9 +1,10 @@
+import { setImmediate } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { findMissingVariables } from '#functions/adapters/ports.ts'
 import { DeliveryError, type Sink } from '#functions/events/delivery.ts'
 import { SINK_PAUSE_MS, SinkQueue } from '#functions/events/queue.ts'
 import { createSinks } from '#functions/events/sinks.ts'
-import { MAX_QUEUED_EVENTS } from '#shared/limits/events.ts'
+import { MAX_QUEUED_EVENTS, SINK_TIMEOUT_MS } from '#shared/limits/events.ts'
 import { eventWith, startSink } from '#test/fakes/sink.ts'
 import { configWith, platformWith, sinkServer, useSinks } from './sinks-setup.ts'
 
@@ -233,13 +234,43 @@ describe('a queue', () => {
     })
     queue.add([eventWith()])
     const first = queue.flush()
-    for (const policy of ['a', 'b', 'c']) {
+    const later = ['a', 'b', 'c'].map((policy) => {
       queue.add([eventWith({ policy })])
-      await queue.flush()
-    }
+      return queue.flush()
+    })
+    // Only the newest flush waits, so that reviews do not pile up behind a slow sink.
+    await Promise.all(later.slice(0, -1))
+    expect(sent).toEqual([1])
     release()
-    await first
+    await Promise.all([first, ...later])
     expect(sent).toEqual([1, 3])
+  })
+
+  test('waits for a delivery that is under way, since Lambda runs only what is waited for', async () => {
+    const delivered: string[] = []
+    const { queue } = queueOf(async (events) => {
+      await setImmediate()
+      delivered.push(...events.map(({ policy }) => policy))
+    })
+    queue.add([eventWith({ policy: 'first' })])
+    void queue.flush()
+    queue.add([eventWith({ policy: 'second' })])
+    await queue.flush()
+    expect(delivered).toEqual(['first', 'second'])
+  })
+
+  test('does not pause after a delivery that timed out while the function was frozen', async () => {
+    const sent: number[] = []
+    const { queue, clock } = queueOf(async (events) => {
+      if (sent.push(events.length) > 1) return
+      clock.now += 60_000
+      await new Promise(() => undefined)
+    }, 20)
+    queue.add([eventWith()])
+    await queue.flush()
+    queue.add([eventWith({ policy: 'b' })])
+    await queue.flush()
+    expect(sent).toEqual([1, 2])
   })
 
   test('starts again when a platform ended a delivery without a word', async () => {
@@ -251,6 +282,7 @@ describe('a queue', () => {
     queue.add([eventWith()])
     void queue.flush()
     queue.add([eventWith({ policy: 'b' })])
+    clock.now += SINK_TIMEOUT_MS + 999
     await queue.flush()
     expect(calls).toBe(1)
     clock.now += 60_000
