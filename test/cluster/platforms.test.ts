@@ -67,7 +67,7 @@ const PLAYED = {
     gitVersion: 'v1.34.3-gke.1051003',
     objects: {
       [`${ADMISSION}/mutatingwebhookconfigurations`]: {
-        metadata: { name: 'workload-defaulter.config.common-webhooks.networking.gke.io' },
+        metadata: { name: 'sasecret-redacter.config.common-webhooks.networking.gke.io' },
       },
     },
     adds: { kinds: /^Mutating|Policy$/, terms: [notIn(NAME, ...AUTOPILOT_OWN)] },

@@ -85,6 +85,9 @@ const GKE_MANAGED = `ambient checkpointing cim filestorecsi lustrecsi metrics-se
 
 const AUTOPILOT_NAMESPACES = matchAny('kube-system gke-gmp-system gke-managed-.+ gkebackup')
 
+/** Autopilot has this webhook since GKE 1.26. It also shows a cluster that has no node yet. */
+const AUTOPILOT_WEBHOOK = 'sasecret-redacter.config.common-webhooks.networking.gke.io'
+
 const hasGkeLabel = excludesByLabel(/^([a-z0-9.-]+\.)?gke\.io\/.+$/)
 
 const GKE = {
@@ -108,8 +111,7 @@ export const PLATFORMS: Readonly<Record<PlatformName, Platform>> = {
     title: 'GKE Autopilot',
     isShownBy: (signs) =>
       GKE.isShownBy(signs) &&
-      (signs.node.startsWith('gk3-') ||
-        signs.admission.includes('workload-defaulter.config.common-webhooks.networking.gke.io')),
+      (signs.node.startsWith('gk3-') || signs.admission.includes(AUTOPILOT_WEBHOOK)),
     exclusion: excludeNames(['gke-gmp-system', ...GKE_MANAGED]),
     forbidden: AUTOPILOT_NAMESPACES,
     rejected: { resources: SENSITIVE },

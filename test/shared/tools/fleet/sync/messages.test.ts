@@ -62,8 +62,11 @@ test.each<[string, Scene, string | RegExp]>([
   expect([error, ...warnings]).toContainEqual(sentence)
 })
 
-test('a cluster on Autopilot needs more than the platform gke', async () => {
-  const objects = [{ kind: 'Node', metadata: { name: 'gk3-a' } }]
+test.each([
+  ['Node', 'gk3-a'],
+  ['MutatingWebhookConfiguration', 'sasecret-redacter.config.common-webhooks.networking.gke.io'],
+])('a cluster whose %s shows Autopilot needs more than the platform gke', async (kind, name) => {
+  const objects = [{ kind, metadata: { name } }]
   const { cluster } = await createSubject({ platform: 'gke' })
   const [first] = await notePlatform(connect({ objects, version: 'v1.34.0-gke.1' }), cluster)
   expect(first?.message).toBe(PLATFORM_SAYS.autopilotNamedGke)
