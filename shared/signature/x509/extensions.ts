@@ -44,6 +44,7 @@ export interface Extensions {
   issuerUrls?: readonly string[]
   /** Exempts an OCSP responder from revocation checks (RFC 6960 section 4.2.2.2.1). */
   ocspNoCheck?: true
+  hasCriticalNameConstraints?: true
   /** The OIDs of unknown critical extensions, which a verifier must honour but this one cannot. */
   unhandled: readonly string[]
   /** Every extension's raw value by dotted OID, for specific ones such as Fulcio's and SCTs. */
@@ -162,6 +163,7 @@ export function parseExtensions(reader: DerReader): Extensions {
   const out: Mutable = { unhandled, values }
   for (const { oid, critical, value } of readExtensions(reader)) {
     values.set(oid, value)
+    if (critical && oid === CONSTRAINT_OIDS.nameConstraints) out.hasCriticalNameConstraints = true
     const parse = Object.hasOwn(PARSERS, oid) ? PARSERS[oid] : undefined
     if (parse !== undefined) parse(value, critical, out)
     else if (critical && !Object.values(CONSTRAINT_OIDS).includes(oid)) unhandled.push(oid)

@@ -26,6 +26,9 @@ const MAX_SHOWN_SUBTREES = 3
 const SUBJECT_ALT_NAME = '2.5.29.17'
 const EMAIL_ADDRESS = '1.2.840.113549.1.9.1'
 
+/** Fulcio's user name is the only otherName that a policy can take for the signer's identity. */
+const IDENTITY_FORM = 'otherName 1.3.6.1.4.1.57264.1.7'
+
 interface NameConstraints {
   permitted: readonly ComparableName[]
   excluded: readonly ComparableName[]
@@ -52,6 +55,7 @@ export function checkNameConstraints(chain: readonly Certificate[]): Failure | u
         return { status: 'unsupported', reason }
       }
       for (const name of names) {
+        if (mayIgnore(name, authority)) continue
         const failure = checkName(name, constraints, source)
         if (failure === undefined) continue
         const shown = name.shown === '' ? name.form : `${name.form} ${quote(name.shown)}`
@@ -62,6 +66,15 @@ export function checkNameConstraints(chain: readonly Certificate[]): Failure | u
     }
   }
   return unsupported
+}
+
+/**
+ * RFC 5280 section 4.2.1.10 defines no comparison of otherNames, and demands a refusal only if the
+ * constraints are critical. cosign accepts the rest, such as a Microsoft CA's user principal names.
+ */
+function mayIgnore({ form }: ComparableName, authority: Certificate): boolean {
+  if (authority.hasCriticalNameConstraints) return false
+  return form.startsWith('otherName ') && form !== IDENTITY_FORM
 }
 
 /** The reason completes a sentence about the name. `source` names the constraints. */

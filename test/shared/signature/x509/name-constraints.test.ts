@@ -106,6 +106,9 @@ describe('name constraints', () => {
   const violation = (of: string, by: string) =>
     `refused: the DNS name "other.test" of CN=${of} violates the name constraints of CN=${by}, which permit only "shop.test"`
   const mailed = { subject: [['1.2.840.113549.1.9.1', 'a@other.test']] } as const
+  const PRINCIPAL = other('1.3.6.1.4.1.311.20.2.3')
+  const FULCIO_USER = other('1.3.6.1.4.1.57264.1.7')
+  const notCritical = (...permitted: Uint8Array[]) => nameConstraints({ permitted }, false)
   const many = (count: number) => Array.from({ length: count }, (_, at) => dns(`${at}.test`))
 
   test.each<[string, Level[], string]>([
@@ -179,6 +182,31 @@ describe('name constraints', () => {
       'refuse a violation beside a form that is not supported',
       [[permit(other('1.2.3'), dns('shop.test'))], [altNames(other('1.2.3'), dns('other.test'))]],
       violation('leaf', 'root'),
+    ],
+    [
+      'leave a user principal name alone if they are not critical',
+      [[notCritical(PRINCIPAL)], [altNames(PRINCIPAL)]],
+      'found',
+    ],
+    [
+      'refuse a violation beside that name',
+      [[notCritical(PRINCIPAL, dns('shop.test'))], [altNames(PRINCIPAL, dns('other.test'))]],
+      violation('leaf', 'root'),
+    ],
+    [
+      'are unsupported for that name if those of another CA are critical',
+      [[permit(PRINCIPAL)], [notCritical(PRINCIPAL)], [altNames(PRINCIPAL)]],
+      'unsupported: the otherName 1.3.6.1.4.1.311.20.2.3 of CN=leaf',
+    ],
+    [
+      "are unsupported for Fulcio's user name although they are not critical",
+      [[notCritical(FULCIO_USER)], [altNames(FULCIO_USER)]],
+      'unsupported: the otherName 1.3.6.1.4.1.57264.1.7 of CN=leaf',
+    ],
+    [
+      'are unsupported for a quoted mailbox although they are not critical',
+      [[notCritical(email('a@shop.test'))], [altNames(email('"a"@shop.test'))]],
+      'unsupported: the email address',
     ],
     [
       'are unsupported if they are malformed',
