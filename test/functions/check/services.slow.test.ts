@@ -70,12 +70,24 @@ describe('checks of each kind of signer, key service and registry', () => {
     expect((await check(pods('signed'))).said).toEqual(expected)
   })
 
-  test('ECR that refuses gets the statement for its repository policy', async () => {
+  test.each([
+    [
+      'the functions',
+      {},
+      '"VALIDATE_ROLE_ARN"]},"Action":["ecr:BatchGetImage","ecr:GetDownloadUrlForLayer"]',
+    ],
+    [
+      'the controller too',
+      { controller: { server: 'https://prod.test', tokenFile: '/run/token', audit: true } },
+      '"CONTROLLER_ROLE_ARN"]},"Action":["ecr:BatchGetImage","ecr:GetDownloadUrlForLayer","ecr:ListImages"]',
+    ],
+  ])('ECR that refuses gets a statement for %s', async (_, cluster, statement) => {
     const host = '444455556666.dkr.ecr.eu-west-1.amazonaws.com'
     const login = { authorizationData: [{ authorizationToken: btoa('AWS:x'), expiresAt: 2e9 }] }
     const { check } = await startFunctions(world, {
       policies: [signed().replace(world.registry.host, host)],
       config: { registries: { credentials: [{ provider: 'amazon' }] } },
+      cluster,
       platform: {
         env: { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' },
         fetch: async (url) =>
@@ -95,6 +107,7 @@ describe('checks of each kind of signer, key service and registry', () => {
         ),
       },
     ])
+    expect(problems[0]?.fix).toContain(statement)
   })
 
   test('a stored secret is read anew, and its variable is in no warning', async () => {

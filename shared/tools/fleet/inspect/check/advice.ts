@@ -81,11 +81,7 @@ function adviseOnLogin(
   if (account !== undefined && hasAmazon) {
     const image = pod.images.find((each) => getRegistry(each) === host)
     const repository = image ? parseReference(image).repository : 'REPOSITORY'
-    const statement = JSON.stringify({
-      Effect: 'Allow',
-      Principal: { AWS: ['MUTATE_ROLE_ARN', 'VALIDATE_ROLE_ARN'] },
-      Action: ['ecr:BatchGetImage', 'ecr:GetDownloadUrlForLayer'],
-    })
+    const statement = formatEcrStatement(config)
     return `if the functions are not in account ${account}, add this statement to the repository policy of ${repository} in ${region}, with the ARNs of their roles: ${statement}; the roles' own policies must allow the same`
   }
   if (policy.credentials !== undefined)
@@ -94,6 +90,18 @@ function adviseOnLogin(
   return cluster.pullSecrets?.namespaces.includes(pod.namespace.name)
     ? `correct the Pod's imagePullSecrets, or ${own}`
     : own
+}
+
+/** The controller reads the same images, and its audit lists tags. A role's own policy narrows this. */
+function formatEcrStatement({ clusters }: Config): string {
+  const roles = ['MUTATE_ROLE_ARN', 'VALIDATE_ROLE_ARN']
+  const actions = ['ecr:BatchGetImage', 'ecr:GetDownloadUrlForLayer']
+  const hasController = clusters.some(({ controller }) => controller !== undefined)
+  return JSON.stringify({
+    Effect: 'Allow',
+    Principal: { AWS: hasController ? [...roles, 'CONTROLLER_ROLE_ARN'] : roles },
+    Action: hasController ? [...actions, 'ecr:ListImages'] : actions,
+  })
 }
 
 export function adviseOnSeal({ cause }: Evidence, { outcomes: { key } }: Config): string {
