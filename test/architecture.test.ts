@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
@@ -63,7 +64,8 @@ describe('architecture', () => {
 
   test('every import that is ours leads to a file', () => {
     const known = new Set(files)
-    expect(imports.filter(({ to }) => isOurs(to) && !known.has(to))).toEqual([])
+    const isData = (file: string) => file.endsWith('.json') && existsSync(path.join(ROOT, file))
+    expect(imports.filter(({ to }) => isOurs(to) && !known.has(to) && !isData(to))).toEqual([])
   })
 
   test('no import goes from left to right, types included', () => {

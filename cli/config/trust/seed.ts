@@ -1,23 +1,28 @@
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { type Bytes, fromBase64 } from '#shared/bytes.ts'
+import { type Bytes, fromBase64, utf8 } from '#shared/bytes.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { PUBLIC_GOOD } from './mirror.ts'
+import newestRoot from './newest-root.json' with { type: 'json' }
 
 /** The target of a Sigstore TUF repository that holds its trusted root. */
 export const TRUSTED_ROOT = 'trusted_root.json'
 
 export interface Seed {
-  /** The TUF root, which lists the keys that may sign the repository's metadata. */
+  /** The TUF root that a refresh starts from. It lists the keys that may sign the metadata. */
   root: Bytes
+  /**
+   * The newest TUF root that was published with this trusted root, which tells its age. It is from
+   * `@sigstore/tuf` 5.0.2, which has the same trusted root but needs Node 22.
+   */
+  newestRoot: Bytes
   trustedRoot: Bytes
 }
 
 /**
- * The public-good snapshot shipped in `@sigstore/tuf`. It is as old as that package, which suffices
- * to verify earlier signatures and to start a refresh. Throws `TypeError` if the package's layout
- * has changed.
+ * The public-good snapshot shipped in `@sigstore/tuf`, which suffices to verify earlier signatures
+ * and to start a refresh. Throws `TypeError` if the package's layout has changed.
  */
 export function loadPublicGoodSeed(): Seed {
   const file = createRequire(import.meta.url).resolve('@sigstore/tuf/seeds.json')
@@ -27,7 +32,7 @@ export function loadPublicGoodSeed(): Seed {
   if (root === undefined || trustedRoot === undefined) {
     throw new TypeError('@sigstore/tuf has no copy of the public-good instance')
   }
-  return { root, trustedRoot }
+  return { root, newestRoot: utf8(`${JSON.stringify(newestRoot, null, 2)}\n`), trustedRoot }
 }
 
 const bytesOf = (value: JsonValue | undefined): Bytes | undefined =>

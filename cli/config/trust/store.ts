@@ -79,7 +79,7 @@ function createStore(known: ReadonlyMap<string, Entry>, now: number): TrustStore
 /** The packaged public-good snapshot. It is read only if a policy needs it. */
 function seedEntry(now: number): Entry {
   const seed = loadPublicGoodSeed()
-  const root = parseRoleState(seed.root, 'root')
+  const root = parseRoleState(seed.newestRoot, 'root')
   const about = 'the trusted root of the public-good instance that came with this package'
   const fix = '`countersign trust` fetches the current one, and adds it to the config'
   return {

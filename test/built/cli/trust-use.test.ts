@@ -9,6 +9,7 @@ import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/serve
 import { ISSUER, LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { countersign } from '#test/cli/harness.ts'
+import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
 import { startTufMirror, type TufMirror, TufRepository } from '#test/fakes/tuf.ts'
 
 /** From the mirror to a verdict: everything that `countersign trust` writes is used by what loads policies. */
@@ -97,11 +98,16 @@ describe('verify with the trusted root of a mirror', () => {
   })
 
   test('refuses what its authorities vouch for where the policy means the public-good instance', async () => {
-    const { code, out, err } = await verify('released', '{}', ...configured())
+    const { code, out } = await verify('released', '{}', ...configured())
     expect({ code, out }).toEqual({
       code: 1,
       out: expect.stringContaining('SIGNATURE_LOG_UNKNOWN'),
     })
+  })
+
+  test('warns of the packaged root once its metadata has expired', async () => {
+    setDateAroundPackagedRoot('expired')
+    const { err } = await verify('released', '{}')
     expect(err).toContain('the public-good instance that came with this package')
   })
 

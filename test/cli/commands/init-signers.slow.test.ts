@@ -19,6 +19,7 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
+import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
 import { countersign } from '../harness.ts'
 import { saved } from './saved-project.ts'
 
@@ -137,17 +138,16 @@ describe("init with the team's signer", () => {
   )(
     'the target %s with %s passes lint and creates no signing key',
     async (target, _, targetFlags, signerFlags) => {
+      setDateAroundPackagedRoot('valid')
       const { code, out, err, run, read, folder, config } = await init(
         `${targetFlags} ${signerFlags}`,
       )
       expect(code, err).toBe(0)
       // A server's certificate is made by a later step.
       const linted = await run(
-        `lint ${target === 'server' ? '@/project/policies' : config} -o json`,
+        `lint ${target === 'server' ? '@/project/policies' : config} --strict -o json`,
       )
-      const findings: { path: string }[] = JSON.parse(linted.out).findings
-      // The shipped trusted root may be old, which the step `countersign trust` corrects.
-      expect(findings.filter(({ path }) => path !== 'trust')).toEqual([])
+      expect([linted.code, JSON.parse(linted.out).findings]).toEqual([0, []])
       const names = readdirSync(folder, { withFileTypes: true })
         .filter((each) => each.isFile())
         .map(({ name }) => name)

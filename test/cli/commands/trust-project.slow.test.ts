@@ -8,6 +8,7 @@ import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { ISSUER, LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 import { blocksOf, patternOf, readPage } from '#test/docs/pages.ts'
+import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld } from '#test/fakes/world.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
@@ -115,6 +116,7 @@ describe('in a project without a trust list', () => {
   })
 
   test('--check --offline tells the age of the packaged root', async () => {
+    setDateAroundPackagedRoot('expired')
     await writeProject()
     const { code, out } = await run('trust', '--check', '--offline')
     expect(code).toBe(1)

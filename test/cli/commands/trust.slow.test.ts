@@ -5,6 +5,7 @@ import { parse } from 'yaml'
 import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { utf8 } from '#shared/bytes.ts'
+import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
 import { newTufKey, startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
 import { countersign } from '../harness.ts'
 import {
@@ -158,6 +159,7 @@ describe('trust --check', () => {
 
 describe('trust --offline', () => {
   test('writes the copy of the package for the public-good instance, and says how old it is', async () => {
+    setDateAroundPackagedRoot('expired')
     const { code, out } = await countersign([
       'trust',
       '--offline',
@@ -173,12 +175,12 @@ describe('trust --offline', () => {
       mirror: 'https://tuf-repo-cdn.sigstore.dev',
     })
     expect(report.changes.map(({ kind }: { kind: string }) => kind)).toContain('log')
-    expect(report.notes).toEqual([expect.stringMatching(/^its TUF metadata expired on 2026-/)])
+    expect(report.notes).toEqual([expect.stringMatching(/^its TUF metadata expired on 2027-04-22/)])
     expect(new Uint8Array(await readFile(at(TARGET)))).toEqual(loadPublicGoodSeed().trustedRoot)
     const check = ['trust', '--offline', '--check', '--out', at(TARGET)]
     expect(await countersign(check)).toMatchObject({
       code: 1,
-      out: expect.stringContaining('note: its TUF metadata expired on 2026-'),
+      out: expect.stringContaining('note: its TUF metadata expired on 2027-04-22'),
     })
   })
 

@@ -255,7 +255,14 @@ const outputs = [
     'json',
     ['bundle', ...config('full-b'), '--check', 'bundle/follow.json', '-o', 'json'],
   ],
-  ['trust-offline', 0, 'json', ['trust', '--offline', '--out', 'new-root.json', '-o', 'json']],
+  [
+    'trust-offline',
+    0,
+    'json',
+    ['trust', '--offline', '--out', 'new-root.json', '-o', 'json'],
+    // The recording has a note, because the packaged metadata had expired. It has by this date too.
+    { env: { COMPAT_NOW: String(Date.parse('2030-01-01')) } },
+  ],
   ['demo', 0, 'json', ['demo', '--scenario', 'signed', 'unsigned', '-o', 'json']],
 ]
 for (const [name, code, format, parameters, options] of outputs) {

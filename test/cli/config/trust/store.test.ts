@@ -7,6 +7,7 @@ import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { TrustEntry } from '#shared/deployment/config.ts'
 import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
+import { PACKAGED_ROOT_ENDS } from '#test/fakes/packaged-root.ts'
 import { SIGNED_AT, SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { TufRepository } from '#test/fakes/tuf.ts'
 
@@ -225,14 +226,14 @@ describe('notes', () => {
   })
 
   test('say how old the copy of the package is once it is in use, with what helps', async () => {
-    const { options, notes } = await load([], Date.parse('2026-11-30T00:00:00Z'))
+    const { options, notes } = await load([], PACKAGED_ROOT_ENDS + 1)
     expect(notes()).toEqual([])
     options.trustedRoot(undefined)
     expect(notes()).toEqual([
       {
         path: 'trust',
         message: expect.stringMatching(
-          /^the trusted root of the public-good instance that came with this package: its TUF metadata expired on 2026-\d\d-\d\d; `countersign trust` fetches/,
+          /^the trusted root of the public-good instance that came with this package: its TUF metadata expired on 2027-04-22; `countersign trust` fetches/,
         ),
       },
     ])
