@@ -29,11 +29,23 @@ type Running = Pick<Lambda, 'url' | 'close'> & Partial<Pick<Lambda, 'whileAwake'
 /** A sink that hands over each request as it comes. */
 async function startWaitingSink() {
   const waiting: ((received: Received) => void)[] = []
+  let held = Promise.resolve()
   const sink = await startSink((response, received) => {
-    response.end()
+    void held.then(() => response.end())
     waiting.shift()?.(received)
   })
-  return { ...sink, next: () => new Promise<Received>((resolve) => waiting.push(resolve)) }
+  return {
+    ...sink,
+    next: () => new Promise<Received>((resolve) => waiting.push(resolve)),
+    /** Answers nothing until the returned function is called. */
+    hold(): () => void {
+      let release = () => {}
+      held = new Promise((resolve) => {
+        release = resolve
+      })
+      return release
+    },
+  }
 }
 
 describe('events of a built function reach a sink', () => {
@@ -58,10 +70,10 @@ describe('events of a built function reach a sink', () => {
         startLambda({ entry: served.bundles['lambda/validate'], frontDoor: 'function-url', env }),
     ],
     ['from a Worker', () => startWorker(served.bundles.worker, env)],
-  ])('%s, the first and the second', async (_, start) => {
+  ])('%s, also one that comes during a delivery', async (_, start) => {
     const running = await start()
     const { whileAwake = (work: () => Promise<void>) => work() } = running
-    const expectEvent = async (tag: string, status: string) => {
+    const expectEvent = async (tag: string, status: string, onAnswer?: () => void) => {
       const next = sink.next()
       const response = await fetch(`${running.url}/v1/prod/${TOKEN}/ivpol/validate`, {
         method: 'POST',
@@ -69,6 +81,7 @@ describe('events of a built function reach a sink', () => {
         body: JSON.stringify(review({ object: pod(`registry.example/web:${tag}`) })),
       })
       expect(response.status).toBe(200)
+      onAnswer?.()
       const { body, headers } = await next
       expect(headers['x-key']).toBe('key-of-the-sink')
       expect(JSON.parse(body)).toMatchObject({ event: 'policy', policy: 'no-latest', status })
@@ -77,6 +90,11 @@ describe('events of a built function reach a sink', () => {
       // On a busy machine, loading the sink can take longer than Lambda waits before it freezes.
       await whileAwake(() => expectEvent('latest', 'fail'))
       await expectEvent('1', 'pass')
+      await whileAwake(async () => {
+        const release = sink.hold()
+        await expectEvent('2', 'pass')
+        await expectEvent('latest', 'fail', release)
+      })
     } finally {
       await running.close()
     }
