@@ -121,6 +121,7 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
     expect(code, text).toBe(0)
     expect(text).toContain('1 running Pod')
     expect(cloudflare.takeDeployments()).toEqual([`${next}@100`, `${next + 1}@100`])
+    expect(cloudflare.isLagging()).toBe(false)
     config = parse(read('countersign.yaml'))
   })
 
@@ -194,6 +195,7 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
       const { code, text } = await shell('npm run deploy -- --force --var TEAM:shop')
       expect(code, text).toBe(0)
       expect(text).toContain(`the new version (version ${cloudflare.getVersion(next).id})`)
+      expect(cloudflare.isLagging()).toBe(false)
       expect(cloudflare.takeDeployments()).toEqual([`${old}@100 ${next}@0`, `${next}@100`])
     },
   )
@@ -207,6 +209,7 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
       const { code, text } = await shell(`${restore} && ${deploy} -- --keep-vars`)
       expect(code, text).toBe(0)
       expect(text).not.toMatch(/^(warning|error): /m)
+      expect(cloudflare.isLagging()).toBe(false)
       expect(cloudflare.takeDeployments()).toEqual([`${old}@100 ${next}@0`, `${next}@100`])
       expect(cloudflare.getVersion(next).variables).toContainEqual(
         expect.objectContaining({ name: 'TEAM' }),

@@ -42,6 +42,8 @@ class Refusal extends Error {
 /** As at Cloudflare, an override does not apply at once. This many requests ignore it. */
 const LATE_REQUESTS = 2
 
+const findServing = (shares: Share[]) => shares.find(({ percentage }) => percentage > 0)?.version_id
+
 /**
  * Plays Cloudflare for one Worker: the API that wrangler calls, and the edge, which leads each request
  * to a version in workerd. It follows Cloudflare's manual, and wrangler's source.
@@ -51,6 +53,8 @@ export async function startCloudflare(workspace: Workspace, tls: DevCertificates
   const deployments: Deployment[] = []
   let late = 0
   let told = 0
+  /** The version that had the traffic before, and which of the next calls still reach it. */
+  let behind = { id: '', calls: [] as boolean[] }
   let isOnWorkersDev = false
   const habits = {
     hasSubdomain: true,
@@ -58,6 +62,11 @@ export async function startCloudflare(workspace: Workspace, tls: DevCertificates
     missedReads: 0,
     /** The edge answers the next `count` requests with a page of its own. */
     errorPages: { status: 404, count: 0 },
+    /**
+     * For each call without an override after the traffic has moved, whether it still reaches the
+     * version from before. As at Cloudflare, old and new answers are mixed.
+     */
+    lag: [true, false, false, false, false, true],
     /** Runs before each call to the API, which is named like `POST scripts/versions`. */
     beforeCall: async (_call: string): Promise<void> => undefined,
   }
@@ -103,6 +112,8 @@ export async function startCloudflare(workspace: Workspace, tls: DevCertificates
   }
 
   function deploy(shares: Share[], annotations: object = {}): void {
+    const [from, to] = [getShares(), shares].map(findServing)
+    if (from !== undefined && from !== to) behind = { id: from, calls: [...habits.lag] }
     deployments.push({ versions: shares, annotations, created_on: new Date().toISOString() })
     late = LATE_REQUESTS
   }
@@ -181,8 +192,9 @@ export async function startCloudflare(workspace: Workspace, tls: DevCertificates
     const shares = getShares()
     const override = headers['cloudflare-workers-version-overrides']
     const asked = shares.find(({ version_id }) => override === `countersign="${version_id}"`)
-    const share = asked && late-- <= 0 ? asked : shares.find(({ percentage }) => percentage > 0)
-    const to = `${versions.get(share?.version_id ?? '')?.worker.url}${url}`
+    const usual = override === undefined && behind.calls.shift() ? behind.id : findServing(shares)
+    const id = asked && late-- <= 0 ? asked.version_id : usual
+    const to = `${versions.get(id ?? '')?.worker.url}${url}`
     const passed = request(to, { method, headers, agent: false }, (response) =>
       response.pipe(outgoing.writeHead(response.statusCode ?? 502, response.headers)),
     )
@@ -206,8 +218,9 @@ export async function startCloudflare(workspace: Workspace, tls: DevCertificates
       told = taken.length
       return fresh
     },
-    getServing: () =>
-      getNumber(getShares().find(({ percentage }) => percentage > 0)?.version_id ?? ''),
+    getServing: () => getNumber(findServing(getShares()) ?? ''),
+    /** Whether a cluster's call may still reach the version that served before. */
+    isLagging: () => behind.calls.includes(true),
     isStaged: (number: number) =>
       getShares().some((each) => getNumber(each.version_id) === number && each.percentage === 0),
     countVersions: () => versions.size,

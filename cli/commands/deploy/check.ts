@@ -34,7 +34,8 @@ interface Run {
  * which version serves. Throws `CheckFailed` if the config has `deployCheck: stop`.
  */
 export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
-  if (job.isRepeat || isDryRun(job.args)) return rollout.deploy(false)
+  if (isDryRun(job.args)) return rollout.deploy(false)
+  if (job.isRepeat) return deployUnchecked(rollout)
   if (job.config.deployCheck !== 'stop') return deployAndWarn(job, rollout)
   const baseline = await readBaseline(job, rollout).catch(async (thrown) => {
     await discard(job, rollout)
@@ -51,6 +52,13 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
     refuseInterrupted(job.io.signal)
     throw thrown
   }
+  await rollout.waitUntilServing?.()
+  if (state.version) job.io.out(`Serving now: the new version (${state.version.name}).\n`)
+}
+
+async function deployUnchecked(rollout: Rollout): Promise<void> {
+  await rollout.deploy(false)
+  await rollout.waitUntilServing?.()
 }
 
 /** How far a deployment has come. */
@@ -95,7 +103,6 @@ async function deployOrStop(run: Run, state: State): Promise<void> {
     throw new CommandError(
       `the version that was checked (${version.name}) is not the one that is serving now. Somebody else may have deployed at the same time, so deploy again`,
     )
-  job.io.out(`Serving now: the new version (${serving}).\n`)
 }
 
 /** Prints the faults, and throws `CheckFailed` if one of them stops the deployment. */
@@ -120,7 +127,7 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
   const baseline = await readBaseline(job, rollout).catch(warn)
   const early = (baseline && (await checkFiles(job, baseline).catch(warn))) || []
   print(early)
-  await rollout.deploy(false)
+  await deployUnchecked(rollout)
   if (baseline === undefined) return
   try {
     const version = await rollout.findNew()

@@ -6,6 +6,7 @@ import { withFolderLock } from './folder-lock.ts'
 import { type Deployed, findFlag, isChecked, isDryRun, type Job } from './job.ts'
 import { readVariableFiles } from './variables.ts'
 import { openWorkerRollout } from './workers/rollout.ts'
+import { NotServingYet } from './workers/serving.ts'
 import { readSettings, SETTINGS_FILES } from './workers/settings.ts'
 import { openWrangler } from './workers/wrangler.ts'
 
@@ -42,14 +43,8 @@ async function deployWorkers(job: Job): Promise<Deployed> {
   const wrangler = openWrangler(job, SETTINGS_FILES.webhooks, webhooks)
   if (!job.isRepeat) await wrangler.logIn()
   const rollout = openWorkerRollout(job, wrangler, await readSettings(job))
-  try {
-    await deployChecked(job, rollout)
-  } catch (thrown) {
-    // The Worker keeps its address after a failure, and the next deployment's check needs it.
-    await job.recordEndpoint?.(rollout.getEndpoint())
-    throw thrown
-  }
-  if (hasController(job)) {
+  const deployController = async () => {
+    if (!hasController(job)) return
     // The controller writes the webhooks, so it must have the files of the version that serves.
     if (isChecked(job) && (await rollout.isReplaced())) {
       throw new CommandError(
@@ -58,5 +53,15 @@ async function deployWorkers(job: Job): Promise<Deployed> {
     }
     await openWrangler(job, SETTINGS_FILES.controller, controller).deploy()
   }
+  try {
+    await deployChecked(job, rollout)
+  } catch (thrown) {
+    // The Worker keeps its address after a failure, and the next deployment's check needs it.
+    await job.recordEndpoint?.(rollout.getEndpoint())
+    // That version will get the calls, and the controller must not be left with the earlier files.
+    if (thrown instanceof NotServingYet) await deployController()
+    throw thrown
+  }
+  await deployController()
   return { endpoint: rollout.getEndpoint(), isDryRun: isDryRun(job.args) }
 }

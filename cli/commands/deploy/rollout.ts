@@ -16,6 +16,11 @@ export interface Rollout {
    * can call.
    */
   findNew(): Promise<NewVersion | undefined>
+  /**
+   * Returns once the clusters' calls reach the version that has been given the traffic. Its error
+   * says what is deployed. Absent if `deploy` and `promote` return no sooner than that.
+   */
+  waitUntilServing?(): Promise<void>
   /** Why the serving version cannot be asked about this cluster. It is called after `findServing`. */
   findObstacle?(cluster: ClusterConfig): Promise<string | undefined>
   /**
@@ -49,8 +54,9 @@ export class VersionDown extends Error {}
 
 export interface NewVersion extends Version {
   /**
-   * Gives it all traffic, and returns once no other version gets any. It throws if somebody else has
-   * deployed since `findServing`. Absent if the version has the traffic already.
+   * Gives it all traffic. Unless the rollout has `waitUntilServing`, it returns once no other version
+   * gets any. It throws if somebody else has deployed since `findServing`. Absent if the version has
+   * the traffic already.
    */
   promote?(): Promise<void>
   /** Gives the traffic back to the version that served before. Absent if the platform cannot. */

@@ -10,6 +10,7 @@ import { saveConfig } from '#cli/config/edit.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { countersign } from '../harness.ts'
+import { useLaggingEdge } from './deploy-worker-setup.ts'
 
 // The tools are scripts here. The suites `infra` and `cluster` run the real ones.
 
@@ -272,6 +273,31 @@ describe('deploy --target cloudflare', () => {
   ])('with the addresses %j and the arguments %j', async (targets, args, expected) => {
     const { deploy } = await createProject('--target cloudflare', { wrangler: report(...targets) })
     expect(await deploy(...args)).toMatchObject(expected)
+  })
+
+  /** A project with a controller, whose edge answers as `pattern` says. */
+  async function deployBehind(pattern: string) {
+    const line = { type: 'deploy', targets: [DEV], worker_name: 'countersign', version_id: 'new' }
+    const wrangler = `echo '${JSON.stringify(line)}' > "$WRANGLER_OUTPUT_FILE_PATH"`
+    const { deploy, set, write } = await createProject('--target cloudflare', { wrangler })
+    await set('warn', 'deployCheck')
+    await set(CONTROLLER, 'clusters', 0, 'controller')
+    await write('controller.env', 'KUBE_TOKEN=write\n')
+    const edge = useLaggingEdge(pattern)
+    return { ...(await deploy()), left: edge.left }
+  }
+
+  test('waits for the first version and for its copy, also if the check only warns', async () => {
+    const { code, err, left } = await deployBehind(`o${'n'.repeat(15)}o${'n'.repeat(15)}`)
+    expect({ code, left }, err).toEqual({ code: 0, left: [] })
+  })
+
+  test('fails if the version gets no calls, but records it and deploys the controller', async () => {
+    const { code, out, err, calls, endpoint } = await deployBehind('o')
+    expect({ code, endpoint }).toEqual({ code: 2, endpoint: DEV })
+    expect(err).toContain('version new is deployed with all traffic, but')
+    expect(out).not.toMatch(/Serving now|Deployed\./)
+    expect(calls.at(-1)).toContain('wrangler.controller.json')
   })
 
   test("gives the controller its own variables and the registry's, but no sealing key", async () => {

@@ -6,16 +6,16 @@ import { discard } from '#shared/http/body.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { wait } from '#shared/timeout.ts'
 
-/** How long a version may take to reach every data centre, or Cloudflare to recover. Milliseconds. */
+/** How long Cloudflare may take to answer with a version that it has run before. Milliseconds. */
 const VERSION_PATIENCE_MS = 20_000
 /**
- * How long to wait for a new address, milliseconds. It answers 404 for a while, and its certificate
- * has to be issued.
+ * How long to wait for a new version or a new address, milliseconds. Data centres have been seen to
+ * follow a deployment after 23 seconds, and the certificate of an address has to be issued.
  */
 export const ADDRESS_PATIENCE_MS = 120_000
 /** The timeout of one request, milliseconds. It is a little more than a review's 30 seconds. */
 const ANSWER_TIMEOUT_MS = 40_000
-const PAUSE_MS = 1000
+export const PAUSE_MS = 500
 
 /** One version of a Worker, and an address that leads to that Worker. */
 export interface WorkerVersion {
@@ -28,18 +28,33 @@ export function pause(io: Io, ms = PAUSE_MS): Promise<void> {
   return wait(ms, io.signal).catch(() => refuseInterrupted(io.signal))
 }
 
+/** Returns a `fetch` that reaches whichever version a cluster would, without retries. */
+export function fetchPlainly(io: Io): FetchPort {
+  return (url, init) =>
+    nodeFetch(url, {
+      ...init,
+      // A redirect would take the check key or a token elsewhere.
+      redirect: 'manual',
+      signal: AbortSignal.any([init?.signal ?? io.signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]),
+    })
+}
+
+/** Says what a call got in the place of the version's answer. */
+export function describeFailure(got: Error | { status: number }): string {
+  return got instanceof Error
+    ? (got.cause instanceof Error ? got.cause : got).message
+    : `the response (HTTP ${got.status}) came from Cloudflare, or from another Worker or version`
+}
+
 /**
  * Returns a `fetch` that asks Cloudflare to run this version, without retries. Cloudflare runs
  * another version if it does not know this one yet.
  */
 export function fetchOnce(io: Io, { worker, id }: WorkerVersion): FetchPort {
   return (url, init) =>
-    nodeFetch(url, {
+    fetchPlainly(io)(url, {
       ...init,
       headers: { ...init?.headers, [VERSION_OVERRIDE_HEADER]: `${worker}="${id}"` },
-      // A redirect would take the check key or a token elsewhere.
-      redirect: 'manual',
-      signal: AbortSignal.any([init?.signal ?? io.signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]),
     })
 }
 
@@ -64,10 +79,7 @@ export function fetchVersion(
         if (response.headers.get(VERSION_HEADER) === id) return response
         discard(response)
       }
-      const why =
-        response instanceof Error
-          ? (response.cause instanceof Error ? response.cause : response).message
-          : `the response (HTTP ${response.status}) came from Cloudflare, or from another Worker or version`
+      const why = describeFailure(response)
       if (Date.now() >= end)
         throw new CommandError(`${name} does not answer at ${endpoint}: ${why}`)
       io.status?.(`waiting for ${name} to answer at ${endpoint}`)

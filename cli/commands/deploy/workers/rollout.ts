@@ -7,8 +7,9 @@ import { listCalledAddresses, refuseLockouts } from '../called.ts'
 import { isChecked, type Job } from '../job.ts'
 import type { Rollout } from '../rollout.ts'
 import { connectToVersion, nameVersions, type WorkerCalls } from './calls.ts'
-import { ADDRESS_PATIENCE_MS } from './edge.ts'
+import { ADDRESS_PATIENCE_MS, type WorkerVersion } from './edge.ts'
 import { findDroppedAddresses, findTakenAddresses } from './routes.ts'
+import { NotServingYet, waitUntilServing } from './serving.ts'
 import { isSet, type Settings } from './settings.ts'
 import {
   listServing,
@@ -50,6 +51,18 @@ export function openWorkerRollout(job: Job, wrangler: Wrangler, settings: Settin
     return ids.length === 0 ? undefined : nameVersions(ids)
   }
 
+  async function isReplaced(): Promise<boolean> {
+    const { version_id: id } = uploaded
+    return typeof id === 'string' && (await readServing()) !== nameVersions([id])
+  }
+
+  /** Undefined if nothing was uploaded, or if the Worker has no address that is known. */
+  function findUploaded(): WorkerVersion | undefined {
+    const { worker_name: worker, version_id: id } = uploaded
+    const address = (kept === undefined ? chooseEndpoint(uploaded) : undefined) ?? endpoint
+    return !worker || !id || isPlaceholder(address) ? undefined : { endpoint: address, worker, id }
+  }
+
   async function deployBeside(id: string): Promise<void> {
     const { source = 'wrangler' } = before ?? {}
     if (source !== 'wrangler' && isSet(args, '--strict'))
@@ -68,10 +81,7 @@ export function openWorkerRollout(job: Job, wrangler: Wrangler, settings: Settin
   return {
     getEndpoint: () =>
       chooseEndpoint(uploaded) ?? (serving && endpoint !== written ? endpoint : undefined),
-    async isReplaced() {
-      const { version_id: id } = uploaded
-      return typeof id === 'string' && (await readServing()) !== nameVersions([id])
-    },
+    isReplaced,
     readServing,
     findObstacle: async (cluster) => serving?.findObstacle?.(cluster),
 
@@ -100,23 +110,33 @@ export function openWorkerRollout(job: Job, wrangler: Wrangler, settings: Settin
     },
 
     async findNew() {
-      const { worker_name: worker, version_id: id } = uploaded
-      const address = (kept === undefined ? chooseEndpoint(uploaded) : undefined) ?? endpoint
-      if (!worker || !id || isPlaceholder(address)) return undefined
-      const isNewAddress = before === undefined || address !== endpoint
+      const found = findUploaded()
+      if (found === undefined) return undefined
       const { findObstacle: _, ...version } = await connectToVersion(
         job,
-        { endpoint: address, worker, id },
+        found,
         key,
-        isNewAddress && isChecked(job) ? ADDRESS_PATIENCE_MS : undefined,
+        isChecked(job) ? ADDRESS_PATIENCE_MS : undefined,
       )
       const previous = kept
       if (previous === undefined) return version
       const promote = async () => {
-        await promoteVersion(wrangler, previous, id)
+        await promoteVersion(wrangler, previous, found.id)
         await wrangler.deployTriggers()
       }
       return { ...version, promote }
+    },
+
+    async waitUntilServing() {
+      const version = findUploaded()
+      if (version === undefined) return
+      await waitUntilServing(io, version, key).catch(async (thrown) => {
+        if (!(thrown instanceof NotServingYet && (await isReplaced().catch(() => false))))
+          throw thrown
+        throw new CommandError(
+          `somebody else has replaced version ${version.id} in the meantime: merge their changes into your files, and deploy again`,
+        )
+      })
     },
 
     async discard() {
