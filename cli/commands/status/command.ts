@@ -5,6 +5,7 @@ import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import { parseTimeout } from '#cli/common/flags.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
+import { chooseWaitForLag } from '#cli/common/lag.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
 import { readFleetStatus, STATUS_TIMEOUT_MS } from '#cli/common/status/fleet.ts'
 import { renderText } from './text.ts'
@@ -53,6 +54,8 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     timeoutMs,
     rootWarnings,
     skipped,
+    // The rest of the timeout is left for examining the cluster.
+    waitForLag: chooseWaitForLag(io, deployment.config, flags.config, timeoutMs / 3),
   })
   io.status?.('')
   refuseInterrupted(io.signal)

@@ -4,6 +4,7 @@ import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.t
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { connectCluster, KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
+import { chooseWaitForLag } from '#cli/common/lag.ts'
 import { confirm } from '#cli/common/output/confirm.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
@@ -13,6 +14,7 @@ import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import type { Lagging } from '#shared/tools/fleet/inspect/functions/ask-again.ts'
 import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { handOver } from '#shared/tools/fleet/sync/hand-over.ts'
 import { createResult } from '#shared/tools/fleet/sync/run.ts'
@@ -93,6 +95,9 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   if (flags.remove && !(flags.yes || flags.dryRun || flags.check))
     await confirmRemoval(io, clusters)
 
+  // A preview is often run before the deployment, so it expects outdated functions.
+  const isPreview = flags.dryRun || flags.check
+  const waitForLag = isPreview ? undefined : chooseWaitForLag(io, config, flags.config)
   const done = new Map<ClusterConfig, SyncResult>()
   const view = { showsDiff: flags.dryRun === true }
   const show = (result: SyncResult) => {
@@ -102,7 +107,8 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   const isShuffled = flags.refreshOnly && flags.cluster === undefined
   for (const cluster of isShuffled ? shuffle(clusters) : clusters) {
     io.status?.(`${cluster.name} (${done.size + 1} of ${clusters.length})`)
-    const result = await syncOne(io, flags, { deployment, cluster, tokens: tokens.get(cluster) })
+    const job = { deployment, cluster, tokens: tokens.get(cluster), waitForLag }
+    const result = await syncOne(io, flags, job)
     io.status?.('')
     done.set(cluster, result)
     if (!isShuffled) show(result)
@@ -133,14 +139,14 @@ async function confirmRemoval(io: Io, clusters: readonly ClusterConfig[]): Promi
   if ((await confirm(io, question)) === false) throw new CommandError('nothing was deleted')
 }
 
-interface Job {
+interface Job extends Lagging {
   deployment: Deployment
   cluster: ClusterConfig
   tokens: Tokens | undefined
 }
 
 async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
-  const { deployment, cluster, tokens } = job
+  const { deployment, cluster, tokens, waitForLag } = job
   try {
     const mode = (flags.check && 'check') ?? (flags.dryRun && 'dry-run') ?? 'apply'
     const options = { mode, hash: nodeHash, signal: io.signal } as const
@@ -157,6 +163,7 @@ async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
       {
         ...options,
         ...tokens,
+        waitForLag,
         takesBack: flags.takeBack,
         caBundle: ca?.base64,
         fetch: nodeFetch,

@@ -10,6 +10,7 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import type { SkippedPolicy } from '#shared/policy/types.ts'
 import { withOwnListeners } from '#shared/timeout.ts'
+import type { Lagging } from '#shared/tools/fleet/inspect/functions/ask-again.ts'
 import { note } from '#shared/tools/fleet/inspect/problems.ts'
 import { noteSkippedPolicies } from '#shared/tools/fleet/status/gaps.ts'
 import {
@@ -29,7 +30,7 @@ const CONCURRENT_CLUSTERS = 50
 /** For one cluster, milliseconds: an API server gives a creation 34 seconds, and a login needs some. */
 export const STATUS_TIMEOUT_MS = 45_000
 
-export interface FleetOptions {
+export interface FleetOptions extends Lagging {
   config: string
   kubeconfig?: string
   timeoutMs?: number
@@ -69,6 +70,7 @@ export async function readFleetStatus(
         hash: nodeHash,
         now,
         timeoutMs,
+        waitForLag: options.waitForLag,
         signal: withOwnListeners(io.signal),
       }),
       readCertificates(cluster, await caBundle?.catch(() => undefined)),

@@ -1,7 +1,6 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
-import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { noteGitOpsPods } from '../gitops-pods/problems.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
@@ -14,17 +13,10 @@ import {
 } from '../inspect/cluster/uncovered-namespaces.ts'
 import { noteLaterWebhooks } from '../inspect/dry-run/later-webhooks.ts'
 import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
-import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
-import { groupWebhooks } from '../inspect/dry-run/webhook-groups.ts'
-import { askDirectly, type Caller, type Credentials } from '../inspect/functions/direct.ts'
-import { explainRefusal } from '../inspect/functions/gateway-errors.ts'
+import type { Lagging } from '../inspect/functions/ask-again.ts'
+import type { Caller } from '../inspect/functions/direct.ts'
 import { examineFunctionLogins, listFunctionLogins } from '../inspect/functions/logins.ts'
-import {
-  askThroughCluster,
-  type DryRunComparison,
-  describeTooOld,
-  type FunctionsComparison,
-} from '../inspect/functions/through-cluster.ts'
+import type { DryRunComparison } from '../inspect/functions/through-cluster.ts'
 import { findStaticWebhooks } from '../inspect/functions/through-static.ts'
 import type { CodeVersion } from '../inspect/functions/version.ts'
 import { withGitOpsTool } from '../inspect/gitops-problems.ts'
@@ -37,14 +29,12 @@ import { listSettingsProblems } from './differences.ts'
 import { examineDigestMap, findMissingTwins } from './digest-map.ts'
 import { type ClusterStatus, getStatus, type ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
+import { testStoredWebhooks } from './stored-webhooks.ts'
 import { examineVerifiedList, noteForecast, STATIC_WEBHOOKS_IGNORE_LIST } from './verified-list.ts'
 import { examineWebhooks } from './webhooks.ts'
 
-/** The time for a direct call that only explains a failure, in milliseconds. */
-const EXPLAIN_MS = 5000
-
 /** The version and the build are those of this command. */
-export interface StatusOptions extends Caller, CodeVersion {
+export interface StatusOptions extends Caller, CodeVersion, Lagging {
   connect: (signal: AbortSignal) => Promise<KubeClient>
   /** Reads `webhooks.caFile` as base64 of PEM, if the cluster has one. */
   readCaBundle: () => Promise<string | undefined>
@@ -106,7 +96,11 @@ export async function examine(start: Run, record: Recorder): Promise<void> {
   const ofTwins = findMissingTwins(applied.own, wanted, commands)
   record({ webhooks: state, problems: [...problems, ...ofTwins, ...ofBreakGlass, ...ofPlatform] })
   if (differences.changes.length === 0 && !notLast) record(ofForecast)
-  const comparison = await testStoredWebhooks(run, applied, namespaces, caBundle)
+  const comparison = await testStoredWebhooks(run, applied, {
+    namespaces,
+    caBundle,
+    triesLogins: hasLogins(run),
+  })
   record(describeComparison(run, comparison))
   if (comparison.state === 'down') return
   const image = pickTestImage(selectPolicies(deployment, cluster, hash))
@@ -191,27 +185,6 @@ async function checkGitOpsPods(run: Run, { wanted, stored }: Omit<Known, 'outcom
   return noteGitOpsPods({ ...run, update: run.commands.update, read })
 }
 
-/** Sends the dry-run Pod. If a webhook fails open, a direct call finds out why. */
-async function testStoredWebhooks(
-  run: Run,
-  { own, listed }: Applied,
-  namespaces: readonly Namespace[],
-  caBundle: string | undefined,
-): Promise<DryRunComparison> {
-  const comparison = await askThroughCluster(run, groupWebhooks(own, run.hash), namespaces, {
-    triesLogins: hasLogins(run),
-  })
-  const token = listed?.token
-  const direct =
-    token && comparison.outcomes.some(isUnmarked)
-      ? await findHiddenCause(run, { token, caBundle })
-      : undefined
-  if (direct?.obstacle?.type === 'functions-too-old')
-    return { ...comparison, state: 'unknown', problems: [describeTooOld()] }
-  const refusal = comparison.state === 'down' ? explainRefusal(direct?.httpStatus) : undefined
-  return refusal ? { ...comparison, problems: [refusal, ...comparison.problems] } : comparison
-}
-
 function hasLogins({ deployment, cluster }: Run): boolean {
   return listFunctionLogins(deployment.config, cluster).length > 0
 }
@@ -249,22 +222,6 @@ async function testStaticWebhooks(
     ],
     comparison,
   }
-}
-
-function isUnmarked({ result }: DryRunOutcome): boolean {
-  return result === 'unmarked'
-}
-
-/**
- * Calls the functions directly, because a webhook that fails open hides whether they are too old or
- * throttled.
- */
-function findHiddenCause(
-  run: Run,
-  credentials: Credentials,
-): Promise<FunctionsComparison | undefined> {
-  const ask = (signal: AbortSignal) => askDirectly({ ...run, signal }, credentials)
-  return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).catch(() => undefined)
 }
 
 function describeComparison(

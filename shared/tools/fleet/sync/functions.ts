@@ -5,6 +5,7 @@ import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import { runsMutations } from '../inspect/cluster/objects.ts'
 import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
 import { groupWebhooks } from '../inspect/dry-run/webhook-groups.ts'
+import { askAgain, isRefusedDirectly, runsOtherFiles } from '../inspect/functions/ask-again.ts'
 import { type Deployed, describeFiles, differsIn } from '../inspect/functions/compare.ts'
 import { askDirectly, type Credentials } from '../inspect/functions/direct.ts'
 import { askThroughCluster, isPolicyOrModeMismatch } from '../inspect/functions/through-cluster.ts'
@@ -23,7 +24,7 @@ export async function checkFunctions(
   run: SyncRun,
   credentials: Credentials,
 ): Promise<Answer & { refusal?: string }> {
-  const { state, reports, problems, obstacle } = await askDirectly(run, credentials)
+  const { state, reports, problems, obstacle } = await askAtEndpoint(run, credentials)
   refuseOlderBundle(run.sequence, reports)
   return {
     ...(state !== undefined && { functions: state }),
@@ -71,7 +72,7 @@ export async function areTokensDeployed(
   credentials: Credentials,
   stored: readonly JsonObject[],
 ): Promise<boolean | undefined> {
-  const direct = await askDirectly(run, credentials)
+  const direct = await askAtEndpoint(run, credentials)
   // Other obstacles are ignored here, because `checkFunctions` reports them once a token is chosen.
   if (direct.obstacle?.type === 'token') return false
   const { reports } =
@@ -81,13 +82,26 @@ export async function areTokensDeployed(
   return known.length === 0 ? undefined : !known.some((each) => differsIn(each, files, 'access'))
 }
 
+function askAtEndpoint(run: SyncRun, credentials: Credentials) {
+  return askAgain(
+    run,
+    () => askDirectly(run, credentials),
+    (answer) => isRefusedDirectly(answer) || runsOtherFiles(answer, run),
+  )
+}
+
+/** A refused token is no reason to ask again here: it may be revoked, and block Pods until it is replaced. */
 async function askThroughStoredWebhooks(
   run: SyncRun,
   stored: readonly JsonObject[],
   listed?: readonly Namespace[],
 ) {
   const namespaces = listed ?? (await listNamespaces(run.client).catch(assumeDefaultNamespace))
-  return askThroughCluster(run, groupWebhooks(stored, run.hash), namespaces)
+  return askAgain(
+    run,
+    () => askThroughCluster(run, groupWebhooks(stored, run.hash), namespaces),
+    (answer) => runsOtherFiles(answer, run),
+  )
 }
 
 /** A login for `--check` alone need not have the right to list namespaces. */

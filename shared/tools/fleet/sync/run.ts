@@ -5,6 +5,7 @@ import { wait } from '../../../timeout.ts'
 import { type Applied, readApplied } from '../inspect/cluster/applied.ts'
 import { describeObject, isPaused, PAUSED_ANNOTATION } from '../inspect/cluster/objects.ts'
 import type { Namespace } from '../inspect/dry-run/namespaces.ts'
+import { LAG_MS } from '../inspect/functions/ask-again.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { rollOut } from './roll-out.ts'
 import type { Findings, Plan, Run, SyncResult } from './types.ts'
@@ -92,6 +93,7 @@ export async function write(
   run: Run,
   { stored, wanted }: Plan,
   namespaces: readonly Namespace[],
+  { waitsForToken = false } = {},
 ): Promise<Findings> {
   const { client, cluster, mask, hash, signal, settleMs = SETTLE_MS } = run
   const outcome = await rollOut(stored, wanted, {
@@ -99,6 +101,7 @@ export async function write(
     hash,
     namespaces,
     platform: cluster.platform,
+    roundsForToken: waitsForToken ? LAG_MS / SETTLE_MS : 0,
     settle: () => wait(settleMs, signal),
     read: async () => (await readApplied(run, client, mask)).own,
   })

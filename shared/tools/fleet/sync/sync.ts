@@ -204,8 +204,13 @@ async function apply(
     return 'drift'
   }
   if (loss) record(result, warnOfWeakening(loss))
+  // The API server may reach another data centre than this machine, so that one is waited for too.
+  if (hasChanges && run.waitForLag && plan.deployed.length > 0)
+    await checkThroughCluster(run, plan.stored, namespaces)
   if (hasChanges) record(result, await prepareList(run, applied, deployed))
-  record(result, await write(run, plan, namespaces))
+  // If the cluster has no valid token to go back to, a rollback would shut it out or leave it open.
+  const waitsForToken = run.waitForLag !== undefined && applied.listed === undefined
+  record(result, await write(run, plan, namespaces, { waitsForToken }))
   if (result.error !== undefined) return 'failed'
   record(result, await dropOlderHashes(run, result.replacements))
   if (run.takesBack) await takeBack(run, plan, result)

@@ -2,6 +2,7 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { HashPort } from '../../../ports.ts'
 import type { Change } from '../inspect/cluster/applied.ts'
+import type { Lagging } from '../inspect/functions/ask-again.ts'
 import type { Caller } from '../inspect/functions/direct.ts'
 import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import type { TokenMask } from '../inspect/mask.ts'
@@ -19,7 +20,10 @@ export interface RemovalOptions {
   settleMs?: number
 }
 
-export interface SyncOptions extends RemovalOptions, Pick<Caller, 'fetch' | 'trustingFetch'> {
+export interface SyncOptions
+  extends RemovalOptions,
+    Lagging,
+    Pick<Caller, 'fetch' | 'trustingFetch'> {
   /**
    * The controller runs unattended, and its files and token may be outdated. So it writes nothing
    * to a paused cluster, keeps a newer token, and does not weaken the webhooks of policies that may

@@ -75,3 +75,8 @@ export interface DryRun {
   body?: JsonObject
   refusal?: string
 }
+
+/** Whether the API server got 404, with which the functions refuse a token. These are its words. */
+export function isTokenRefused({ result, text }: { result: DryRunResult; text: string }): boolean {
+  return result === 'call-failed' && text.includes('could not find the requested resource')
+}

@@ -21,7 +21,7 @@ import {
 } from './namespaces.ts'
 import { dropOtherDeployments } from './other-deployments.ts'
 import { generateWithRunningImages, RefusingWebhooks } from './refusing-webhooks.ts'
-import { type DryRun, type DryRunResult, readDryRun } from './result.ts'
+import { type DryRun, type DryRunResult, isTokenRefused, readDryRun } from './result.ts'
 import { groupWebhooks, type WebhookGroup } from './webhook-groups.ts'
 
 /**
@@ -60,6 +60,8 @@ export interface DryRunOptions {
   platform: PlatformName | undefined
   /** Waits for API servers to see a change. */
   settle: () => Promise<void>
+  /** How many rounds there may be while the functions seem to refuse the token, if more than usual. */
+  roundsForToken?: number
 }
 
 /**
@@ -73,6 +75,7 @@ export async function testWebhooks(
   const untested: string[] = []
   let open = groupWebhooks(stored, options.hash)
   let { namespaces } = options
+  const { roundsForToken = 0 } = options
   for (let round = 1; ; round++) {
     // Only the first and the last round try all namespaces. The rounds in between just wait for the
     // API servers to see the new webhooks.
@@ -82,7 +85,9 @@ export async function testWebhooks(
     const failed = outcomes.filter(({ result }) => result !== 'answered' && result !== 'not-sent')
     const [first] = failed
     if (first === undefined) return untested
-    if (round === MAX_ROUNDS) {
+    // A webhook that fails open does not show why it failed, and blocks no Pod meanwhile.
+    const mayBeToken = failed.every((each) => isTokenRefused(each) || each.result === 'unmarked')
+    if (round >= Math.max(MAX_ROUNDS, mayBeToken ? roundsForToken : 0)) {
       const message = `the ${first.group.name} webhooks gave no answer: ${first.text}`
       throw new AdmissionError('CLUSTER_REFUSED', message)
     }

@@ -12,6 +12,7 @@ import {
   STATIC_GUIDE,
 } from '../static-webhooks.ts'
 import type { Subject } from '../wanted.ts'
+import { askAgain, type Lagging, runsOtherFiles } from './ask-again.ts'
 import { askThroughCluster, type DryRunComparison } from './through-cluster.ts'
 
 /** What the dry-run Pod shows of a cluster that stores no webhooks of ours. */
@@ -19,7 +20,7 @@ export type StaticSearch =
   | { state: 'static'; comparison: DryRunComparison }
   | { state: 'missing' | 'unknown'; problem: Problem; outcomes: readonly DryRunOutcome[] }
 
-type Searcher = Subject & { client: KubeClient; commands?: Commands }
+type Searcher = Subject & { client: KubeClient; commands?: Commands } & Lagging
 
 interface Known {
   /** The objects that the files need. */
@@ -40,7 +41,11 @@ export async function findStaticWebhooks(
 ): Promise<StaticSearch> {
   const { cluster, client } = subject
   const groups = groupStaticWebhooks(wanted, stored, subject)
-  const comparison = await askThroughCluster(subject, groups, namespaces, options)
+  const comparison = await askAgain(
+    subject,
+    () => askThroughCluster(subject, groups, namespaces, options),
+    (answer) => runsOtherFiles(answer, subject),
+  )
   const { outcomes } = comparison
   const has = (...results: DryRunOutcome['result'][]) =>
     outcomes.some((each) => results.includes(each.result))
