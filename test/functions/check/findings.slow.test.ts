@@ -237,13 +237,7 @@ const ROWS: Row[] = [
   [
     'an image volume that was verified, and whose repository is now refused',
     () => ({ policies: [withVolumes()], platform: { fetch: refuse('/shop/other/') } }),
-    () => [
-      ...pods('signed'),
-      sealed(
-        mounting(),
-        [images.signed, images.other].map(({ pinned }) => ({ image: pinned })),
-      ),
-    ],
+    () => [...pods('signed'), sealed(mounting(), [{ image: images.other.pinned }])],
     ['fail registry-fails'],
   ],
   [
