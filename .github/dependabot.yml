@@ -34,6 +34,42 @@ updates:
       - { dependency-name: "vitest", update-types: ["version-update:semver-major"] }
       - { dependency-name: "@google-cloud/kms", update-types: ["version-update:semver-major"] }
       - { dependency-name: "google-auth-library", update-types: ["version-update:semver-major"] }
+      # These are pinned for another package, whose range decides their major version.
+      - { dependency-name: "@gar/*", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "@npmcli/*", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "@opentelemetry/api", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "@tufjs/*", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "agent-base", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "balanced-match", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "bintrees", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "bowser", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "brace-expansion", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "cacache", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "content-type", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "debug", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "glob", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "http-cache-semantics", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "http*-proxy-agent", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "iconv-lite", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "ip-address", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "lru-cache", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "make-fetch-happen", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "minimatch", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "*minipass*", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "minizlib", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "ms", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "negotiator", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "p-map", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "path-scurry", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "proc-log", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "safer-buffer", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "smart-buffer", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "socks", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "ssri", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "tdigest", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "tslib", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "yallist", update-types: ["version-update:semver-major"] }
+      - { dependency-name: "yocto-queue", update-types: ["version-update:semver-major"] }
       # These dropped Node 20 within a major version.
       - {
           dependency-name: "wrangler",
