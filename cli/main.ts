@@ -14,7 +14,8 @@ import { run } from './program.ts'
 
 /** The entry of the `countersign` executable: it hands the process's streams and signals to the commands. */
 const stop = new AbortController()
-// The AWS SDK would warn about Node 20 on every run; package.json states the supported versions.
+// On Node 20 the AWS SDK would warn on every run about its later releases, which package.json keeps
+// out of an install. `init` recommends a newer Node.
 process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
 
 // Commands and their libraries call the global `fetch`, which knows neither proxies nor private CAs.
@@ -100,6 +101,7 @@ process.exitCode = await run(process.argv.slice(2), {
   env: process.env,
   colors: picocolors.createColors(picocolors.isColorSupported),
   columns: process.stdout.columns ?? 100,
+  nodeVersion: process.versions.node,
   signal: stop.signal,
   isInputRedirected: () => !fstatSync(0).isCharacterDevice(),
   isInputTerminal: isatty(0),

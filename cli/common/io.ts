@@ -12,6 +12,8 @@ export interface Io {
   /** Colours for text on `out`; all of them the identity under NO_COLOR or when `out` is no terminal. */
   colors: ReturnType<typeof createColors>
   columns: number
+  /** The version of Node that runs the command, such as `24.1.0`. */
+  nodeVersion?: string | undefined
   /** Ends commands that run until they are stopped. */
   signal: AbortSignal
   /** True if standard input is a pipe or a file, and not a terminal or /dev/null. */

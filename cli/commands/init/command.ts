@@ -99,6 +99,7 @@ export function initCommand(cli: Cli): InitCommand {
 }
 
 const EXAMPLE_ENDPOINT = 'https://admission.example.com'
+const OLDEST_MAINTAINED_NODE = 22
 
 async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCode> {
   checkOptions(options)
@@ -170,6 +171,17 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   )
   const risk = explainRegionRisk(options)
   if (risk !== undefined) warnOnStderr(io, 'init')(risk)
+  if (
+    io.nodeVersion !== undefined &&
+    Number.parseInt(io.nodeVersion, 10) < OLDEST_MAINTAINED_NODE
+  ) {
+    warnOnStderr(
+      io,
+      'init',
+    )(
+      `Node ${io.nodeVersion} gets no more security fixes. Countersign still runs on it, but use Node 22 or 24`,
+    )
+  }
   if (hasIgnoreFile) {
     io.err(
       isAppended

@@ -33,6 +33,15 @@ const listTokens = (cluster = 'my-cluster') => [
 ]
 
 describe('init', () => {
+  test.each([
+    ['20.19.0', /^countersign init: warning: Node 20\.19\.0 gets no more .* Node 22 or 24\n$/],
+    ['22.0.0', /^$/],
+    ['24.1.0', /^$/],
+  ])('recommends another Node only if %s gets no more fixes', async (nodeVersion, said) => {
+    const { code, err } = await countersign(['init', folder], { nodeVersion })
+    expect({ code, err }).toEqual({ code: 0, err: expect.stringMatching(said) })
+  })
+
   test('writes a config, a policy that audits, and the next steps', async () => {
     const { code, out, err } = await init(
       '--cluster',
