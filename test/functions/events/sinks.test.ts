@@ -247,7 +247,7 @@ describe('a queue', () => {
   })
 
   test('waits for a delivery that is under way, since Lambda runs only what is waited for', async () => {
-    const delivered: string[] = []
+    const delivered: unknown[] = []
     const { queue } = queueOf(async (events) => {
       await setImmediate()
       delivered.push(...events.map(({ policy }) => policy))
