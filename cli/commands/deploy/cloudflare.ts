@@ -53,8 +53,13 @@ async function deployWorkers(job: Job): Promise<Deployed> {
     }
     await openWrangler(job, SETTINGS_FILES.controller, controller).deploy()
   }
+  let isUnconfirmed = false
   try {
-    await deployChecked(job, rollout)
+    await deployChecked(job, rollout).catch((thrown: unknown) => {
+      if (!(thrown instanceof NotServingYet) || job.config.deployCheck === 'stop') throw thrown
+      job.io.err(`warning: ${thrown.message}\n`)
+      isUnconfirmed = true
+    })
   } catch (thrown) {
     // The Worker keeps its address after a failure, and the next deployment's check needs it.
     await job.recordEndpoint?.(rollout.getEndpoint())
@@ -63,5 +68,5 @@ async function deployWorkers(job: Job): Promise<Deployed> {
     throw thrown
   }
   await deployController()
-  return { endpoint: rollout.getEndpoint(), isDryRun: isDryRun(job.args) }
+  return { endpoint: rollout.getEndpoint(), isDryRun: isDryRun(job.args), isUnconfirmed }
 }

@@ -105,8 +105,9 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
   })
   if (isDryRun) return 0
   if (await record(endpoint, 'they are deployed once more')) {
-    await TARGETS[target]({ ...job, config, isRepeat: true })
-    io.out('Serving now: a copy of the new version that has the recorded endpoint.\n')
+    const { isUnconfirmed } = await TARGETS[target]({ ...job, config, isRepeat: true })
+    if (!isUnconfirmed)
+      io.out('Serving now: a copy of the new version that has the recorded endpoint.\n')
   }
   const [placeholder] = findPlaceholders(config)
   if (placeholder !== undefined)

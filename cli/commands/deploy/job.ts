@@ -27,6 +27,8 @@ export interface Job {
 export interface Deployed {
   endpoint?: Config['endpoint'] | undefined
   isDryRun?: boolean
+  /** The new version was not seen to get the calls, and a warning has said so. */
+  isUnconfirmed?: boolean
 }
 
 /** Whether the arguments have one of these flags, with or without `=VALUE`. */

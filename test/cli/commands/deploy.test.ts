@@ -292,11 +292,11 @@ describe('deploy --target cloudflare', () => {
     expect({ code, left }, err).toEqual({ code: 0, left: [] })
   })
 
-  test('fails if the version gets no calls, but records it and deploys the controller', async () => {
+  test('under deployCheck: warn, a version that gets no calls is only warned of', async () => {
     const { code, out, err, calls, endpoint } = await deployBehind('o')
-    expect({ code, endpoint }).toEqual({ code: 2, endpoint: DEV })
-    expect(err).toContain('version new is deployed with all traffic, but')
-    expect(out).not.toMatch(/Serving now|Deployed\./)
+    expect({ code, endpoint }, err).toEqual({ code: 0, endpoint: DEV })
+    expect(err).toContain('warning: version new is deployed with all traffic, but')
+    expect(out).not.toContain('Serving now')
     expect(calls.at(-1)).toContain('wrangler.controller.json')
   })
 
