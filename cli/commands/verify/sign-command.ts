@@ -7,6 +7,7 @@ type CosignAttestor = Exclude<Attestor, { kind: 'notary' }>
 export function formatSignCommand(image: string, attestor: Attestor): string {
   if (attestor.kind === 'notary') return `notation sign ${quoteForShell(image)}`
   const { source, annotations = {} } = attestor
+  const isUnlogged = needsNoService(attestor)
   const words = [
     ...listSignerFlags(attestor),
     ...Object.entries(annotations).flatMap((pair) => ['-a', pair.join('=')]),
@@ -14,8 +15,11 @@ export function formatSignCommand(image: string, attestor: Attestor): string {
     ...(source?.tagPrefix
       ? ['--new-bundle-format=false', `--attachment-tag-prefix=${source.tagPrefix}`]
       : []),
-    // An entry in the public log cannot be taken back, so none is made unless it is needed.
-    ...(needsNoService(attestor) ? ['--use-signing-config=false', '--tlog-upload=false'] : []),
+    // cosign 3 refuses its default signing config for that layout.
+    ...(isUnlogged || source?.tagPrefix ? ['--use-signing-config=false'] : []),
+    // An entry in the public log cannot be taken back, so none is made unless it is needed. cosign 3
+    // deprecates this flag, but cosign 2 takes `--signing-config` only for the newer layout.
+    ...(isUnlogged ? ['--tlog-upload=false'] : []),
     image,
   ]
   const variable = source?.repository && `COSIGN_REPOSITORY=${quoteForShell(source.repository)} `

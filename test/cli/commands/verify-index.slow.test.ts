@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { formatSignCommand } from '#cli/commands/verify/sign-command.ts'
 import { keylessSigner, localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { OCI_INDEX, pushManifest } from '#cli/emulators/publish/push.ts'
@@ -7,6 +8,7 @@ import { signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { ISSUER, LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
+import type { Attestor } from '#shared/signature/types.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
@@ -137,6 +139,13 @@ describe.each<[string, Sign, () => string[], string]>([
     await pushIndex({}, { architecture: 'arm64' })
     expect(await verify(args())).toEqual({ ...REJECTED, index: undefined })
   })
+})
+
+test('the advice for a tag prefix turns off the signing config, also for a logged signature', () => {
+  const attestor = { kind: 'cosign-keyless', source: { tagPrefix: 'sig-' } } as Attestor
+  expect(formatSignCommand('shop/api', attestor)).toBe(
+    'cosign sign --new-bundle-format=false --attachment-tag-prefix=sig- --use-signing-config=false shop/api',
+  )
 })
 
 test('the text says so if every image is signed', async () => {
