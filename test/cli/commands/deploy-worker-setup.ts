@@ -1,11 +1,18 @@
 import { onTestFinished, vi } from 'vitest'
 import { PAUSE_MS } from '#cli/commands/deploy/workers/edge.ts'
 import { overrideFetch } from '#functions/adapters/network-node.ts'
+import { formatCheckResults } from '#shared/admission/dry-run/checks.ts'
 import { VERSION_HEADER, VERSION_OVERRIDE_HEADER } from '#shared/deployment/worker-version.ts'
 import { skipPauses } from '#test/fakes/timers.ts'
 
+const PASSED = formatCheckResults('00', [
+  { phase: 'validate', type: 'call', name: '', state: 'ok' },
+])
+/** It answers both questions of the check. */
+const ANSWER = { trusted: [], allowed: true, message: '', warnings: PASSED.join('\n') }
+
 const RESPONSES: Record<string, () => Response> = {
-  n: () => Response.json({ trusted: [] }, { headers: { [VERSION_HEADER]: 'new' } }),
+  n: () => Response.json(ANSWER, { headers: { [VERSION_HEADER]: 'new' } }),
   o: () => new Response('', { status: 404 }),
   c: () => Response.json({ error: 'no policies' }, { status: 500 }),
   e: () => new Response('error code: 1101', { status: 500 }),

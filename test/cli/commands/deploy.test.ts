@@ -276,11 +276,15 @@ describe('deploy --target cloudflare', () => {
   })
 
   /** A project with a controller, whose edge answers as `pattern` says. */
-  async function deployBehind(pattern: string) {
+  async function deployBehind(pattern: string, deployCheck = 'warn') {
     const line = { type: 'deploy', targets: [DEV], worker_name: 'countersign', version_id: 'new' }
-    const wrangler = `echo '${JSON.stringify(line)}' > "$WRANGLER_OUTPUT_FILE_PATH"`
+    const status = { versions: [{ version_id: 'new', percentage: 100 }] }
+    const wrangler = `case $1 in
+      deployments) echo '${JSON.stringify(status, null, 1)}' ;;
+      *) echo '${JSON.stringify(line)}' > "$WRANGLER_OUTPUT_FILE_PATH" ;;
+    esac`
     const { deploy, set, write } = await createProject('--target cloudflare', { wrangler })
-    await set('warn', 'deployCheck')
+    await set(deployCheck, 'deployCheck')
     await set(CONTROLLER, 'clusters', 0, 'controller')
     await write('controller.env', 'KUBE_TOKEN=write\n')
     const edge = useLaggingEdge(pattern)
@@ -297,6 +301,15 @@ describe('deploy --target cloudflare', () => {
     expect({ code, endpoint }, err).toEqual({ code: 0, endpoint: DEV })
     expect(err).toContain('warning: version new is deployed with all traffic, but')
     expect(out).not.toContain('Serving now')
+    expect(calls.at(-1)).toContain('wrangler.controller.json')
+  })
+
+  test('under deployCheck: stop, it fails the command, but the controller is deployed', async () => {
+    const { code, out, err, calls, endpoint } = await deployBehind('o', 'stop')
+    expect({ code, endpoint }, err).toEqual({ code: 2, endpoint: DEV })
+    expect(err).toContain('countersign deploy: version new is deployed with all traffic, but')
+    expect(out).toContain('Checked ')
+    expect(out).not.toMatch(/Serving now|Deployed\./)
     expect(calls.at(-1)).toContain('wrangler.controller.json')
   })
 
