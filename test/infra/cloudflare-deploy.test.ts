@@ -14,6 +14,7 @@ import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { linkDependencies } from '#test/fakes/install.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
+import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import { startCloudflare } from './cloudflare.ts'
 import { suite, withoutTools } from './tools.ts'
 
@@ -312,9 +313,9 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
       const { code, text } = await shell(`setsid -w sh -c 'echo $$ > pid; exec ${command}'`)
       expect(code, text).toBe(2)
       expect(cloudflare.takeDeployments()).toEqual(list(old, next))
-      expect(text).toMatch(
-        new RegExp(`Serving now: .*${cloudflare.getVersion(cloudflare.getServing()).id}`),
-      )
+      const serving = cloudflare.getServing()
+      const state = serving === old ? DEPLOY_SAYS.serving : DEPLOY_SAYS.hasTraffic
+      expect(text).toMatch(new RegExp(`${state} .*${cloudflare.getVersion(serving).id}`))
     },
   )
 

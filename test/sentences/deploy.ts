@@ -6,6 +6,7 @@ export const DEPLOY_SAYS = {
   denies: (policy: string) => `policy ${policy} denies`,
   moreWorkloads: (count: string) => ` and ${count} more workloads`,
   serving: 'Serving now:',
+  hasTraffic: 'Deployed with all traffic:',
   servingNew: 'Serving now: the new version',
   servingPrevious: 'Serving now: the previous version',
   nothingDeployed: 'Nothing was deployed',

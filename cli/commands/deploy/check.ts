@@ -35,7 +35,7 @@ interface Run {
  */
 export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
   if (isDryRun(job.args)) return rollout.deploy(false)
-  if (job.isRepeat) return deployUnchecked(rollout)
+  if (job.isRepeat) return rollout.deploy(false).then(() => rollout.waitUntilServing?.())
   if (job.config.deployCheck !== 'stop') return deployAndWarn(job, rollout)
   const baseline = await readBaseline(job, rollout).catch(async (thrown) => {
     await discard(job, rollout)
@@ -54,11 +54,6 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
   }
   await rollout.waitUntilServing?.()
   if (state.version) job.io.out(`Serving now: the new version (${state.version.name}).\n`)
-}
-
-async function deployUnchecked(rollout: Rollout): Promise<void> {
-  await rollout.deploy(false)
-  await rollout.waitUntilServing?.()
 }
 
 /** How far a deployment has come. */
@@ -127,9 +122,10 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
   const baseline = await readBaseline(job, rollout).catch(warn)
   const early = (baseline && (await checkFiles(job, baseline).catch(warn))) || []
   print(early)
-  await deployUnchecked(rollout)
-  if (baseline === undefined) return
-  try {
+  await rollout.deploy(false)
+  /** Returns the name of what has the traffic. */
+  const check = async () => {
+    if (baseline === undefined) return undefined
     const version = await rollout.findNew()
     if (version === undefined) throw new CommandError('it has no function that the check can call')
     const faults = await checkNewVersion(job, version, baseline)
@@ -138,10 +134,15 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
       io.err(
         'With `deployCheck: stop` in the config, these findings would have stopped the deployment.\n',
       )
-    io.out(`Serving now: ${nameVersion(await rollout.readServing(), baseline, version)}.\n`)
-  } catch (thrown) {
-    warn(thrown)
+    return nameVersion(await rollout.readServing(), baseline, version)
   }
+  await rollout.waitUntilServing?.().catch(async (thrown) => {
+    // The version will get the calls later, so the user still needs its findings.
+    if (!io.signal.aborted) await check().catch(warn)
+    throw thrown
+  })
+  const name = await check().catch(warn)
+  if (name) io.out(`Serving now: ${name}.\n`)
 }
 
 /**
@@ -210,7 +211,12 @@ async function reportEnd({ job, rollout, baseline }: Run, { version, advice }: S
   }
   if (before === undefined && serving === undefined) return
   const now = nameVersion(serving, baseline, version)
-  io.err(`${end}. Serving now: ${now}.${advice ? ` ${advice}` : ''}\n`)
+  // On such a platform, nobody has seen yet that the calls have followed the traffic.
+  const mayLag = rollout.waitUntilServing && before && version && serving === version.name
+  const state = mayLag
+    ? `Deployed with all traffic: ${now}. The clusters may still reach an earlier version`
+    : `Serving now: ${now}`
+  io.err(`${end}. ${state}.${advice ? ` ${advice}` : ''}\n`)
   if (before === undefined || (serving !== undefined && serving !== before)) return
   const revoked = listRevoked(baseline)?.concat(version?.revoked ?? [])
   if (revoked === undefined) {

@@ -70,6 +70,8 @@ interface Scenario {
   servingInTheEnd?: string
   /** `stages` can check first. `reverts` can only go back, and `replaces` not even that. */
   platform?: 'stages' | 'reverts' | 'replaces'
+  /** Present if calls follow the traffic late on this platform. */
+  waitUntilServing?: () => Promise<void>
   on?: Partial<Record<'deploy' | 'promote', () => void>>
 }
 
@@ -114,6 +116,7 @@ async function deploy(scenario: Scenario) {
       return hasMoved ? (scenario.servingInTheEnd ?? version.name) : old?.name
     },
     discard: async () => undefined,
+    ...(scenario.waitUntilServing && { waitUntilServing: scenario.waitUntilServing }),
     deploy(keepsServing) {
       isStaged = keepsServing && platform === 'stages'
       return step('deploy')()
@@ -341,6 +344,29 @@ test('a right that is lost after the traffic has moved fails the command', async
   expect(await deploy({ after, on: { promote } })).toEqual({
     result: '1 deploy promote',
     said: expect.stringMatching(/cannot verify.*The check failed\. Serving now: the new version/s),
+  })
+})
+
+describe('where calls follow the traffic late', () => {
+  const fail = (message: string) => () => {
+    throw new CommandError(message)
+  }
+  const waitUntilServing = async () => fail('gets no calls')()
+
+  test('a promotion that ends early does not call the new version serving', async () => {
+    const on = { promote: fail('interrupted') }
+    expect(await deploy({ after: good(), waitUntilServing, on })).toEqual({
+      result: '2 deploy promote',
+      said: expect.stringContaining(
+        `did not finish. ${DEPLOY_SAYS.hasTraffic} the new version (v2). The clusters may still reach an earlier version.`,
+      ),
+    })
+  })
+
+  test('a check that only warns prints its findings even if the wait fails', async () => {
+    const { said } = await deploy({ after: good({ ...REFUSED, ...WARNS }), waitUntilServing })
+    expect(said).toMatch(/cannot verify.*would have stopped the deployment.*gets no calls/s)
+    expect(said).not.toContain(DEPLOY_SAYS.serving)
   })
 })
 
