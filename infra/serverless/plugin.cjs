@@ -3,6 +3,7 @@ const { readFileSync, writeFileSync } = require('node:fs')
 const path = require('node:path')
 const { parseDocument } = require('yaml')
 const { readBuild } = require('./build.cjs')
+const { orderChanges } = require('./order.cjs')
 const { readGiven } = require('./parameters.cjs')
 const { describeService } = require('./service.cjs')
 const {
@@ -77,7 +78,10 @@ module.exports = class Countersign {
       initialize: () => this.#addService(),
       'before:package:initialize': () => this.#refuseHeldBack(),
       'after:package:compileFunctions': () => this.#coolAliases(),
-      'before:aws:package:finalize:saveServiceState': () => this.#keepVersions(),
+      'before:aws:package:finalize:saveServiceState': async () => {
+        await this.#keepVersions()
+        orderChanges(serverless.service.provider.compiledCloudFormationTemplate)
+      },
       'countersign-functions:list': () => this.#saveFunctions(),
       'before:aws:deploy:deploy:createStack': () => this.#checkUrls(),
       'before:aws:deploy:deploy:updateStack': () => this.#refuseMovedAliases(),

@@ -17,6 +17,7 @@ import {
   readCreateOnly,
   withoutCfnLint,
 } from './cfn-lint.ts'
+import { listRacingChanges } from './order.ts'
 import { type Json, ofType, readTemplate, statements, type Template } from './template.ts'
 import { ROOT, run, suite, tool, withoutTools, writeBuild } from './tools.ts'
 
@@ -133,6 +134,10 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
     const created = Object.values(ofType(templates[stack], 'AWS::SSM::Parameter'))
     const named = JSON.stringify(templates[way]).match(/(?<=resolve:ssm:)[^}]+/g)!
     expect(created.map(({ Name }) => Name)).toEqual(expect.arrayContaining([...new Set(named)]))
+  })
+
+  test.each(Object.keys(WAYS) as Way[])('%s changes no function twice at once', (way) => {
+    expect(listRacingChanges(templates[way])).toEqual([])
   })
 
   test('init knows every region in which CloudFormation has no Function URLs', async () => {

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import { listRacingChanges } from './order.ts'
 import { type Json, ofType, readTemplate, statements, type Template } from './template.ts'
 import {
   exampleProject,
@@ -85,6 +86,10 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
     }
   }, 300_000)
   afterAll(() => rm(folder, { recursive: true, force: true }))
+
+  test.each(Object.keys(WAYS) as Way[])('%s changes no function twice at once', (way) => {
+    expect(listRacingChanges(templates[way])).toEqual([])
+  })
 
   testVariants<{
     name: string

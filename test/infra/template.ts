@@ -13,6 +13,7 @@ export interface Resource {
   Type: string
   Properties: Record<string, Json>
   DeletionPolicy?: string
+  DependsOn?: string | string[]
 }
 
 export async function readTemplate(file: string): Promise<Template> {

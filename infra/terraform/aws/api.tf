@@ -68,6 +68,12 @@ resource "aws_lambda_permission" "api" {
   principal     = "apigateway.amazonaws.com"
   action        = "lambda:InvokeFunction"
   source_arn    = "${aws_apigatewayv2_api.this[0].execution_arn}/*"
+
+  depends_on = [
+    aws_lambda_function_url.this,
+    aws_lambda_permission.url,
+    aws_lambda_permission.invoke_by_url,
+  ]
 }
 
 # The stage has no access log, because paths contain the clusters' tokens.

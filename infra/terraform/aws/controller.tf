@@ -65,4 +65,7 @@ resource "aws_scheduler_schedule" "controller" {
     role_arn = local.role_arns["scheduler"]
     input    = jsonencode({ cluster = each.key })
   }
+
+  # Lambda would otherwise repeat a first run that fails.
+  depends_on = [aws_lambda_function_event_invoke_config.controller]
 }

@@ -21,6 +21,13 @@ resource "aws_lambda_permission" "ping" {
   principal     = "events.amazonaws.com"
   action        = "lambda:InvokeFunction"
   source_arn    = aws_cloudwatch_event_rule.ping[0].arn
+
+  depends_on = [
+    aws_lambda_function_url.this,
+    aws_lambda_permission.url,
+    aws_lambda_permission.invoke_by_url,
+    aws_lambda_permission.api,
+  ]
 }
 
 # Neither Lambda nor EventBridge repeats a ping that fails, because the next ping is the retry.
@@ -31,6 +38,14 @@ resource "aws_lambda_function_event_invoke_config" "ping" {
   qualifier                    = aws_lambda_alias.live[each.key].name
   maximum_retry_attempts       = 0
   maximum_event_age_in_seconds = 60
+
+  depends_on = [
+    aws_lambda_function_url.this,
+    aws_lambda_permission.url,
+    aws_lambda_permission.invoke_by_url,
+    aws_lambda_permission.api,
+    aws_lambda_permission.ping,
+  ]
 }
 
 resource "aws_cloudwatch_event_target" "ping" {

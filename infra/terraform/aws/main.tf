@@ -152,6 +152,10 @@ resource "aws_lambda_function" "this" {
   depends_on = [aws_cloudwatch_log_group.this, aws_iam_role_policy.function, aws_kms_alias.this]
 }
 
+# Lambda answers 409 to a change of a function while another is under way, and the provider does not
+# repeat every call. So each resource that changes a function names all that come before it in
+# `depends_on`, since any of them may have no instances.
+#
 # Everything calls this alias. Provisioned concurrency needs one, and a URL cannot move to it later.
 resource "aws_lambda_alias" "live" {
   for_each = local.functions
@@ -167,4 +171,14 @@ resource "aws_lambda_provisioned_concurrency_config" "this" {
   function_name                     = aws_lambda_alias.live[each.key].function_name
   qualifier                         = aws_lambda_alias.live[each.key].name
   provisioned_concurrent_executions = var.provisioned_concurrency
+
+  # This comes last, because it takes minutes.
+  depends_on = [
+    aws_lambda_function_url.this,
+    aws_lambda_permission.url,
+    aws_lambda_permission.invoke_by_url,
+    aws_lambda_permission.api,
+    aws_lambda_permission.ping,
+    aws_lambda_function_event_invoke_config.ping,
+  ]
 }

@@ -39,4 +39,6 @@ resource "aws_lambda_permission" "invoke_by_url" {
   principal                = "*"
   action                   = "lambda:InvokeFunction"
   invoked_via_function_url = true
+
+  depends_on = [aws_lambda_permission.url]
 }

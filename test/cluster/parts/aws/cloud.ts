@@ -8,6 +8,7 @@ import { startTofu } from '../terraform.ts'
 import type { Workspace } from '../workspace.ts'
 import { ACCOUNT, ECR, openAccount, REGION } from './account.ts'
 import { runLambdas } from './lambda.ts'
+import type { Faults } from './lambda-rules.ts'
 import { startAwsProxy } from './proxy.ts'
 
 export type Cloud = Awaited<ReturnType<typeof startCloud>>
@@ -16,7 +17,7 @@ export type Cloud = Awaited<ReturnType<typeof startCloud>>
  * An AWS account that OpenTofu can deploy to, and ECR in front of a registry. The hosts of ECR and of
  * Function URLs keep their names and have trusted certificates, so a config needs no key that only a test would set.
  */
-export async function startCloud(workspace: Workspace, registryHost: string) {
+export async function startCloud(workspace: Workspace, registryHost: string, faults?: Faults) {
   const tofu = await startTofu(workspace)
   const account = openAccount(tofu.moto)
   const aws = await startAwsProxy(workspace, account, registryHost)
@@ -36,6 +37,7 @@ export async function startCloud(workspace: Workspace, registryHost: string) {
     account,
     proxy: aws,
     functions,
+    faults,
     settings: { env: { ...network, NODE_OPTIONS: '' }, frontDoor: 'function-url' },
   })
   return {

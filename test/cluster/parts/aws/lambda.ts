@@ -7,6 +7,7 @@ import { type Lambda, type LambdaOptions, startLambda } from '#test/contract/run
 import type { Functions } from '../functions.ts'
 import { succeeded, type Workspace } from '../workspace.ts'
 import type { Account } from './account.ts'
+import { type Faults, openLambdaRules } from './lambda-rules.ts'
 import type { AwsProxy } from './proxy.ts'
 
 const FUNCTIONS = '/2015-03-31/functions'
@@ -18,21 +19,23 @@ interface Options {
   functions: Functions
   /** Further settings of every instance. */
   settings?: Partial<LambdaOptions>
+  faults?: Faults | undefined
 }
 
 /**
  * moto runs no code. This stands in front of its Lambda and its IAM: it runs an invoked version, gives
  * `functions` the version that an alias moves to, and gives the proxy each policy that a role gets.
- * Returns the variables that lead a tool here.
+ * It refuses what Lambda would refuse. Returns the variables that lead a tool here.
  */
 export async function runLambdas(
   workspace: Workspace,
-  { account, proxy, functions, settings }: Options,
+  { account, proxy, functions, settings, faults }: Options,
 ): Promise<Record<string, string>> {
   const root = path.join(workspace.folder, 'versions')
   /** By role: the function that has it. */
   const callers = new Map<string, string>()
   const invoked = new Map<string, Promise<Lambda>>()
+  const applyRules = openLambdaRules(account, faults)
   let unpacked = 0
   mkdirSync(root)
   const toZip = (sha256: string) => path.join(root, `${encodeURIComponent(sha256)}.zip`)
@@ -95,8 +98,15 @@ export async function runLambdas(
       return
     }
     const { authorization = '', 'content-type': type = 'application/json' } = incoming.headers
-    const headers = { authorization, 'content-type': type }
-    const response = await fetch(account.moto + url, { method, headers, body: body || null })
+    const operation = incoming.headers['x-amz-target']?.toString()
+    const headers = {
+      authorization,
+      'content-type': type,
+      ...(operation && { 'x-amz-target': operation }),
+    }
+    const response = await applyRules({ method, target, operation, body }, () =>
+      fetch(account.moto + url, { method, headers, body: body || null }),
+    )
     const text = await response.text()
     if (response.ok) await follow(target, method, body)
     const passed = [...response.headers].filter(([name]) => /^(content-type|x-amzn-)/.test(name))
