@@ -42,6 +42,16 @@ function renderMain(project: Project, certificateArn: string | undefined, output
       ? `front_door  = "function-url"\n  create_keys = ${keys}`
       : `certificate_arn = "${certificateArn}"\n  create_keys     = ${keys}`
   return `# Deploys the output of \`countersign build\`. The module's README.md lists its inputs.
+terraform {
+  required_providers {
+    aws = {
+      source = "hashicorp/aws"
+      # The module has not been tested with a later major version.
+      version = "< 7"
+    }
+  }
+}
+
 provider "aws" {
   region = "${project.region}"
 }
