@@ -13,7 +13,23 @@ export interface ModuleFunction extends LambdaFunction {
   statements: { Sid?: string | undefined }[]
 }
 
-const INSTANCE = z.object({ index_key: z.unknown().optional(), attributes: z.unknown().optional() })
+/** An instance of a resource or a data source in the state. */
+export interface Instance {
+  module: string | undefined
+  /** Such as `aws_lambda_alias.live`. */
+  resource: string
+  /** The function, key or domain that it is for. */
+  key: unknown
+  /** The tool plans to replace it, because its creation has failed or somebody has run `taint`. */
+  isTainted: boolean
+  attributes: unknown
+}
+
+const INSTANCE = z.object({
+  index_key: z.unknown().optional(),
+  status: z.string().optional(),
+  attributes: z.unknown().optional(),
+})
 const STATE = z.object({
   resources: z
     .array(
@@ -39,27 +55,64 @@ const FUNCTION_URL = z.object({ function_url: z.string() })
 const ROLE_POLICY = z.object({ policy: z.string() })
 const POLICY = z.object({ Statement: z.array(z.looseObject({ Sid: z.string().optional() })) })
 
-/**
- * Lists the module's functions that have an alias, from the output of `state pull`. That output is
- * empty before the first apply.
- */
-export function listModuleFunctions(text: string): ModuleFunction[] {
-  const instances = parse(STATE, text.trim() || '{}').resources.flatMap(
-    ({ module, type, name, instances }) =>
-      instances.map((each) => ({ ...each, module, address: `${type}.${name}` })),
+/** Reads the output of `state pull`. That output is empty before the first apply. */
+export function parseState(text: string): Instance[] {
+  return parse(STATE, text.trim() || '{}').resources.flatMap(({ module, type, name, instances }) =>
+    instances.map(({ index_key: key, status, attributes }) => ({
+      module,
+      resource: `${type}.${name}`,
+      key,
+      isTainted: status === 'tainted',
+      attributes,
+    })),
   )
-  return instances.flatMap(({ module, address, index_key: kind, attributes }) => {
-    const findBeside = (other: string) =>
-      instances.find(
-        (each) => each.module === module && each.address === other && each.index_key === kind,
-      )?.attributes
-    if (address !== 'aws_lambda_function.this' || typeof kind !== 'string') return []
+}
+
+/** Finds the instance of another resource that is for the same function, key or domain. */
+export function findBeside(
+  state: readonly Instance[],
+  { module, key }: Instance,
+  resource: string,
+) {
+  return state.find(
+    (each) => each.module === module && each.resource === resource && each.key === key,
+  )
+}
+
+/** Whether the instance's module has any instance of this resource. */
+export function hasInModule(state: readonly Instance[], { module }: Instance, resource: string) {
+  return state.some((each) => each.module === module && each.resource === resource)
+}
+
+/**
+ * Leaves out the user's own modules, where a name such as `aws_kms_key.this` is common too. The two
+ * marks need nothing of AWS, so even an apply that has failed early has recorded them.
+ */
+export function selectOwn(state: readonly Instance[]): Instance[] {
+  const modules = state
+    .filter(({ resource }) => resource === 'terraform_data.checks')
+    .filter((each) => hasInModule(state, each, 'archive_file.code'))
+    .map(({ module }) => module)
+  return state.filter(({ module }) => modules.includes(module))
+}
+
+/** The address that the tool's commands take. */
+export function toAddress({ module, resource, key }: Instance): string {
+  return `${module === undefined ? '' : `${module}.`}${resource}[${JSON.stringify(key)}]`
+}
+
+/** Lists the module's functions that have an alias. */
+export function listModuleFunctions(state: readonly Instance[]): ModuleFunction[] {
+  return state.flatMap((instance) => {
+    const { module, resource, key: kind, attributes } = instance
+    const readBeside = (other: string) => findBeside(state, instance, other)?.attributes
+    if (resource !== 'aws_lambda_function.this' || typeof kind !== 'string') return []
     const own = FUNCTION.safeParse(attributes).data
-    const alias = ALIAS.safeParse(findBeside('aws_lambda_alias.live')).data?.name
+    const alias = ALIAS.safeParse(readBeside('aws_lambda_alias.live')).data?.name
     if (own === undefined || alias === undefined) return []
-    const policy = ROLE_POLICY.safeParse(findBeside('aws_iam_role_policy.function')).data?.policy
+    const policy = ROLE_POLICY.safeParse(readBeside('aws_iam_role_policy.function')).data?.policy
     const statements = policy === undefined ? [] : parse(POLICY, policy).Statement
-    const found = FUNCTION_URL.safeParse(findBeside('aws_lambda_function_url.this')).data
+    const found = FUNCTION_URL.safeParse(readBeside('aws_lambda_function_url.this')).data
     const url = found?.function_url.replace(/\/$/, '')
     const { arn, version: latest, filename: zip, code_sha256: codeHash } = own
     return { module, kind, arn, alias, url, latest, zip, codeHash, statements }

@@ -31,6 +31,7 @@ const PLAN = z.object({
   }),
   resource_changes: z.array(
     z.object({
+      address: z.string().optional(),
       type: z.string(),
       change: z.object({ actions: z.array(z.string()), after: z.unknown() }),
     }),
@@ -75,11 +76,8 @@ export async function runApply(job: Job, program: string): Promise<void> {
     io.out(`${outputs.trim()}\n`)
 }
 
-/**
- * Makes a plan, and adds up what its new functions reserve in the region. Undefined if the plan fails,
- * or may be for another account or region.
- */
-export async function planReserved(job: Job, program: string, region: string) {
+/** Makes the plan that the apply would make. Undefined if that fails. */
+async function readPlan(job: Job, program: string) {
   const { io, tools, args } = job
   const show = (file: string) => tools.runQuietly(program, ['show', '-json', file], SILENT)
   const planAndShow = async (file: string) => {
@@ -91,6 +89,22 @@ export async function planReserved(job: Job, program: string, region: string) {
   // A failed plan is not reported here, because the apply will print the same error.
   const plan = await shown.then((text) => PLAN.parse(JSON.parse(text))).catch(() => undefined)
   refuseInterrupted(io.signal)
+  return plan
+}
+
+/** Makes a plan, and lists the addresses of its new resources. Undefined if the plan fails. */
+export async function planCreated(job: Job, program: string): Promise<string[] | undefined> {
+  return (await readPlan(job, program))?.resource_changes.flatMap(({ address, change }) =>
+    `${change.actions}` === 'create' ? (address ?? []) : [],
+  )
+}
+
+/**
+ * Makes a plan, and adds up what its new functions reserve in the region. Undefined if the plan fails,
+ * or may be for another account or region.
+ */
+export async function planReserved(job: Job, program: string, region: string) {
+  const plan = await readPlan(job, program)
   if (plan === undefined) return undefined
   const hasOwnLogin = Object.values(plan.configuration.provider_config).some(
     ({ name, expressions }) =>
@@ -107,4 +121,4 @@ export async function planReserved(job: Job, program: string, region: string) {
 }
 
 /** Every failure is expected, so nothing is shown. */
-const SILENT = { expected: /^/ }
+export const SILENT = { expected: /^/ }

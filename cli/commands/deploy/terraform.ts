@@ -10,7 +10,14 @@ import { createConflictError } from './lambda/aliases.ts'
 import { deployToLambda, refuseUnchecked } from './lambda/deploy.ts'
 import { type AtVersion, parseArn } from './lambda/functions.ts'
 import type { LambdaTemplate, Promotion } from './lambda/template.ts'
-import { listModuleFunctions, type ModuleFunction } from './terraform-state.ts'
+import { nameLeftKeys } from './resume/keys.ts'
+import { type Resumed, resume, withImports } from './resume/resume.ts'
+import {
+  type Instance,
+  listModuleFunctions,
+  type ModuleFunction,
+  parseState,
+} from './terraform-state.ts'
 import { chooseProgram, hasSavedPlan, planReserved, runApply, runInit } from './terraform-tool.ts'
 
 /** Builds, and applies main.tf. The endpoint is its output `endpoint`. */
@@ -27,6 +34,7 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
   readonly #program: string
   /** The path of serving.json in each build folder that the Terraform state refers to. */
   readonly #servingFiles = new Set<string>()
+  #resumed: Resumed | undefined
 
   constructor(job: Job, program: string) {
     this.#job = job
@@ -35,15 +43,24 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
   }
 
   async prepare(): Promise<void> {
-    if (!this.#job.isRepeat) await runInit(this.#job, this.#program)
+    if (this.#job.isRepeat) return
+    await runInit(this.#job, this.#program)
+    // Any change of the state would make a saved plan stale.
+    if (!hasSavedPlan(this.#job.args)) this.#resumed = await resume(this.#job, this.#program)
   }
 
   async listFunctions(options = { cleansUp: false }): Promise<ModuleFunction[]> {
-    const { tools, folder } = this.#job
-    const state = await tools.read(this.#program, ['state', 'pull'], options)
+    return this.#noteFunctions(await this.#readState(options))
+  }
+
+  async #readState(options = { cleansUp: false }): Promise<Instance[]> {
+    return parseState(await this.#job.tools.read(this.#program, ['state', 'pull'], options))
+  }
+
+  #noteFunctions(state: readonly Instance[]): ModuleFunction[] {
     const functions = listModuleFunctions(state)
     for (const { zip } of functions)
-      this.#servingFiles.add(path.resolve(folder, zip, '..', SERVING_FILE))
+      this.#servingFiles.add(path.resolve(this.#job.folder, zip, '..', SERVING_FILE))
     return functions
   }
 
@@ -52,7 +69,9 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
    * The hashes of the code are compared with our own zip files to detect that.
    */
   async listPublished(): Promise<ModuleFunction[]> {
-    const functions = await this.listFunctions()
+    const state = await this.#readState()
+    if (this.#resumed !== undefined) await nameLeftKeys(this.#job.io, this.#resumed, state)
+    const functions = this.#noteFunctions(state)
     for (const { zip, codeHash, arn } of functions) {
       const own = await readBytesIfThere(path.resolve(this.#job.folder, zip))
       if (own === undefined || codeHash === undefined) continue
@@ -84,7 +103,8 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
 
   async apply(kept: readonly AtVersion<ModuleFunction>[]): Promise<void> {
     await (kept.length > 0 ? this.hold(kept) : this.release())
-    await runApply(this.#job, this.#program)
+    const imports = this.#resumed?.imports.splice(0) ?? []
+    await withImports(this.#job, imports, () => runApply(this.#job, this.#program))
   }
 
   /**

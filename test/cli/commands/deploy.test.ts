@@ -89,6 +89,7 @@ describe('deploy --target terraform', () => {
     'tofu init',
     'tofu state pull',
     'tofu state pull',
+    'tofu state pull',
     'tofu apply -auto-approve',
     'tofu state pull',
     'tofu output -json',
@@ -98,7 +99,8 @@ describe('deploy --target terraform', () => {
     const { deploy, read } = await createProject('--target terraform', { tofu: printOutputs(URLS) })
     const comments = (await read('countersign.yaml')).match(/#.*/g)
     const first = await deploy('-auto-approve')
-    const again = ONCE.filter((call) => !/init/.test(call))
+    // The repeat needs no `init`, and no look at what a failed apply has left.
+    const again = [ONCE[0], ...ONCE.slice(3)]
     expect(first).toMatchObject({ code: 0, endpoint: URLS, calls: [...ONCE, ...again] })
     expect(first.err).toContain('placeholder. Leave it')
     const recorded = await read('countersign.yaml')
