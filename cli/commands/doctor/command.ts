@@ -226,9 +226,9 @@ deployed, and warns of stale webhooks. See docs/guides/upgrading.md#stalewebhook
 
 With --applied, "coverage" fails if the applied webhooks match fewer requests than those that
 \`countersign webhooks\` generates now (by rules, selectors, matchPolicy or match conditions). It
-warns if a webhook fails open, has a shorter timeout, or is not reinvoked. If Flux or Argo CD applies
-the webhooks, "managers" warns if sync manages them too, and names the entries that the tool cannot
-remove. For that, kubectl needs --show-managed-fields.
+warns if a webhook fails open, has a shorter timeout, or is not reinvoked. If Flux or Argo CD
+applies the webhooks, "managers" warns if sync manages them too, and names the entries that the tool
+cannot remove. For that, kubectl needs --show-managed-fields.
 
 Exit codes: 0 no check failed (there may be warnings), 1 a check failed, 2 bad input.
 
