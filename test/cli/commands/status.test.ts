@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { formatProblem, type Problem } from '#shared/tools/fleet/inspect/problems.ts'
 import { project, RELEASED, rule } from '#test/cli/common/policy-folder/folders.ts'
 import { ROOT } from '#test/docs/pages.ts'
+import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { mutatingPolicy, setTeam } from '#test/shared/tools/scan/mutations.ts'
 import { countersign } from '../harness.ts'
@@ -60,6 +61,7 @@ test.each([
   ['notes a trusted root that has never been refreshed', {}, true],
   ['says nothing of a root that no policy needs', { ctlog: { insecureIgnoreTlog: true } }, false],
 ])('status %s', async (_, more, isNoted) => {
+  setDateAroundPackagedRoot('expired')
   const { cosign } = keyAttestor('a')
   const policy = policyDocument({
     attestors: [{ name: 'a', cosign: { key: cosign.key, ...more } }],
