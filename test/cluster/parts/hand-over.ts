@@ -62,14 +62,12 @@ export function testHandOver(getFleet: () => Fleet): void {
       ...objectAt(object, 'metadata', field),
       ...objectAt(marks, field),
     })
-    const items = (printed.get(action) ?? [])
-      .filter(select)
-      .map((each) =>
-        withMetadata(each, {
-          labels: mark(each, 'labels'),
-          annotations: mark(each, 'annotations'),
-        }),
-      )
+    const items = (printed.get(action) ?? []).filter(select).map((each) =>
+      withMetadata(each, {
+        labels: mark(each, 'labels'),
+        annotations: mark(each, 'annotations'),
+      }),
+    )
     succeeded(await one.kubectl(`apply ${flags} -f -`, { apiVersion: 'v1', kind: 'List', items }))
   }
 
