@@ -4,8 +4,10 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { nameLeftKeys } from '#cli/commands/deploy/resume/keys.ts'
+import { parseState } from '#cli/commands/deploy/terraform-state.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
-import { countersign } from '../harness.ts'
+import { countersign, recorder } from '../harness.ts'
 
 // tofu is a script here, whose apply always fails. The suite `cluster` runs the real one.
 
@@ -43,9 +45,23 @@ interface Account {
   failing?: string
 }
 
+/** Returns the variables that lead to an AWS with these answers. */
+async function startAws(answers: Record<string, object>, status = 404) {
+  const aws = createServer(({ url = '', headers }, response) => {
+    const answer = answers[/\w+$/.exec(`${headers['x-amz-target'] ?? url.split('?')[0]}`)![0]]
+    response.writeHead(answer ? 200 : status).end(JSON.stringify(answer ?? {}))
+  })
+  onTestFinished(() => closeServer(aws))
+  return {
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${await listenLocally(aws)}`,
+    AWS_ACCESS_KEY_ID: 'test',
+    AWS_SECRET_ACCESS_KEY: 'test',
+  }
+}
+
 /** Deploys over this state. Returns what was untainted and imported, and what the user was told. */
 async function deploy(account: Account) {
-  const { resources, answers = {}, status = 404, created = [], failing = 'apply' } = account
+  const { resources, answers = {}, status, created = [], failing = 'apply' } = account
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const pin = '--package=https://packages.example.com/countersign.tgz'
@@ -68,17 +84,7 @@ esac`
   await mkdir(`${folder}/bin`)
   for (const [name, script] of Object.entries({ npm: '', tofu }))
     await writeFile(`${folder}/bin/${name}`, `#!/bin/sh\n${script}\n`, { mode: 0o700 })
-  const aws = createServer(({ url = '', headers }, response) => {
-    const answer = answers[/\w+$/.exec(`${headers['x-amz-target'] ?? url.split('?')[0]}`)![0]]
-    response.writeHead(answer ? 200 : status).end(JSON.stringify(answer ?? {}))
-  })
-  onTestFinished(() => closeServer(aws))
-  const env = {
-    PATH: `${folder}/bin`,
-    AWS_ENDPOINT_URL: `http://127.0.0.1:${await listenLocally(aws)}`,
-    AWS_ACCESS_KEY_ID: 'test',
-    AWS_SECRET_ACCESS_KEY: 'test',
-  }
+  const env = { PATH: `${folder}/bin`, ...(await startAws(answers, status)) }
   const line = ['deploy', '--target=terraform', `--config=${folder}/countersign.yaml`, '--']
   const { err } = await countersign([...line, '-auto-approve'], { env })
   const calls = (await readFile(`${folder}/calls`, 'utf8')).split('\n')
@@ -152,4 +158,28 @@ describe('a deployment with Terraform after one that has failed', () => {
     const { err } = await deploy({ ...LOST_URL, ...account })
     expect(err).toContain(`\`to = ${toAddress(URL)}\` and \`id = "${NAME}/live"\``)
   })
+})
+
+test.each([
+  ['a minute ago is named', 60, false, true],
+  ['a day ago is named after a deployment that has failed', 86_400, true, true],
+  ['a day ago is otherwise taken for one that was given up', 86_400, false, false],
+])('a key without an alias that was created %s', async (_, age, wasUnfinished, isNamed) => {
+  const description = 'Countersign signs with this'
+  const attributes = {
+    arn: 'arn:aws:kms:eu-central-1:111122223333:key/1',
+    key_id: '1',
+    description,
+  }
+  const resources = [...MARKS, describeResource('aws_kms_key.this', { attributes })]
+  const CreationDate = Math.floor(Date.now() / 1000) - age
+  const env = await startAws({
+    ListAliases: {},
+    ListKeys: { Keys: [{ KeyId: '1' }, { KeyId: '2' }] },
+    DescribeKey: { KeyMetadata: { Enabled: true, Description: description, CreationDate } },
+  })
+  const { io, ran } = recorder({ env })
+  const state = parseState(JSON.stringify({ resources }))
+  await nameLeftKeys(io, { state: [], wasUnfinished, imports: [] }, state)
+  expect(ran.err).toEqual(isNamed ? expect.stringMatching(/Keep it if .* --key-id 2`\n$/) : '')
 })

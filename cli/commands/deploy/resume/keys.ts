@@ -9,6 +9,9 @@ import type { Resumed } from './resume.ts'
 /** The most keys without an alias that are read. Each takes a call, and the user is waiting. */
 const MAX_READ_KEYS = 50
 
+/** A key that this deployment has left behind is younger than this, milliseconds. */
+const DEPLOYMENT_MS = 3_600_000
+
 const KEY = z.object({ arn: z.string(), key_id: z.string(), description: z.string() })
 type Key = z.infer<typeof KEY>
 
@@ -20,8 +23,10 @@ export async function nameLeftKeys(io: Io, before: Resumed, after: readonly Inst
   const known = listKeys(before.state).map(({ arn }) => arn)
   const keys = listKeys(selectOwn(after))
   const suspects = keys.filter(({ arn }) => before.wasUnfinished || !known.includes(arn))
+  // A key that the user has given up has no alias either, and is older than this deployment.
+  const since = before.wasUnfinished ? 0 : Date.now() - DEPLOYMENT_MS
   for (const region of new Set(suspects.map(({ arn }) => parseArn(arn).region))) {
-    await searchRegion(io, region, keys).catch((thrown: Error) => {
+    await searchRegion(io, region, keys, since).catch((thrown: Error) => {
       refuseInterrupted(io.signal)
       // After a deployment without any failure, such a key is too rare to trouble the user.
       if (!before.wasUnfinished) return
@@ -38,7 +43,7 @@ function listKeys(state: readonly Instance[]): Key[] {
     .flatMap(({ attributes }) => KEY.safeParse(attributes).data ?? [])
 }
 
-async function searchRegion(io: Io, region: string, own: readonly Key[]): Promise<void> {
+async function searchRegion(io: Io, region: string, own: readonly Key[], since: number) {
   const kms = openKms(io, region)
   const aliased = (await kms.listAliases()).map(({ TargetKeyId }) => TargetKeyId)
   const used = new Set([...aliased, ...own.map(({ key_id }) => key_id)])
@@ -52,8 +57,10 @@ async function searchRegion(io: Io, region: string, own: readonly Key[]): Promis
       return undefined
     })
     if (!key?.Enabled || !own.some(({ description }) => description === key.Description)) continue
+    const created = key.CreationDate ?? new Date(0)
+    if (created.getTime() < since) continue
     io.err(
-      `note: the KMS key ${key.Arn} has no alias and is not in the state, so a failed call has probably left it behind. If nothing uses it, run \`aws kms schedule-key-deletion --region ${region} --key-id ${id}\`\n`,
+      `note: the KMS key ${key.Arn}, created at ${created.toISOString()}, has no alias and is not in the state. Keep it if you have removed it from a state yourself, because a policy or a signer may still use it. If a deployment failed at that time and left it behind, run \`aws kms schedule-key-deletion --region ${region} --key-id ${id}\`\n`,
     )
   }
   if (failure !== undefined) throw failure
