@@ -98,14 +98,16 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
     )
     return true
   }
-  const { endpoint, isDryRun } = await TARGETS[target]({
+  const first = await TARGETS[target]({
     ...job,
     recordEndpoint: async (assigned) =>
       void (await record(assigned, 'deploy again before you sync')),
   })
-  if (isDryRun) return 0
+  const { endpoint } = first
+  let { isUnconfirmed } = first
+  if (first.isDryRun) return 0
   if (await record(endpoint, 'they are deployed once more')) {
-    const { isUnconfirmed } = await TARGETS[target]({ ...job, config, isRepeat: true })
+    isUnconfirmed = (await TARGETS[target]({ ...job, config, isRepeat: true })).isUnconfirmed
     if (!isUnconfirmed)
       io.out('Serving now: a copy of the new version that has the recorded endpoint.\n')
   }
@@ -118,6 +120,8 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
     )
     return 0
   }
+  // The warning has said not to sync yet.
+  if (isUnconfirmed) return 0
   const next = config.clusters.every(isStaticCluster) ? '' : 'countersign sync, then '
   io.out(`Deployed. Next: ${next}countersign status.\n`)
   for (const step of listStaticSteps(config.clusters)) io.out(`${step}\n`)

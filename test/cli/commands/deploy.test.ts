@@ -302,7 +302,7 @@ describe('deploy --target cloudflare', () => {
     const { code, out, err, calls, endpoint } = await deployBehind('o')
     expect({ code, endpoint }, err).toEqual({ code: 0, endpoint: DEV })
     expect(err).toContain('warning: version new is deployed with all traffic, but')
-    expect(out).not.toContain('Serving now')
+    expect(out).not.toMatch(/Serving now|Next: /)
     expect(calls.at(-1)).toContain('wrangler.controller.json')
   })
 
