@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { saveToken } from '#cli/common/logins/token-files.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
-import type { Cluster } from './deploy-fleet/cluster.ts'
-import { type ClusterFiles, type Files, toToken } from './deploy-fleet/files.ts'
-import { openFleet } from './deploy-fleet/fleet.ts'
-import { useRegistries } from './deploy-fleet/registries.ts'
+import type { Cluster } from './deploy/fleet/cluster.ts'
+import { type ClusterFiles, type Files, toToken } from './deploy/fleet/files.ts'
+import { openFleet } from './deploy/fleet/fleet.ts'
+import { useRegistries } from './deploy/fleet/registries.ts'
 
 useRegistries()
 

@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { nameLeftKeys } from '#cli/commands/deploy/resume/keys.ts'
 import { parseState } from '#cli/commands/deploy/terraform-state.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
-import { countersign, recorder } from '../harness.ts'
+import { countersign, recorder } from '#test/cli/harness.ts'
 
 // tofu is a script here, whose apply always fails. The suite `cluster` runs the real one.
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
 import { describeVariants, testVariants } from '#test/runner/variants.ts'
-import { type Files, openAccount, openDeployed, useRegistry } from './deploy-lambda-setup.ts'
+import { type Files, openAccount, openDeployed, useRegistry } from './lambda-setup.ts'
 
 useRegistry()
 

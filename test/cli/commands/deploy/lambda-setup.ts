@@ -4,6 +4,7 @@ import { afterAll, beforeAll, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import type { Io } from '#cli/common/io.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { startLambdaAccount } from '#test/fakes/lambda/account.ts'
 import {
   type FakeBuild,
@@ -13,8 +14,7 @@ import {
 } from '#test/fakes/lambda/service.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
-import { countersign } from '../harness.ts'
-import { createProject } from './deploy-setup.ts'
+import { createProject } from './setup.ts'
 
 // The tools and Lambda are fakes, and the functions are real. The suite `cluster` has OpenTofu.
 

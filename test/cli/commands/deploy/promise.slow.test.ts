@@ -7,10 +7,10 @@ import { requireTeam } from '#test/fakes/validating.ts'
 import { Random } from '#test/generator/random.ts'
 import { listSeeds } from '#test/runner/random.ts'
 import { firstOfEach, testVariants } from '#test/runner/variants.ts'
-import type { Workload } from './deploy-fleet/cluster.ts'
-import type { Files } from './deploy-fleet/files.ts'
-import { type Fleet, openFleet } from './deploy-fleet/fleet.ts'
-import { type ImageName, locked, useRegistries, world } from './deploy-fleet/registries.ts'
+import type { Workload } from './fleet/cluster.ts'
+import type { Files } from './fleet/files.ts'
+import { type Fleet, openFleet } from './fleet/fleet.ts'
+import { type ImageName, locked, useRegistries, world } from './fleet/registries.ts'
 
 useRegistries()
 

@@ -9,8 +9,8 @@ import { VersionDown } from '#cli/commands/deploy/rollout.ts'
 import { Tools } from '#cli/commands/deploy/tools.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
+import { recorder } from '#test/cli/harness.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
-import { recorder } from '../harness.ts'
 
 // kubectl is a script here. The suite `node` asks real Pods.
 

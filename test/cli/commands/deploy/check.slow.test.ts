@@ -4,14 +4,14 @@ import { type Rollout, type Version, VersionDown } from '#cli/commands/deploy/ro
 import { Tools } from '#cli/commands/deploy/tools.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { URL_HASH_SUFFIX } from '#shared/policy/types.ts'
+import { recorder } from '#test/cli/harness.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { startSecrets } from '#test/fakes/secrets.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
-import { recorder } from '../harness.ts'
-import { createProject, type Release } from './deploy-setup.ts'
+import { createProject, type Release } from './setup.ts'
 
 let world: World
 let images: Record<'signed' | 'unsigned', PushedImage>

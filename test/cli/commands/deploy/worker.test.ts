@@ -3,8 +3,8 @@ import { waitUntilServing } from '#cli/commands/deploy/workers/serving.ts'
 import { retryWhileRateLimited } from '#cli/commands/deploy/workers/tokens.ts'
 import { CHECK_BURST, type CheckDebts, tryCountCheck } from '#functions/check/rate-limit.ts'
 import { formatCheckResults } from '#shared/admission/dry-run/checks.ts'
-import { recorder } from '../harness.ts'
-import { useLaggingEdge } from './deploy-worker-setup.ts'
+import { recorder } from '#test/cli/harness.ts'
+import { useLaggingEdge } from './worker-setup.ts'
 
 // The suite `infra` runs wrangler and workerd.
 

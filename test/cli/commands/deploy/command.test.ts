@@ -8,9 +8,9 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { saveConfig } from '#cli/config/edit.ts'
 import { readYaml } from '#cli/files/yaml.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
-import { countersign } from '../harness.ts'
-import { useLaggingEdge } from './deploy-worker-setup.ts'
+import { useLaggingEdge } from './worker-setup.ts'
 
 // The tools are scripts here. The suites `infra` and `cluster` run the real ones.
 

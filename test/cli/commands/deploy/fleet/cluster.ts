@@ -11,7 +11,7 @@ import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { storedWorkload } from '#test/fakes/workloads.ts'
-import { listen } from '../deploy-setup.ts'
+import { listen } from '../setup.ts'
 import { digests, type ImageName, locked, world } from './registries.ts'
 
 export interface Workload {

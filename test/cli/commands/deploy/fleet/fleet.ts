@@ -18,12 +18,12 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { startLambdaAccount } from '#test/fakes/lambda/account.ts'
 import type { FakeBuild } from '#test/fakes/lambda/service.ts'
 import { writePolicies } from '#test/fakes/running.ts'
 import { skipPauses } from '#test/fakes/timers.ts'
 import { ownedPod, toSpec } from '#test/fakes/workloads.ts'
-import { countersign } from '../../harness.ts'
 import {
   admit,
   type Cluster,

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { describeVariants, testVariants } from '#test/runner/variants.ts'
-import { type Files, openDeployed, useRegistry } from './deploy-lambda-setup.ts'
+import { type Files, openDeployed, useRegistry } from './lambda-setup.ts'
 
 useRegistry()
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ToolFailed, Tools } from '#cli/commands/deploy/tools.ts'
-import { recorder } from '../harness.ts'
+import { recorder } from '#test/cli/harness.ts'
 
 async function runQuietly(script: string) {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))

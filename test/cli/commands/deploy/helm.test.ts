@@ -11,8 +11,8 @@ import type { Job } from '#cli/commands/deploy/job.ts'
 import { Tools } from '#cli/commands/deploy/tools.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
+import { recorder } from '#test/cli/harness.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
-import { recorder } from '../harness.ts'
 
 // What a deployment of the chart says. Helm and kubectl are scripts here, and real in the suite `node`.
 

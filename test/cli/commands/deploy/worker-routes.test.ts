@@ -8,8 +8,8 @@ import { findDroppedAddresses, findTakenAddresses } from '#cli/commands/deploy/w
 import { readSettings } from '#cli/commands/deploy/workers/settings.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { overrideFetch } from '#functions/adapters/network-node.ts'
-import { recorder } from '../harness.ts'
-import { writeProject } from './build/project.ts'
+import { recorder } from '#test/cli/harness.ts'
+import { writeProject } from '../build/project.ts'
 
 // The suite `infra` runs wrangler and workerd.
 

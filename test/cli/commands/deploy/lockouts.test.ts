@@ -8,6 +8,7 @@ import type { Job } from '#cli/commands/deploy/job.ts'
 import * as der from '#cli/crypto/der.ts'
 import { toPem } from '#cli/crypto/pem.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { recorder } from '#test/cli/harness.ts'
 import {
   extension,
   type Minted,
@@ -18,8 +19,7 @@ import {
   VALID,
 } from '#test/fakes/pki.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
-import { recorder } from '../harness.ts'
-import { writeProject } from './build/project.ts'
+import { writeProject } from '../build/project.ts'
 
 // The suite `node` reads the webhooks, the Secrets and the release of a real cluster.
 

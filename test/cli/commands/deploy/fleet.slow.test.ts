@@ -8,10 +8,10 @@ import { hashOf } from '#test/fakes/review.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { firstOfEach, testVariants } from '#test/runner/variants.ts'
 import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
-import type { Workload } from './deploy-fleet/cluster.ts'
-import type { ClusterFiles, Files } from './deploy-fleet/files.ts'
-import { type Fleet, openFleet } from './deploy-fleet/fleet.ts'
-import { useRegistries, world } from './deploy-fleet/registries.ts'
+import type { Workload } from './fleet/cluster.ts'
+import type { ClusterFiles, Files } from './fleet/files.ts'
+import { type Fleet, openFleet } from './fleet/fleet.ts'
+import { useRegistries, world } from './fleet/registries.ts'
 
 useRegistries()
 

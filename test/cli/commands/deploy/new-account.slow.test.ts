@@ -2,9 +2,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { FAULTS, type LambdaCall } from '#test/fakes/lambda/service.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { openFleet } from './deploy-fleet/fleet.ts'
-import { useRegistries } from './deploy-fleet/registries.ts'
-import { openAccount, type Target, useRegistry } from './deploy-lambda-setup.ts'
+import { openFleet } from './fleet/fleet.ts'
+import { useRegistries } from './fleet/registries.ts'
+import { openAccount, type Target, useRegistry } from './lambda-setup.ts'
 
 useRegistry()
 useRegistries()

@@ -2,10 +2,10 @@ import { expect } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import type { Workload } from './deploy-fleet/cluster.ts'
-import type { Files } from './deploy-fleet/files.ts'
-import { openFleet } from './deploy-fleet/fleet.ts'
-import { digests, locked, useRegistries } from './deploy-fleet/registries.ts'
+import type { Workload } from './fleet/cluster.ts'
+import type { Files } from './fleet/files.ts'
+import { openFleet } from './fleet/fleet.ts'
+import { digests, locked, useRegistries } from './fleet/registries.ts'
 
 useRegistries()
 
