@@ -617,10 +617,10 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     ])
   })
 
-  test("today's rbac keeps the token of a9155503's account working, and remove deletes that account too", async () => {
+  test("today's rbac keeps the token of 0.3.0's account working, and remove deletes that account too", async () => {
     await succeeds('clusters add shop-eu --yes')
     const recorded = JSON.parse(
-      readFileSync(new URL('../compat/a9155503/data/out/projects.json', import.meta.url), 'utf8'),
+      readFileSync(new URL('../compat/0.3.0/data/out/projects.json', import.meta.url), 'utf8'),
     )
     const [, { kept: items }] = Object.entries<{ kept: object[] }>(recorded).find(([line]) =>
       /rbac .*--for events/.test(line),

@@ -20,14 +20,14 @@ test('the list of announced changes is closed: keep a released result that was n
   )
   expect(checks).toEqual([
     [
-      ...Array(2).fill('1ca2590 demo'),
-      ...Array(6).fill('1ca2590 routes of the functions'),
-      '8e7b51a8 serve: /v1/prod/TOKEN/ivpol/validate, unsigned',
-      'a9155503 bundle: denies a disabled one',
-      'a9155503 bundle: denies an earlier one',
-      'a9155503 bundle: denies another identity of the same CA',
+      ...Array(2).fill('0.1.0 demo'),
+      ...Array(6).fill('0.1.0 routes of the functions'),
+      '0.2.0 serve: /v1/prod/TOKEN/ivpol/validate, unsigned',
+      '0.3.0 bundle: denies a disabled one',
+      '0.3.0 bundle: denies an earlier one',
+      '0.3.0 bundle: denies another identity of the same CA',
     ],
-    ['1ca2590 lint-json', '1ca2590 lint-full-a', '1ca2590 lint-full-c'],
+    ['0.1.0 lint-json', '0.1.0 lint-full-a', '0.1.0 lint-full-c'],
     [],
   ])
 })

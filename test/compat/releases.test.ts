@@ -1,10 +1,13 @@
 import { spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { test } from 'vitest'
 import { ROOT } from '#test/architecture/imports.ts'
 
-const RELEASES = ['1ca2590', '8e7b51a8', 'a9155503', '445d737d', '6edcde8d', 'dd947dec']
+const RELEASES = Object.keys(
+  JSON.parse(readFileSync(path.join(ROOT, 'test/compat/releases.json'), 'utf8')),
+)
 
 // Each script has its own folder and ports, and mostly runs one command at a time.
 test.concurrent.for(RELEASES)(

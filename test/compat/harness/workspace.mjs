@@ -28,9 +28,10 @@ export const program = path.join(checkout, 'dist/cli/countersign.mjs')
 
 if (!existsSync(program)) refuse(`${program} does not exist: give a checkout with dist built`)
 if (isRecording) {
+  const commit = JSON.parse(readFileSync(path.join(harness, '../releases.json'), 'utf8'))[release]
   const head = execFileSync('git', ['-C', checkout, 'rev-parse', 'HEAD'], { encoding: 'utf8' })
-  if (!head.startsWith(release))
-    refuse(`${checkout} is at another commit: record from a checkout of ${release}`)
+  if (!head.startsWith(commit))
+    refuse(`${checkout} is at another commit: record from a checkout of ${commit}`)
 }
 
 function refuse(message) {

@@ -92,7 +92,7 @@ test('pinned keys, and the name and line ends of a CA file, do not change the ha
 
 // Builds of one version are compared with each other, so a new key has to be absent unless it is set.
 test('an unchanged config keeps the hashes that deployed functions report', () => {
-  const text = readFileSync('test/compat/445d737d/data/in/mutating/countersign.yaml', 'utf8')
+  const text = readFileSync('test/compat/0.4.0/data/in/mutating/countersign.yaml', 'utf8')
   const config = parseConfig(parseJsonOrYaml(text)[0])
   expect(hashAccess(config, config.clusters[0]!, nodeHash)).toBe('c561554d0058')
   expect(hashOf(config)).toBe('a65860ef814d')

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Checks what release 1ca2590 promised: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+// Checks what release 0.1.0 promised: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'

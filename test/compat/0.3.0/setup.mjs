@@ -1,5 +1,5 @@
 // What all checks of this release share: a registry, a cluster, stand-ins for programs, and a clock.
-// The checks of 445d737d start from the same.
+// The checks of 0.4.0 start from the same.
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'

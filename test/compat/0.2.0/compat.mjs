@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Checks what release 8e7b51a8 added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+// Checks what release 0.2.0 added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
 import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import https from 'node:https'
 import path from 'node:path'

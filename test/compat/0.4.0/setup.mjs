@@ -1,4 +1,4 @@
-// Adds this release's inputs and stand-ins to the registry, cluster, keys and clock of a9155503.
+// Adds this release's inputs and stand-ins to the registry, cluster, keys and clock of 0.3.0.
 // The checks of later releases start from the same.
 import { cpSync, readdirSync } from 'node:fs'
 import path from 'node:path'
@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { Registry } from '../harness/registry.mjs'
 import { addPrograms, read, routePorts, work } from '../harness/workspace.mjs'
 
-export * from '../a9155503/setup.mjs'
+export * from '../0.3.0/setup.mjs'
 
 /** The port at which the stored config finds its policy bundle. */
 const BUNDLE_PORT = 25113

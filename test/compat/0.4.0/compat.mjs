@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Checks what release 445d737d added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+// Checks what release 0.4.0 added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
 import { finish } from '../harness/checks.mjs'
 import { checkFlags } from '../harness/flags.mjs'
 import { data, read } from '../harness/workspace.mjs'
@@ -11,7 +11,7 @@ import { checkDeployments } from './deployments.mjs'
 import { checkFleet } from './fleet.mjs'
 import { checkScan } from './scan.mjs'
 
-const earlierCommands = ['8e7b51a8', 'a9155503'].map((release) =>
+const earlierCommands = ['0.2.0', '0.3.0'].map((release) =>
   JSON.parse(read(data, '../..', release, 'data/out/commands.json')),
 )
 

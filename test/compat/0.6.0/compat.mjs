@@ -1,23 +1,20 @@
 #!/usr/bin/env node
-// Checks what release 6edcde8d added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+// Checks what release 0.6.0 added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+import { checkDeployments } from '../0.5.0/deployments.mjs'
 import { finish } from '../harness/checks.mjs'
 import { checkFlags } from '../harness/flags.mjs'
 import { data, read } from '../harness/workspace.mjs'
-import { checkBundle } from './bundle.mjs'
 import { checkCommands } from './commands.mjs'
-import { checkConditions } from './conditions.mjs'
-import { checkDeploy } from './deploy.mjs'
-import { checkDeployments } from './deployments.mjs'
 import { checkFunctions } from './functions.mjs'
 import { checkList } from './list.mjs'
 
-const earlierCommands = ['8e7b51a8', 'a9155503', '445d737d'].map((release) =>
+const earlierCommands = ['0.2.0', '0.3.0', '0.4.0', '0.5.0'].map((release) =>
   JSON.parse(read(data, '../..', release, 'data/out/commands.json')),
 )
 
 // The checks of the first line share a cluster, which each of them fills anew.
 await Promise.all([
-  checkList().then(checkConditions).then(checkFunctions).then(checkBundle).then(checkDeploy),
+  checkList().then(checkFunctions),
   checkFlags(...earlierCommands)
     .then(checkCommands)
     .then(checkDeployments),

@@ -1,11 +1,11 @@
-// Adds this release's inputs and workloads to those of 445d737d.
+// Adds this release's inputs and workloads to those of 0.4.0.
 import { cpSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { readStored } from '../445d737d/setup.mjs'
+import { readStored } from '../0.4.0/setup.mjs'
 import { createComparison } from '../harness/shape.mjs'
 import { env, read, work } from '../harness/workspace.mjs'
 
-export * from '../445d737d/setup.mjs'
+export * from '../0.4.0/setup.mjs'
 
 cpSync(fileURLToPath(new URL('data/in', import.meta.url)), work, { recursive: true })
 

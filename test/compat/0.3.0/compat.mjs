@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Checks what release a9155503 added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+// Checks what release 0.3.0 added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
 import { finish } from '../harness/checks.mjs'
 import { checkFlags } from '../harness/flags.mjs'
 import { data, read } from '../harness/workspace.mjs'
@@ -9,7 +9,7 @@ import { checkCommands } from './commands.mjs'
 import { checkDeployments } from './deployments.mjs'
 import { checkFleet } from './fleet.mjs'
 
-const earlierCommands = JSON.parse(read(data, '../../8e7b51a8/data/out/commands.json'))
+const earlierCommands = JSON.parse(read(data, '../../0.2.0/data/out/commands.json'))
 
 await Promise.all([
   checkFleet(),

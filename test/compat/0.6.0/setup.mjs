@@ -1,10 +1,10 @@
-// Adds this release's inputs to those of 6edcde8d.
+// Adds this release's inputs to those of 0.5.0.
 import { cpSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { createComparison } from '../harness/shape.mjs'
 import { read, work } from '../harness/workspace.mjs'
 
-export * from '../6edcde8d/setup.mjs'
+export * from '../0.5.0/setup.mjs'
 
 cpSync(fileURLToPath(new URL('data/in', import.meta.url)), work, { recursive: true })
 
