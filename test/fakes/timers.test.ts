@@ -23,3 +23,10 @@ test('a held timer can be cleared', async () => {
   await startTimer(2)
   expect(fired).not.toHaveBeenCalled()
 })
+
+test('a held timer fires once its call has hung for two minutes', async () => {
+  holdTimers((ms) => ms === 1)
+  const held = startTimer(1).then(() => 'fired')
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 120_000)
+  expect(await held).toBe('fired')
+})

@@ -10,6 +10,9 @@ const SHORTEST_TIMEOUT_MS = 250
 /** The one timeout that is shorter: the deadline of a review with a second or less. */
 export const SHORTEST_DEADLINE_MS = timeLeftMs({ timeout: '1s' })
 
+/** A call that takes this long hangs. Its own timeout then names it, which the test's would not. */
+const LONGEST_HOLD_MS = 90_000
+
 export const isTimeout: IsHeld = (ms) => ms >= SHORTEST_TIMEOUT_MS || ms === SHORTEST_DEADLINE_MS
 
 /** A pause only resolves its promise, while a timeout runs code of the product. */
@@ -40,7 +43,9 @@ export function holdTimers(isHeld = isTimeout): void {
       // Node's fetch passes arguments, and has to close idle connections before the server does.
       if (args.length > 0) return real(work, ms, ...args)
       if (ms === rule.skippedMs && isPause(work)) return real(work, 0)
-      const timer: NodeJS.Timeout = real(() => (rule.isHeld(ms) ? timer.refresh() : work()), ms)
+      const heldUntil = performance.now() + LONGEST_HOLD_MS
+      const waits = () => rule.isHeld(ms) && performance.now() < heldUntil
+      const timer: NodeJS.Timeout = real(() => (waits() ? timer.refresh() : work()), ms)
       return timer
     },
   })
