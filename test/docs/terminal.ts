@@ -22,14 +22,14 @@ export function openTerminal(workspace: Workspace, variables: Variables) {
   symlinkSync(process.execPath, path.join(bin, 'node'))
   workspace.write('.cwd', workspace.folder)
 
-  function bashArguments(text: string, more: Variables = {}): string[] {
+  function bashArguments(text: string): string[] {
     const script = [
       'export PATH="$HOME/bin:$PATH" "$@"',
       'cd "$(cat ~/.cwd)"',
       text,
       'pwd > ~/.cwd',
     ]
-    const assignments = Object.entries({ ...variables, ...more }).map((pair) => pair.join('='))
+    const assignments = Object.entries(variables).map((pair) => pair.join('='))
     return ['-eo', 'pipefail', '-c', script.join('\n'), 'bash', ...assignments]
   }
 
@@ -42,12 +42,12 @@ export function openTerminal(workspace: Workspace, variables: Variables) {
     },
 
     /** Runs a block that ends in `countersign dev`, which keeps running. Returns a reader of what `dev` has printed. */
-    async startDev({ text }: Block, more: Variables = {}): Promise<() => string> {
+    async startDev({ text }: Block): Promise<() => string> {
       const log = workspace.write('dev.log', '')
       const printed = () => readFileSync(log, 'utf8')
       // With exec, ending the shell ends the server. The manual's command would listen on every interface.
       const script = text.replace(/^countersign dev.*/m, 'exec $& --listen 127.0.0.1 > ~/dev.log')
-      await workspace.serve('bash', bashArguments(script, more), async () =>
+      await workspace.serve('bash', bashArguments(script), async () =>
         printed().includes('Ctrl-C'),
       )
       return printed
