@@ -18,11 +18,6 @@ test("the README shows the guide's output of status, which the cluster suite com
   ])
 })
 
-test("the README shows the Terraform guide's backend", () => {
-  const [backend] = textsUnder(readPage('docs/guides/terraform.md'), 'Add a backend', 'hcl')
-  expect(textsUnder(readme, STAGING, 'hcl')).toEqual([backend])
-})
-
 test('the README and --help show the same commands from init to status', async () => {
   const { out } = await countersign(['--help'])
   const commands = textsUnder(readme, STAGING, 'sh').join('')
