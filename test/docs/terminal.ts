@@ -47,9 +47,7 @@ export function openTerminal(workspace: Workspace, variables: Variables) {
       const printed = () => readFileSync(log, 'utf8')
       // With exec, ending the shell ends the server. The manual's command would listen on every interface.
       const script = text.replace(/^countersign dev.*/m, 'exec $& --listen 127.0.0.1 > ~/dev.log')
-      await workspace.serve('bash', bashArguments(script), async () =>
-        printed().includes('Ctrl-C'),
-      )
+      await workspace.serve('bash', bashArguments(script), async () => printed().includes('Ctrl-C'))
       return printed
     },
   }
