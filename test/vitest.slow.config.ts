@@ -6,5 +6,5 @@ export default suiteConfig('test', {
   include: [SLOW_FILES],
   exclude: SUITE_FILES,
   ...SHARED_PROCESS,
-  ...startFirst('test/cli/commands/deploy', ['fleet.slow', 'promise.slow']),
+  ...startFirst('test/cli/commands/deploy', ['promise.slow']),
 })

@@ -1,0 +1,62 @@
+import { describe } from 'vitest'
+import { URL_HASH_SUFFIX } from '#shared/policy/types.ts'
+import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
+import { good, PASSES, signed, testRows, useImages, WARNS } from './rows.ts'
+
+useImages()
+
+describe('a webhook that names a policy which the new version lacks', () => {
+  const route = 'mpol/mutate/first'
+  const evaluating = () => good({ config: { staleWebhooks: 'evaluate' } })
+  const advice = 'prod: the webhooks name first, .* Run `countersign sync` first'
+  testRows([
+    [
+      'stops the deployment before it begins',
+      () => ({ after: good(), route }),
+      '1',
+      new RegExp(
+        `^error: ${advice}.*\\n${DEPLOY_SAYS.nothingDeployed}. ${DEPLOY_SAYS.serving} the previous`,
+      ),
+    ],
+    [
+      'asks for a commit if Flux applies it',
+      () => ({ after: good(), route, labels: { 'kustomize.toolkit.fluxcd.io/name': 'hooks' } }),
+      '1',
+      /name first, .* First, generate .*--cluster prod`.*commit them for Flux/,
+    ],
+    [
+      'stops it under evaluate too, if it is from before evaluate',
+      () => ({ after: evaluating(), route }),
+      '1',
+      new RegExp(advice),
+    ],
+    [
+      'stops nothing under evaluate',
+      () => ({ after: evaluating(), route: `${route}/a-b-c-d-10${URL_HASH_SUFFIX}` }),
+      PASSES,
+      /^Comparing/,
+    ],
+    [
+      'stops nothing if it only pins',
+      () => ({ after: good(), route: 'ivpol/mutate/first' }),
+      PASSES,
+      /^Checked/,
+    ],
+    [
+      'is assumed if a policy is removed and the webhooks cannot be read',
+      () => ({
+        before: { policies: [signed(), signed({ name: 'first' })] },
+        after: good(),
+        route: null,
+      }),
+      '2',
+      /^error: prod: its webhooks may still name first, .* could not be read: .*403/,
+    ],
+    [
+      'is warned of without deployCheck',
+      () => ({ after: good(WARNS), route }),
+      '0 deploy',
+      new RegExp(`^warning: ${advice}`),
+    ],
+  ])
+})
