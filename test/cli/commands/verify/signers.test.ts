@@ -14,8 +14,8 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import { type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import { ISSUER, LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { type Minted, mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
-import { countersign } from '../harness.ts'
 
 /** The command has no clock to set, so that everything is signed now. */
 const sigstore = new LocalSigstore(Math.floor(Date.now() / 1000))

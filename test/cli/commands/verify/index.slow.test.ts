@@ -9,11 +9,11 @@ import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { ISSUER, LocalSigstore, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import type { Attestor } from '#shared/signature/types.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
-import { countersign } from '../harness.ts'
 
 const registry = await startRegistry()
 const workspace = new Workspace()

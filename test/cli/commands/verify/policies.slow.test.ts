@@ -6,13 +6,13 @@ import { keylessSigner, localSigner, type Signer } from '#cli/emulators/publish/
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { pemOf as certificatePem, mint, mintRoot } from '#test/fakes/pki.ts'
 import { ISSUER, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
 import { SIGNATURE_SAYS, VERIFY_SAYS } from '#test/sentences/signatures.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { day, ours, theirs, VULN } from '#test/shared/signature/attestation/setup.ts'
 import { keyPair, pemOf } from '#test/shared/signature/setup.ts'
-import { countersign } from '../harness.ts'
 
 const login = { username: 'ada', password: 'secret-word' }
 const LOGIN = { REGISTRY_USER: login.username, REGISTRY_PASSWORD: login.password }

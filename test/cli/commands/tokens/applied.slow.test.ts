@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { objectAt } from '#shared/json/fields.ts'
+import { countersign } from '#test/cli/harness.ts'
 import { TOKEN_SAYS } from '#test/sentences/tokens.ts'
-import { countersign } from '../harness.ts'
 import {
   config,
   documents,
@@ -15,7 +15,7 @@ import {
   TOKEN as OLDER,
   useWebhooksProject,
   webhooks,
-} from './webhooks-setup.ts'
+} from '../webhooks-setup.ts'
 
 // What the commands say about a cluster's tokens. test/cluster/tokens.test.ts checks what they do.
 
